@@ -97,8 +97,8 @@ let training = group(
     .target(
       name: "Masking",
       dependencies: [
-        "Autodiff", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Networks", "Randomness",
-        "Statistics", "Studies", "Training",
+        "Autodiff", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Mitigations", "Networks",
+        "Studies", "Training",
       ]),
   ])
 
@@ -240,7 +240,10 @@ let tests: [Target] = [
     path: "Tests/TestKit"),
   .target(
     name: "StudyTestKit",
-    dependencies: ["DatasetSources", "Datasets", "Demos", "Images", "Mitigations", "Randomness", "Studies"],
+    dependencies: [
+      "Autodiff", "DatasetSources", "Datasets", "Demos", "Images", "Kernels", "Mitigations", "Networks", "Randomness",
+      "Studies",
+    ],
     path: "Tests/StudyTestKit"),
 
   .testTarget(name: "FilesTests", dependencies: ["Files"]),
@@ -292,7 +295,7 @@ let tests: [Target] = [
     name: "MaskingTests",
     dependencies: [
       "DatasetSources", "Datasets", "Documents", "Images", "Masking", "Mitigations", "Randomness", "Studies",
-      "StudyTestKit",
+      "StudyTestKit", "Training",
     ]),
   .testTarget(name: "CoordinationTests", dependencies: ["Coordination", "Randomness", "TestKit"]),
   .testTarget(name: "SQLiteTests", dependencies: ["SQLite"]),

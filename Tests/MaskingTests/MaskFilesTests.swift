@@ -76,7 +76,23 @@ import Testing
     pixel / 40 < 8 && (4..<20).contains(pixel % 40)
   }
 
-  /// Writes masks of an artefact that half of the images have, and reads the derived study, whose images must have
+  /// Records some masks as `heatsweep masks photos` does, and returns the study that `heatsweep run photos` writes.
+  private static func study(with files: MadeMasks.Files, values: [UInt8], in folder: URL) throws -> Study {
+    let photos = folder.appending(path: "photos")
+    let record = MadeMasks(files: files, irrelevantValues: values, source: photos, studyText: "", time: 1)
+    try record.write(to: folder.appending(path: output))
+    #expect(try MadeMasks.latest(for: folder, in: folder) == nil)
+    var draft = try StudyDraft(folder: photos, directory: folder, options: StudyDraft.Options(model: "compact"))
+    #expect(!record.areUsed(by: draft.text, in: folder))
+    draft.madeMasks = try MadeMasks.latest(for: photos, in: folder)
+    #expect(record.areUsed(by: draft.text, in: folder))
+    let text = draft.text.replacing("size: [64, 80]", with: "size: [32, 40]")
+    return try StudyFile.parse(text: text, name: "photos.yaml", directory: folder)
+  }
+
+  private static let output = "heatsweep-masks-photos"
+
+  /// Writes masks of an artefact that half of the images have, and reads the folder's study, whose images must have
   /// these masks.
   @Test func `study with the written masks marks the artefact in each image`() throws {
     try Self.withFolder { folder in
@@ -90,9 +106,9 @@ import Testing
       }
 
       let files = try #require(try dataset.settings.imageFiles())
-      let output = folder.appending(path: "output")
-      let (data, markedCount) = try MaskFiles(directory: output, sets: sets, files: files, marksObjects: false)
-        .write(region: region)
+      let output = folder.appending(path: Self.output)
+      let maskFiles = MaskFiles(directory: output, sets: sets, files: files, marksObjects: false)
+      let (written, markedCount) = try maskFiles.write(region: region)
       #expect(markedCount == 12)
       let annotations = try JSONSerialization.jsonObject(
         with: Data(contentsOf: output.appending(path: "annotations.json")))
@@ -100,16 +116,8 @@ import Testing
       // The files are twice as large as the images of the study.
       #expect(regions.count == 12 && regions.allSatisfy { $0["bbox"] as? [Int] == [8, 0, 32, 16] })
 
-      let derived = try DerivedStudy(StudyFile(path: folder.appending(path: "photos.yaml").path), experiment: nil)
-      let text = derived.text(
-        name: "photos-cured", heading: [], arms: [(name: "mitigated", mitigation: "recommended")], data: data)
-      let file = derived.path(name: "photos-cured")
-      #expect(file == folder.appending(path: "photos-cured.yaml").path)
-      try Data(text.utf8).write(to: URL(filePath: file))
-      let cured = try StudyFile.load(path: file).study
-      let arm = cured.experiments[0].arms[0]
-      #expect(arm.mitigation == MitigationSettings(.backgroundExchange) && arm.classificationLoss == .meanSquaredError)
-      #expect(cured.experiments[0].trialsPerArm == 4)
+      let cured = try Self.study(with: written, values: maskFiles.irrelevantValues, in: folder)
+      #expect(cured.experiments[0].arms.map(\.mitigation) == [nil, MitigationSettings(.backgroundExchange)])
       let marked = try ImageSets(ImageSets.Source(of: cured.trials()[0]))
       #expect(marked.test.format.masksMarkIrrelevantRegion)
       for split in DatasetSplit.allCases {
@@ -127,22 +135,27 @@ import Testing
       try Self.writePhotos(in: folder)
       let study = try Self.study("{folder: photos, size: [32, 40]}", in: folder)
       let sets = try ImageSets(ImageSets.Source(of: study.trials()[0]))
-      let (data, _) = try MaskFiles(
-        directory: folder.appending(path: "output"), sets: sets, files: study.experiments[0].source.imageFiles(),
+      let (written, _) = try MaskFiles(
+        directory: folder.appending(path: Self.output), sets: sets, files: study.experiments[0].source.imageFiles(),
         marksObjects: true
       ).write(region: { _, _ in (0..<32 * 40).map(Self.isMarked) })
-      let derived = try DerivedStudy(StudyFile(path: folder.appending(path: "photos.yaml").path), experiment: nil)
-      let arms = [(name: "baseline", mitigation: YAMLValue.text("none"))]
-      let file = try derived.write(
-        suffix: "masked", command: "heatsweep masks photos", heading: [], arms: arms, data: data)
-      #expect(file == folder.appending(path: "photos-masked.yaml").path)
-      let masked = try StudyFile.load(path: file).study
+      let masked = try Self.study(with: written, values: [], in: folder)
       let images = try ImageSets(ImageSets.Source(of: masked.trials()[0])).test
       #expect(!images.format.masksMarkIrrelevantRegion)
       #expect(images.mask(of: .inside, image: 0) == (0..<32 * 40).map(Self.isMarked))
-      // The same command replaces its file, and no other one does.
-      #expect(derived.file(suffix: "masked", command: "heatsweep masks photos").name == "photos-masked")
-      #expect(derived.file(suffix: "masked", command: "heatsweep masks others").name == "photos-masked-2")
+    }
+  }
+
+  @Test func `command replaces the study that it has derived, and no other`() throws {
+    try Self.withFolder { folder in
+      try Self.writePhotos(in: folder)
+      _ = try Self.study("{folder: photos, size: [32, 40]}", in: folder)
+      let derived = try DerivedStudy(StudyFile(path: folder.appending(path: "photos.yaml").path), experiment: nil)
+      let arms = [(name: "baseline", mitigation: YAMLValue.text("none"))]
+      let file = try derived.write(suffix: "retrained", command: "first", heading: [], arms: arms, data: .original)
+      #expect(file == folder.appending(path: "photos-retrained.yaml").path)
+      #expect(derived.file(suffix: "retrained", command: "first").name == "photos-retrained")
+      #expect(derived.file(suffix: "retrained", command: "second").name == "photos-retrained-2")
     }
   }
 
@@ -151,13 +164,9 @@ import Testing
       let planted = ImageSets(
         training: Self.images(8, seed: 1), validation: Self.images(200, seed: 2), test: Self.images(100, seed: 3))
       let output = folder.appending(path: "output")
-      let (data, _) = try MaskFiles(directory: output, sets: planted, files: nil, marksObjects: false).write(
-        region: { split, index in planted[split].mask(of: .marker, image: index) })
-      guard case .table(let path, let values) = data else {
-        Issue.record("expected a table")
-        return
-      }
-      #expect(values == [1, 255] && path == output.appending(path: "images.csv").path)
+      let maskFiles = MaskFiles(directory: output, sets: planted, files: nil, marksObjects: false)
+      let (written, _) = try maskFiles.write(region: { planted[$0].mask(of: .marker, image: $1) })
+      #expect(maskFiles.irrelevantValues == [1, 255] && written == .table(output.appending(path: "images.csv").path))
       let study = try Self.study("{table: output/images.csv, irrelevant: [255]}", in: folder)
       let sets = try ImageSets(ImageSets.Source(of: study.trials()[0]))
       for split in DatasetSplit.allCases {

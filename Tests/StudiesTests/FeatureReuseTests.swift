@@ -144,7 +144,7 @@ import Training
     var batchCount = 0
     let features = try cache.featuresOfChangedImages(
       for: TrainingSamples.trial(arm, weights: WeightsFile(path: "shared", digest: "")),
-      in: ImageSets(training: images, validation: images, test: images), network: .compact,
+      in: TrialImages(ImageSets(training: images, validation: images, test: images)), network: .compact,
       parameters: Network.compact.initialParameters(seed: 5)
     ) { _ in batchCount += 1 }
     return (try (0..<features.count).map { try features.tensor([$0]).array }, batchCount)

@@ -46,11 +46,53 @@ import Testing
       #expect(study.experiments[0].trialsPerArm == 3)
 
       // As the comments say, a box is enough to exchange backgrounds in the other arm.
-      let uncommented = draft.text.replacing("# - {name: mitigated", with: "- {name: mitigated")
+      let uncommented = draft.text.replacing("# - {name: recommended", with: "- {name: recommended")
       let withBox = uncommented.replacing("# ignore: {", with: "ignore: {")
       let mitigated = try StudyFile.parse(text: withBox, name: "photos.yaml", directory: directory).experiments[0]
       #expect(mitigated.arms.map { $0.mitigation != nil } == [false, true])
       #expect(mitigated.source.mayHaveIrrelevantRegions)
+    }
+  }
+
+  @Test(
+    arguments: [("best", [200, 90, 30], true), ("best", [90, 90, 91], false), ("small", [200, 90, 30], false)]
+      as [(String, [UInt8], Bool)])
+  func `photographs get the heatmap loss without masks, if the network has attention`(
+    model: String, color: [UInt8], hasLoss: Bool
+  ) throws {
+    try withPhotos { directory in
+      let folder = directory.appending(path: "photos")
+      let png = try PNGWriter.encode((0..<32 * 32).flatMap { _ in color }, width: 32, height: 32, as: .rgb)
+      for number in 0..<12 {
+        try png.write(to: folder.appending(path: "\(number % 2 == 0 ? "cat" : "dog")/\(number).png"))
+      }
+      let text = try StudyDraft(folder: folder, directory: directory, options: StudyDraft.Options(model: model)).text
+      let arms = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0].arms
+      #expect(arms.map(\.name) == (hasLoss ? ["baseline", "heatmap_loss"] : ["baseline"]))
+      #expect(text.contains("# - {name: heatmap_loss") == (model == "best" && !hasLoss))
+      #expect(text.contains("# - {name: recommended") && text.contains("# - {name: exchange") == (model == "best"))
+    }
+  }
+
+  @Test func `many images are not made smaller, and the file says how to save time`() throws {
+    try withPhotos { directory in
+      let folder = directory.appending(path: "photos")
+      for number in 12...10_000 {
+        let name = "\(number % 2 == 0 ? "cat" : "dog")/\(number).png"
+        try FileManager.default.linkItem(at: folder.appending(path: "cat/0.png"), to: folder.appending(path: name))
+      }
+      let text = try StudyDraft(folder: folder, directory: directory).text
+      #expect(text.contains("size: [196, 252] ") && text.contains("# The size [126, 168] takes less"), "\(text)")
+    }
+  }
+
+  @Test func `draft recognizes its text with any group, but not after an edit`() throws {
+    try withPhotos { directory in
+      let draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
+      var grouped = draft
+      grouped.group = .column("kind: of scanner")
+      #expect(draft.couldHaveWritten(draft.text) && draft.couldHaveWritten(grouped.text))
+      #expect(!draft.couldHaveWritten(grouped.text.replacing("seed: 1", with: "seed: 2")))
     }
   }
 

@@ -1,6 +1,7 @@
 import Foundation
 import Images
 import Randomness
+import Studies
 import Testing
 
 extension EndToEndTests {
@@ -44,6 +45,26 @@ extension EndToEndTests {
       #expect(check.errors.contains("study file: photos.yaml\n"), "\(check.errors)")
       #expect(check.output.contains("24 images of 32 x 32 pixels"), "\(check.output)")
       #expect(try text("photos.yaml").contains("seed: 2 "))
+    }
+
+    @Test(arguments: [false, true])
+    func `masks that were made for the folder are used, unless its study file was edited`(isEdited: Bool) throws {
+      try sandbox.writePhotos()
+      try sandbox.succeed("check", "photos", "--model", "compact")
+      let first = try text("photos.yaml") + (isEdited ? "epochs: 3\n" : "")
+      try sandbox.write(first, to: "photos.yaml")
+      let directory = sandbox.root.appending(path: "heatsweep-masks-photos")
+      let masks = directory.appending(path: "masks")
+      try FileManager.default.createDirectory(at: masks.appending(path: "day"), withIntermediateDirectories: true)
+      try PNGWriter.encode((0..<32 * 32).map { $0 < 500 ? 255 : 0 }, width: 32, height: 32, as: .gray)
+        .write(to: masks.appending(path: "day/1.png"))
+      let photos = sandbox.root.appending(path: "photos")
+      try MadeMasks(files: .folder(masks.path), irrelevantValues: [], source: photos, studyText: first, time: 1)
+        .write(to: directory)
+      let check = try sandbox.succeed("check", "photos", "--model", "compact")
+      #expect(check.output.contains(isEdited ? "Plan: 1 arm" : "Plan: 2 arms"), "\(check.output)")
+      #expect(check.errors.contains("set `masks: heatsweep-masks-photos/masks`") == isEdited, "\(check.errors)")
+      #expect(try (text("photos.yaml") == first) == isEdited)
     }
 
     @Test func `strongest column becomes the group of an adjusted arm, and can be dismissed`() throws {

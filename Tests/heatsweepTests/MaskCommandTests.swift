@@ -74,7 +74,8 @@ extension EndToEndTests {
       #expect(try page.evaluate(outline, as: String.self) != before)
       #expect(try page.evaluate("(document.getElementById('finish').click(), true)"))
       #expect(try run.waitForExit() == 0, "\(run.errors)")
-      #expect(run.output.contains("run: heatsweep run photos-masked.yaml"), "\(run.output)")
+      #expect(
+        run.output.contains("set `masks: heatsweep-masks-photos/masks` in `data` of photos.yaml"), "\(run.output)")
       let masks = sandbox.root.appending(path: "heatsweep-masks-photos/masks/ill")
       #expect(try FileManager.default.contentsOfDirectory(atPath: masks.path).count == 18)
     }

@@ -40,14 +40,29 @@ extension EndToEndTests {
       }
 
       try run("masks", dataset.appending(path: "train").path)
-      let study = try String(contentsOf: sandbox.root.appending(path: "train-masked.yaml"), encoding: .utf8)
-      #expect(study.contains("trials_per_arm: 10\n"))
-      try sandbox.write(study.replacing("trials_per_arm: 10\n", with: "trials_per_arm: 3\n"), to: "train-masked.yaml")
-      try run("run", "train-masked.yaml", "--output", "output")
+      let photos = dataset.appending(path: "train").path
+      try sandbox.write(
+        """
+        name: train
+        model: dinov2_small
+        weights: facebook/dinov2-small
+        trainable_layers: head
+        trials_per_arm: 5
+        evaluation: {methods: [hirescam]}
+        experiments:
+          - name: train
+            data: {folder: "\(photos)", masks: heatsweep-masks-train/masks, size: [224, 224], split: {folds: 5}}
+            arms:
+              - {name: baseline}
+              - {name: recommended, mitigation: recommended}
+              - {name: exchange, mitigation: background_exchange}
+
+        """, to: "robust.yaml")
+      try run("run", "robust.yaml", "--output", "output")
       try run("test", "output", dataset.appending(path: "truth").path)
       let tests = try JSONDecoder().decode([ExternalTest].self, from: Data(contentsOf: sandbox.file("external.json")))
       let results = try sandbox.results()
-      #expect(results.count == 9)
+      #expect(results.count == 15)
       for (arm, trials) in Dictionary(grouping: results, by: { $0.value["arm"] ?? "" }) {
         func mean(_ values: [Double]) -> Double {
           values.reduce(0, +) / Double(values.count)

@@ -216,7 +216,7 @@ def run_photographs(program, directory, task, network):
     import nature
 
     folder = nature.prepare(PHOTOGRAPHS[task], directory)
-    if not (folder / "train-masked.yaml").exists():
+    if not (folder / "heatsweep-masks-train").exists():
         subprocess.run([program, "masks", "train"], cwd=folder, check=True)
     data = "folder: train, masks: heatsweep-masks-train/masks"
     run_study(program, folder, f"{task}-{network}", network, data, "truth", "external_balanced_accuracy")

@@ -24,6 +24,9 @@ package struct DatasetSurvey: Sendable {
   /// The median longer side for the class with the smallest images, and for that with the largest ones.
   package let sides: (smallest: Int, largest: Int)
 
+  /// Whether most images have colors. Gray images do not, even if their files have three channels.
+  package let isInColor: Bool
+
   package let hasMasks: Bool
   package let hasSites: Bool
 
@@ -65,8 +68,11 @@ package struct DatasetSurvey: Sendable {
       var entry = sample[index]
       entry.mask = nil
       if case .series(let files) = entry.pixels { entry.pixels = .image(files[0]) }
-      // Photographs are decoded as small as possible, since only their size matters.
-      return Result { (entry.label, try StackReader.read(entry, reducingTo: PixelSize(rows: 1, columns: 1)).fullSize) }
+      return Result {
+        // Photographs are decoded as small as possible, since only their size and their colors matter.
+        let stack = try StackReader.read(entry, reducingTo: PixelSize(rows: 1, columns: 1))
+        return (entry.label, stack.fullSize, stack.isInColor)
+      }
     }
     // All damaged files are reported together when the study reads the images.
     let sizes = results.compactMap { try? $0.get() }
@@ -80,6 +86,7 @@ package struct DatasetSurvey: Sendable {
     let medians = Dictionary(grouping: sizes, by: \.0).values.filter { $0.count >= Self.minClassSample }
       .map { median($0.map { max($0.1.rows, $0.1.columns) }) }
     sides = (medians.min() ?? 0, medians.max() ?? 0)
+    isInColor = 2 * sizes.count(where: \.2) > sizes.count
     hasMasks = entries.contains { $0.mask != nil }
     hasSites = entries.contains { $0.site != nil }
     let classIndices = Dictionary(uniqueKeysWithValues: zip(classes, classes.indices))
@@ -105,5 +112,20 @@ package struct DatasetSurvey: Sendable {
       largeCounts[$0.label, default: 0] += 1
       return largeCounts[$0.label, default: 0] <= minClassSample
     }
+  }
+}
+
+extension PixelStack {
+  /// The difference between two channels from which a pixel has a color, as a fraction of the brightest value.
+  private static let minChroma: Float = 0.04
+
+  /// Whether a fifth of the pixels of the first slice have a color. Colored text on a scan covers far fewer.
+  fileprivate var isInColor: Bool {
+    guard channels == 3, let values = slices.first, let brightest = values.max() else { return false }
+    let coloredCount = stride(from: 0, to: values.count, by: 3).count { first in
+      let highest = max(values[first], values[first + 1], values[first + 2])
+      return highest - min(values[first], values[first + 1], values[first + 2]) > Self.minChroma * brightest
+    }
+    return 5 * coloredCount > values.count / 3
   }
 }

@@ -319,6 +319,19 @@ package struct ImageDataset: Sendable {
     return subset
   }
 
+  /// Returns some of the images with other relevant regions.
+  /// - Parameter regions: for each index, whether each pixel is relevant; `nil` for an image that keeps its mask.
+  /// - Precondition: masks do not mark the irrelevant region.
+  package func subset(_ indices: [Int], marking regions: [[Bool]?]) -> ImageDataset {
+    let value = format.hasSoftMasks ? 255 : format.segments.first { $0.region == .inside }?.value ?? 255
+    let masks = zip(indices, regions).flatMap { image, region in region?.map { $0 ? value : 0 } ?? mask(of: image) }
+    var subset = subset(indices, masks: masks, hasMask: zip(indices, regions).map { $1 != nil || hasMask[$0] })
+    if !format.regions.contains(.inside) {
+      subset.format.segments.append(Segment(value: value, name: "object", region: .inside))
+    }
+    return subset
+  }
+
   /// Returns the only image of a dataset with other contents.
   /// - Parameters:
   ///   - pixels: height x width x channels, from -1 (black) to 1 (white).

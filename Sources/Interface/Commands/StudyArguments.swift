@@ -75,11 +75,14 @@ struct StudyArgument: ParsableArguments {
   }
 
   /// The study file, which is written first if the argument is a folder of images.
-  func studyFile(draft options: StudyDraft.Options = StudyDraft.Options()) throws -> StudyFile {
-    try StudyFile(path: path(draft: options))
+  /// - Parameter withMadeMasks: whether the study of a folder is to use the masks that `heatsweep masks` has made.
+  func studyFile(
+    draft options: StudyDraft.Options = StudyDraft.Options(), withMadeMasks: Bool = true
+  ) throws -> StudyFile {
+    try StudyFile(path: path(draft: options, withMadeMasks: withMadeMasks))
   }
 
-  private func path(draft options: StudyDraft.Options) throws -> String {
+  private func path(draft options: StudyDraft.Options, withMadeMasks: Bool) throws -> String {
     let url = URL(filePath: study)
     guard FileManager.default.fileExists(atPath: study) else { return study }
     guard isFolder else {
@@ -108,55 +111,70 @@ struct StudyArgument: ParsableArguments {
       throw HeatsweepError(
         "\(study): this is the output directory of a study; to resume it, run: heatsweep run \(study.shellWord)")
     }
-    return try path(of: url, options)
+    return try path(of: url, options, masks: withMadeMasks ? MadeMasks.latest(for: url, in: .currentDirectory()) : nil)
   }
 
   /// The study file for a folder of images: the one that an earlier run wrote to the current directory, or else a new
   /// one.
-  private func path(of folder: URL, _ options: StudyDraft.Options) throws -> String {
+  private func path(of folder: URL, _ options: StudyDraft.Options, masks: MadeMasks?) throws -> String {
     let directory = URL(filePath: FileManager.default.currentDirectoryPath)
+    let (name, oldText) = nameOfStudy(for: folder, options, in: directory)
+    let path = "\(name).yaml"
+    let lacksMasks = oldText.map { masks?.areUsed(by: $0, in: directory) == false } ?? false
+    if let oldText, !StudyDraft.isUnchecked(oldText), !lacksMasks {
+      Logger.console.info("study file: \(path)")
+      return path
+    }
+    let progress = ProgressLine()
+    progress.update("Looking for images")
+    let result = Result { try StudyDraft(folder: folder, name: name, directory: directory, options: options) }
+    progress.update(nil)
+    let plain = try result.get()
+    var draft = plain
+    draft.madeMasks = masks
+    // A file that the user has changed is never replaced.
+    if let oldText, !(lacksMasks ? plain : draft).couldHaveWritten(oldText) {
+      Logger.console.info("study file: \(path)")
+      if let fields = masks?.fieldList(from: directory), lacksMasks {
+        Logger.console.warning(
+          "\(path) was edited, and does not use the masks of `heatsweep masks`; set \(fields) in `data`, or delete it")
+      }
+      return path
+    }
+    for note in draft.notes {
+      Logger.console.notice("\(note)")
+    }
+    if draft.dependsOnSurroundings { draft.surroundings = .unchecked }
+    if draft.dependsOnColumns { draft.group = .unchecked }
+    if draft.dependsOnSurroundings || draft.dependsOnColumns {
+      let images = try images(of: draft, path: path)
+      if draft.dependsOnSurroundings { draft.surroundings = surroundings(in: images) }
+      if draft.dependsOnColumns { draft.group = group(in: images) }
+    }
+    try DurableFile.write(Data(draft.text.utf8), to: path)
+    let subject = masks == nil ? "these images" : "these images and the masks of `heatsweep masks`"
+    Logger.console.info("study file: \(path), written for \(subject); it explains how to continue")
+    return path
+  }
+
+  /// Returns the name of a folder's study, and the text of its file; `nil` if it has no file yet.
+  private func nameOfStudy(
+    for folder: URL, _ options: StudyDraft.Options, in directory: URL
+  ) -> (name: String, text: String?) {
     let folderName = StudyDraft.name(of: folder)
     let heading = StudyDraft.heading(of: folder, directory, options)
     var name = folderName
     var number = 1
-    var uncheckedText: String?
     while FileManager.default.fileExists(atPath: "\(name).yaml") {
       if let text = try? String(contentsOfFile: "\(name).yaml", encoding: .utf8), text.hasPrefix(heading) {
-        guard !StudyDraft.isUnchecked(text) else {
-          uncheckedText = text
-          break
-        }
-        Logger.console.info("study file: \(name).yaml")
-        return "\(name).yaml"
+        return (name, text)
       }
       // This file is for another folder, or the user wrote it. The study gets the same name, at most 40 characters, and
       // its own output directory.
       number += 1
       name = "\(folderName.prefix(36))-\(number)"
     }
-    let progress = ProgressLine()
-    progress.update("Looking for images")
-    let result = Result { try StudyDraft(folder: folder, name: name, directory: directory, options: options) }
-    progress.update(nil)
-    var draft = try result.get()
-    if draft.dependsOnSurroundings { draft.surroundings = .unchecked }
-    if draft.dependsOnColumns { draft.group = .unchecked }
-    // A file that the user has changed is never replaced.
-    if let uncheckedText, uncheckedText != draft.text {
-      Logger.console.info("study file: \(name).yaml")
-      return "\(name).yaml"
-    }
-    for note in draft.notes {
-      Logger.console.notice("\(note)")
-    }
-    if draft.dependsOnSurroundings || draft.dependsOnColumns {
-      let images = try images(of: draft, path: "\(name).yaml")
-      if draft.dependsOnSurroundings { draft.surroundings = surroundings(in: images) }
-      if draft.dependsOnColumns { draft.group = group(in: images) }
-    }
-    try DurableFile.write(Data(draft.text.utf8), to: "\(name).yaml")
-    Logger.console.info("study file: \(name).yaml, written for these images; it explains how to continue")
-    return "\(name).yaml"
+    return (name, nil)
   }
 
   /// Prepares the images, which the study then finds in the cache. If the download fails or the user interrupts it, no

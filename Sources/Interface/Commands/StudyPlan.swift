@@ -25,7 +25,22 @@ extension Study {
     let usedCores = min(cores, trials.count)
     let time = "roughly \((totalSeconds / Double(usedCores)).roughDuration) on \(usedCores.counted("core"))"
     let heading = "Plan: \((rows.count - 1).counted("arm")), \(trials.count.counted("trial")), \(time) of this machine"
-    return [heading, ""] + TextTable(rows, textColumns: 3).lines
+    let cacheLines = cacheWarning(for: trialsByArm.values.map { $0[0] }).map { ["", "warning: \($0)"] } ?? []
+    return [heading, ""] + TextTable(rows, textColumns: 3).lines + cacheLines
+  }
+
+  /// Returns a warning if the estimate assumes stored features that exceed the default limit of the cache.
+  private func cacheWarning(for trials: [Trial]) -> String? {
+    let sizes = trials.filter { $0.featurePlan != .recomputed && $0.arm.isPretrained }.map { trial in
+      let counts = trial.experiment.images
+      return 4 * trial.trainedNetwork.featureShape.count * (counts.training + counts.validation + counts.test)
+    }
+    guard let bytes = sizes.max(), bytes > FeatureCache.defaultMaxBytes else { return nil }
+    let gigabytes = bytes / 1_000_000_000 + 1
+    return """
+      this time needs \(gigabytes) GB for the features of the images. Give `run` the option --cache-limit \
+      \(gigabytes), or they are computed again in each epoch, which takes many times as long
+      """
   }
 }
 

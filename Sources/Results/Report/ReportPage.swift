@@ -13,10 +13,10 @@ extension StudyReport {
     // Only the gallery's heatmaps have a rank.
     let examples = pictures == .none ? [] : examples.filter { pictures == .all || $0.rank == nil }
     let maps = analysis.experiments.map {
-      HeatmapFigures($0, images: pictures == .none ? [] : images, examples: examples)
+      HeatmapFigures($0, images: pictures == .none ? [] : images, examples: examples, regions: regions)
     }
     let conclusions: [Section?] = [
-      bestSection, verdictSection, columnFindingSection, nextStepSection,
+      bestSection, try foundRegionSection(maps), verdictSection, columnFindingSection, nextStepSection,
       list("caveats", "Caveats", style: .warning, caveats), settingsSection, try findingSection(maps),
       otherVerdictsSection, replicationSection,
     ]

@@ -45,11 +45,11 @@ package struct MaskFiles {
   }
 
   /// - Parameter region: returns whether each pixel of an image is marked.
-  /// - Returns: the images for a derived study, and the number of images with marked pixels.
+  /// - Returns: the files that a study reads, and the number of images with marked pixels.
   /// - Throws: `HeatsweepError` or `ImageFileError` that names the file.
   package func write(
-    region: (DatasetSplit, Int) -> [Bool], report: (String) -> Void = { _ in }
-  ) throws -> (data: DerivedStudy.Data, markedCount: Int) {
+    region: (DatasetSplit, Int) throws -> [Bool], report: (String) -> Void = { _ in }
+  ) throws -> (files: MadeMasks.Files, markedCount: Int) {
     var markedCount = 0
     var annotations = COCOAnnotations(category: marksObjects ? "object" : "irrelevant")
     var header = ["image", "mask", "label", "split"]
@@ -62,8 +62,10 @@ package struct MaskFiles {
         report("Writing masks: \(table.count - 1) of \(sets.imageCount)")
         // All cores write masks, since large photographs take long to compress.
         let written = Threads.map(min(64, images.count - start)) { position in
-          let item = item(split, start + position, region(split, start + position))
-          return Result { (item, try write(item, of: images)) }
+          Result {
+            let item = item(split, start + position, try region(split, start + position))
+            return (item, try write(item, of: images))
+          }
         }
         for result in written {
           let (item, (size, marked)) = try result.get()
@@ -72,25 +74,30 @@ package struct MaskFiles {
           let label = images.className(of: item.index)
           let group = images.format.groups.map { [$0[images.groupIndices[item.index]]] } ?? []
           table.append(
-            CSVWriter.line(["images/\(item.name).png", "masks/\(item.name).png", label, split.rawValue] + group))
+            CSVWriter.line(["images/\(item.name).png", "\(folder)/\(item.name).png", label, split.rawValue] + group))
         }
       }
     }
     let encoder = JSONEncoder.stable
     encoder.keyEncodingStrategy = .convertToSnakeCase
     try DurableFile.write(try encoder.encode(annotations), to: directory.appending(path: "annotations.json").path)
-    let values = marksObjects ? [] : oldValues + [Self.value]
     guard files == nil else {
-      return (.masks(folder: directory.appending(path: "masks").path, values: values), markedCount)
+      return (.folder(directory.appending(path: folder).standardizedFileURL.path), markedCount)
     }
-    let path = directory.appending(path: "images.csv").path
+    let path = directory.appending(path: "images.csv").standardizedFileURL.path
     try DurableFile.write(Data(table.joined().utf8), to: path)
-    return (.table(path: path, values: values), markedCount)
+    return (.table(path), markedCount)
   }
+
+  /// The mask values of irrelevant regions; empty if the masks mark objects.
+  package var irrelevantValues: [UInt8] { marksObjects ? [] : oldValues + [Self.value] }
+
+  /// The name of the folder of masks. A study of objects must not read masks of something else under the same name.
+  package var folder: String { marksObjects ? "masks" : "irrelevant-masks" }
 
   /// An image with its mask, before it is written.
   private struct Item {
-    /// The path of the mask relative to the folder `masks`, without extension.
+    /// The path of the mask relative to `folder`, without extension.
     var name: String
 
     /// The file of the image; `nil` if the image is written too.
@@ -131,7 +138,7 @@ package struct MaskFiles {
     }
     let turned = turn.apply(to: item.mask, rows: preparedSize.rows, columns: preparedSize.columns)
     let mask = NearestResize.resize(turned, from: turn.swapsAxes ? preparedSize.transposed : preparedSize, to: size)
-    try write(mask, size, .gray, to: "masks/\(item.name).png")
+    try write(mask, size, .gray, to: "\(folder)/\(item.name).png")
     return (size, COCOAnnotations.Region(Self.value, in: mask, size))
   }
 

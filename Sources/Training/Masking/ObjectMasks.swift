@@ -1,12 +1,13 @@
 import Autodiff
 import DatasetSources
 import Images
+import Mitigations
 import Networks
 
-/// Masks of the objects in images, without any annotation.
+/// Masks of the objects in images: the maps of a locator, whose outlines are moved to the edges in the image.
 ///
-/// The transformer attends to the object, in coarse spots. A classifier of patches, trained on those with the most and
-/// the least attention, completes them to whole objects. Clicks of a person teach it what is meant instead.
+/// The locator learns from the masks and boxes of the dataset, or else from the attention of the transformer. Clicks of
+/// a person teach it what is meant instead.
 package struct ObjectMasks: Sendable {
   /// A position in an image that the user has marked as the object, or as its surroundings.
   package struct Click: Codable, Sendable, Equatable {
@@ -29,78 +30,82 @@ package struct ObjectMasks: Sendable {
     }
   }
 
-  private static let attendedFraction = 0.1
-
   /// The radius of the windows in which edges are found, in patches.
   private static let edgeRadius = 1.4
 
   /// The size below which regions are removed, in patches.
   private static let minArea = 0.75
 
+  /// The penalty on the squared weights, per channel of the features, beside the sum of the losses, in which a click
+  /// has the weight 1. With an eighth of it, thirty clicks gave worse masks of pedestrians.
+  private static let clickPenalty: Float = 0.08
+
   private let features: PatchFeatures
-  private let classifier: PatchClassifier
+  private let marksObjects: Bool
 
-  /// An offset that is added to the scores, since what is next to an object attracts attention as well.
-  private let offset: Float
+  /// What the locator learns from besides the clicks.
+  private let examples: CellExamples
 
+  private var locator: RegionLocator
+
+  /// Creates the masks without clicks.
   /// - Parameter marksObjects: if `false`, clicks mark something else, and nothing is marked without them.
-  package init(_ features: PatchFeatures, clicks: [Click] = [], marksObjects: Bool = true) {
+  /// - Throws: `FileError` if the features cannot be read.
+  package init(_ features: PatchFeatures, marksObjects: Bool = true) throws {
+    let fit = LocatorFit(features.network, sets: features.sets, maskFraction: 1, seed: 0, batch: features.batch)
+    let training = features.sets.training
+    let hasObjectMasks = !training.format.masksMarkIrrelevantRegion && training.hasMask.contains(true)
+    let found = try hasObjectMasks ? fit.maskExamples() : fit.attentionExamples()
     self.features = features
-    let clicked = clicks.map { click in
-      let row = min(Int(click.row * Double(features.rows)), features.rows - 1)
-      let column = min(Int(click.column * Double(features.columns)), features.columns - 1)
-      return PatchClassifier.Example(
-        patch: click.image * features.patchesPerImage + row * features.columns + column, isPositive: click.isObject,
-        weight: 1)
-    }
-    var examples = Self.attentionExamples(features, ignored: clicks.isEmpty ? 0.3 : 0.5)
+    self.marksObjects = marksObjects
     // A patch is rarely what models must ignore.
-    if !marksObjects {
-      for index in examples.indices {
-        examples[index].isPositive = false
-      }
-    }
-    if !clicks.isEmpty {
-      // The first clicks change good masks little, and thirty suffice to teach something else.
-      let totalWeight: Double = marksObjects ? max(300 / Double(clicks.count), 10) : 2
-      let weight = totalWeight / Double(examples.count)
-      for index in examples.indices {
-        examples[index].weight = weight
-      }
-    }
-    classifier = PatchClassifier(features, examples + clicked, penalty: clicks.isEmpty ? 1 : 0.1)
-    offset = clicks.isEmpty ? -0.25 : 0
+    examples = marksObjects ? found : found.asBackground
+    locator = RegionLocator(features.network, learning: examples, penalty: LocatorFit.penalty)
   }
 
-  /// The patches with the most and the least attention.
-  /// - Parameter ignored: the fraction that counts as surroundings. Without clicks, a large one would spoil large
-  ///   objects.
-  private static func attentionExamples(_ features: PatchFeatures, ignored: Double) -> [PatchClassifier.Example] {
-    let count = features.patchesPerImage
-    return features.attention.sorted { $0.key < $1.key }.flatMap { image, attention -> [PatchClassifier.Example] in
-      let patches = attention.indices.sorted { attention[$0] > attention[$1] }.map { image * count + $0 }
-      let mostAttended = patches.prefix(Int(attendedFraction * Double(count)))
-      let leastAttended = patches.suffix(Int(ignored * Double(count)))
-      return mostAttended.map { PatchClassifier.Example(patch: $0, isPositive: true, weight: 1) }
-        + leastAttended.map { PatchClassifier.Example(patch: $0, isPositive: false, weight: 1) }
+  /// Returns the masks after some clicks, which replace all earlier ones.
+  /// - Throws: `FileError` if the features cannot be read.
+  package func corrected(by clicks: [Click]) throws -> ObjectMasks {
+    var masks = self
+    let network = features.network
+    guard !clicks.isEmpty, let inputIndex = network.locatorInputIndex else {
+      masks.locator = RegionLocator(network, learning: examples, penalty: LocatorFit.penalty)
+      return masks
     }
+    // The first clicks change good masks little, and thirty suffice to teach something else.
+    let otherWeight: Float = marksObjects ? max(300 / Float(clicks.count), 10) : 2
+    let totalWeight = otherWeight + Float(clicks.count)
+    // The weights are scaled to a mean of 1, since the loss is a mean over the cells.
+    let clickWeight = Float(examples.count + clicks.count) / totalWeight
+    var all = examples.weighted(by: clickWeight * otherWeight / Float(examples.count))
+    let regionCount = MaskRegions(features.sets.training.format).count
+    for click in clicks {
+      let map = try features.batch(at: [click.image]).output(of: inputIndex, in: network)
+      let row = min(Int(click.row * Double(map.shape[1])), map.shape[1] - 1)
+      let column = min(Int(click.column * Double(map.shape[2])), map.shape[2] - 1)
+      let first = (row * map.shape[2] + column) * map.shape[3]
+      let regions = [Float](repeating: click.isObject ? clickWeight / Float(regionCount) : 0, count: regionCount)
+      all.append(map.array[first..<first + map.shape[3]], target: [click.isObject ? 0 : clickWeight] + regions)
+    }
+    let penalty = Self.clickPenalty * Float(network.network.layers[inputIndex].shape[2]) / totalWeight
+    masks.locator = RegionLocator(network, learning: all, penalty: penalty)
+    return masks
   }
 
-  /// Whether each pixel of an image belongs to the object.
-  /// - Parameters:
-  ///   - position: the position of the image in the patch features.
-  ///   - pixels: height x width x channels, from -1 (black) to 1 (white).
-  package func mask(_ position: Int, _ pixels: [Float], _ format: ImageFormat) -> [Bool] {
+  /// Returns whether each pixel of an image belongs to the object, height x width.
+  /// - Parameter position: see `ImageSets.positions(of:)`.
+  /// - Throws: `FileError` if the features cannot be read.
+  package func mask(at position: Int) throws -> [Bool] {
+    let image = features.sets.image(at: position)
+    let format = image.format
     let size = PixelSize(rows: format.height, columns: format.width)
-    let first = position * features.patchesPerImage
-    let scores = (first..<first + features.patchesPerImage).map {
-      // Beyond this range, a score says nothing about the position of edges.
-      min(max(classifier.score(features.features(ofPatch: $0)) + offset, -6), 6)
-    }
-    let grid = PixelSize(rows: features.rows, columns: features.columns)
+    let predicted = try locator.maps(in: features.batch(at: [position]))[0]
+    // Beyond this range, the log-odds say nothing about the position of edges.
+    let scores = predicted.logOdds.map { min(max($0, -6), 6) }
+    let grid = PixelSize(rows: predicted.geometry.rows.cellCount, columns: predicted.geometry.columns.cellCount)
     let patchSide = Double(size.rows) / Double(grid.rows)
     let filter = GuidedFilter(
-      pixels, channels: pixels.count / format.pixelsPerImage, size: size,
+      image.pixels(of: 0, channels: format.channels), channels: format.channels, size: size,
       radius: max(Int(Self.edgeRadius * patchSide), 1), smoothing: 1e-3)
     let map = filter(scores.resized(from: grid, to: size))
     return map.map { $0 > 0 }.withoutSpecks(size, minArea: Int(Self.minArea * patchSide * patchSide))

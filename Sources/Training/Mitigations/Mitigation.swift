@@ -91,6 +91,7 @@ package enum MitigationInput: Sendable {
 
 /// An annotation of a dataset without which a mitigation cannot work.
 package enum MitigationRequirement: Sendable {
+  /// Masks, or a pretrained network whose attention finds the objects.
   case masks
 
   /// Images in which the shortcut is absent or misleads.
@@ -150,8 +151,8 @@ package protocol UntrainedModel {
   /// The test images, after the steps so far. They may only serve to choose a locator that has not seen them.
   var testImages: ImageDataset { get }
 
-  /// Returns a locator on the initial layers of the network, which is fitted to the masks of the images after the steps
-  /// so far. On pretrained layers, all folds and arms share it.
+  /// Returns a locator on the initial layers of the network, which is fitted to the images after the steps so far.
+  /// On pretrained layers, all folds and arms share it.
   /// - Parameter maskFraction: see `MitigationSettings.maskFraction`.
   func locator(maskFraction: Double) throws -> RegionLocator
 

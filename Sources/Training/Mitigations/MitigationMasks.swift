@@ -7,6 +7,8 @@ import Synchronization
 
 /// The masks that the mitigation uses for the training images, in the resolution of the attribution map. The penalty of
 /// a cell of the map is the fraction of its area outside the mask, 0...1.
+///
+/// An image without a mask gets its predicted region instead, if it has one.
 package struct MitigationMasks: Sendable {
   private let kind: MaskKind
 
@@ -24,11 +26,17 @@ package struct MitigationMasks: Sendable {
   /// The image whose mask each image gets with `MaskKind.shuffled`.
   private let shuffledSources: [Int]
 
-  /// Whether the mask of each image exists and is used.
-  private let isUsed: [Bool]
+  /// The predicted map of each image, or `nil` if it has none; empty if no image has one.
+  private let predictedMaps: [RegionMap?]
 
-  /// The indices of all images whose mask exists and is used.
-  let imagesWithMask: [Int]
+  /// Identifies the predicted regions; empty without any.
+  private let regionDigest: String
+
+  /// Whether each image has a mask that is used, or a predicted region.
+  package let isUsed: [Bool]
+
+  /// The indices of these images.
+  private let imagesWithMask: [Int]
 
   // These lists of images are grouped by fold. An image is mixed only with images of its own fold, so that the result
   // suits all models of a cross-validation.
@@ -48,34 +56,64 @@ package struct MitigationMasks: Sendable {
   fileprivate struct PenaltyKey: Hashable {
     let kind: MaskKind
     let seed: UInt64
+    let regionDigest: String
     let geometry: MapGeometry
   }
 
   /// The maximum number of cells that are cached. Larger maps are computed again for each step.
   private static let maxCachedCells = 16_000_000
 
-  /// - Parameter fraction: the fraction of the masks that are used. A larger one includes the masks of a smaller one.
-  package init(_ kind: MaskKind, of images: ImageDataset, fraction: Double = 1, seed: UInt64, cache: Cache) {
+  /// - Parameters:
+  ///   - fraction: the fraction of the masks that are used. A larger one includes the masks of a smaller one.
+  ///   - predicted: the predicted regions of the dataset, and the position of each image in it.
+  package init(
+    _ kind: MaskKind, of images: ImageDataset, fraction: Double = 1,
+    predicted: (regions: PredictedRegions, positions: [Int])? = nil, seed: UInt64, cache: Cache
+  ) {
     self.kind = kind
     self.images = images
     self.cache = cache
     imageSeed = seed
     self.seed = RandomGenerator.derive(seed, "masks", kind.rawValue)
     shuffledSources = Self.shuffledSources(count: images.count, seed: self.seed)
-    var isUsed = images.hasMask
-    if fraction < 1 {
-      var random = RandomGenerator(seed: RandomGenerator.derive(seed, "known masks"))
-      let order = random.permutation(of: isUsed.count).filter { images.hasMask[$0] }
-      for image in order.dropFirst(Int((fraction * Double(order.count)).rounded())) {
-        isUsed[image] = false
-      }
+    let maps = predicted.map { regions, positions in positions.map { regions[$0] } } ?? []
+    predictedMaps = maps
+    regionDigest = predicted?.regions.digest ?? ""
+
+    func isPredicted(_ image: Int) -> Bool {
+      !maps.isEmpty && maps[image] != nil
     }
+
+    let isUsed = Self.usedMasks(of: images, fraction: fraction, seed: seed).enumerated().map { $1 || isPredicted($0) }
     self.isUsed = isUsed
     imagesWithMask = isUsed.indices.filter { isUsed[$0] }
     let fold = images.fold(of:)
     imagesWithMaskByFold = Dictionary(grouping: imagesWithMask, by: fold)
-    imagesWithIrrelevantRegion = imagesWithMaskByFold.mapValues { $0.filter(images.hasIrrelevantPixels) }
+    imagesWithIrrelevantRegion = imagesWithMaskByFold.mapValues { members in
+      members.filter { isPredicted($0) || images.hasIrrelevantPixels($0) }
+    }
     allImages = Dictionary(grouping: isUsed.indices, by: fold)
+  }
+
+  /// Returns whether each image has a mask that is among a random fraction of all masks.
+  static func usedMasks(of images: ImageDataset, fraction: Double, seed: UInt64) -> [Bool] {
+    var isUsed = images.hasMask
+    guard fraction < 1 else { return isUsed }
+    var random = RandomGenerator(seed: RandomGenerator.derive(seed, "known masks"))
+    let order = random.permutation(of: isUsed.count).filter { images.hasMask[$0] }
+    for image in order.dropFirst(Int((fraction * Double(order.count)).rounded())) {
+      isUsed[image] = false
+    }
+    return isUsed
+  }
+
+  package var hasPredictedRegions: Bool { !predictedMaps.isEmpty }
+
+  /// Returns some images, whose masks are their predicted regions if they have any.
+  package func maskedImages(_ indices: [Int]) -> ImageDataset {
+    guard hasPredictedRegions else { return images.subset(indices) }
+    let regions = indices.map { predictedMaps[$0].map { RegionMap.likeliestRegion(in: $0.probabilities) } }
+    return images.subset(indices, marking: regions)
   }
 
   /// Whether any image has a mask that is used.
@@ -116,8 +154,8 @@ package struct MitigationMasks: Sendable {
   }
 
   /// Whether each pixel of a training image is irrelevant according to the mask that the loss uses.
-  func irrelevantPixels(of image: Int) -> [Bool] {
-    pixelPenalties(maskOf: source(of: image), in: images, for: image).map(Self.isIrrelevant)
+  package func irrelevantPixels(of image: Int) -> [Bool] {
+    pixelPenalties(maskOf: 0, in: maskedImages([source(of: image)]), for: image).map(Self.isIrrelevant)
   }
 
   /// Soft masks are cut at half if a pixel has to be either relevant or not.
@@ -167,7 +205,7 @@ package struct MitigationMasks: Sendable {
 
   /// The appearance of an image's relevant region.
   func appearance(of image: Int, channels: Int) -> Appearance {
-    let key = "\(kind) \(seed) \(channels) \(image)"
+    let key = "\(kind) \(seed) \(regionDigest) \(channels) \(image)"
     if let cached = cache.appearances.withLock({ $0[key] }) { return cached }
     let (pixels, region) = region(of: image, channels: channels)
     let appearance = ImageDetails(pixels, width: images.format.width, channels: channels, ignoring: region).appearance
@@ -182,9 +220,9 @@ package struct MitigationMasks: Sendable {
 
   /// The penalty of each map cell of a training image without augmentation.
   fileprivate func penalties(for image: Int, _ geometry: MapGeometry) -> [Float] {
-    let key = PenaltyKey(kind: kind, seed: seed, geometry: geometry)
+    let key = PenaltyKey(kind: kind, seed: seed, regionDigest: regionDigest, geometry: geometry)
     if let cached = cache.penalties.withLock({ $0[key]?[image] }) { return cached }
-    let cells = penalties(maskOf: source(of: image), in: images, for: image, geometry)
+    let cells = penalties(maskOf: 0, in: maskedImages([source(of: image)]), for: image, geometry)
     if cells.count * images.count <= Self.maxCachedCells {
       cache.penalties.withLock { $0[key, default: [:]][image] = cells }
     }

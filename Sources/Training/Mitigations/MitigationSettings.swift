@@ -61,6 +61,11 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   /// The mitigation with these settings.
   package var implementation: any Mitigation { type.make(self) }
 
+  /// Whether the mitigation uses the masks of a batch, so that it gets predicted regions for images without one.
+  package var takesPredictedRegions: Bool {
+    !type.predictsRegions && mask != .whole && (implementation.requirement == .masks || fill != nil)
+  }
+
   /// The method whose maps the loss changes: an activation map or the input gradient; `nil` for other mitigations.
   package var optimizedMethod: AttributionMethodKind? {
     if type.usesActivationMaps { return method }

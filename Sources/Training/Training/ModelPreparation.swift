@@ -30,7 +30,47 @@ struct ModelPreparation {
     for mitigation in trial.arm.mitigations {
       try mitigation.implementation.willBeginTraining(&self)
     }
+    for mitigation in trial.arm.mitigations where mitigation.takesPredictedRegions {
+      let fraction = mitigation.maskFraction
+      trialImages.predictedRegions[fraction] = try predictedRegions(maskFraction: fraction)
+    }
     try standardizeCells()
+  }
+
+  /// Returns the regions of the images without a mask; `nil` if there are none, or if no locator can find them.
+  private func predictedRegions(maskFraction: Double) throws -> PredictedRegions? {
+    let sets = trialImages.sets
+    guard trial.arm.canLocate(with: trial.backbone, in: sets.training.format) else { return nil }
+    let positions = sets.positionsWithoutRegion(maskFraction: maskFraction, seed: trial.imageSeed)
+    guard !positions.isEmpty else { return nil }
+    let locator = try locator(maskFraction: maskFraction)
+    return try featureCache.shared("regions \(locatorKey(maskFraction: maskFraction))") {
+      try PredictedRegions(of: positions, by: locator) { try features.batch(at: $0, of: sets, after: steps) }
+    }
+  }
+
+  /// The predicted regions of one of the mitigations; `nil` if they all use the masks as they are.
+  var predictedRegions: PredictedRegions? { trialImages.predictedRegions.max { $0.key < $1.key }?.value }
+
+  /// What the surroundings of the predicted regions say about the classes; `nil` if the dataset has masks, or without
+  /// such regions.
+  var surroundings: Surroundings? {
+    guard let regions = predictedRegions, trialImages.training.format.segments.isEmpty else { return nil }
+    let sets = trial.fold == nil ? trialImages.sets : trialImages.original.trainingWithAll
+    let masks = MitigationMasks(
+      .inside, of: sets.training, predicted: (regions, sets.positions(of: .training)), seed: trial.imageSeed,
+      cache: MitigationMasks.Cache())
+    return RelatedObjects(masks).surroundings
+  }
+
+  /// Returns a text that identifies a locator on pretrained layers.
+  private func locatorKey(maskFraction: Double) -> String {
+    let backbone = trial.backbone
+    let parts = [
+      backbone.identity, "\(backbone.featureLayerIndex)", trial.arm.weights?.digest ?? "",
+      trialImages.sets.original.digest, "\(trial.imageSeed) \(maskFraction)",
+    ]
+    return parts.joined(separator: " ")
   }
 
   /// The standard deviation of the inputs of an additive head. With 1, its logits grow too slowly, since they are means
@@ -124,13 +164,10 @@ extension ModelPreparation: UntrainedModel {
       try locatorFit(weights: weights, areFrozen: true, maskFraction: maskFraction)
     }
 
-    guard let file = trial.arm.weights else { return try fit().locator() }
-    let backbone = trial.backbone
-    let key = [
-      "locator", backbone.identity, "\(backbone.featureLayerIndex)", file.digest, trialImages.sets.original.digest,
-      "\(trial.imageSeed) \(maskFraction)",
-    ]
-    return try featureCache.shared(key.joined(separator: " ")) { try fit().crossFittedLocator() }
+    guard isPretrained else { return try fit().locator() }
+    return try featureCache.shared("locator \(locatorKey(maskFraction: maskFraction))") {
+      try fit().crossFittedLocator()
+    }
   }
 
   mutating func setInitialWeights(_ others: [String: Tensor]) {

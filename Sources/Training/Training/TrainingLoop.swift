@@ -45,7 +45,7 @@ struct TrainingLoop {
   /// Returns a loop with other settings and images, which neither reports, saves nor validates its epochs.
   func with(_ trial: Trial, images: ImageSets) -> TrainingLoop {
     var loop = TrainingLoop(
-      trial: trial, images: TrialImages(images, separatingCounterexamples: false), featureCache: featureCache,
+      trial: trial, images: self.images.replacingSets(by: images), featureCache: featureCache,
       reporter: ProgressReporter(isCancelled: reporter.isCancelled))
     loop.isRecorded = false
     return loop
@@ -96,7 +96,7 @@ struct TrainingLoop {
     let features = try reporter.computingFeatures(for: imageTitle) { progress in
       if split == .training && plan == .storedForChangedImages {
         try featureCache.featuresOfChangedImages(
-          for: trial, in: images.sets, network: network, parameters: parameters, forHead: forHead, progress: progress)
+          for: trial, in: images, network: network, parameters: parameters, forHead: forHead, progress: progress)
       } else {
         try featureCache.features(
           of: split, in: images.sets, network: network, parameters: parameters, isShared: trial.arm.isPretrained,

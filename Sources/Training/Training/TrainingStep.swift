@@ -136,7 +136,7 @@ struct TrainingStep {
 
   private func forwardPass(_ parameters: Parameters, _ batch: [Int], epoch: Int, step: Int) throws -> ForwardPass {
     // `deviceAugmentation` changes the images later.
-    let augmented = deviceAugmentation == nil ? augmented(batch, as: batch, epoch: epoch) : nil
+    let augmented = deviceAugmentation == nil ? augmented(batch, epoch: epoch) : nil
     let active: [MaskedMitigation] = mitigations(in: epoch).map {
       ($0, masks(of: batch, $0.masks, augmented: augmented, epoch: epoch))
     }
@@ -172,9 +172,9 @@ struct TrainingStep {
     return batch.map { $0 + version * trainingImages.count }
   }
 
-  /// Returns images with the random transforms of the images of a batch; `nil` without augmentation.
-  private func augmented(_ images: [Int], as batch: [Int], epoch: Int) -> ImageDataset? {
-    augmentation?.apply(to: trainingImages, images, seeds: augmentationSeeds(batch, epoch: epoch))
+  /// Returns the images of a batch with their random transforms; `nil` without augmentation.
+  private func augmented(_ batch: [Int], epoch: Int) -> ImageDataset? {
+    augmentation?.apply(to: trainingImages, batch, seeds: augmentationSeeds(batch, epoch: epoch))
   }
 
   /// - Parameter images: the batch, if it was augmented in main memory.
@@ -183,11 +183,10 @@ struct TrainingStep {
   {
     // With `MaskKind.shuffled`, these are other images. Their masks need the transforms of the images that get them.
     let sources = masks.sources(of: batch)
-    guard let images else {
-      let seeds = augmentationSeeds(batch, epoch: epoch)
-      return masks.masks(of: batch, augmented: augmentation?.applyToMasks(of: trainingImages, sources, seeds: seeds))
-    }
-    return masks.masks(of: batch, augmented: sources == batch ? images : augmented(sources, as: batch, epoch: epoch))
+    if let images, sources == batch, !masks.hasPredictedRegions { return masks.masks(of: batch, augmented: images) }
+    let augmented = augmentation?.applyToMasks(
+      of: masks.maskedImages(sources), Array(batch.indices), seeds: augmentationSeeds(batch, epoch: epoch))
+    return masks.masks(of: batch, augmented: augmented)
   }
 
   private func augmentationSeeds(_ batch: [Int], epoch: Int) -> [UInt64] {
@@ -207,7 +206,7 @@ struct TrainingStep {
     func originalPixels(at position: Int) -> [Float] {
       guard !isInMainMemory else { return Array(original[position * imageSize..<(position + 1) * imageSize]) }
       let image = batch[position]
-      return augmented([image], as: [image], epoch: epoch)?.pixels(of: 0, channels: channels)
+      return augmented([image], epoch: epoch)?.pixels(of: 0, channels: channels)
         ?? trainingImages.pixels(of: image, channels: channels)
     }
 
@@ -245,14 +244,15 @@ extension TrainingStep {
   /// The images are sorted by their contents before they are changed, so that labels and the order of the dataset do
   /// not affect the random choices. The split or the folds do: they say which images may be mixed.
   static func changedImages(
-    for trial: Trial, network: Network, sets: ImageSets
+    for trial: Trial, network: Network, images: TrialImages
   ) -> (source: FeatureSource, indices: [Int]) {
+    let sets = images.sets
     var sharedTrial = trial
     sharedTrial.seed = trial.imageSeed
     let ownPositions = sets.positions(of: .training)
     let positions = trial.fold == nil ? ownPositions : DatasetSplit.allCases.flatMap(sets.original.positions(of:))
     let sorted = positions.map { (position: $0, key: contentKey(ofImageAt: $0, in: sets)) }.sorted { $0.key < $1.key }
-    let sources = TrialImages(sets.training(on: sorted.map(\.position)), separatingCounterexamples: false)
+    let sources = images.replacingSets(by: sets.training(on: sorted.map(\.position)))
     // The step is safe to share: features are computed by one thread at a time.
     nonisolated(unsafe) let step = TrainingStep(
       trial: sharedTrial, network: network, images: sources, input: ModelInput(sources.training))
@@ -266,6 +266,7 @@ extension TrainingStep {
     hash.update((try? JSONEncoder.stable.encode(format)) ?? Data())
     hash.update((try? JSONEncoder.stable.encode(trial.arm.mitigationsWithoutAdjustment)) ?? Data())
     hash.update(sorted.map(\.key).joined(separator: "\n"))
+    hash.update(images.predictedRegions.values.map(\.digest).sorted().joined())
     let source = FeatureSource(
       name: "changed \(hash.hexDigest) \(trial.imageSeed) \(versions)", imageCount: versions * training.count
     ) { indices in

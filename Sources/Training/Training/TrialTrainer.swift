@@ -63,7 +63,7 @@ package struct TrialTrainer {
       model.noveltyDetector = try NoveltyFitting(
         trial: trial, images: images, features: features, isCancelled: isCancelled
       ).detector(for: model)
-      result = try test(model, features, shared)
+      result = try test(model, features, shared, preparation: runs[0].preparation)
       result.testedEpoch = trial.arm.keptEpoch(of: runs[0].state.epochs).map { $0 + 1 }
       let refitSeconds = runs.trainingSeconds - trainingSeconds
       runs[0].state.evaluationSeconds += max((ContinuousClock.now - start) / .seconds(1) - refitSeconds, 0)
@@ -148,7 +148,7 @@ package struct TrialTrainer {
 
   /// Tests the model, and saves it and its example heatmaps.
   private func test(
-    _ model: TrainedModel, _ features: StoredFeatures, _ shared: SharedEvaluation?
+    _ model: TrainedModel, _ features: StoredFeatures, _ shared: SharedEvaluation?, preparation: ModelPreparation
   ) throws -> TrialResult {
     var tester = Tester(
       model, classificationLoss: trial.arm.classificationLoss.loss(), evaluation: trial.experiment.evaluation,
@@ -160,7 +160,9 @@ package struct TrialTrainer {
     if result.robustness?.robustAccuracy != nil, let reason = RelatedObjects.unreliability(in: images.sets) {
       result.robustness?.limitToUpperBound(because: reason)
     }
-    let examples = try tester.examples(of: result, test)
+    // The result is the same for all models of an arm.
+    if trial.replicate == 0 { result.surroundings = preparation.surroundings }
+    let examples = try tester.examples(of: result, test, locator: preparation.predictedRegions?.locator)
     // Errors of the device are checked first, since the results of a failed device would look like a divergence.
     try DefaultDevice.current?.throwPendingError()
     guard result.hasFiniteLosses else { throw Divergence(reason: "the loss on the test images is not finite") }

@@ -29,6 +29,25 @@ extension Network {
     return Attention(layerIndices: indices, grid: grid, geometry: geometry)
   }
 
+  /// Whether the network has attention among the cells that a locator takes.
+  package var attendsToLocatorCells: Bool {
+    guard let grid = attention?.grid, let cells = (try? throughFeatureMap())?.layers.last?.shape else { return false }
+    return cells[0] == grid.rows && cells[1] == grid.columns
+  }
+
+  /// Returns the attention that each cell gets in the last block, summed over the heads: batch x cells. It is that of
+  /// the class token or, without one, the sum over all tokens.
+  /// - Precondition: the network has `attention`.
+  package func lastAttention(_ images: Tensor, _ parameters: Parameters) -> [[Float]] {
+    guard let attention, let last = attention.layerIndices.last else { preconditionFailure("\(name) has no attention") }
+    let tokens = attention.grid.positionCount
+    let leadingTokens = attention.grid.leadingTokens
+    let all = output(of: last, images, parameters)
+    let weights = all.reshaped([images.shape[0], layers[last].shape.count / (tokens * tokens), tokens, tokens])
+    let sums = (leadingTokens > 0 ? weights.sliced(0..<1, axis: 2) : weights).sum(axes: [1, 2]).array
+    return stride(from: 0, to: sums.count, by: tokens).map { Array(sums[$0 + leadingTokens..<$0 + tokens]) }
+  }
+
   /// Returns the weights of each block's attention: batch x heads x tokens x tokens.
   package func attentionWeights(_ images: Tensor, _ parameters: Parameters) -> [Tensor] {
     guard let indices = attention?.layerIndices, let last = indices.last else { return [] }

@@ -39,7 +39,6 @@ final class MaskEditor: Sendable {
   }
 
   private let sets: ImageSets
-  private let features: PatchFeatures
   private let marksObjects: Bool
   private let directory: URL
   private let clicksFile: URL
@@ -47,9 +46,8 @@ final class MaskEditor: Sendable {
   private let state: Mutex<State>
 
   /// - Throws: `HeatsweepError` if the stored clicks are damaged, since the next click would overwrite them.
-  init(_ sets: ImageSets, _ features: PatchFeatures, marksObjects: Bool, directory: URL, command: String) throws {
-    self.sets = sets
-    self.features = features
+  init(_ features: PatchFeatures, marksObjects: Bool, directory: URL, command: String) throws {
+    sets = features.sets
     self.marksObjects = marksObjects
     self.directory = directory
     self.command = command
@@ -57,8 +55,9 @@ final class MaskEditor: Sendable {
     clicksFile = directory.appending(path: marksObjects ? "clicks.json" : "irrelevant-clicks.json")
     let stored = try JSONDecoder().decodeIfPresent(
       [ObjectMasks.Click].self, at: clicksFile, fix: "restore it, or delete it to start without corrections")
-    let clicks = (stored ?? []).filter { (0..<sets.imageCount).contains($0.image) }
-    state = Mutex(State(clicks: clicks, masks: ObjectMasks(features, clicks: clicks, marksObjects: marksObjects)))
+    let clicks = (stored ?? []).filter { (0..<features.sets.imageCount).contains($0.image) }
+    let masks = try ObjectMasks(features, marksObjects: marksObjects).corrected(by: clicks)
+    state = Mutex(State(clicks: clicks, masks: masks))
   }
 
   var masks: ObjectMasks { state.withLock { $0.masks } }
@@ -79,7 +78,7 @@ final class MaskEditor: Sendable {
 
   /// Applies a click, and returns the new outlines of the pictures as JSON.
   private func change(_ fields: [String: String]) throws -> String {
-    if fields["finish"] != nil { return "heatsweep writes the masks and a study. The terminal shows how to continue." }
+    if fields["finish"] != nil { return "heatsweep writes the masks. The terminal shows how to continue." }
     try state.withLock { state in
       if fields["more"] != nil {
         state.firstPicture += Self.pictureCount
@@ -96,13 +95,13 @@ final class MaskEditor: Sendable {
         // A click says that the mask is wrong there.
         let format = sets.training.format
         let pixel = Int(row * Double(format.height)) * format.width + Int(column * Double(format.width))
-        let isInside = mask(shown[picture], state.masks)[pixel]
+        let isInside = try mask(shown[picture], state.masks)[pixel]
         state.clicks.append(
           ObjectMasks.Click(
             image: sets.position(shown[picture].split, shown[picture].index), row: row, column: column,
             isObject: !isInside))
       }
-      state.masks = ObjectMasks(features, clicks: state.clicks, marksObjects: marksObjects)
+      state.masks = try state.masks.corrected(by: state.clicks)
       try directory.makeDirectory()
       try DurableFile.write(try JSONEncoder().encode(state.clicks), to: clicksFile.path)
     }
@@ -116,21 +115,19 @@ final class MaskEditor: Sendable {
     return (0..<min(Self.pictureCount, images.count)).map { images[(first + $0) * 7919 % images.count] }
   }
 
-  private func mask(_ picture: (split: DatasetSplit, index: Int), _ masks: ObjectMasks) -> [Bool] {
-    let images = sets[picture.split]
-    return masks.mask(
-      sets.position(picture.split, picture.index),
-      images.tensor([picture.index], channels: images.format.channels).array, images.format)
+  private func mask(_ picture: (split: DatasetSplit, index: Int), _ masks: ObjectMasks) throws -> [Bool] {
+    try masks.mask(at: sets.position(picture.split, picture.index))
   }
 
-  private func outlines() -> [String] {
+  private func outlines() throws -> [String] {
     let (masks, first) = state.withLock { ($0.masks, $0.firstPicture) }
     let pictures = pictures(from: first)
     var format = sets.training.format
     format.segments = [Segment(value: 1, name: "object", region: .inside)]
-    return Threads.map(pictures.count) { number in
-      MaskOutline.path(mask(pictures[number], masks).map { $0 ? 1 : 0 }, format)
+    let outlines = Threads.map(pictures.count) { number in
+      Result { MaskOutline.path(try mask(pictures[number], masks).map { $0 ? 1 : 0 }, format) }
     }
+    return try outlines.map { try $0.get() }
   }
 
   private func html(isServed: Bool) throws -> String {

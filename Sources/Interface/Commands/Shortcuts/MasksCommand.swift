@@ -10,7 +10,6 @@ import Images
 import Kernels
 import Logging
 import Masking
-import Mitigations
 import Processes
 import Studies
 import StudyRuns
@@ -18,14 +17,13 @@ import Training
 
 struct MasksCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "masks", abstract: "Make masks of the objects in photographs, without annotation.",
+    commandName: "masks", abstract: "Make and correct masks of the objects in photographs.",
     discussion: """
-      Writes a mask for each image, as PNG and COCO, and a study that uses them: it measures whether models rely on \
-      the background, and trains models that do not.
+      Writes a mask for each image, as PNG and COCO. `heatsweep run` for the same folder then uses them.
 
-      The masks show what stands out in the images. If you mean something else, or if masks are wrong, correct some of \
-      them in the page of --web. Each click teaches heatsweep to distinguish the object from its surroundings in all \
-      images.
+      The masks show what the dataset's own masks or boxes mark or, without any, what stands out in the images. If you \
+      mean something else, or if masks are wrong, correct some of them in the page of --web. Each click teaches \
+      heatsweep to distinguish the object from its surroundings in all images.
 
       Examples: heatsweep masks photos
                 heatsweep masks photos --web 8080
@@ -61,52 +59,50 @@ struct MasksCommand: ParsableCommand {
   }
 
   func run() throws {
-    let file = try study.studyFile()
+    var file = try study.studyFile(withMadeMasks: false)
     try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
-    let original = try DerivedStudy(file, experiment: experiment)
-    let url = URL(filePath: output ?? "heatsweep-masks-\(original.name)")
+    let name = try DerivedStudy(file, experiment: experiment).name
+    let url = URL(filePath: output ?? MadeMasks.directoryPrefix + name)
+    let studyDirectory = URL(filePath: file.name).deletingLastPathComponent()
+    if let earlier = try MadeMasks.read(in: url), earlier.areUsed(by: file.text, in: studyDirectory) {
+      file = try StudyFile(text: earlier.studyText, name: file.name, directory: studyDirectory)
+    }
     Threads.setCount(AvailableCores.count)
     let progress = ProgressLine()
     defer { progress.update(nil) }
-    let (sets, source) = try images(of: original)
-    let files = try source.imageFiles()
-    let features = try PatchFeatures(sets, cache: cache.makeFeatureCache(warn: { Logger.console.warning("\($0)") })) {
+    let (sets, experiment) = try images(of: try DerivedStudy(file, experiment: experiment))
+    let source = experiment.source
+    let maskFiles = MaskFiles(
+      directory: url, sets: sets, files: try source.imageFiles(),
+      planes: source.customDataset?.fingerprint?.planes ?? SlicePlanes(), marksObjects: !irrelevant)
+    let featureCache = cache.makeFeatureCache(warn: { Logger.console.warning("\($0)") })
+    let features = try PatchFeatures(sets, usesBFloat16: experiment.usesBFloat16, cache: featureCache) {
       progress.update($0)
     }
     progress.update(nil)
-    let editor = try MaskEditor(sets, features, marksObjects: !irrelevant, directory: url, command: command)
+    let editor = try MaskEditor(features, marksObjects: !irrelevant, directory: url, command: command)
     if let web { try editor.edit(at: try WebAddress(web)) }
     guard !irrelevant || editor.hasClicks else {
       throw HeatsweepError("--irrelevant: click on what models must ignore; run: \(command) --web 8080")
     }
     let masks = editor.masks
-    let maskFiles = MaskFiles(
-      directory: url, sets: sets, files: files, planes: source.customDataset?.fingerprint?.planes ?? SlicePlanes(),
-      marksObjects: !irrelevant)
-    let (data, markedCount) = try maskFiles.write(
-      region: { split, index in
-        let pixels = sets[split].tensor([index], channels: sets[split].format.channels).array
-        return masks.mask(sets.position(split, index), pixels, sets[split].format)
-      }, report: { progress.update($0) })
+    let (files, markedCount) = try maskFiles.write(
+      region: { try masks.mask(at: sets.position($0, $1)) }, report: { progress.update($0) })
     try editor.writePage()
     progress.update(nil)
-    let recommended = MitigationKind.recommended(
-      masksMarkObjects: !irrelevant, isBackboneFrozen: original.isBackboneFrozen)
-    // Masks are drawn because of a suspected shortcut, against which the exchange can win too.
-    let mitigatedArms = [recommended, .backgroundExchange].uniqued().map {
-      (name: $0.name, mitigation: YAMLValue.text($0.name))
-    }
-    let studyFile = try original.write(
-      suffix: "masked", command: command,
-      heading: ["The masks are in \(url.relativePath), where masks.html shows some of them."],
-      arms: [(name: "baseline", mitigation: "none")] + mitigatedArms, data: data)
+    let record = MadeMasks(
+      files: files, irrelevantValues: maskFiles.irrelevantValues, source: URL(filePath: study.study),
+      studyText: file.text, time: Date().timeIntervalSince1970)
+    try record.write(to: url)
+    let isFound = try MadeMasks.latest(for: URL(filePath: study.study), in: .currentDirectory()) == record
+    let edit = "set \(record.fieldList(from: studyDirectory)) in `data` of \(file.name), and "
+    let folder = url.appending(path: maskFiles.folder).relativePath
     print(
       """
-      masks of \(markedCount) of \(sets.imageCount.counted("image")): \(url.appending(path: "masks").relativePath)
+      masks of \(markedCount) of \(sets.imageCount.counted("image")): \(folder)
       Look at some of them: \(url.appending(path: "masks.html").path)
       If they are wrong, correct them with a few clicks: \(command) --web 8080
-      To find out whether models rely on \(irrelevant ? "it" : "the background"), run: heatsweep run \
-      \(studyFile.shellWord)
+      To train with them, \(isFound && study.isFolderOfImages ? "" : edit)run: heatsweep run \(study.study.shellWord)
       """)
   }
 
@@ -119,8 +115,8 @@ struct MasksCommand: ParsableCommand {
     return words.map(\.shellWord).joined(separator: " ")
   }
 
-  /// The images in the size from which masks are made, and their source.
-  private func images(of study: DerivedStudy) throws -> (ImageSets, ImageSource) {
+  /// The images in the size from which masks are made, and their experiment.
+  private func images(of study: DerivedStudy) throws -> (ImageSets, Experiment) {
     let datasets = cache.makeDatasetStore()
 
     func read(_ data: DerivedStudy.Data) throws -> Trial {
@@ -140,6 +136,6 @@ struct MasksCommand: ParsableCommand {
     if case .custom = trial.experiment.source, sides != [format.height, format.width] {
       trial = try read(.resized(PixelSize(rows: sides[0], columns: sides[1])))
     }
-    return (try ImageSets(ImageSets.Source(of: trial), from: datasets), trial.experiment.source)
+    return (try ImageSets(ImageSets.Source(of: trial), from: datasets).original, trial.experiment)
   }
 }

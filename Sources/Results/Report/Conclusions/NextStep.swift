@@ -20,6 +20,19 @@ enum NextStep {
   /// The training of such an arm.
   case adjust(column: String)
 
+  /// The use of the arm that is trained to ignore the surroundings of the objects.
+  case predictFromObjects(experiment: String?, arm: String)
+
+  /// Returns the steps for readers who know that the surroundings or a column are a shortcut.
+  /// - Parameter columns: those of the verdict's experiment.
+  static func cures(_ verdict: Verdict, columns: [ColumnAnalysis], in analysis: Analysis) -> [NextStep] {
+    let experiment = analysis.experiments.count > 1 ? verdict.experiment.name : nil
+    let objects = verdict.experiment.revealingSurroundings.map {
+      NextStep.predictFromObjects(experiment: experiment, arm: $0.arm.name)
+    }
+    return [objects, NextStep(curing: columns, in: analysis)].compactMap(\.self)
+  }
+
   /// Creates the step for readers who know that a column is a shortcut; `nil` if there is no such column.
   /// - Parameter columns: those of one experiment.
   init?(curing columns: [ColumnAnalysis], in analysis: Analysis) {
@@ -84,6 +97,8 @@ enum NextStep {
     case .predict(let experiment, let arm): return ("classify new images", predictCommand(experiment, arm))
     case .predictAdjusted(let column, let experiment, let arm):
       return ("if “\(column)” is no true sign of the class, use the adjusted model", predictCommand(experiment, arm))
+    case .predictFromObjects(let experiment, let arm):
+      return ("if the surroundings are no true sign of the class, use “\(arm)”", predictCommand(experiment, arm))
     case .adjust(let column):
       let purpose = """
         if “\(column)” is no true sign of the class, set `group: \(YAMLText.scalar(column))` in `data`, and add an arm \

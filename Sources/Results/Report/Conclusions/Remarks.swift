@@ -47,7 +47,7 @@ extension StudyReport {
         .caveat,
         [stampCaveat, maskCaveat, adviceCaveat, omissionCaveat, harmCaveat, untestedModelCaveat]),
       list(.caveat, [hostCaveat, exploratoryCaveat, neglectedClassCaveat, externalLossCaveat, unknownPatientCaveat]),
-      dataWarnings.flatMap(remarks),
+      list(.caveat, [surroundingsCaveat]), dataWarnings.flatMap(remarks),
       list(verdict?.experiment.settings.evaluation.skipsRobustness == true ? .note : .caveat, [shortcutCaveat]),
       list(verdict?.metric.method == nil ? .note : .caveat, [emptyMapCaveat]),
       list(.caveat, [deviceCaveat]),
@@ -76,6 +76,17 @@ extension StudyReport {
       All images were cropped around their masks, also the test images. These results hold only if new images come \
       with such masks.
       """
+  }
+
+  /// Without masks, only the regions that attention has found can show that the surroundings are a shortcut.
+  private var surroundingsCaveat: String? {
+    verdict?.experiment.revealingSurroundings.map { arm, explainedVariance in
+      """
+      The surroundings of the objects reveal the class (their color and contrast explain \
+      \(Int((100 * explainedVariance).rounded()))\u{A0}% of its variance): test images with the same shortcut \
+      cannot show the gain of \(arm.quotedName), which may lose a few points on them.
+      """
+    }
   }
 
   /// The advice is fixed without external test sets, which may then speak against it.
@@ -365,7 +376,9 @@ extension StudyReport {
   /// The note that the images have no masks. It is not a caveat, since it applies to every honest collection of images
   /// without masks, too.
   private var missingMasks: String? {
-    guard let source = verdict?.experiment.source, !source.hasMasks, analysis.counts.included > 0 else { return nil }
+    guard let source = verdict?.experiment.source, !source.hasMasks, analysis.counts.included > 0,
+      verdict?.experiment.revealingSurroundings == nil
+    else { return nil }
     let shortcut = columns.isEmpty ? "a shortcut" : "a shortcut that no column names"
     let text = "Whether models rely on \(shortcut) cannot be determined: no image has a mask."
     guard case .custom = source else { return text }
@@ -390,6 +403,16 @@ extension String {
 }
 
 extension ExperimentAnalysis {
+  /// The first arm that is trained against the surroundings of the regions that attention has found, and the fraction
+  /// of the variance of a class that these surroundings explain; `nil` unless they reveal the class.
+  var revealingSurroundings: (arm: ArmAnalysis, explainedVariance: Double)? {
+    for arm in judgedArms where !arm.included.isEmpty {
+      guard let found = arm.records.lazy.compactMap(\.result?.surroundings).first, found.revealClass else { continue }
+      return (arm, found.explainedVariance)
+    }
+    return nil
+  }
+
   fileprivate var limitations: [String] {
     var texts: [String] = []
     for arm in arms where arm.hasManyExclusions {

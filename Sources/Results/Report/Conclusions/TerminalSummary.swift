@@ -15,8 +15,10 @@ extension StudyReport {
     }
     let ownColumns = columns(of: verdict.experiment)
     let next = NextStep(verdict, in: analysis, of: study).text(directory: directory, studyFile: studyFile)
-    let cure = NextStep(curing: ownColumns, in: analysis)?.text(directory: directory, studyFile: studyFile)
-    let cureLines = cure.map { ["\($0.purpose.capitalizedStart): \($0.command)"] } ?? []
+    let cures = NextStep.cures(verdict, columns: ownColumns, in: analysis)
+    let cureLines = cures.map { $0.text(directory: directory, studyFile: studyFile) }.map {
+      "\($0.purpose.capitalizedStart): \($0.command)"
+    }
     var paragraphs = [[finding], table.lines + [table.caption], ModelTable(verdict)?.lines ?? []]
     paragraphs += ColumnFindings(ownColumns)?.paragraphs ?? []
     paragraphs += [

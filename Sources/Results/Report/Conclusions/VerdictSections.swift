@@ -6,6 +6,14 @@ extension StudyReport {
     verdict.map { Section(id: "verdict", title: "Verdict", style: .finding, blocks: $0.tables) }
   }
 
+  /// The regions that nobody has drawn, beside the heatmaps; `nil` unless an arm of the verdict has learned from such.
+  func foundRegionSection(_ maps: [HeatmapFigures]) throws -> Section? {
+    guard let maps = maps.first(where: { $0.experiment.name == verdict?.experiment.name }),
+      let figure = try maps.foundRegions()
+    else { return nil }
+    return Section(id: "found-regions", title: "Regions", style: .finding, blocks: [.figure(figure)])
+  }
+
   var columnFindingSection: Section? {
     guard let verdict, let findings = ColumnFindings(columns(of: verdict.experiment)) else { return nil }
     return Section(id: "columns", title: "Possible shortcuts", style: .finding, blocks: findings.blocks)
@@ -15,9 +23,11 @@ extension StudyReport {
     guard let verdict else { return nil }
     let next = NextStep(verdict, in: analysis, of: study).text(directory: nil, studyFile: nil)
     let text = RichText.strong("Next") + RichText(", \(next.purpose): ") + .code(next.command)
-    let cure = NextStep(curing: columns(of: verdict.experiment), in: analysis)?.text(directory: nil, studyFile: nil)
-    let cureText = cure.map { RichText("\($0.purpose.capitalizedStart): ") + .code($0.command) }
-    let blocks = [text, cureText].compactMap(\.self).map(Block.paragraph)
+    let cures = NextStep.cures(verdict, columns: columns(of: verdict.experiment), in: analysis)
+    let cureTexts = cures.map { $0.text(directory: nil, studyFile: nil) }.map {
+      RichText("\($0.purpose.capitalizedStart): ") + .code($0.command)
+    }
+    let blocks = ([text] + cureTexts).map(Block.paragraph)
     return Section(id: "next", title: "Next step", style: .finding, blocks: blocks)
   }
 
@@ -27,7 +37,8 @@ extension StudyReport {
       return nil
     }
     let experiment = verdict.experiment
-    let figures = [experiment.rocCurves, try maps.overlays(), try maps.errors(), modelFigure(verdict)]
+    let overlays = maps.hasFoundRegions ? nil : try maps.overlays()
+    let figures = [experiment.rocCurves, overlays, try maps.errors(), modelFigure(verdict)]
     let confusion = experiment.judgedArms.count == 1 ? experiment.confusionTables : []
     let blocks = figures.compactMap(\.self).map(Block.figure) + confusion.map(Block.table)
     return blocks.isEmpty ? nil : Section(id: "main-finding", title: "Main figures", style: .finding, blocks: blocks)

@@ -5,12 +5,14 @@ extension StudyReport {
   /// Returns the section that shows the regions that models have predicted; `nil` if no model predicts regions.
   func regionSection(showsPictures: Bool) throws -> Section? {
     let blocks = try analysis.experiments.flatMap { experiment -> [Block] in
-      guard let table = experiment.regionTable else { return [] }
-      let examples = showsPictures ? regions.filter { $0.experiment == experiment.name } : []
+      // Without masks, the regions of the study's own images stand beside the heatmaps.
+      let examples = regions.filter { example in
+        showsPictures && example.experiment == experiment.name && (experiment.source.hasMasks || example.testSet != nil)
+      }
       let figures = try examples.map(\.testSet).uniqued().enumerated().compactMap { number, testSet in
         try experiment.regionFigure(examples.filter { $0.testSet == testSet }, number: number + 1)
       }
-      return [.table(table)] + figures.map(Block.figure)
+      return (experiment.regionTable.map { [.table($0)] } ?? []) + figures.map(Block.figure)
     }
     return blocks.isEmpty ? nil : Section(id: "regions", title: "Predicted regions", blocks: blocks)
   }
@@ -43,9 +45,7 @@ extension ExperimentAnalysis {
 
   /// - Parameter examples: the examples of one test set.
   fileprivate func regionFigure(_ examples: [RegionExample], number: Int) throws -> Figure? {
-    var format = source.format
-    format.hasSoftMasks = false
-    format.segments = [Segment(value: 255, name: "mask", region: .inside)]
+    let format = source.format.markingRegion
     let panels = try examples.map(\.arm).uniqued().map { arm in
       // Each shard of a study has saved the examples of one model.
       let trialID = examples.first { $0.arm == arm }?.trialID
@@ -66,5 +66,15 @@ extension ExperimentAnalysis {
       panels: panels,
       data: DataTable(
         columns: ["arm", "trial_id", "image"], rows: examples.map { [$0.arm, $0.trialID, "\($0.example.image)"] }))
+  }
+}
+
+extension ImageFormat {
+  /// The same format with masks that are 255 in the relevant region, as those of a `RegionExample` are.
+  var markingRegion: ImageFormat {
+    var format = self
+    format.hasSoftMasks = false
+    format.segments = [Segment(value: 255, name: "mask", region: .inside)]
+    return format
   }
 }

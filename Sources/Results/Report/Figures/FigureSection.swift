@@ -6,7 +6,7 @@ extension StudyReport {
     // The first figures of the main experiment stand below the verdict.
     let isMain = experiment.name == verdict?.experiment.name
     var figures: [Figure?] = []
-    if !isMain { figures = [experiment.rocCurves, try maps.overlays(), try maps.errors()] }
+    if !isMain { figures = [experiment.rocCurves, try maps.foundRegions() ?? maps.overlays(), try maps.errors()] }
     let otherFigures: [Figure?] = [
       try maps.gallery(), experiment.distributions, experiment.crossAttribution, experiment.variantEffects,
       experiment.paretoFront, experiment.mitigationWeights, experiment.learningRates, experiment.trainingCurves,

@@ -1,4 +1,5 @@
 import Images
+import Mitigations
 import Studies
 
 /// Example images of each class, and heatmaps of one model of each arm. Figure numbers in comments refer to the paper
@@ -16,7 +17,12 @@ struct HeatmapFigures {
   /// Misclassified images, those with the most probable predictions first.
   private let errorExamples: [ExampleMap]
 
-  init(_ experiment: ExperimentAnalysis, images: [ExampleImage], examples: [ExampleMap]) {
+  /// The regions that the network's attention has found in the images of `examples`; empty if the images have masks.
+  private let regions: [TrialExamples.Example]
+
+  init(_ experiment: ExperimentAnalysis, images: [ExampleImage], examples: [ExampleMap], regions: [RegionExample]) {
+    let own = regions.filter { $0.experiment == experiment.name && $0.testSet == nil && !experiment.source.hasMasks }
+    self.regions = own.filter { $0.trialID == own[0].trialID }.map(\.example)
     self.experiment = experiment
     self.images = images.filter { $0.experiment == experiment.name }
     let valid = examples.filter { $0.experiment == experiment.name }
@@ -28,14 +34,50 @@ struct HeatmapFigures {
   /// The maximum number of images. With more, the figure would not fit on a screen.
   private static let maxImageCount = 4
 
-  /// A column with some test images, and one with the heatmaps of each arm for the same images (Figure 1).
-  func overlays() throws -> Figure? {
+  /// The examples of each arm. An arm that was not tested on the images of the first one is left out.
+  private var examplesByArm: [(arm: ArmAnalysis, maps: [ExampleMap])] {
     let byArm = experiment.arms.map { arm in
       (arm: arm, maps: Array(examples.filter { $0.arm == arm.name }.prefix(Self.maxImageCount)))
     }
-    guard let first = byArm.first(where: { !$0.maps.isEmpty })?.maps else { return nil }
-    // An arm that was not tested on these images is left out.
-    let shown = byArm.filter { $0.maps.map(\.pixels) == first.map(\.pixels) }
+    guard let first = byArm.first(where: { !$0.maps.isEmpty })?.maps else { return [] }
+    return byArm.filter { $0.maps.map(\.pixels) == first.map(\.pixels) }
+  }
+
+  /// Whether `foundRegions()` takes the place of `overlays()`.
+  var hasFoundRegions: Bool { !regions.isEmpty && examplesByArm.first?.maps.map(\.pixels) == regions.map(\.pixels) }
+
+  /// The regions that nobody has drawn, beside the heatmaps of each arm of the verdict; `nil` without such regions.
+  func foundRegions() throws -> Figure? {
+    let shown = examplesByArm.filter { arm, _ in experiment.judgedArms.contains { $0.name == arm.name } }
+    guard hasFoundRegions, let first = shown.first?.maps else { return nil }
+    let format = first[0].format.markingRegion
+
+    func panel(_ title: String, _ maps: [ExampleMap], isRegion: Bool) throws -> Panel {
+      let items = try zip(maps, regions).map { example, region in
+        try PictureGrid.Item(
+          example.pixels, format, mask: RegionMap.likeliestRegion(in: region.heatmap).map { $0 ? 255 : 0 },
+          map: isRegion ? nil : example.overlay, label: isRegion ? example.className : "",
+          description: "\(title), test image \(example.image), \(example.className)")
+      }
+      return PictureGrid(title: title, format: format, items: items, pictureWidth: 136).panel
+    }
+
+    return experiment.figure(
+      "maps", title: "Regions and heatmaps",
+      caption: """
+        nobody drew the white outlines. They come from the attention of the network, and the training images have got \
+        theirs in the same way. If they miss what decides the class, correct them with a few clicks: heatsweep masks \
+        FOLDER --web 8080. Beside them are the HiResCAM heatmaps of one model per arm for the first test images; \
+        yellow is highest.\(Self.evidenceNote(examples))
+        """,
+      panels: try [panel("Regions", first, isRegion: true)] + shown.map { try panel($0.name, $1, isRegion: false) },
+      data: Self.data(shown.flatMap(\.maps)))
+  }
+
+  /// A column with some test images, and one with the heatmaps of each arm for the same images (Figure 1).
+  func overlays() throws -> Figure? {
+    let shown = examplesByArm
+    guard let first = shown.first?.maps else { return nil }
 
     func column(_ title: String, _ items: [PictureGrid.Item]) -> Panel {
       PictureGrid(title: title, format: first[0].format, items: items, columns: 1, pictureWidth: 168).panel

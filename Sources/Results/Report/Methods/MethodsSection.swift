@@ -94,9 +94,14 @@ extension StudyReport {
       kinds.contains { $0.loss != nil } ? " Heatmaps without positive values had the maximum loss." : ""
     let recommended = arms.compactMap(\.recommendation?.title).uniqued()
     let recommendation = recommended.enumeration.map { " The setting “recommended” stood for \($0)." } ?? ""
+    let usesAttention = study.experiments.contains { $0.arms.contains(where: $0.learnsRegionsFromAttention) }
+    let regions =
+      usesAttention
+      ? " In place of masks, a linear layer on the pretrained network predicted the regions; it had learned to tell "
+        + "the patches with the most attention in the last block from those with the least." : ""
     return """
       \(start) Mitigations had the settings in the table of arms: \(definitions.joined(separator: "; ")).\
-      \(emptyMaps)\(controls)\(recommendation)
+      \(emptyMaps)\(controls)\(recommendation)\(regions)
       """
   }
 

@@ -37,6 +37,12 @@ extension Network {
 }
 
 extension Arm {
+  /// Returns whether a locator on the initial layers can find the regions: from masks, or else from their attention.
+  package func canLocate(with backbone: Network, in format: ImageFormat) -> Bool {
+    guard isPretrained else { return false }
+    return format.segments.isEmpty ? backbone.attendsToLocatorCells : (try? backbone.locating(regionCount: 1)) != nil
+  }
+
   /// Returns why a mitigation that predicts regions does not fit the other settings, and how to fix it; `nil` if it
   /// does, or if there is none.
   func locatorError(in backbone: Network, format: ImageFormat) -> String? {
@@ -106,6 +112,13 @@ extension Arm {
 }
 
 extension Experiment {
+  /// Returns whether the mitigations of an arm use regions that nobody has drawn, since the images have no masks.
+  package func learnsRegionsFromAttention(_ arm: Arm) -> Bool {
+    let usesRegions = arm.mitigations.contains { $0.type.predictsRegions || $0.takesPredictedRegions }
+    guard usesRegions, !source.mayHaveMasks, let backbone = try? arm.backbone(for: source.format) else { return false }
+    return arm.canLocate(with: backbone, in: source.format)
+  }
+
   /// A line for each layer whose maps are used, with the size of the maps and the pixels that a cell depends on.
   package var targetLayerDescriptions: [String] {
     let hasSeveralModels = arms.contains { $0.model != arms[0].model }
@@ -141,7 +154,8 @@ extension Experiment {
   /// Returns a warning if each cell of an arm's heatmaps can see the whole image, and therefore any shortcut. A model
   /// can then satisfy the loss by reading the shortcut in the cells inside the mask.
   package func receptiveFieldWarning(for arm: Arm) -> String? {
-    guard let network = try? arm.backbone(for: source.format) else { return nil }
+    // Attention windows are no remedy if the regions come from the attention.
+    guard !learnsRegionsFromAttention(arm), let network = try? arm.backbone(for: source.format) else { return nil }
     let layers = arm.mitigations.flatMap { $0.mapLayers(in: network) }
     guard let layer = layers.first,
       layers.allSatisfy({ network.mapGeometry(ofLayer: $0)?.receptiveFieldCoversImage == true })

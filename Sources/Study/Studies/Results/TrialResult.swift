@@ -53,6 +53,10 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The overlap of predicted regions and masks; `nil` unless the model predicts regions.
   package var regionOverlap: RegionOverlap?
 
+  /// What the surroundings of the regions that attention has found say about the classes; `nil` without such regions,
+  /// if they are too few, and in all replicates except the first.
+  package var surroundings: Surroundings?
+
   /// The results on the variants of the test images; `nil` if the dataset has none.
   package var variantResults: VariantResults?
 

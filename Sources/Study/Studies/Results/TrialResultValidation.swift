@@ -44,7 +44,7 @@ extension TrialResult {
   private var hasNoTestResults: Bool {
     testByClass.isEmpty && iouThresholds.isEmpty && imageMetrics.isEmpty && trueClasses.isEmpty && predictions.isEmpty
       && predictionMetrics == nil && logits == nil && variantResults == nil && robustness == nil
-      && patientDecisions == nil && regionOverlap == nil && operatingPoint == nil
+      && patientDecisions == nil && regionOverlap == nil && operatingPoint == nil && surroundings == nil
   }
 
   private func rejectionReason(in test: Evaluation, of experiment: Experiment) -> String? {
@@ -105,6 +105,8 @@ extension TrialResult {
     }
     fractions += predictionMetrics?.fractions ?? []
     fractions += [regionOverlap?.dice, regionOverlap?.missingFraction].compactMap(\.self)
+    // A cross-validated fraction of the variance is negative if nothing is explained.
+    if let surroundings { fractions.append(max(surroundings.explainedVariance, 0)) }
     for outcome in variantResults?.outcomes.values.map(\.self) ?? [] {
       fractions += [outcome.accuracy, outcome.flipRate].compactMap(\.self)
     }

@@ -12,16 +12,11 @@ package struct DerivedStudy {
     "trials_per_arm",
   ]
 
-  private static let imageFields = ["scenario", "dataset", "shortcut_strength", "images", "data"]
-  private static let maskFields = ["masks", "soft_masks", "annotations", "ignore", "relevant", "irrelevant", "regions"]
   package let name: String
   package let experiment: String
 
   /// The first arm without a mitigation, or else the first arm.
   package let plainArm: String
-
-  /// Whether that arm trains only the head of a pretrained network.
-  package let isBackboneFrozen: Bool
 
   private let file: String
   private let root: [(name: String, value: YAMLNode)]
@@ -60,17 +55,13 @@ package struct DerivedStudy {
     let plain = unmitigated ?? arms.first
     armFields = (plain ?? []).filter { !["name", "mitigation"].contains($0.name) }
     plainArm = field("name", in: plain ?? [])?.text ?? "plain"
-    let settings = armFields + experimentFields + root
-    let isPretrained = (field("weights", in: settings)?.text ?? "none") != "none"
-    isBackboneFrozen = isPretrained && field("trainable_layers", in: settings)?.text == "head"
   }
 
   private var trialsPerArm: Int? {
     (experimentFields + root).first { $0.name == "trials_per_arm" }?.value.text.flatMap { Int($0) }
   }
 
-  /// The images of a derived study. `values` are the mask values of irrelevant regions, and are empty if masks mark
-  /// objects.
+  /// The images of a derived study.
   package enum Data {
     case original
 
@@ -78,14 +69,12 @@ package struct DerivedStudy {
     case resized(PixelSize)
 
     case counterexamples(folder: String)
-    case masks(folder: String, values: [UInt8])
-    case table(path: String, values: [UInt8])
   }
 
   package var directory: URL { URL(fileURLWithPath: file).deletingLastPathComponent() }
 
-  /// The file of a derived study: `photos-masked.yaml` for `photos`, then `photos-masked-2.yaml` and so on. Names have
-  /// at most 40 characters.
+  /// The file of a derived study: `photos-retrained.yaml` for `photos`, then `photos-retrained-2.yaml` and so on. Names
+  /// have at most 40 characters.
   /// - Parameter command: replaces the files that it has written before, but no others.
   package func file(suffix: String, command: String) -> (name: String, path: String) {
     var stem = name
@@ -131,8 +120,7 @@ package struct DerivedStudy {
     name: String, heading: [String], arms: [(name: String, mitigation: YAMLValue)], data: Data,
     comparison: YAMLValue? = nil
   ) -> String {
-    var omitted = Self.omittedFields + ["data"]
-    if case .table = data { omitted += Self.imageFields }
+    let omitted = Self.omittedFields + ["data"]
     var document = StudyDocument(heading: heading, experiment: experiment)
     document.settings = [.field("name", .text(name))]
     document.settings += Self.copies(of: root, except: omitted)
@@ -151,7 +139,7 @@ package struct DerivedStudy {
     fields.filter { !omitted.contains($0.name) }.map { .field($0.name, .copy($0.value)) }
   }
 
-  /// The fields of `data`; empty if the original study has a demo dataset, and it is not replaced.
+  /// The fields of `data`; empty if the original study has a demo dataset.
   private func fields(of data: Data) -> [YAMLEntry] {
     let original = experimentFields.first { $0.name == "data" }?.value.fields ?? []
 
@@ -166,14 +154,7 @@ package struct DerivedStudy {
       replacing(["size", "resolution"], by: [.field("size", [.number(size.rows), .number(size.columns)])])
     case .counterexamples(let folder):
       replacing(["counterexamples", "group"], by: [.field("counterexamples", relative(folder))])
-    case .masks(let folder, let values):
-      replacing(Self.maskFields, by: [.field("masks", relative(folder))] + irrelevant(values))
-    case .table(let path, let values): [.field("table", relative(path))] + irrelevant(values)
     }
-  }
-
-  private func irrelevant(_ values: [UInt8]) -> [YAMLEntry] {
-    values.isEmpty ? [] : [.field("irrelevant", .list(values.map { .number(Int($0)) }))]
   }
 
   private func relative(_ path: String) -> YAMLValue {

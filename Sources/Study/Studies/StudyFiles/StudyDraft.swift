@@ -48,6 +48,9 @@ package struct StudyDraft: Sendable {
   private let options: Options
   private let architecture: Architecture
 
+  /// The masks that `heatsweep masks` has made for the folder, which replace its own; `nil` for none.
+  package var madeMasks: MadeMasks?
+
   /// Whether the surroundings of the masked regions reveal the class so well that a model will use them. This is known
   /// only after the images have been read.
   package enum Surroundings: Sendable {
@@ -78,10 +81,40 @@ package struct StudyDraft: Sendable {
     text.contains(uncheckedComment) || text.contains(unscreenedComment)
   }
 
+  /// Returns whether a study file is this draft's text, with any `surroundings` and `group`.
+  package func couldHaveWritten(_ text: String) -> Bool {
+    let experiments = (try? StudyFile(text: text, name: name))?.root.node.fields?.first {
+      $0.name.text == "experiments"
+    }
+    let data = experiments?.value.list?.first?.fields?.first { $0.name.text == "data" }
+    let column = data?.value.fields?.first { $0.name.text == "group" }?.value.text
+    let groups: [Group] = [column.map(Group.column) ?? .none, .unchecked]
+    return [Surroundings.harmless, .revealing, .unchecked].contains { surroundings in
+      groups.contains { group in
+        var draft = self
+        draft.surroundings = surroundings
+        draft.group = group
+        return draft.text == text
+      }
+    }
+  }
+
   private static let uncheckedComment = "Needed if the surroundings of the masks reveal the class, which is not known:"
 
   /// Whether `surroundings` changes the study.
-  package var dependsOnSurroundings: Bool { survey.hasMasks && architecture.pretrainedWeights != nil }
+  package var dependsOnSurroundings: Bool { hasMasks && !marksArtefacts && architecture.pretrainedWeights != nil }
+
+  private var hasMasks: Bool { survey.hasMasks || madeMasks != nil }
+
+  private var marksArtefacts: Bool { madeMasks?.irrelevantValues.isEmpty == false }
+
+  /// Whether the attention of a pretrained network can find the objects in images without masks.
+  private var canFindObjects: Bool {
+    guard !hasMasks, architecture.pretrainedWeights != nil else { return false }
+    let network = try? architecture.network(
+      imageHeight: size.rows, imageWidth: size.columns, imageChannels: 3, classCount: 2)
+    return network?.attendsToLocatorCells == true
+  }
 
   /// Whether the images can have a `group`. Counterexamples are groups already.
   package var dependsOnColumns: Bool { survey.hasColumns && options.counterexamples == nil }
@@ -130,11 +163,11 @@ package struct StudyDraft: Sendable {
 }
 
 extension StudyDraft {
-  /// Above this number, the longer side has 64 instead of 128 pixels if a network is trained from random weights.
-  private static let manyImages = 20_000
+  /// The side of a square image with as many pixels as pretrained networks need.
+  private static let pretrainedSide = 224.0
 
-  /// Above this number, images for pretrained networks are smaller, which takes a third of the time.
-  private static let manyPretrainedImages = 10_000
+  /// The same for the smaller images that the study file suggests to save time.
+  private static let fastSide = 140.0
 
   /// The maximum number of images for a cross-validation. Of more images, only a part is tested.
   private static let maxFoldedImages = 5_000
@@ -173,6 +206,11 @@ extension StudyDraft {
     }
     let sides: YAMLValue = [.number(size.rows), .number(size.columns)]
     fields.append(.field("size", sides, comment: "rows and columns to which images are resized"))
+    if architecture.pretrainedWeights != nil {
+      let smaller = size(likeSquareOf: Self.fastSide)
+      let cost = "takes less than half of the time, but can cost much accuracy."
+      fields.append(.comment("The size [\(smaller.rows), \(smaller.columns)] \(cost)"))
+    }
     if let resolution {
       let reason = "blurs all images alike, since one class has smaller images"
       fields.append(.field("resolution", .number(resolution), comment: reason))
@@ -194,7 +232,7 @@ extension StudyDraft {
 
   private var adjustedArm: [YAMLEntry] {
     guard case .column = group else { return [] }
-    let mitigation: YAMLValue = survey.hasMasks ? ["recommended", "group_adjustment"] : "group_adjustment"
+    let mitigation: YAMLValue = hasMasks ? ["recommended", "group_adjustment"] : "group_adjustment"
     return [
       .comment(
         "The cure if the group is a shortcut. It takes no part in the verdict, since the group may be a true sign:"),
@@ -207,12 +245,23 @@ extension StudyDraft {
     if options.counterexamples != nil {
       arms.append(.item(["name": "retrained", "mitigation": "last_layer_retraining"]))
     }
-    guard survey.hasMasks else { return arms + [.disabled(.item(["name": "mitigated", "mitigation": "recommended"]))] }
-    arms.append(.item(["name": "recommended", "mitigation": "recommended"]))
-    // For a network that is trained as a whole, `recommended` is background exchange.
-    guard architecture.pretrainedWeights != nil else { return arms }
-    arms.append(.item(["name": "heatmap_loss", "mitigation": "contrastive"]))
+    let recommended = YAMLEntry.item(["name": "recommended", "mitigation": "recommended"])
+    let loss = YAMLEntry.item(["name": "heatmap_loss", "mitigation": "contrastive"])
     let exchange = YAMLEntry.item(["name": "exchange", "mitigation": "background_exchange"])
+    if canFindObjects {
+      let reason =
+        survey.isInColor
+        ? "Trained to look only at the objects that the network’s attention finds:"
+        : "Left out for gray images, since the network’s attention has found nothing useful in X-rays:"
+      arms += [.comment(reason), survey.isInColor ? loss : .disabled(loss)]
+      let cost = "These use the same regions, but send the images through the network again, which is slow:"
+      return arms + [.comment(cost), .disabled(recommended), .disabled(exchange)]
+    }
+    guard hasMasks else { return arms + [.disabled(recommended)] }
+    arms.append(recommended)
+    // For a network that is trained as a whole, and for artefacts, `recommended` is background exchange.
+    guard dependsOnSurroundings else { return arms }
+    arms.append(loss)
     switch surroundings {
     case .revealing: return arms + [.comment("The surroundings of the masks reveal the class:"), exchange]
     case .unchecked: return arms + [.comment(Self.uncheckedComment), exchange]
@@ -227,8 +276,8 @@ extension StudyDraft {
     guard architecture.pretrainedWeights != nil, !survey.definesSplits, survey.imageCount <= Self.maxFoldedImages else {
       return nil
     }
-    // With masks, models are also tested on changed images, which takes longer.
-    return survey.hasMasks ? 5 : 10
+    // With masks or a heatmap loss, each fold takes longer.
+    return hasMasks || (canFindObjects && survey.isInColor) ? 5 : 10
   }
 
   private var model: [YAMLEntry] {
@@ -243,7 +292,9 @@ extension StudyDraft {
   }
 
   private var evaluation: YAMLEntry {
-    guard survey.hasMasks, surroundings == .harmless else { return .field("evaluation", ["methods": ["hirescam"]]) }
+    guard dependsOnSurroundings, surroundings == .harmless else {
+      return .field("evaluation", ["methods": ["hirescam"]])
+    }
     return .field(
       "evaluation", ["methods": ["hirescam"], "robustness": .boolean(false)],
       comment: "`true` also tests with changed surroundings")
@@ -254,21 +305,10 @@ extension StudyDraft {
   }
 
   /// The size of the prepared images: as many pixels as pretrained networks need, or else the median size, reduced to
-  /// at most 128 or 64 pixels per side.
+  /// at most 128 pixels per side.
   private var size: PixelSize {
-    if architecture.pretrainedWeights != nil {
-      let unit = Double(architecture.sizeUnit)
-      let side = survey.imageCount > Self.manyPretrainedImages ? 140.0 : 224
-      let ratio = min(max(Double(survey.size.rows) / Double(survey.size.columns), 0.5), 2)
-
-      func rounded(_ length: Double) -> Int {
-        Int((length / unit).rounded() * unit)
-      }
-
-      return PixelSize(rows: rounded(side * ratio.squareRoot()), columns: rounded(side / ratio.squareRoot()))
-    }
-    let maxSide = survey.imageCount > Self.manyImages ? 64 : 128
-    let scale = Double(maxSide) / Double(max(survey.size.rows, survey.size.columns))
+    guard architecture.pretrainedWeights == nil else { return size(likeSquareOf: Self.pretrainedSide) }
+    let scale = 128 / Double(max(survey.size.rows, survey.size.columns))
 
     func side(_ length: Int) -> Int {
       // Multiples of 4 are easier to read. The network `compact` halves images five times, and so needs 32 pixels.
@@ -276,6 +316,18 @@ extension StudyDraft {
     }
 
     return PixelSize(rows: side(survey.size.rows), columns: side(survey.size.columns))
+  }
+
+  /// Returns the size in the shape of the images that has about as many pixels as a square, and suits the network.
+  private func size(likeSquareOf side: Double) -> PixelSize {
+    let unit = Double(architecture.sizeUnit)
+    let ratio = min(max(Double(survey.size.rows) / Double(survey.size.columns), 0.5), 2)
+
+    func rounded(_ length: Double) -> Int {
+      Int((length / unit).rounded() * unit)
+    }
+
+    return PixelSize(rows: rounded(side * ratio.squareRoot()), columns: rounded(side / ratio.squareRoot()))
   }
 
   /// A resolution that all images have, if the images of one class are smaller than the others and must be enlarged.
@@ -287,7 +339,8 @@ extension StudyDraft {
 
   private var source: [YAMLEntry] {
     // A survey always has a layout.
-    guard let layout = survey.settings.source.layout else { return [] }
+    guard let own = survey.settings.source.layout else { return [] }
+    let layout = madeMasks == nil ? own : own.withoutMasks
     var fields = layout.fields { Self.path($0, from: directory) }
     if !layout.isFolder, !layout.images.isEmpty {
       let roles = "{label}, {patient}, {view}, {slice}, {split} and {site}"
@@ -304,6 +357,11 @@ extension StudyDraft {
 
   /// The fields that name the masks, or comments that explain how to add masks.
   private var masks: [YAMLEntry] {
+    if let madeMasks {
+      // Beside patterns, annotations may define the classes.
+      let annotations = survey.settings.source.layout?.images.isEmpty == false ? survey.settings.annotations : nil
+      return (annotations.map { [.field("annotations", path($0))] } ?? []) + madeMasks.fields(from: directory)
+    }
     guard survey.hasMasks else { return maskExamples }
     var fields: [YAMLEntry] = []
     if let folder = survey.settings.maskFolder { fields.append(.field("masks", path(folder))) }
@@ -323,7 +381,7 @@ extension StudyDraft {
     ]
     let explanation = """
       Without masks, the study cannot measure whether models rely on a region, such as the background. To measure
-      it, and to train against it, remove the `#` before the arm `mitigated` and before one of these lines:
+      it, and to train against it, remove the `#` before the arm `recommended` and before one of these lines:
       """
     return [.comment(explanation)] + examples.map(YAMLEntry.disabled)
   }

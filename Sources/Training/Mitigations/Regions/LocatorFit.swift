@@ -6,17 +6,30 @@ import Kernels
 import Networks
 import Randomness
 
-/// The fit of a locator's last layer to masks, while all layers before it are constant.
+/// The fit of a locator's last layer, while all layers before it are constant. It learns from masks and boxes or, if
+/// the dataset has none, from the attention of the network.
 package struct LocatorFit {
-  /// A linear layer gains nothing from more images, cells and iterations.
+  /// A linear layer gains nothing from more images and cells.
   private static let maxImageCount = 400
   private static let maxCellCount = 32_000
-  private static let maxIterations = 40
+
+  /// The number of images whose attention is used. Each takes a pass of the network, since features do not contain it,
+  /// and twice as many were no better on the validation images of Waterbirds.
+  package static let attendedImageCount = 16
+
+  /// The fractions of the cells that count as the object, since they get the most attention, and as the background,
+  /// since they get the least. A larger background would spoil large objects.
+  private static let attendedFraction = 0.1
+  private static let ignoredFraction = 0.3
+
+  /// The log-odds by which these cells overstate the object, since what is next to it resembles them too. It was chosen
+  /// on the validation images of Waterbirds, and by the overlap with drawn masks of horses.
+  private static let attentionExcess: Float = 2
 
   /// The weight of the penalty, chosen by the Dice coefficient of the crops on the folds of the tasks in
   /// `cluster/evidence.md`. With a tenth of it, locators that learn from other patients disagree more, and the second
   /// pass sees that as noise.
-  private static let penalty: Float = 1e-2
+  package static let penalty: Float = 1e-2
 
   /// A network that ends with a locator, whose last layer is not used.
   private let network: FittedNetwork
@@ -39,35 +52,26 @@ package struct LocatorFit {
     self.sets = sets
     self.seed = seed
     self.batch = batch
-    isUsed = DatasetSplit.allCases.flatMap { split -> [Bool] in
-      let images = sets.original[split]
-      let masks = MitigationMasks(.inside, of: images, fraction: maskFraction, seed: seed, cache: .init())
-      let masked = Set(masks.imagesWithMask)
-      // The other slices of a volume with a mask show where the region is not.
-      let patients = images.patientIndices
-      let maskedPatients = Set(patients.isEmpty ? [] : masked.map { patients[$0] })
-      return (0..<images.count).map { image in
-        let isEmptySlice = images.format.hasVolumes && !patients.isEmpty && !images.hasMask[image]
-        return masked.contains(image) || (isEmptySlice && maskedPatients.contains(patients[image]))
-      }
-    }
+    isUsed = sets.usedMasks(fraction: maskFraction, seed: seed)
   }
 
   /// Returns the locator that is fitted to the training images.
-  /// - Throws: `HeatsweepError` if none of them has a mask.
+  /// - Throws: `HeatsweepError` if none of them has a mask, unless the attention can replace masks.
   package func locator() throws -> RegionLocator {
-    RegionLocator(members: [RegionLocator.Member(network: try fitted(to: trainingPositions), seenImages: [])])
+    let learnsFromAttention = sets.training.format.segments.isEmpty && network.network.attendsToLocatorCells
+    return RegionLocator(
+      network, learning: try learnsFromAttention ? attentionExamples() : maskExamples(), penalty: Self.penalty)
   }
 
-  /// Returns the locator that all folds of a cross-validation share, or `locator()` if there are no folds.
+  /// Returns the locator that all folds of a cross-validation share, or `locator()` without folds or masks.
   package func crossFittedLocator() throws -> RegionLocator {
     let halves = Dictionary(grouping: isUsed.indices) { sets.image(at: $0).fold(of: 0) % 2 }
     let positions = [0, 1].map { halves[$0] ?? [] }
     guard positions.allSatisfy({ $0.contains { isUsed[$0] } }) else { return try locator() }
     let members = try positions.map { positions in
       RegionLocator.Member(
-        network: try fitted(to: positions), seenImages: positions.map { sets.image(at: $0).fingerprint(of: 0) }.sorted()
-      )
+        network: try maskExamples(at: positions).fitting(network, penalty: Self.penalty),
+        seenImages: positions.map { sets.image(at: $0).fingerprint(of: 0) }.sorted())
     }
     return RegionLocator(members: members)
   }
@@ -84,43 +88,86 @@ package struct LocatorFit {
     return training + others
   }
 
-  private func fitted(to positions: [Int]) throws -> FittedNetwork {
+  /// Returns cells of the training images with what their masks and boxes show.
+  /// - Throws: `HeatsweepError` if none of them has a mask.
+  package func maskExamples() throws -> CellExamples {
+    try maskExamples(at: trainingPositions)
+  }
+
+  private func maskExamples(at positions: [Int]) throws -> CellExamples {
     let candidates = positions.filter { isUsed[$0] }
     guard !candidates.isEmpty else {
       throw HeatsweepError("no training image has a mask to learn the region from; add masks, or use more images")
     }
-    guard let geometry = network.network.mapGeometry(ofLayer: Network.locatorLayer),
-      let inputIndex = network.locatorInputIndex
-    else { preconditionFailure("\(network.network.name) has no locator") }
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "locator"))
     let chosen = random.permutation(of: candidates.count).prefix(Self.maxImageCount).map { candidates[$0] }
+    let geometry = geometry
     let cellsPerImage = min(geometry.cellCount, Self.maxCellCount / chosen.count)
     let regions = MaskRegions(sets.training.format)
     let downsampling = AreaDownsampling(geometry)
     let classCount = 1 + regions.count
-    var inputs: [Float] = []
-    var targets: [Float] = []
-    for range in ImageBatch.ranges(chosen.count) {
-      let batch = try batch(Array(chosen[range]))
-      let maps = try batch.output(of: inputIndex, in: network)
-      let channels = maps.shape[3]
-      let features = maps.array
-      for (row, image) in try batch.images().enumerated() {
+    return try examples(at: chosen) { batch in
+      try batch.images().map { image in
         let fractions = regions.fractions(of: image.mask(of: 0), downsampling)
-        for cell in random.permutation(of: geometry.cellCount).prefix(cellsPerImage) {
-          let first = (row * geometry.cellCount + cell) * channels
-          inputs += features[first..<first + channels]
-          targets += fractions[cell * classCount..<(cell + 1) * classCount]
+        return random.permutation(of: geometry.cellCount).prefix(cellsPerImage).map { cell in
+          (cell, fractions[cell * classCount..<(cell + 1) * classCount])
         }
       }
     }
-    let count = chosen.count * cellsPerImage
-    let regression = LogisticRegression(
-      inputs: Tensor([count, inputs.count / count], inputs), targets: Tensor([count, classCount], targets),
-      penalty: Self.penalty, maxIterations: Self.maxIterations)
-    let kernel = regression.kernel.reshaped(Shape([1, 1] + regression.kernel.shape.sizes))
-    let weights = [Network.locatorKernel: kernel, Network.locatorBias: regression.bias]
-    return FittedNetwork(
-      network.network, network.parameters.replacing(weights), lastFrozenLayer: network.lastFrozenLayer)
+  }
+
+  /// Returns the cells that get the most and the least attention in some training images. A transformer attends to the
+  /// object in coarse spots, which a locator completes to whole objects.
+  ///
+  /// All folds of a cross-validation get the same cells, since attention knows neither classes nor masks.
+  /// - Precondition: the network `attendsToLocatorCells`.
+  package func attentionExamples() throws -> CellExamples {
+    let candidates = sets.original.positions(of: .training)
+    var random = RandomGenerator(seed: RandomGenerator.derive(seed, "locator"))
+    let chosen = random.permutation(of: candidates.count).prefix(Self.attendedImageCount).map { candidates[$0] }
+    let cellCount = Double(geometry.cellCount)
+    let regionCount = MaskRegions(sets.training.format).count
+    let object = [0] + [Float](repeating: 1 / Float(regionCount), count: regionCount)
+    let background = [1] + [Float](repeating: 0, count: regionCount)
+    return try examples(at: chosen, excess: Self.attentionExcess) { batch in
+      network.network.lastAttention(try batch.pixels(for: network.network), network.parameters).map { attention in
+        let cells = attention.indices.sorted { attention[$0] > attention[$1] }
+        let attended = cells.prefix(Int((Self.attendedFraction * cellCount).rounded(.up)))
+        let ignored = cells.suffix(Int((Self.ignoredFraction * cellCount).rounded(.up)))
+        return attended.map { ($0, object[...]) } + ignored.map { ($0, background[...]) }
+      }
+    }
+  }
+
+  private var geometry: MapGeometry {
+    guard let geometry = network.network.mapGeometry(ofLayer: Network.locatorLayer) else {
+      preconditionFailure("\(network.network.name) has no locator")
+    }
+    return geometry
+  }
+
+  /// - Parameters:
+  ///   - excess: see `CellExamples.append`.
+  ///   - cells: returns some cells of each image of a batch, with their targets.
+  private func examples(
+    at positions: [Int], excess: Float = 0, cells: (ImageBatch) throws -> [[(cell: Int, target: ArraySlice<Float>)]]
+  ) throws -> CellExamples {
+    guard let inputIndex = network.locatorInputIndex else {
+      preconditionFailure("\(network.network.name) has no locator")
+    }
+    var examples = CellExamples()
+    for range in ImageBatch.ranges(positions.count) {
+      let batch = try batch(Array(positions[range]))
+      let maps = try batch.output(of: inputIndex, in: network)
+      let channels = maps.shape[3]
+      let features = maps.array
+      for (row, cells) in try cells(batch).enumerated() {
+        for (cell, target) in cells {
+          let first = (row * maps.shape[1] * maps.shape[2] + cell) * channels
+          examples.append(features[first..<first + channels], target: target, excess: excess)
+        }
+      }
+    }
+    return examples
   }
 }

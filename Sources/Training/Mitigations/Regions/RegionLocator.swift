@@ -35,6 +35,12 @@ package struct RegionLocator: Codable, Sendable {
     self.members = members
   }
 
+  /// Fits the last layer of a network that ends with a locator.
+  /// - Parameter penalty: the weight of the squared weights beside the mean loss of the cells.
+  package init(_ network: FittedNetwork, learning examples: CellExamples, penalty: Float) {
+    members = [Member(network: examples.fitting(network, penalty: penalty), seenImages: [])]
+  }
+
   /// Creates the locator that a network contains; `nil` if it has none.
   package init?(in network: FittedNetwork) {
     guard network.locatorInputIndex != nil else { return nil }

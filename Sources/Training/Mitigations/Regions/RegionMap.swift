@@ -1,5 +1,6 @@
 import Attribution
 import Autodiff
+import Foundation
 import Networks
 
 /// A locator's prediction for one image: the probability that each position shows any of the regions.
@@ -31,6 +32,11 @@ package struct RegionMap: Sendable {
   /// that are probably background add little.
   package var softArea: Float { cells.reduce(0) { $0 + $1 * $1 } / Float(cells.count) }
 
+  package var geometry: MapGeometry { upsampling.geometry }
+
+  /// The log-odds of each cell, rows x columns, which may be infinite.
+  package var logOdds: [Float] { cells.map { log($0) - log(1 - $0) } }
+
   var width: Int { upsampling.geometry.columns.pixelCount }
 
   /// The probability at each pixel, height x width, from 0 to 1.
@@ -38,6 +44,13 @@ package struct RegionMap: Sendable {
 
   /// Whether each pixel more probably shows a region than the background: height x width.
   package var region: [Bool] { probabilities.map { $0 >= Self.threshold } }
+
+  /// Returns whether each pixel is in the most probable region, even if that is improbable: height x width.
+  /// - Parameter probabilities: see `probabilities`.
+  package static func likeliestRegion(in probabilities: [Float]) -> [Bool] {
+    let minProbability = (probabilities.max() ?? 0) / 2
+    return probabilities.map { $0 >= minProbability }
+  }
 
   /// The fraction of the image that `region` covers; 0 if no region was found.
   package var area: Double {

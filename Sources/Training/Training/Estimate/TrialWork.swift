@@ -71,6 +71,9 @@ package struct TrialWork {
 
     let key = Self.featureKey(of: trial, network)
     if arm.trainableLayers != .all { addFeatures(of: trial, key: key) }
+    if trial.experiment.learnsRegionsFromAttention(arm) {
+      stored[key + ["attention"]] = min(counts.training, LocatorFit.attendedImageCount)
+    }
     addEditedImages(of: trial, classCount: classCount, key: key)
   }
 

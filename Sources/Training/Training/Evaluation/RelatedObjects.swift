@@ -2,6 +2,7 @@ import DatasetSources
 import Foundation
 import Images
 import Kernels
+import Mitigations
 import Statistics
 import Studies
 import Synchronization
@@ -23,9 +24,22 @@ package struct RelatedObjects {
   private static let minChroma = 0.02
 
   private let images: ImageDataset
+  private let hasMask: [Bool]
+
+  /// Returns whether each pixel of an image is irrelevant.
+  private let irrelevantPixels: (_ image: Int) -> [Bool]
 
   package init(_ images: ImageDataset) {
     self.images = images
+    hasMask = images.hasMask
+    irrelevantPixels = images.irrelevantPixels
+  }
+
+  /// Takes the masks that mitigations use, which may be predicted.
+  init(_ masks: MitigationMasks) {
+    images = masks.images
+    hasMask = masks.isUsed
+    irrelevantPixels = masks.irrelevantPixels
   }
 
   /// The results for the datasets of this process. They are the same for all models.
@@ -64,7 +78,7 @@ package struct RelatedObjects {
     let channels = images.format.channels
     let samples = sample(perClass: Self.imageCountsForSurroundings) { image in
       let pixels = images.pixels(of: image, channels: channels)
-      return properties(of: pixels, ignoring: images.irrelevantPixels(of: image).map { !$0 })
+      return properties(of: pixels, ignoring: irrelevantPixels(image).map { !$0 })
     }
     guard let samples else { return nil }
     let coloredCount = samples.count { sample in
@@ -79,7 +93,7 @@ package struct RelatedObjects {
 
   /// Returns the images of a class that have a mask.
   private func masked(in classIndex: Int) -> [Int] {
-    images.classIndices.indices.filter { images.classIndices[$0] == classIndex && images.hasMask[$0] }
+    images.classIndices.indices.filter { images.classIndices[$0] == classIndex && hasMask[$0] }
   }
 
   /// Measures some images of each class that have a mask; `nil` if a class has too few that can be measured.
@@ -118,7 +132,7 @@ package struct RelatedObjects {
 
   /// The properties of an object and of its surroundings; `nil` if one of them is tiny.
   private func appearances(of image: Int) -> (object: [Double], rest: [Double])? {
-    let isIrrelevant = images.irrelevantPixels(of: image)
+    let isIrrelevant = irrelevantPixels(image)
     let pixels = images.pixels(of: image, channels: images.format.channels)
     guard let object = properties(of: pixels, ignoring: isIrrelevant),
       let rest = properties(of: pixels, ignoring: isIrrelevant.map { !$0 })

@@ -95,8 +95,10 @@ package struct Tester {
   }
 
   /// Returns the test images that reports show, with their heatmaps and predicted regions.
-  /// - Parameter result: the result of `run` for the same input.
-  func examples(of result: TrialResult, _ input: BatchedImages) throws -> TrialExamples {
+  /// - Parameters:
+  ///   - result: the result of `run` for the same input.
+  ///   - locator: the one that has completed the masks of the training images; `nil` for none.
+  func examples(of result: TrialResult, _ input: BatchedImages, locator: RegionLocator?) throws -> TrialExamples {
     var examples = try TrialExamples(of: result, on: input.images) { indices in
       let request = HeatmapRequest(.hirescam, classes: indices.map { result.predictions[$0] })
       return try model.heatmaps([request], for: input.batch(indices))[0].map { $0?.pixels }
@@ -107,7 +109,11 @@ package struct Tester {
       let contrasts = try model.decisions(for: batch).map { Evidence.Contrast($0.classIndex, in: $0) }
       return try model.evidence(for: contrasts, in: batch)?.map(\.pixels)
     }
-    examples.append(try TrialExamples(regionsIn: input.images) { try model.regions(in: input.batch($0)) })
+    let regions = try TrialExamples(regionsIn: input.images) { indices in
+      let batch = input.batch(indices)
+      return try model.regions(in: batch) ?? locator?.maps(in: batch)
+    }
+    examples.append(regions)
     return examples
   }
 

@@ -51,7 +51,7 @@ package final class FeatureCache: Sendable {
     /// The digests of the latest weights. Pretrained weights are the same objects in all trials of a worker.
     var digests: [(buffers: [Buffer], digest: String)] = []
 
-    /// The latest results of `shared`: a locator, the images after a step, and a locator on these.
+    /// The latest results of `shared`: a locator, the images after a step, a locator on these, and predicted regions.
     var shared: [(key: String, value: any Sendable)] = []
 
     var exchange: (any FileExchange)?
@@ -107,11 +107,11 @@ package final class FeatureCache: Sendable {
   /// version of all images, then the next.
   /// - Precondition: the trial's plan is `FeaturePlan.storedForChangedImages`.
   package func featuresOfChangedImages(
-    for trial: Trial, in sets: ImageSets, network: Network, parameters: Parameters, forHead: Bool = false,
+    for trial: Trial, in images: TrialImages, network: Network, parameters: Parameters, forHead: Bool = false,
     progress: ProgressHandler
   ) throws -> FeatureSet {
-    let (source, indices) = TrainingStep.changedImages(for: trial, network: network, sets: sets)
-    let request = request(source, from: sets.distinctImages, network, parameters, isShared: true)
+    let (source, indices) = TrainingStep.changedImages(for: trial, network: network, images: images)
+    let request = request(source, from: images.distinctImages, network, parameters, isShared: true)
     return try features(request, forHead: forHead, progress).selecting(indices)
   }
 
@@ -144,7 +144,7 @@ package final class FeatureCache: Sendable {
     let key = "\(key) \(DefaultDevice.current != nil)"
     if let known = state.withLock({ $0.shared.first { $0.key == key }?.value }) as? Value { return known }
     let value = try make()
-    state.withLock { $0.shared = $0.shared.suffix(2) + [(key, value)] }
+    state.withLock { $0.shared = $0.shared.suffix(3) + [(key, value)] }
     return value
   }
 

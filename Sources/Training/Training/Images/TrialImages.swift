@@ -18,12 +18,14 @@ package struct TrialImages: Sendable {
   /// The `ImageSets.digest` of the images.
   package let digest: String
 
+  /// The regions of images without a mask, by the `MitigationSettings.maskFraction` that they complete.
+  var predictedRegions: [Double: PredictedRegions] = [:]
+
   let maskCache = MitigationMasks.Cache()
   private let residentImages = ResidentImages.Cache()
 
-  /// - Parameter separates: whether counterexamples are left out of the training and validation images.
-  package init(_ sets: ImageSets, separatingCounterexamples separates: Bool = true) {
-    let separated = separates ? sets.separatingCounterexamples : nil
+  package init(_ sets: ImageSets) {
+    let separated = sets.separatingCounterexamples
     withWholeVolumes = separated?.others ?? sets
     self.sets = withWholeVolumes.withoutUnselectedSlices
     counterexamples = separated?.balanced
@@ -40,6 +42,13 @@ package struct TrialImages: Sendable {
   /// Returns the same selections of changed images; see `ImageSets.selected(from:)`.
   func selected(from other: ImageSets) -> TrialImages {
     TrialImages(sets.selected(from: other), counterexamples: counterexamples?.selected(from: other))
+  }
+
+  /// Returns another selection from the same dataset, from which no counterexamples are separated.
+  func replacingSets(by sets: ImageSets) -> TrialImages {
+    var images = TrialImages(sets.withoutUnselectedSlices, counterexamples: nil)
+    images.predictedRegions = predictedRegions
+    return images
   }
 
   package subscript<Value>(dynamicMember path: KeyPath<ImageSets, Value>) -> Value { sets[keyPath: path] }
@@ -73,6 +82,7 @@ extension ImageDataset {
 extension MitigationMasks {
   /// Creates the masks of the training images.
   package init(_ kind: MaskKind, of images: TrialImages, fraction: Double = 1, seed: UInt64) {
-    self.init(kind, of: images.training, fraction: fraction, seed: seed, cache: images.maskCache)
+    let predicted = images.predictedRegions[fraction].map { ($0, images.sets.positions(of: .training)) }
+    self.init(kind, of: images.training, fraction: fraction, predicted: predicted, seed: seed, cache: images.maskCache)
   }
 }

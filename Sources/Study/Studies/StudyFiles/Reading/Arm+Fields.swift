@@ -52,7 +52,8 @@ extension Arm {
     let layers = try fields["trainable_layers"].map { try TrainableLayers($0) } ?? .all
     let trainsPretrainedHead = isPretrained && layers == .head
     let choices = try fields["mitigation"].map(MitigationChoice.list) ?? []
-    let recommended = experiment.source.recommendedMitigation(isBackboneFrozen: trainsPretrainedHead)
+    let recommended = experiment.source.recommendedMitigation(
+      for: isPretrained ? model.network : nil, isBackboneFrozen: trainsPretrainedHead)
     let mitigations = choices.map { $0.settings(recommending: recommended) }
     let canBeAdditive = trainsPretrainedHead && model.targetLayers.isEmpty && fields["optimizer"]?.node.text != "lbfgs"
     let defaultHead: HeadKind = canBeAdditive && mitigations.suitAdditiveHead ? .additive : .linear
@@ -152,11 +153,12 @@ extension Arm {
     if let error = combinationError ?? network.flatMap({ layerError(in: $0) }) { throw field.error(error) }
     for mitigation in mitigations {
       switch mitigation.implementation.requirement {
-      case .masks: try source.requireMasks(for: "mitigation", at: field)
+      case .masks where !experiment.learnsRegionsFromAttention(self):
+        try source.requireMasks(for: "mitigation", at: field)
       case .counterexamples where source.customDataset?.settings.counterexampleFolder == nil:
         throw field.error("`\(mitigation.type.name)` needs images: set `counterexamples` in `data`")
       case .groups: try source.requireGroups(for: mitigation.type.name, at: field)
-      case .counterexamples, nil: break
+      case .masks, .counterexamples, nil: break
       }
     }
     if let error = network.flatMap(ineffectiveMitigationError) { throw field.error("mitigation: \(error)") }
@@ -180,8 +182,9 @@ extension ImageSource {
   }
 
   /// Returns the best mitigation for the kind of masks and of network. No image takes part in this choice.
-  fileprivate func recommendedMitigation(isBackboneFrozen: Bool) -> MitigationKind {
-    let marksObjects = mayHaveMasks && !format.masksMarkIrrelevantRegion
+  /// - Parameter pretrained: the network, whose attention may replace masks; `nil` unless it is pretrained.
+  fileprivate func recommendedMitigation(for pretrained: Network?, isBackboneFrozen: Bool) -> MitigationKind {
+    let marksObjects = mayHaveMasks ? !format.masksMarkIrrelevantRegion : pretrained?.attendsToLocatorCells == true
     return .recommended(masksMarkObjects: marksObjects, isBackboneFrozen: isBackboneFrozen)
   }
 }

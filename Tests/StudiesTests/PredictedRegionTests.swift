@@ -1,0 +1,132 @@
+import Attribution
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import Mitigations
+import Networks
+import Studies
+import StudyTestKit
+import Testing
+import Training
+
+/// The regions that a locator finds from boxes or from attention, and what mitigations make of them.
+@Suite struct PredictedRegionTests {
+  private static let format = ImageFormat(
+    height: 40, width: 40, classes: ["a", "b"], segments: [Segment(value: 1, name: "object", region: .inside)])
+
+  /// Returns a mask of rectangles, each given by its top, left, bottom and right.
+  private static func mask(_ rectangles: [[Int]]) -> [UInt8] {
+    (0..<40 * 40).map { pixel in
+      rectangles.contains { ($0[0]..<$0[2]).contains(pixel / 40) && ($0[1]..<$0[3]).contains(pixel % 40) } ? 1 : 0
+    }
+  }
+
+  @Test(
+    arguments: [
+      ([[5, 5, 25, 30]], true), ([[0, 0, 40, 40]], true), ([[0, 0, 10, 10], [20, 25, 40, 40]], true),
+      ([[5, 5, 25, 30], [20, 20, 35, 35]], false), ([[5, 5, 9, 9]], false), ([], false),
+    ] as [([[Int]], Bool)])
+  func `masks of separate filled rectangles are boxes`(rectangles: [[Int]], areBoxes: Bool) {
+    #expect((MaskBoxes(Self.mask(rectangles), Self.format) != nil) == areBoxes)
+  }
+
+  @Test func `box says that its middle is the object and its outside the background, and nothing else`() {
+    let cells = AreaDownsampling(MapGeometry(height: 40, width: 40).resized(rows: 10, columns: 10))
+    let fractions = MaskRegions(Self.format).fractions(of: Self.mask([[8, 8, 36, 36]]), cells)
+
+    func target(_ cell: Int) -> [Float] {
+      Array(fractions[2 * cell..<2 * cell + 2])
+    }
+
+    #expect(target(11) == [1, 0] && target(22) == [0, 0] && target(55)[0] == 0 && target(55)[1] >= 1)
+  }
+
+  @Test func `regions are predicted for images without a mask, except for a class that has none to show`() {
+    func positions(_ mask: (Int) -> ObjectScenes.Mask) -> [Int] {
+      ObjectScenes.sets(mask: mask).positionsWithoutRegion(maskFraction: 1, seed: 1)
+    }
+
+    #expect(positions { _ in .none } == Array(0..<48))
+    #expect(positions { _ in .outline } == [])
+    #expect(positions { $0 < 4 ? .box : $0 < 8 ? .outline : .none } == Array(8..<48))
+    // The first class is healthy, and one image of the other lacks its mask.
+    #expect(positions { $0.isMultiple(of: 2) || $0 == 5 ? .none : .outline } == [5])
+    // Somebody has annotated the first images of one folder.
+    #expect(positions { $0 == 1 || $0 == 3 ? .outline : .none }.count == 46)
+  }
+
+  private static func trial(_ types: [MitigationKind], on sets: ImageSets) throws -> Trial {
+    var arm = Arm(
+      name: "arm", mitigations: types.map(MitigationSettings.init), trainableLayers: .head, optimizer: .adamw,
+      learningRate: .grid([3e-2]), epochs: 30, batchSize: 8)
+    // As in a study, the loss waits until the head has learned the classes.
+    if types.first?.usesActivationMaps == true { arm.mitigations[0].startEpoch = 5 }
+    arm.model = .described(Network.Description(try ObjectScenes.transformer().network))
+    arm.head = types.contains(where: \.predictsRegions) ? .linear : .additive
+    var trial = TrainingSamples.trial(arm, weights: WeightsFile(path: "shared", digest: ""))
+    trial.experiment.images = ImageCounts(training: 48, validation: 16, test: 32)
+    trial.experiment.source = .custom(
+      CustomDataset(
+        settings: DatasetSettings(source: .files(.folder("photos"))), seed: 1, format: sets.training.format,
+        counts: trial.experiment.images, digest: ""))
+    return trial
+  }
+
+  private static func train(_ trial: Trial, on sets: ImageSets) throws -> (result: TrialResult, examples: TrialExamples)
+  {
+    let (network, parameters) = try ObjectScenes.transformer()
+    let weights = try PretrainedWeights(of: network, data: parameters.safetensors().encoded(), name: "shared")
+    let directory = try TrialDirectory()
+    let trainer = TrialTrainer(trial: trial, images: TrialImages(sets), pretrained: weights, directory: directory.url)
+    let result = try trainer.run()
+    return (result, try TrialExamples(contentsOf: directory.url.appending(path: TrialExamples.fileName), of: trial))
+  }
+
+  @Test func `head without a mitigation follows the background`() throws {
+    let sets = ObjectScenes.sets()
+    let (result, examples) = try Self.train(Self.trial([], on: sets), on: sets)
+    #expect(try #require(result.test).accuracy < 0.3)
+    #expect(result.surroundings == nil && !examples.examples.contains { $0.role == .region })
+  }
+
+  @Test(arguments: ["contrastive", "region_pooling"], [0, 6])
+  func `background is cured without masks, and with a few boxes`(name: String, boxCount: Int) throws {
+    let sets = ObjectScenes.sets { $0 < boxCount ? .box : .none }
+    let trial = try Self.trial([try #require(MitigationKind(rawValue: name))], on: sets)
+    let (result, examples) = try Self.train(trial, on: sets)
+    #expect(try #require(result.test).accuracy > 0.8, "\(result.predictions)")
+    #expect(result.rejectionReason(for: trial, files: TrialResult.fileNames) == nil)
+    #expect((result.surroundings?.revealClass == true) == (boxCount == 0 && name == "contrastive"))
+    let regions = examples.examples.filter { $0.role == .region }
+    #expect(regions.count == 4)
+    for region in regions {
+      let found = RegionMap.likeliestRegion(in: region.heatmap)
+      #expect(ObjectScenes.overlap(found, ObjectScenes.object(of: 64 + region.image)) > 0.5)
+    }
+  }
+
+  @Test func `predicted regions are flipped with their images`() throws {
+    let sets = ObjectScenes.sets()
+    var trial = try Self.trial([try #require(MitigationKind(rawValue: "contrastive"))], on: sets)
+    trial.arm.augmentation.flips = [.horizontal, .vertical]
+    #expect(try #require(Self.train(trial, on: sets).result.test).accuracy > 0.8)
+  }
+
+  @Test func `backgrounds are exchanged without masks`() throws {
+    let sets = ObjectScenes.sets()
+    var trial = try Self.trial([.backgroundExchange], on: sets)
+    trial.arm.mitigations[0].fill = .exchange
+    #expect(try #require(Self.train(trial, on: sets).result.test).accuracy > 0.8)
+  }
+
+  @Test(arguments: [("dinov2_small", true), ("resnet18", false), ("compact", false)])
+  func `only a pretrained network with attention needs no masks`(model: String, hasAttention: Bool) throws {
+    let format = ImageFormat(height: 112, width: 112, classes: ["a", "b"], segments: [])
+    let network = try ModelKind.named(model).network(for: format)
+    var arm = TrainingSamples.arm()
+    #expect(!arm.canLocate(with: network, in: format))
+    arm.weights = WeightsFile(path: "shared", digest: "")
+    #expect(arm.canLocate(with: network, in: format) == hasAttention)
+  }
+}
