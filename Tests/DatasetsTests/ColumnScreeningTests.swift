@@ -9,6 +9,9 @@ import Testing
 @Suite struct ColumnScreeningTests {
   private typealias Column = (name: String, cell: (Int) -> String)
 
+  /// In a cross-validation, all images are screened.
+  private static let table = "table: images.csv\nsplit: {folds: 4}"
+
   /// Whether an image looks like one of the class `b`: 17 of the 20 that are, and 3 of the others.
   private static func isSuspicious(_ image: Int) -> Bool {
     image.isMultiple(of: 2) == (image < 6)
@@ -40,17 +43,17 @@ import Testing
 
   private func screening(_ columns: [Column]) throws -> ColumnScreening {
     var screening = ColumnScreening()
-    try withTable(columns) { screening = try $0.prepare("table: images.csv").summary.screening }
+    try withTable(columns) { screening = try $0.prepare(Self.table).summary.screening }
     return screening
   }
 
   @Test func `associated column is listed with its counts, and the others by name`() throws {
     let columns: [Column] = [
       ("side", { $0 % 4 < 2 ? "left" : "right" }), Self.column("Marks", "Yes", "No"), ("Resolution", { _ in "32x32" }),
-      ("dx", { ["nevus", "melanoma", "keratosis", "carcinoma"][$0 % 4] }),
+      ("dx", { ["nevus", "melanoma"][$0 % 2] }),
     ]
     try withTable(columns) { folder in
-      let summary = try folder.prepare("table: images.csv").summary
+      let summary = try folder.prepare(Self.table).summary
       let expected = """
         `Marks` is associated with the class (mutual information: 0.390 bits).
         Images by Marks   a   b
@@ -59,7 +62,7 @@ import Testing
 
         \(ColumnScreening.disclaimer(example: "Marks"))
 
-        Columns that determine the class, so that nothing can be tested: `dx`
+        Columns with a single value per class, so that nothing can be tested: `dx`
         Not shown to be associated with the class: `side`
         Not screened (constant, identifiers or free text): `Resolution`
         """
@@ -80,7 +83,8 @@ import Testing
     ])
     let expected = [
       "size": ["up to 10.0", "above 10.0", "unknown"], "flag": ["0", "1.0"],
-      "date": ["up to 2020-02-19", "above 2020-02-19"], "day": ["up to 2002", "above 2002"], "doppler": ["No", "Yes"],
+      "date": ["up to 2020-02-19", "above 2020-02-19"], "day": ["up to 19/05/2002", "above 19/05/2002"],
+      "doppler": ["No", "Yes"],
       "scanner_id": ["7", "8", "9", "10"], "drain": ["x", "unknown"], "town": ["Graz", "Ulm", "other"],
     ]
     #expect(Dictionary(uniqueKeysWithValues: screening.columns.map { ($0.name, $0.values) }) == expected)
@@ -88,15 +92,72 @@ import Testing
     #expect(screening.columns.filter(\.isNamed).isEmpty)
   }
 
+  @Test func `few numbers are categories, whatever the column is called`() throws {
+    let code: Column = ("Geraet", { "\((Self.isSuspicious($0) ? 2 : 1) + ($0 % 4 < 2 ? 0 : 2))" })
+    let tesla: Column = ("field_strength", { ["1.5", "3", "3.0", "0.55", "11.7"][$0 % 5] })
+    let screening = try screening([code, tesla])
+    #expect(screening.columns.map(\.values) == [["1", "2", "3", "4"], ["0.55", "1.5", "3", "11.7"]])
+    #expect(screening.proposedGroup?.name == "Geraet")
+  }
+
+  /// The cells are in ascending order, so that the first half of the images has the first value.
+  @Test func `dates, times and numbers with units are divided at their median`() throws {
+    let months = ["Jan", "Feb", "Mar", "Apr"]
+    let columns: [Column] = [
+      ("american", { "\($0 / 10 + 1)/\($0 % 10 + 9)/21" }), ("german", { "\($0 % 10 + 1).\($0 / 10 + 1).2021" }),
+      ("british", { "\($0 % 10 + 9)/0\($0 / 10 + 1)/2021 14:30" }),
+      ("oracle", { "\($0 % 10 + 1)-\(months[$0 / 10].uppercased())-21" }),
+      ("words", { "\"\(months[$0 / 10]) \($0 % 10 + 1), 2021\"" }), ("month", { "\(2000 + $0 / 4)-0\($0 % 4 + 1)" }),
+      ("stamp", { "2021-0\($0 / 10 + 1)-1\($0 % 10)T08:15:00Z" }), ("time", { "\(8 + $0 / 10):\(10 + $0 % 10)" }),
+      ("voltage", { "\(80 + $0) kVp" }), ("length", { $0 < 25 ? "\(5 + $0)mm" : "\(Double($0) / 5) cm" }),
+      ("PatientAge", { $0 < 10 ? "0\(10 + $0)M" : "0\($0)Y" }),
+    ]
+    try withTable(columns) { folder in
+      let prepared = try folder.prepare(Self.table)
+      #expect(prepared.summary.screening.unscreened == [])
+      let halves = prepared.sets.all.names.map { (Int($0.prefix { $0 != "." }) ?? 0) / 20 }
+      for column in prepared.columns {
+        #expect(column.indices == halves, "\(column.name): \(column.values)")
+      }
+    }
+  }
+
+  @Test(arguments: ["group", "site", "vendor"]) func `spellings are one value in every kind of column`(name: String)
+    throws
+  {
+    try withTable([(name, { ["Siemens", "GE", "Siemens", "SIEMENS", " ge", "GE", "NA", ""][$0 % 8] })]) { folder in
+      let prepared = try folder.prepare("\(Self.table)\ngroup: \(name)")
+      #expect(prepared.training.format.groups == ["GE", "Siemens", "unknown"])
+      #expect(prepared.summary.screening.columns.map(\.values) == [["GE", "Siemens", "unknown"]])
+    }
+  }
+
+  /// The ruler is on all training images of `b`, and on all test images of `a`, so that all images together hide it.
+  @Test func `only training images are screened, and test images can make a column the group`() throws {
+    let columns: [Column] = [
+      ("split", { $0 < 20 ? "training" : $0 < 24 ? "validation" : "test" }),
+      ("ruler", { $0.isMultiple(of: 2) == ($0 < 24) ? "no" : "yes" }),
+      ("late", { $0 < 24 ? ["x", "y"][$0 / 2 % 2] : ["x", "y"][$0 % 2] }),
+    ]
+    try withTable(columns) { folder in
+      let summary = try folder.prepare("table: images.csv").summary
+      let ruler = try #require(summary.screening.proposedGroup)
+      #expect(summary.screening.columns.filter(\.isNamed).map(\.name) == ["ruler"])
+      #expect(ruler.imageCounts == [[10, 0], [0, 10]] && summary.text.contains("Training images by ruler"))
+      #expect(ruler.determinesClass && ruler.variesWithinClass && !ruler.canBeAdjustedFor)
+    }
+  }
+
   @Test func `numbers, sex, age and diagnoses do not become the group`() throws {
     let screening = try screening([
-      ("diameter", { "\(Self.isSuspicious($0) ? 30 + $0 % 3 : 10 + $0 % 3)" }), Self.column("PatientSex", "1", "2"),
+      ("diameter", { "\(Self.isSuspicious($0) ? 30.5 + Double($0) : Double($0) / 2)" }),
+      Self.column("PatientSex", "1", "2"),
       Self.column("age_group", "old", "young"), Self.column("g", "F", "M"), ("icd", { "\(170 + $0 % 4)" }),
       ("histology", { $0 < 12 ? "" : ["adenoma", "carcinoma"][$0 % 2] }),
       ("typo", { $0.isMultiple(of: 2) != ($0 == 0) ? "healthy" : "ill" }),
     ])
     #expect(screening.columns.count(where: \.isNamed) == 7 && screening.proposedGroup == nil)
-    #expect(Set(screening.columns.filter(\.determinesClass).map(\.name)) == ["icd", "histology"])
+    #expect(Set(screening.columns.filter(\.determinesClass).map(\.name)) == ["icd"])
   }
 
   @Test func `images of a few patients are no evidence`() throws {
@@ -104,7 +165,7 @@ import Testing
     let scanner: Column = ("scanner", { $0.isMultiple(of: 2) ? "old" : "new" })
     try withTable([scanner, ("person", { "p\($0 % 6)" })]) { folder in
       let isNamed = try ["", "columns: {patient: person}"].map { yaml in
-        let columns = try folder.prepare("table: images.csv\n\(yaml)").summary.screening.columns
+        let columns = try folder.prepare("\(Self.table)\n\(yaml)").summary.screening.columns
         return columns.contains { $0.name == "scanner" && $0.isNamed }
       }
       #expect(isNamed == [true, false])
@@ -131,7 +192,7 @@ import Testing
 
       func prepare(_ yaml: String) throws -> PreparedDataset {
         lines = []
-        return try settings("table: images.csv\n\(yaml)", in: folder.url).prepare(
+        return try settings("\(Self.table)\n\(yaml)", in: folder.url).prepare(
           seed: 1, in: DatasetStore(cache: cache)
         ) {
           lines.append($0)
@@ -145,14 +206,14 @@ import Testing
       #expect(changed.training.format.groups == ["No", "Yes"] && !changed.hasWarning("The site is associated"))
       #expect(changed.summary.screening.columns.filter(\.isNamed).map(\.name) == ["Marks"])
       #expect(changed.summary.text.contains("Dismissed: `site`"))
-      #expect(try changed.choosingColumns(of: settings("table: images.csv", in: folder.url)).summary == plain.summary)
+      #expect(try changed.choosingColumns(of: settings(Self.table, in: folder.url)).summary == plain.summary)
     }
   }
 
   /// `heatsweep run FOLDER` makes the strongest column the group, and the report advises to dismiss just that one.
   @Test func `group can be dismissed, and remains the group`() throws {
     try withTable([Self.column("Marks", "Yes", "No")]) { folder in
-      let prepared = try folder.prepare("table: images.csv\ngroup: Marks\ndismiss: [Marks]")
+      let prepared = try folder.prepare("\(Self.table)\ngroup: Marks\ndismiss: [Marks]")
       #expect(prepared.training.format.groups == ["No", "Yes"])
       #expect(prepared.summary.screening.columns.map(\.isNamed) == [false])
     }
@@ -164,7 +225,7 @@ import Testing
       ("\(start) side", { $0 % 4 < 2 ? "l" : "r" }), Self.column("\(start) kind", "\(start) AS", start),
     ]
     try withTable(columns) { folder in
-      let screening = try folder.prepare("table: images.csv\ngroup: \(start) kind").summary.screening
+      let screening = try folder.prepare("\(Self.table)\ngroup: \(start) kind").summary.screening
       #expect(screening.columns.map(\.name) == ["\(start) kind", "\(start) side"])
       #expect(screening.group == "\(start) kind" && Set(screening.columns[0].values) == [start, "\(start) AS"])
     }
@@ -186,7 +247,7 @@ import Testing
   ])
   func `settings must name usable columns`(yaml: String, message: String) throws {
     try withTable([Self.column("Marks", "Yes", "No"), ("uid", { "u\($0)" })]) { folder in
-      let found = folder.message("table: images.csv\n\(yaml)")
+      let found = folder.message("\(Self.table)\n\(yaml)")
       #expect(found?.contains(message) == true, "\(found ?? "no error")")
     }
   }

@@ -35,10 +35,26 @@ import Testing
     // Of 20 patients per class, 18 are at its own site.
     let sites = (0..<40).map { $0.isMultiple(of: 2) == ($0 >= 4) ? "east" : "west" }
     try withSites(sites) { folder in
-      let prepared = try folder.prepare(images)
+      let prepared = try folder.prepare(images + "split: {folds: 4}")
       #expect(prepared.summary.screening.columns.map(\.patientCounts) == [[[18, 2], [2, 18]]])
       let warning = prepared.summary.warnings.first { $0.testSetBias == "the site alone reveals the class" }
       #expect(warning?.text.contains("set `split: {folds: site}`") == true)
+    }
+  }
+
+  @Test func `spellings of a site are one fold`() throws {
+    try withSites((0..<40).map { ["east", "West", "EAST", "West"][$0 / 2 % 4] }) { folder in
+      let prepared = try folder.prepare(images + "split: {folds: site}")
+      #expect(prepared.foldCount == 2 && prepared.test.count == 20)
+    }
+  }
+
+  @Test func `equal names at two sites are one patient, with a warning`() throws {
+    let paths = (0..<40).map { "\($0 < 20 ? "east" : "west")/\($0.isMultiple(of: 2) ? "a" : "b")/\($0 % 20).png" }
+    try inTemporaryDirectory { url in
+      let prepared = try ImageFolder(url, paths).prepare(images)
+      #expect(prepared.sets.all.imagesByPatient.count == 20)
+      #expect(prepared.hasWarning("20 names of patients occur at several sites") && prepared.hasWarning("put the site"))
     }
   }
 

@@ -2,6 +2,7 @@ import Datasets
 import Foundation
 import Images
 import Report
+import Statistics
 import Studies
 import Testing
 
@@ -115,14 +116,13 @@ import Testing
   }
 
   @Test func `each column that is not followed or cannot be tested gets its reason`() throws {
-    // Marks lower the scores, so that no sample of patients makes them look followed.
-    var study = PatientStudy(.init(skills: [2], foldCount: 5, foldsAreSites: true, markEffects: [-2]))
+    var study = PatientStudy(.init(skills: [2], foldCount: 5, foldsAreSites: true, markEffects: [0]))
     study.addColumn("dx") { $0 % 2 }
     study.addColumn("typo") { $0 == 0 ? 1 : $0 % 2 }
     study.addColumn("site", kind: .site) { $0 / 2 % 5 < 2 ? 1 : 0 }
     let text = terminal(study.report())
     let parts = [
-      "Models are not shown to follow “Marks”", "No image contradicts what “dx” says about the class",
+      "Models are not shown to follow “Marks”", "have a single value of “dx”, so that no test is possible",
       "“typo” is associated with the class, but whether models follow it cannot be tested: too few test patients",
       "cannot be tested: each site is tested by other models",
     ]
@@ -130,6 +130,46 @@ import Testing
       #expect(text.contains(part), "\(part)")
     }
     #expect(!text.contains("no true sign of the class"))
+  }
+
+  @Test func `value that speaks for a class is followed if it makes models predict the other`() throws {
+    let effect = try #require(
+      try columns(PatientStudy(.init(skills: [2], markEffects: [-3])).report()).first?.effects.first)
+    #expect(effect.followed && effect.difference < -0.3)
+  }
+
+  @Test func `worst group is that of the table, without its tiny cells`() throws {
+    var study = PatientStudy(Self.shape())
+    // The first patient, on whom all models are wrong, is a group of their own.
+    for fold in study.datasets[0].folds.indices {
+      let images = study.datasets[0].folds[fold]
+      study.datasets[0].folds[fold].groups = zip(images.patientNames, images.columns[0].texts).map {
+        $0 == "0" ? "x" : $1
+      }
+    }
+    for index in study.records.indices where study.records[index].trial.fold == 0 {
+      study.records[index].result?.predictions.replaceSubrange(0..<2, with: [1, 1])
+    }
+    let metric = Metric(.worstGroupAccuracy)
+    study.study.comparisons = [PlannedComparison(metric: metric, reference: "arm0", arm: "arm1")]
+    let report = study.report()
+    let cells = try #require(try columns(report).first?.cells)
+    let verdict = try report.mainVerdict()
+    // That patient is in one of the table's cells, which changes it by a fortieth at most.
+    let worst = ["arm0", "arm1"].map { arm in cells.compactMap { $0.accuracy[arm] }.min() ?? 0 }
+    let found = [verdict.referenceValue, verdict.arms[0].value].map { $0 ?? .nan }
+    #expect(zip(found, worst).allSatisfy { abs($0 - $1) <= 0.025 } && found[1] > 0.6, "\(found) \(worst)")
+    #expect(verdict.arms[0].outcome == "better" && abs((verdict.arms[0].difference ?? 0) - found[1] + found[0]) < 1e-9)
+    #expect(Set(report.completedRecords.prefix(5).map(metric.value)) == [found[0]])
+  }
+
+  @Test func `threshold of an adjusted model is not said to be chosen`() throws {
+    var study = PatientStudy(.init(skills: [2], markEffects: [0], hasAdjustedArm: true))
+    for index in study.records.indices {
+      study.records[index].result?.operatingPoint = OperatingPoint(threshold: 0.5)
+    }
+    let page = try study.report().html()
+    #expect(page.contains("0.5, set to the frequency of the class") && !page.contains("best balanced accuracy"))
   }
 
   @Test func `values that do not fit the images are ignored`() throws {

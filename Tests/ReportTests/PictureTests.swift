@@ -26,7 +26,13 @@ import Testing
     #expect(example.fractionInside == 3.0 / 8)
     example.map = [-5, 2, 2, .nan]
     #expect(example.fractionInside == 0.5)
+    example.hasMask = false
+    #expect(example.fractionInside == nil)
+    example.hasMask = true
     example.map = [0, 0, 0, 0]
+    #expect(example.fractionInside == nil)
+    example.map = [1, 2, 1, 4]
+    example.mask = [0, 0, 0, 0]
     #expect(example.fractionInside == nil)
   }
 

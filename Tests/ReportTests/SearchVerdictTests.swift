@@ -51,6 +51,20 @@ struct SearchVerdictTests {
     #expect(title.hasPrefix(start), "\(title)")
   }
 
+  @Test func `models that are clearly below chance are called worse than guessing`() {
+    #expect(
+      PatientStudy(.init(skills: [-1.5])).report().title.hasPrefix("The models are worse than guessing: AUROC is 1"))
+    #expect(PatientStudy(.init(skills: [0])).report().title.hasPrefix("The models are not clearly better"))
+    let improved = PatientStudy(.init(skills: [-3, -1])).report()
+    #expect(improved.title.hasPrefix("Use “arm1”") && improved.caveats[0].hasPrefix("Models of “arm1” are worse than"))
+  }
+
+  @Test func `arm that has lost most of its models is not advised`() {
+    let study = PatientStudy(.init(foldCount: 5, failed: [0, 1, 2]))
+    let advice = StudyReport.advisedArms(of: study.study, nil, records: study.records, datasets: study.datasets)
+    #expect(advice["scans"] == "arm1" && study.report().title.hasPrefix("Use “arm1”, the best bet"))
+  }
+
   @Test func `ranking shows the tiny losses that break its ties`() throws {
     let html = try report(Self.range, Array(repeating: (1, 1), count: 4)).html()
     #expect(html.contains(">2e-06<") && html.contains(">4e-06<"))

@@ -95,6 +95,20 @@ import Testing
     #expect(!flat.map(\.point).contains(point))
   }
 
+  /// All settings reach 100 %, or all but the highest.
+  @Test(arguments: [1, 0.7], 0..<5 as Range<UInt64>)
+  func `equal best values are explored instead of the bounds`(plateauEnd: Double, seed: UInt64) {
+    let sampler = BayesianSampler(space: Self.line, seed: seed)
+    var trials: [Observation] = []
+    for index in 0..<24 {
+      let point = sampler.point(index, observed: trials)
+      trials.append(Observation(point: point, value: min(1, 1 + plateauEnd - point[0])))
+    }
+    let positions = trials.map { $0.point[0] }.sorted()
+    #expect(positions.count { $0 < 0.03 || $0 > 0.97 } <= 3, "\(positions)")
+    #expect(zip(positions, positions.dropFirst()).allSatisfy { $1 - $0 < 0.1 || $1 > plateauEnd }, "\(positions)")
+  }
+
   @Test func `one finished trial is enough`() {
     let single = [Observation(point: [0.5, 0.25], value: 1)]
     #expect(sampler.point(6, observed: single) != sampler.point(6))

@@ -40,7 +40,7 @@ import Testing
     #expect(zip(found, expected).allSatisfy { abs($0 - $1) < 1e-3 }, "\(found.prefix(6))")
   }
 
-  /// From SciPy's `minimize`. Without the offsets, the slope would be 2.11 instead of 1.35.
+  /// From SciPy's `minimize`. Without the offsets, the slope would be 2.11 instead of 1.70.
   @Test func `rule with offsets gives no credit for what the group says`() {
     let classes = (0..<80).map { $0.isMultiple(of: 4) ? 1 : 0 }
     let groups = (0..<80).map { $0 % 20 < 4 ? 1 - classes[$0] : classes[$0] }
@@ -50,9 +50,17 @@ import Testing
     let offsets = groups.map { group -> [Float] in group == 1 ? [-0.7, 0.7] : [0.7, -0.7] }
     let rule = DecisionRule(logits: logits, classes: classes, offsets: offsets)
     let found = logits.map { rule($0).probabilities[1] }
-    let expected: [Float] = [0.199_127, 0.486_169, 0.149_804, 0.066_643, 0.650_625]
+    let expected: [Float] = [0.196_910, 0.568_923, 0.137_116, 0.048_470, 0.755_890]
     #expect(zip(found, expected).allSatisfy { abs($0 - $1) < 2e-3 }, "\(found.prefix(5))")
     #expect(rule.operatingPoint.threshold == 0.25)
+  }
+
+  /// A small validation set may have no image that contradicts its group.
+  @Test func `rule with offsets that predict every class still finds both classes`() {
+    let (logits, classes) = Self.sample(count: 110, classCount: 2, seed: 1)
+    let offsets = classes.map { own -> [Float] in own == 1 ? [-4.6, 0.7] : [0.7, -4.6] }
+    let recalls = Self.recalls(DecisionRule(logits: logits, classes: classes, offsets: offsets), classCount: 2)
+    #expect(recalls.allSatisfy { $0 > 0.85 }, "\(recalls)")
   }
 
   @Test func `logits that say nothing keep their order, and give the prevalence`() {

@@ -15,16 +15,15 @@ import Testing
     #expect(isClose(mutualInformation([[5, 0], [0, 5]]), 1) && mutualInformation([[2, 4], [3, 6]]) < 1e-12)
   }
 
-  @Test func `contrast is that of the rarer or of the most informative value`() {
+  @Test func `each value has a contrast, and of two values the rarer one`() {
     let marked = ColumnContrast.all(counts: Self.marks)
     #expect(marked.map(\.value) == [1] && marked.map(\.favoredClasses) == [[0, 1]])
     // Readers ask about the ruler and not about its absence, even if most images have one.
     let rulers = ColumnContrast.all(counts: [[20, 2], [30, 48]], absence: 0)
     #expect(rulers.map(\.value) == [1] && rulers.map(\.favoredClasses) == [[1]])
-    let sites = ColumnContrast.all(counts: [[30, 30], [35, 15], [20, 40], [20, 2], [0, 18]])
-    // The first value is equally frequent in both classes.
-    #expect(sites.map(\.value) == [4, 3, 1, 2])
-    #expect(sites.prefix(2).map(\.favoredClasses) == [[1], [0]])
+    // The second value is equally frequent in both classes, and the last one has no training images.
+    let sites = ColumnContrast.all(counts: [[15, 35], [30, 30], [35, 15], [0, 0]], absence: 0)
+    #expect(sites.map(\.value) == [1, 2, 3, 0] && sites.map(\.favoredClasses) == [[1], [0], [1], [1]])
   }
 
   /// From NumPy and SciPy. The difference is also the coefficient of a linear regression with a term per stratum.
@@ -41,7 +40,7 @@ import Testing
     let found = [difference.estimate.value, interval.lower, interval.upper, difference.p]
     let expected = [0.585_820_895_5, 0.297_014_628_5, 0.874_627_162_5, 0.000_955_488_82]
     #expect(zip(found, expected).allSatisfy { isClose($0, $1, relative: 1e-6) }, "\(found)")
-    #expect(difference.isPositive(testCount: 52) && !difference.isPositive(testCount: 53))
+    #expect(difference.isSignificant(testCount: 52) && !difference.isSignificant(testCount: 53))
   }
 
   @Test func `equal outcomes do not prove that there is no difference`() throws {
@@ -138,8 +137,8 @@ import Testing
         counts[value][classIndex] += 1
       }
       let difference = ColumnContrast.all(counts: counts).first?.effect(
-        on: predictions, values: column, classes: classes, patients: patients)
-      return difference?.isPositive(testCount: testCount) == true
+        on: predictions, values: column, strata: classes, patients: patients)
+      return difference?.isSignificant(testCount: testCount) == true
     }
   }
 

@@ -71,7 +71,7 @@ struct LeaderboardTests {
     let leaderboard = grid.leaderboards(of: records)[0]
     #expect(leaderboard.ranking.configurations.map(\.value) == [0.75, 0.625])
     #expect(leaderboard.best?.members.map(\.trial.id) == ["e-a-01", "e-a-03"])
-    #expect(leaderboard.best?.members == records.bestConfiguration())
+    #expect(leaderboard.best?.members == leaderboard.ranking.best { $0.name == "a" }?.members)
     #expect(leaderboard.optionsOfBest == ["--arm", "a"] && leaderboard.isFinal)
   }
 

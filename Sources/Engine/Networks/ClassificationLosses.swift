@@ -1,4 +1,5 @@
 import Autodiff
+import Foundation
 import Kernels
 
 /// A classification loss: the mean over the batch, computed from the logits (batch x classes) and the true classes.
@@ -16,21 +17,10 @@ extension Tensor {
     let sizes = [weights.count] + [Int](repeating: 1, count: shape.rank - 1)
     return self * Tensor(Shape(sizes), weights.map { $0 / mean })
   }
-}
 
-/// Another loss, of the logits of one batch plus constants.
-package struct OffsetLoss: ClassificationLoss {
-  private let loss: any ClassificationLoss
-  private let offsets: [Float]
-
-  /// - Parameter offsets: batch x classes.
-  package init(_ loss: any ClassificationLoss, offsets: [Float]) {
-    self.loss = loss
-    self.offsets = offsets
-  }
-
-  package func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
-    loss(logits: logits + Tensor(logits.shape, offsets), classes: classes)
+  /// Adds constants of the same shape, unless there are none.
+  fileprivate func adding(offsets: [Float]) -> Tensor {
+    offsets.isEmpty ? self : self + Tensor(shape, offsets)
   }
 }
 
@@ -38,15 +28,19 @@ package struct OffsetLoss: ClassificationLoss {
 package struct CrossEntropy: ClassificationLoss {
   private let classWeights: [Float]?
   private let labelSmoothing: Float
+  private let offsets: [Float]
 
-  /// - Parameter labelSmoothing: the fraction of each label that is distributed over all classes.
-  package init(classWeights: [Float]? = nil, labelSmoothing: Double = 0) {
+  /// - Parameters:
+  ///   - labelSmoothing: the fraction of each label that is distributed over all classes.
+  ///   - offsets: batch x classes, which are added to the logits of one batch (logit adjustment); empty for none.
+  package init(classWeights: [Float]? = nil, labelSmoothing: Double = 0, offsets: [Float] = []) {
     self.classWeights = classWeights
     self.labelSmoothing = Float(labelSmoothing)
+    self.offsets = offsets
   }
 
   package func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
-    let logProbabilities = logSoftmax(logits)
+    let logProbabilities = logSoftmax(logits.adding(offsets: offsets))
     let loss = -logProbabilities.gathered(columns: classes).weighted(by: classWeights, classes: classes).mean()
     guard labelSmoothing > 0 else { return loss }
     // The loss for labels that are the same for all classes. Here, PyTorch weights each class instead of each sample.
@@ -55,16 +49,24 @@ package struct CrossEntropy: ClassificationLoss {
       let mean = classes.reduce(0) { $0 + classWeights[$1] } / Float(classes.count)
       uniform = uniform * Tensor([1, classWeights.count], classWeights.map { $0 / mean })
     }
+    if !offsets.isEmpty {
+      // The smoothed labels are those of the logits without offsets. Unless the labels are shifted by the offsets too,
+      // the network learns to subtract these, and so to use the group in reverse.
+      let count = logits.shape[1]
+      let factors = offsets.indices.map { exp(offsets[$0] - offsets[$0 / count * count + classes[$0 / count]]) }
+      uniform = uniform * Tensor(logits.shape, factors)
+    }
     return loss * (1 - labelSmoothing) + uniform.mean() * labelSmoothing
   }
 }
 
 /// The cross-entropy of sigmoid outputs that are divided by their sum, as in Keras, which also clips probabilities.
 package struct SigmoidCrossEntropy: ClassificationLoss {
-  private let classWeights: [Float]?
+  private let crossEntropy: CrossEntropy
 
-  package init(classWeights: [Float]? = nil) {
-    self.classWeights = classWeights
+  /// - Parameter offsets: batch x classes, which are added to the logarithms of the sigmoids; empty for none.
+  package init(classWeights: [Float]? = nil, offsets: [Float] = []) {
+    crossEntropy = CrossEntropy(classWeights: classWeights, offsets: offsets)
   }
 
   package func callAsFunction(logits: Tensor, classes: [Int]) -> Tensor {
@@ -72,7 +74,7 @@ package struct SigmoidCrossEntropy: ClassificationLoss {
     let logFactor = relu(-logits.detached)
     let logSigmoids = -(logFactor + log(exp(-logFactor) + exp(-logits - logFactor)))
     // The softmax of log(p) is p / sum(p).
-    return -logSoftmax(logSigmoids).gathered(columns: classes).weighted(by: classWeights, classes: classes).mean()
+    return crossEntropy(logits: logSigmoids, classes: classes)
   }
 }
 

@@ -43,6 +43,16 @@ package struct DatasetManifest {
     notes.filter { $0.kind == .omission }.map(\.text)
   }
 
+  /// The `notes` that say which names were taken for one patient.
+  package var spellingNotes: [String] {
+    notes.filter { $0.kind == .spelling }.map(\.text)
+  }
+
+  /// Makes one patient of the spellings of a name, and notes it.
+  mutating func unitePatients() {
+    if let text = entries.unitePatients() { notes.append(ManifestNote(text, kind: .spelling)) }
+  }
+
   /// The maximum number of images in a dataset. CelebA, a common dataset with shortcuts, has 202,599 images.
   package static let maxImages = 300_000
 }

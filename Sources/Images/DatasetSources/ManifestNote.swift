@@ -8,6 +8,9 @@ package struct ManifestNote: Sendable, ExpressibleByStringInterpolation {
 
     /// Files are taken for masks, and therefore get no prediction.
     case recognizedMasks
+
+    /// Different names are taken for one patient.
+    case spelling
   }
 
   package let text: String

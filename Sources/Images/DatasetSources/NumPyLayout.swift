@@ -91,7 +91,9 @@ enum NumPyLayout {
         split: splits?[index], group: groups?[index], location: "\(images.location)[\(index)]", name: name,
         path: name)
     }
-    return DatasetManifest(entries: entries)
+    var manifest = DatasetManifest(entries: entries)
+    manifest.unitePatients()
+    return manifest
   }
 
   private static func splits(_ array: NumPyArray, count: Int) throws -> [DatasetSplit] {

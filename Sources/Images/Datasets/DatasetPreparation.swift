@@ -58,8 +58,8 @@ extension DatasetSettings {
       try SplitAssigner(settings: self, classes: classes)
         .assign(&images.samples, randomSplits: selected.randomSplits, seed: seed)
     } catch let error as DatasetError {
-      // The cause may be a wrong pattern, or the files that were left out.
-      let causes = [manifest.layout, images.unusableFiles.summary].compactMap(\.self)
+      // The cause may be a wrong pattern, the files that were left out, or names that were taken for one patient.
+      let causes = [manifest.layout, images.unusableFiles.summary].compactMap(\.self) + manifest.spellingNotes
       throw error.adding(details: causes.flatMap { $0.components(separatedBy: "\n") })
     }
     related.describe(images.samples, isRandom: !selected.randomSplits.isEmpty)

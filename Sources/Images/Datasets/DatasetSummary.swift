@@ -156,7 +156,8 @@ extension DatasetSummary {
   /// The summary for the command line: aligned tables, then warnings.
   package var text: String {
     let blocks = [
-      layout ?? "", imagesText, foldsText, countsText, grouping ?? "", labelsText, screening.text(classes: classes),
+      layout ?? "", imagesText, foldsText, countsText, grouping ?? "", labelsText,
+      screening.text(classes: classes, hasFolds: foldCount != nil),
       sizesText, propertiesText, maskValuesText, areasText, duplicatesText, fingerprint.table,
       unusableFiles.listing ?? "", warnings.map { "Warning: \($0.text)" }.joined(separator: "\n"),
     ]

@@ -181,10 +181,12 @@ struct StudyArgument: ParsableArguments {
   }
 
   private func group(in images: PreparedDataset?) -> StudyDraft.Group {
-    guard let name = images?.summary.screening.proposedGroup?.name else { return .none }
-    Logger.console.info(
-      "the column \(quoted(name)) is associated with the class; the arm `adjusted` is trained against it")
-    return .column(name)
+    guard let column = images?.summary.screening.proposedGroup else { return .none }
+    let consequence =
+      column.canBeAdjustedFor
+      ? "the arm `adjusted` is trained against it" : "too few training images contradict it for an adjusted arm"
+    Logger.console.info("the column \(quoted(column.name)) is associated with the class; \(consequence)")
+    return column.canBeAdjustedFor ? .column(column.name) : .testedColumn(column.name)
   }
 
   private func surroundings(in images: PreparedDataset?) -> StudyDraft.Surroundings {

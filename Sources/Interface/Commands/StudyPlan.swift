@@ -25,7 +25,7 @@ extension Study {
     let usedCores = min(cores, trials.count)
     let time = "roughly \((totalSeconds / Double(usedCores)).roughDuration) on \(usedCores.counted("core"))"
     let heading = "Plan: \((rows.count - 1).counted("arm")), \(trials.count.counted("trial")), \(time) of this machine"
-    return [heading, ""] + TextTable(rows, textColumns: 3).lines
+    return [heading] + foldNotes + [""] + TextTable(rows, textColumns: 3).lines
   }
 }
 

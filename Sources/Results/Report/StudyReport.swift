@@ -134,7 +134,8 @@ package struct StudyReport: Sendable {
     if !curves.rows.isEmpty {
       try DurableFile.write(Data(curves.csv.utf8), to: directory.appending(path: "curves.csv").path)
     }
-    let images = ImageTable(analysis.records, testSets: testSets)
+    let means = analysis.experiments.flatMap { $0.arms.map($0.members(of:)) }
+    let images = ImageTable(analysis.records, testSets: testSets, means: means)
     if !images.isEmpty {
       try DurableFile.write(to: directory.appending(path: "images.csv").path) { append in
         try images.forEachPart { try append(Data($0.utf8)) }

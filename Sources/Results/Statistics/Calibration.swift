@@ -12,6 +12,10 @@ package struct Calibration: Codable, Sendable, Equatable {
   /// The smallest slope for standardized logits. It is reached if they say nothing about the held-out observations.
   private static let minSlope = 0.02
 
+  /// The weight of a fit without offsets beside that with them. It decides if the offsets alone predict the classes of
+  /// nearly all observations, which then say nothing about the logits.
+  private static let weightWithoutOffsets = 0.1
+
   /// Creates a calibration that changes nothing.
   package init(classCount: Int) {
     slope = 1
@@ -33,21 +37,29 @@ package struct Calibration: Codable, Sendable, Equatable {
     let classCount = logits[0].count
     let (rows, means, scale) = Self.standardized(logits)
     let targets = Self.smoothedLabels(classes, classCount: classCount)
-    let offsets = offsets.isEmpty ? logits.map { $0.map { _ in 0 } } : offsets
-
+    let noOffsets = logits.map { $0.map { _ in Float(0) } }
+    let terms: [([[Float]], Double)] =
+      offsets.isEmpty ? [(noOffsets, 1)] : [(offsets, 1), (noOffsets, Self.weightWithoutOffsets)]
     /// The values are the logarithm of the slope above its minimum, followed by the intercepts.
     func loss(_ values: [Float]) -> LBFGS.Evaluation {
       let excess = exp(Double(values[0]))
       var loss = 0.0
       var gradient = [Double](repeating: 0, count: values.count)
-      for ((row, offset), trueClass) in zip(zip(rows, offsets), classes) {
-        let scaled = row.indices.map { (Self.minSlope + excess) * row[$0] + Double(values[1 + $0] + offset[$0]) }
-        for (index, logarithm) in logSoftmax(scaled).enumerated() {
-          let target = index == trueClass ? targets[trueClass].own : targets[trueClass].other
-          let error = exp(logarithm) - target
-          loss -= target * logarithm
-          gradient[0] += error * row[index] * excess
-          gradient[1 + index] += error
+      for (offsets, weight) in terms {
+        for ((row, offset), trueClass) in zip(zip(rows, offsets), classes) {
+          let scaled = row.indices.map { (Self.minSlope + excess) * row[$0] + Double(values[1 + $0] + offset[$0]) }
+          // The smoothed labels are those of the logits without offsets, and are shifted with them.
+          let labels = offset.enumerated().map { index, own -> Double in
+            let target = index == trueClass ? targets[trueClass].own : targets[trueClass].other
+            return weight * target * exp(Double(own - offset[trueClass]))
+          }
+          let total = labels.reduce(0, +)
+          for (index, logarithm) in logSoftmax(scaled).enumerated() {
+            let error = total * exp(logarithm) - labels[index]
+            loss -= labels[index] * logarithm
+            gradient[0] += error * row[index] * excess
+            gradient[1 + index] += error
+          }
         }
       }
       let count = Double(rows.count)

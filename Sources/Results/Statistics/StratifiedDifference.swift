@@ -81,9 +81,9 @@ package struct StratifiedDifference: Sendable {
     p = max(1 - studentTCentralProbability(t, degreesOfFreedom: degreesOfFreedom), .ulpOfOne)
   }
 
-  /// Returns whether the difference is significantly above 0, with Bonferroni's correction for a number of tests.
-  package func isPositive(testCount: Int) -> Bool {
-    estimate.value > 0 && p * Double(testCount) < GroupComparison.significanceLevel
+  /// Returns whether the difference is significant, with Bonferroni's correction for a number of tests.
+  package func isSignificant(testCount: Int) -> Bool {
+    p * Double(testCount) < GroupComparison.significanceLevel
   }
 
   /// Returns the variance of the sum of all products if the exposure has no effect.

@@ -21,6 +21,8 @@ package struct Observation: Sendable {
 /// - The next point is the best of 512 other points of this sequence. Learning rates need no higher precision.
 /// - Improvement is measured against the highest expected value, since with noise the highest observed value is partly
 ///   luck (Picheny, Wagner and Ginsbourger, 2013).
+/// - If several trials share the best value, as at an accuracy of 100 %, the model expects improvement only at the
+///   bounds. The next point then fills the largest gap around these trials.
 /// - Failed trials count as the worst observed value.
 /// - Running trials count as if their value were the expected one, the "kriging believer" (Ginsbourger, Le Riche and
 ///   Carraro, 2010). This reduces the variance near them, so that parallel trials spread out.
@@ -51,15 +53,15 @@ package struct BayesianSampler: Sendable {
       return space.snapped(sequence.point(index))
     }
     let values = observed.map { $0.value ?? worst }
-    let mean = values.reduce(0, +) / Double(values.count)
-    let centeredValues = values.map { $0 - mean }
-    let kernel = likeliestKernel(points: observed.map(\.point), values: centeredValues)
-
     // Each trial has its own segment of the sequence.
     let candidates = (0..<Self.candidateCount).map {
       space.snapped(sequence.point(index * Self.candidateCount + $0))
     }
     let trials = observed.map(\.point) + pending
+    if let point = unexploredPoint(among: candidates, trials: trials, values: values) { return point }
+    let mean = values.reduce(0, +) / Double(values.count)
+    let centeredValues = values.map { $0 - mean }
+    let kernel = likeliestKernel(points: observed.map(\.point), values: centeredValues)
     let process = GaussianProcess(
       points: trials + candidates, values: centeredValues, runningCount: pending.count, kernel: kernel)
     let best = process.means.prefix(trials.count).max() ?? 0
@@ -67,6 +69,24 @@ package struct BayesianSampler: Sendable {
       expectedImprovement(mean: mean, variance: variance, best: best)
     }
     return candidates[indexOfMaximum(improvements)]
+  }
+
+  /// Returns the candidate that is farthest from all trials, among those whose nearest finished trial is one of the
+  /// best; `nil` unless several trials have the best value.
+  /// - Parameters:
+  ///   - trials: the points of the finished trials, and then of the running ones.
+  ///   - values: the values of the finished trials.
+  private func unexploredPoint(among candidates: [[Double]], trials: [[Double]], values: [Double]) -> [Double]? {
+    // Means of equal values can differ by rounding.
+    let limit = values.max().map { $0 - 1e-9 * abs($0) } ?? 0
+    guard Set(zip(trials, values).filter { $1 >= limit }.map(\.0)).count > 1 else { return nil }
+    let distances = candidates.map { candidate -> Double in
+      let squares = trials.map { zip($0, candidate).reduce(0) { $0 + ($1.0 - $1.1) * ($1.0 - $1.1) } }
+      let nearest = indexOfMaximum(squares.prefix(values.count).map(-))
+      return values[nearest] >= limit ? squares.min() ?? 0 : 0
+    }
+    let farthest = indexOfMaximum(distances)
+    return distances[farthest] > 0 ? candidates[farthest] : nil
   }
 
   private func likeliestKernel(points: [[Double]], values: [Double]) -> GaussianProcess.Kernel {

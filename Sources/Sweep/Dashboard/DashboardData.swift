@@ -196,6 +196,9 @@ package struct DashboardLeaderboard: Codable, Sendable, Equatable {
   /// That metric, 0...1, by the ID of each trial that has a model.
   package var values: [String: Double]
 
+  /// The means of the configurations by the ID of their first model, if plots show these instead of `values`.
+  package var means: [String: Double]?
+
   /// The best configurations, beginning with the winner.
   package var configurations: [Configuration]
 

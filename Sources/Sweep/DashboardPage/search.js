@@ -46,23 +46,23 @@ class BestPanel {
 
 const stoppedStates = ["diverged", "failed", "cancelled"];
 
-// The validation metric of each trial over a horizontal axis. Trials without a model are in a row below the plot.
+// The validation metric of each trial, or of each configuration of a cross-validation, over a horizontal axis. Trials without a model are in a row below the plot.
 // `axis` has `coordinateOf(trial)`, which is `undefined` if a trial has no position, `makeScale(values, start, end, context)`, and optionally `showsRecord`.
 const makeSearchPlot = (experiment, axis, width) => {
-  const leaderboard = leaderboardOf(experiment.name);
+  const leaderboard = leaderboardOf(experiment.name), values = leaderboard?.means ?? leaderboard?.values;
   const points = dashboard.trials.filter((trial) => trial.experiment === experiment.name)
-    .map((trial) => ({ trial, position: axis.coordinateOf(trial), value: leaderboard?.values[trial.id] }))
+    .map((trial) => ({ trial, position: axis.coordinateOf(trial), value: values?.[trial.id] }))
     .filter(({ trial, position, value }) => isNumber(position) && (isNumber(value) || trial.state === "running" || stoppedStates.includes(trial.state)));
   if (!leaderboard || points.length === 0) return null;
   const models = points.filter(({ value }) => isNumber(value)), others = points.filter(({ value }) => !isNumber(value));
   const winners = new Set(leaderboard.configurations[0]?.trials), height = 228, bottom = height - 22, otherRow = bottom - 7;
-  const summary = `${leaderboard.metric} of ${formatCount(models.length, "model")}, ${formatCount(others.length, "trial")} without a model`;
+  const summary = `${leaderboard.metric} of ${formatCount(models.length, leaderboard.means ? "configuration" : "model")}, ${formatCount(others.length, "trial")} without a model`;
   return { height, summary, draw: (context, marks) => {
     // All plots of an experiment have the same vertical axis.
-    const yScale = new Scale(Object.values(leaderboard.values), bottom - 22, 26);
+    const yScale = new Scale(Object.values(values), bottom - 22, 26);
     const left = drawVerticalAxis(context, yScale, width);
     context.textAlign = "left";
-    context.fillText(leaderboard.metric, 0, 11);
+    context.fillText(leaderboard.metric + (leaderboard.means ? ", mean of the folds" : ""), 0, 11);
     const xScale = axis.makeScale(points.map(({ position }) => position), left + 10, width - 12, context);
     drawHorizontalAxis(context, xScale, xScale.slotWidth ? [] : [[26, bottom]], bottom, width);
     for (const point of points) [point.x, point.y] = [xScale.position(point.position), isNumber(point.value) ? yScale.position(point.value) : otherRow];

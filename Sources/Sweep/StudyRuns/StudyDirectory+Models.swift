@@ -6,7 +6,7 @@ import Training
 
 /// The trained models of a study.
 extension StudyDirectory {
-  /// Returns the trials whose mean is the model of an arm: see `bestConfiguration()`.
+  /// Returns the trials whose mean is the model of an arm: those of its best `Configuration`.
   /// - Parameters:
   ///   - experiment: `nil` if the study has only one, or only one with this arm.
   ///   - arm: also the name of an arm with lists of values; `nil` for the one that the report advises.
@@ -32,8 +32,8 @@ extension StudyDirectory {
     }
     let own = records.filter { $0.trial.experiment.name == experiments[0].name }
     let name = try arm ?? advisedArms()[experiments[0].name]
-    let exact = own.filter { $0.trial.arm.name == name }
-    let members = (exact.isEmpty ? own.filter { $0.trial.arm.baseName == name } : exact).bestConfiguration()
+    let isExact = experiments[0].arms.contains { $0.name == name }
+    let members = Ranking(own, in: experiments[0]).best { (isExact ? $0.name : $0.baseName) == name }?.members ?? []
     guard !members.isEmpty else {
       guard own.contains(where: { $0.state == .done }) else {
         throw HeatsweepError("\(url.path): has no trained model yet; see: heatsweep status \(url.path.shellWord)")

@@ -4,8 +4,9 @@ import Images
 /// Adds to the logits of each training image what its group alone says about its class, so that the features gain
 /// nothing from revealing the group: logit adjustment (Menon et al., 2021; Liu et al., 2023). New images need no group.
 struct GroupAdjustment: Mitigation {
-  /// The count that is added to each combination of class and group, so that those without images have finite offsets.
-  private static let priorCount = 0.5
+  /// The weight of a group's mean frequency in its frequency in each class. It keeps the offsets finite. A count that
+  /// is added to each combination would do so too, but would make every rare group speak for the smallest class.
+  private static let smoothing = 0.01
 
   var input: MitigationInput { .nothing }
 
@@ -13,18 +14,20 @@ struct GroupAdjustment: Mitigation {
 
   /// The offsets are the logarithms of the probabilities of the group in each class. They leave out the frequencies of
   /// the classes, and so suit any class weights.
-  func logitOffsets(of images: ImageDataset, trainedOn training: ImageDataset) -> [[Float]]? {
-    guard let groups = training.format.groups else { return nil }
-    var counts = training.format.classes.map { _ in groups.map { _ in Self.priorCount } }
-    for (classIndex, group) in zip(training.classIndices, training.groupIndices) {
+  func logitOffsets(of images: ImageDataset) -> [[Float]]? {
+    guard let groups = images.format.groups else { return nil }
+    var counts = images.format.classes.map { _ in groups.map { _ in 0.0 } }
+    for (classIndex, group) in zip(images.classIndices, images.groupIndices) {
       counts[classIndex][group] += 1
     }
     let totals = counts.map { $0.reduce(0, +) }
     let byGroup = groups.indices.map { group -> [Float] in
-      let logarithms = zip(counts, totals).map { log($0[group] / $1) }
-      // A softmax ignores what all classes have in common, but the losses on sigmoids do not.
-      let mean = logarithms.reduce(0, +) / Double(logarithms.count)
-      return logarithms.map { Float($0 - mean) }
+      // A class without images has no frequency, and gets the mean of the others.
+      let frequencies = zip(counts, totals).map { $1 > 0 ? $0[group] / $1 : nil }
+      let known = frequencies.compactMap(\.self)
+      let mean = known.reduce(0, +) / Double(known.count)
+      // Dividing by the mean changes no softmax, and gives a group that says nothing the offsets 0.
+      return frequencies.map { Float(log((1 - Self.smoothing) * ($0 ?? mean) / mean + Self.smoothing)) }
     }
     return images.groupIndices.map { byGroup[$0] }
   }
@@ -36,7 +39,8 @@ extension MitigationKind {
       name: "group_adjustment", title: "group adjustment",
       definition: """
         no extra loss term: in the training and the calibration, the logit of each class gets a fixed offset, the \
-        logarithm of the frequency of the image's group in that class; predictions get none, and need no group
+        logarithm of the frequency of the image's group in that class, among the training or the held-out images; \
+        predictions get none, and need no group
         """,
       reference: """
         Liu, S., Zhang, X., Sekhar, N., Wu, Y., Singhal, P., Fernandez-Granda, C. (2023). Avoiding spurious \

@@ -33,8 +33,8 @@ package protocol Mitigation: Sendable {
 
   /// Returns what is added to the logits of some images while the model is fitted to them, images x classes, or `nil`
   /// for nothing. The classification loss and the calibration get these offsets, and predictions never do.
-  /// - Parameter training: the images that the model learns from.
-  func logitOffsets(of images: ImageDataset, trainedOn training: ImageDataset) -> [[Float]]?
+  /// - Parameter images: all images of a split.
+  func logitOffsets(of images: ImageDataset) -> [[Float]]?
 
   /// Changes the model after its last epoch, before it is tested. Called again if a worker dies meanwhile.
   func didEndTraining(_ model: inout some RetrainableModel) throws
@@ -59,7 +59,7 @@ extension Mitigation {
     nil
   }
 
-  package func logitOffsets(of images: ImageDataset, trainedOn training: ImageDataset) -> [[Float]]? {
+  package func logitOffsets(of images: ImageDataset) -> [[Float]]? {
     nil
   }
 
@@ -68,8 +68,8 @@ extension Mitigation {
 
 extension [MitigationSettings] {
   /// Returns the sum of the mitigations' `logitOffsets`, images x classes; empty if none has any.
-  package func logitOffsets(of images: ImageDataset, trainedOn training: ImageDataset) -> [[Float]] {
-    let all = compactMap { $0.implementation.logitOffsets(of: images, trainedOn: training) }
+  package func logitOffsets(of images: ImageDataset) -> [[Float]] {
+    let all = compactMap { $0.implementation.logitOffsets(of: images) }
     return all.dropFirst().reduce(all.first ?? []) { zip($0, $1).map { zip($0, $1).map(+) } }
   }
 }

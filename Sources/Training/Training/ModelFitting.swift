@@ -84,7 +84,7 @@ struct ModelFitting {
   private func add(_ split: DatasetSplit, of sets: ImageSets, by model: TrainedModel, to all: inout Logits) throws {
     let images = sets[split]
     let observations = try observations(of: split, in: sets, by: model)
-    let offsets = trial.arm.mitigations.logitOffsets(of: images, trainedOn: sets.training)
+    let offsets = trial.arm.mitigations.logitOffsets(of: images)
     // A slice that shows nothing has the class of its patient only in name.
     for image in 0..<images.count where images.isUsed(image, for: .training) {
       all.images.logits.append(observations[image].logits)
@@ -105,7 +105,7 @@ struct ModelFitting {
     for (index, branch) in trial.branches.enumerated() {
       model.branches[index].patientClassifier = PatientClassifier(
         trainedOn: sets.training, observations, branch: index, takesLogits: !branch.hasMitigatedHeadInputs,
-        offsets: trial.arm.mitigations.logitOffsets(of: sets.training, trainedOn: sets.training),
+        offsets: trial.arm.mitigations.logitOffsets(of: sets.training),
         classWeights: trial.arm.classWeights == .equal ? .balanced : trial.arm.classWeights)
     }
   }

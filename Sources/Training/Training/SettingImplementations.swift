@@ -5,12 +5,16 @@ import Studies
 // Conversions from the settings of a study to their implementations in other modules.
 
 extension ClassificationLossKind {
-  /// - Parameter classWeights: one per class; `nil` to weight all images equally.
-  func loss(classWeights: [Double]? = nil, labelSmoothing: Double = 0) -> any ClassificationLoss {
+  /// - Parameters:
+  ///   - classWeights: one per class; `nil` to weight all images equally.
+  ///   - offsets: the `Mitigation.logitOffsets` of one batch; empty for none. `Arm.combinationError` refuses them for
+  ///     the mean squared error.
+  func loss(classWeights: [Double]? = nil, labelSmoothing: Double = 0, offsets: [Float] = []) -> any ClassificationLoss
+  {
     let weights = classWeights?.map { Float($0) }
     return switch self {
-    case .crossEntropy: CrossEntropy(classWeights: weights, labelSmoothing: labelSmoothing)
-    case .sigmoidCrossEntropy: SigmoidCrossEntropy(classWeights: weights)
+    case .crossEntropy: CrossEntropy(classWeights: weights, labelSmoothing: labelSmoothing, offsets: offsets)
+    case .sigmoidCrossEntropy: SigmoidCrossEntropy(classWeights: weights, offsets: offsets)
     case .meanSquaredError: SigmoidMeanSquaredError(classWeights: weights)
     }
   }

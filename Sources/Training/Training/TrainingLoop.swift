@@ -112,7 +112,7 @@ struct TrainingLoop {
     let classes = images.training.classIndices
     let classWeights = trial.arm.classWeights.values(classIndices: classes, classCount: network.classCount)
     let inputs = try training.headInputs(of: network, state.parameters)
-    let offsets = trial.arm.mitigations.logitOffsets(of: images.training, trainedOn: images.training)
+    let offsets = trial.arm.mitigations.logitOffsets(of: images.training)
     let regression = LogisticRegression(
       inputs: inputs, classes: Array(repeatElement(classes, count: training.versionCount).joined()),
       classWeights: classWeights, independentCount: classes.count,
@@ -242,7 +242,7 @@ struct TrainingLoop {
     let result = try evaluator.validate(parameters, input)
     let heldOut = LabeledLogits(
       logits: result.logits.rows(ofLength: network.classCount), classes: images.validation.classIndices,
-      offsets: trial.arm.mitigations.logitOffsets(of: images.validation, trainedOn: images.training))
+      offsets: trial.arm.mitigations.logitOffsets(of: images.validation))
     let validation = Validation(of: heldOut, by: heldOut.rule ?? DecisionRule(classCount: network.classCount))
     let measuresRobustness = trial.arm.comparesEpochs && result.loss.isFinite
     let robustAccuracy = measuresRobustness ? try robustAccuracy(parameters, validation) : nil

@@ -26,7 +26,8 @@ struct TrainingStep {
   /// The augmentation on the device; `nil` without augmentation, and if the images are in main memory.
   private let deviceAugmentation: DeviceAugmentation?
 
-  private let classificationLoss: any ClassificationLoss
+  /// The weight of each class in the loss; `nil` if they are equal.
+  private let classWeights: [Double]?
 
   /// The mitigations' offsets to the logits of each training image; empty if there are none.
   private let logitOffsets: [[Float]]
@@ -45,7 +46,7 @@ struct TrainingStep {
     arm = trial.arm
     augmentation = arm.augmentation.changesImages ? arm.augmentation : nil
     mitigations = trial.arm.mitigations.map { AppliedMitigation($0, to: images, network, seed: trial.imageSeed) }
-    logitOffsets = trial.arm.mitigations.logitOffsets(of: images.training, trainedOn: images.training)
+    logitOffsets = trial.arm.mitigations.logitOffsets(of: images.training)
     stepCount = arm.epochs * ((trainingImages.count + arm.batchSize - 1) / arm.batchSize)
     versionCount = input.versionCount
     trainableNames = arm.trainableLayers.parameterNames(of: network)
@@ -57,10 +58,9 @@ struct TrainingStep {
     } else {
       deviceAugmentation = nil
     }
-    let classWeights = arm.classWeights.values(
+    let weights = arm.classWeights.values(
       classIndices: trainingImages.classIndices, classCount: trainingImages.format.classes.count)
-    classificationLoss = arm.classificationLoss.loss(
-      classWeights: arm.classWeights == .equal ? nil : classWeights, labelSmoothing: arm.labelSmoothing)
+    classWeights = arm.classWeights == .equal ? nil : weights
   }
 
   /// The result of a training step, which a device may still be computing.
@@ -140,9 +140,9 @@ struct TrainingStep {
     let active: [MaskedMitigation] = mitigations(in: epoch).map {
       ($0, masks(of: batch, $0.masks, augmented: augmented, epoch: epoch))
     }
-    let loss =
-      logitOffsets.isEmpty
-      ? classificationLoss : OffsetLoss(classificationLoss, offsets: batch.flatMap { logitOffsets[$0] })
+    let loss = arm.classificationLoss.loss(
+      classWeights: classWeights, labelSmoothing: arm.labelSmoothing,
+      offsets: logitOffsets.isEmpty ? [] : batch.flatMap { logitOffsets[$0] })
     let objective = Objective(classification: loss, terms: active.compactMap(\.applied.lossTerm))
     let mode = TrainingMode(
       seed: RandomGenerator.derive(trial.seed, "step", "\(step)"), freezesBatchNorm: arm.batchNorm == .frozen)

@@ -35,6 +35,21 @@ import Testing
     }
   }
 
+  /// Ten images look alike. In the group of these offsets, nine of them are of the second class, although it is as
+  /// frequent as the first among such images in general. Equal logits are then the optimum.
+  @Test func `losses with offsets gain nothing from the group`() {
+    let offsets = Array(repeatElement([0, Foundation.log(Float(9))], count: 10).joined())
+    let adjusted: [any ClassificationLoss] = [
+      CrossEntropy(offsets: offsets), CrossEntropy(labelSmoothing: 0.2, offsets: offsets),
+      SigmoidCrossEntropy(offsets: offsets),
+    ]
+    for loss in adjusted {
+      let logits = Tensor([10, 2], [Float](repeating: 0.5, count: 20)).asVariable
+      let slopes = gradient(of: loss(logits: logits, classes: (0..<10).map { min($0, 1) }), wrt: [logits])[0].array
+      #expect(abs(stride(from: 1, to: 20, by: 2).reduce(0) { $0 + slopes[$1] }) < 1e-6, "\(loss)")
+    }
+  }
+
   private static let weights: [Float] = [0.5, 2, 1, 4]
 
   private let weightedLosses: [any ClassificationLoss] = [

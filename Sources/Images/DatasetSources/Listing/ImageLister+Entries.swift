@@ -16,6 +16,7 @@ extension ImageLister {
       return entry
     }
     var manifest = DatasetManifest(entries: entries, columnNames: columns.names, notes: notes)
+    manifest.unitePatients()
     manifest.absenceNote = absenceNote
     manifest.absentFiles = absentFiles
     manifest.unusableFiles = unusableFiles
@@ -38,13 +39,12 @@ extension ImageLister {
   private func patient(of record: Record, ending: [String: String]) -> (patient: Patient, view: String?) {
     func value(_ field: String) -> String? {
       guard table?.columns[field] == nil else {
-        return record[field].flatMap { DatasetSettings.missingValues.contains($0.lowercased()) ? nil : $0 }
-          ?? ending[field]
+        return record[field].flatMap { Spelling.ofValue($0) == nil ? nil : $0 } ?? ending[field]
       }
       return option == .unstated ? record[field] ?? ending[field] : ending[field]
     }
 
-    guard option != .eachFile, let name = value("patient") else {
+    guard option != .eachFile, let name = value("patient"), Spelling.ofPatient(name) != nil else {
       return (.unknown(file: record.scan.name), value("view"))
     }
     return (.named(name), value("view"))

@@ -33,7 +33,8 @@ final class DatasetChecks {
     let checks = [
       checkClassSizes, checkDuplicates, checkMaskLosses, checkMaskCoverage, checkMissingMasks, checkVolumes,
       checkHeaders, checkIntensities, checkCrop, checkPatients, checkPatientFields, checkProperties, checkMaskValues,
-      checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes, checkLabels, checkFoldCount, checkSites, checkConventions,
+      checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes, checkLabels, checkFoldCount, checkSites,
+      checkPatientsOfSites, checkConventions,
     ]
     for check in checks {
       check()

@@ -1,6 +1,21 @@
 import DatasetSources
 
 extension DatasetChecks {
+  /// Warns of names that occur at several sites. Each counts as one patient, since a patient can be referred.
+  func checkPatientsOfSites() {
+    let named = samples.filter { if case .named = $0.patient { true } else { false } }
+    let sites = Dictionary(grouping: named, by: \.patient).mapValues {
+      Set($0.compactMap { $0.site.flatMap(Spelling.ofValue) })
+    }
+    guard let first = named.first(where: { sites[$0.patient, default: []].count > 1 }) else { return }
+    warn(
+      isSerious: true, sites.values.count { $0.count > 1 }, "name of a patient occurs", "names of patients occur",
+      """
+      at several sites, such as \(quoted(first.patient.name ?? "")). Each name is taken for one person. If the sites \
+      number their own patients, put the site before each name, in the table or in the paths.
+      """)
+  }
+
   /// Warns of what the screening has found about the site. Unlike other columns, a site is never a sign of the disease.
   func checkSites() {
     guard let sites = summary.screening.columns.first(where: { $0.kind == .site }) else { return }

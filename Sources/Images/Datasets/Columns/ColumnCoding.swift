@@ -89,12 +89,19 @@ struct ColumnCoding: Sendable {
     return (codings, unscreened)
   }
 
+  /// Returns the sites of some images, as the screening and the tables have them.
+  static func sites(of samples: [Sample]) -> ImageColumn {
+    let texts = samples.map(Source.site.text)
+    let values = ColumnTexts(texts, classes: samples.map(\.classIndex), patients: samples.patientNumbers).allCategories
+    return ImageColumn(name: "", kind: .site, values: values.names, indices: texts.map { values.indexByText[$0] ?? 0 })
+  }
+
   private init?(_ name: String, _ source: Source, _ texts: ColumnTexts) {
     let meaning = ColumnMeaning(name: name)
     let found: (kind: ImageColumn.Kind, values: ColumnValues?) =
       switch source {
-      case .group: (.group, texts.verbatim(maxCount: Self.maxGroupCount))
-      case .site: (.site, texts.verbatim(maxCount: Self.maxGroupCount))
+      case .group: (.group, texts.allCategories)
+      case .site: (.site, texts.allCategories)
       case .view: (.category, texts.categories())
       case .cell: texts.values(of: meaning)
       }
@@ -130,8 +137,15 @@ struct ColumnValues: Sendable {
   init(_ nameByText: [String: String], order: [String]? = nil) {
     let all = Set(nameByText.values)
     let last = [Self.other, Self.unknown].filter(all.contains)
-    names = (order ?? ClassName.sorted(all.subtracting(last))) + last
+    names = (order ?? Self.sorted(all.subtracting(last))) + last
     let indexByName = Dictionary(uniqueKeysWithValues: zip(names, names.indices))
     indexByText = nameByText.compactMapValues { indexByName[$0] }
+  }
+
+  /// Sorts numbers by their size, and other names as texts.
+  private static func sorted(_ names: Set<String>) -> [String] {
+    let texts = ClassName.sorted(names)
+    let numbers = texts.compactMap(decimalNumber)
+    return numbers.count == texts.count ? zip(numbers, texts).sorted { $0 < $1 }.map(\.1) : texts
   }
 }

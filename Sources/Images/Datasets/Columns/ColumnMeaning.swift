@@ -23,7 +23,7 @@ enum ColumnMeaning {
   /// The last word of a name decides, so that `scanner_id` is a code, and `scanner_voltage` is not.
   private static let codeWords = Set(PatientWords.sites).union([
     "id", "uid", "no", "nr", "code", "type", "scanner", "device", "machine", "vendor", "manufacturer", "source",
-    "batch", "operator",
+    "batch", "operator", "model", "protocol", "station",
   ])
 
   init(name: String) {

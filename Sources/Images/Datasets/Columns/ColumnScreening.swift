@@ -24,19 +24,26 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
   }
 
   /// Tests all columns, also those that a study file dismisses: that must not change the results of the others.
+  /// - Parameter samples: all images, with their splits.
   init(_ codings: [ColumnCoding], unscreened: [String], samples: [Sample], classCount: Int) {
-    let classes = samples.map(\.classIndex)
-    let patients = samples.patientNumbers
-    let all = codings.map { $0.column(of: samples) }
+    let training = samples.filter { $0.fold != nil || $0.split == .training }
+    let tested = samples.filter { $0.fold == nil && $0.split == .test }
+    let classes = training.map(\.classIndex)
+    let patients = training.patientNumbers
+    let testPatients = tested.patientNumbers
+    let all = codings.map { (training: $0.column(of: training), test: $0.column(of: tested)) }
+    let testClasses = tested.map(\.classIndex)
     let test = AssociationTest(classes: classes, patients: patients, columnCount: all.count)
     let screened = concurrentMap(all.count, threads: AvailableCores.count) { index in
-      let column = all[index]
+      let column = all[index].training
       var random = RandomGenerator(seed: 1)
       // The user has chosen the counterexamples, and with them how many each class has.
       let isAssociated =
         column.values != CounterexampleGroup.names && test.isAssociated(column.indices) { random.permutation(of: $0) }
-      return ScreenedColumn(
+      var screened = ScreenedColumn(
         column, classes: classes, classCount: classCount, patients: patients, isAssociated: isAssociated)
+      screened.setTestImages(all[index].test, classes: testClasses, patients: testPatients)
+      return screened
     }
     columns = screened.sorted { $0.information > $1.information }
     self.unscreened = unscreened
@@ -94,19 +101,24 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
 extension ColumnScreening {
   private static let maxShownCount = 20
 
-  func text(classes: [String]) -> String {
+  /// - Parameter hasFolds: whether all images were screened, since all are training images of a cross-validation.
+  func text(classes: [String], hasFolds: Bool) -> String {
+    func table(of column: ScreenedColumn) -> String {
+      self.table(of: column, classes: classes, title: hasFolds ? "Images" : "Training images")
+    }
+
     func line(_ title: String, _ names: [String]) -> String {
       guard !names.isEmpty else { return "" }
       let more = names.count > Self.maxShownCount ? " and \(names.count - Self.maxShownCount) more" : ""
       return "\(title): \(TableColumns.list(names))\(more)"
     }
 
-    let testable = columns.filter { $0.isNamed && !$0.determinesClass }
+    let testable = columns.filter { $0.isNamed && $0.variesWithinClass }
     let others = reported.columns.filter { !$0.isNamed }
     let lines = [
       line(
-        "Columns that determine the class, so that nothing can be tested",
-        columns.filter { $0.isNamed && $0.determinesClass }.map(\.name)),
+        "Columns with a single value per class, so that nothing can be tested",
+        columns.filter { $0.isNamed && !$0.variesWithinClass }.map(\.name)),
       line("Dismissed", columns.filter(\.isDismissed).map(\.name)),
       line("Not shown to be associated with the class", columns.filter { !$0.isAssociated }.map(\.name)),
       line("Not screened (constant, identifiers or free text)", unscreened),
@@ -114,16 +126,16 @@ extension ColumnScreening {
     let tables = testable.map { column in
       let bits = String(format: "%.3f", column.information)
       return "\(quoted(column.name)) is associated with the class (mutual information: \(bits) bits).\n"
-        + table(of: column, classes: classes)
+        + table(of: column)
     }
     let blocks =
       tables + [testable.first.map { Self.disclaimer(example: $0.name) } ?? ""]
-      + others.map { table(of: $0, classes: classes) } + [lines.filter { !$0.isEmpty }.joined(separator: "\n")]
+      + others.map(table) + [lines.filter { !$0.isEmpty }.joined(separator: "\n")]
     return blocks.filter { !$0.isEmpty }.joined(separator: "\n\n")
   }
 
   /// Returns a row per value, with the images of each class or, for many classes, of all.
-  private func table(of column: ScreenedColumn, classes: [String]) -> String {
+  private func table(of column: ScreenedColumn, classes: [String], title: String) -> String {
     let showsPatients = column.imageCounts != column.patientCounts
     let hasManyClasses = classes.count > Self.maxShownCount
     let rows = column.values.indices.map { value -> [String] in
@@ -132,7 +144,7 @@ extension ColumnScreening {
       return [column.values[value]]
         + zip(images, column.patientCounts[value]).map { showsPatients ? "\($0) (\($1))" : "\($0)" }
     }
-    let title = "Images\(showsPatients && !hasManyClasses ? " (patients)" : "") by \(column.name)"
+    let title = "\(title)\(showsPatients && !hasManyClasses ? " (patients)" : "") by \(column.name)"
     let table = TextTable([[title] + (hasManyClasses ? ["all classes"] : classes)] + rows.prefix(Self.maxShownCount))
     let rest = rows.count > Self.maxShownCount ? ["  and \(rows.count - Self.maxShownCount) more"] : []
     return (table.lines + rest).joined(separator: "\n")

@@ -15,16 +15,15 @@ struct ColumnTexts {
     let images: [Int]
   }
 
-  private static let missingValues = DatasetSettings.missingValues.union([ColumnValues.unknown, "?"])
-
   /// The maximum number of categories. Further ones become `ColumnValues.other`.
   private static let maxCategoryCount = 30
 
   /// A column with more texts has identifiers or free text.
   private static let maxTextCount = 1_000
 
-  /// A counter with more values numbers the files.
-  private static let maxCounterCount = 10
+  /// At most this many different numbers are categories, such as the codes of scanners. A counter with more numbers the
+  /// files.
+  private static let maxCodeCount = 12
 
   /// The categories of fewer patients become `ColumnValues.other`.
   private static let minPatientCount = 3
@@ -38,9 +37,8 @@ struct ColumnTexts {
   /// All arguments have an element per image.
   init(_ texts: [String], classes: [Int], patients: [Int]) {
     entries = Dictionary(grouping: texts.indices) { texts[$0] }.map { text, images in
-      let content = text.trimmingCharacters(in: .whitespaces)
-      return Entry(
-        text: text, content: Self.missingValues.contains(content.lowercased()) ? nil : content, images: images)
+      let content = Spelling.ofValue(text) == nil ? nil : text.trimmingCharacters(in: .whitespaces)
+      return Entry(text: text, content: content, images: images)
     }
     .sorted { (-$0.images.count, $0.images[0]) < (-$1.images.count, $1.images[0]) }
     self.classes = classes
@@ -55,59 +53,72 @@ struct ColumnTexts {
     return texts.count > 1 && texts.isSubset(of: ["m", "f", "w", "male", "female", "man", "woman", "o", "other"])
   }
 
-  /// Returns the texts as they are, for a field with a meaning.
-  func verbatim(maxCount: Int) -> ColumnValues {
-    let names = entries.enumerated().map { rank, entry in
-      (entry.text, entry.text.isEmpty ? ColumnValues.unknown : rank < maxCount ? entry.text : ColumnValues.other)
-    }
-    return ColumnValues(Dictionary(uniqueKeysWithValues: names))
+  /// The categories of a site or a group, in which rare ones keep their names.
+  var allCategories: ColumnValues {
+    let all = spellings
+    return values(of: all, keeping: Array(all.indices.prefix(ColumnCoding.maxGroupCount)))
   }
 
-  /// Returns halves for numbers and dates, and otherwise categories. The values are `nil` if the column has only one,
-  /// or has identifiers or free text.
+  /// Returns halves for many numbers or dates, and otherwise categories. The values are `nil` if the column has only
+  /// one, or has identifiers or free text.
   func values(of meaning: ColumnMeaning) -> (kind: ImageColumn.Kind, values: ColumnValues?) {
     let known = known
-    let numbers = known.compactMap { entry in entry.content.flatMap(Self.number).map { (entry: entry, number: $0) } }
+    let numbers = zip(known, CellNumber.all(in: known.compactMap(\.content))).compactMap { entry, number in
+      number.map { (entry: entry, number: $0) }
+    }
     let distinct = Set(numbers.map(\.number.value))
     // A few cells such as `>90` do not turn numbers into categories.
     let areNumbers = 10 * Self.imageCount(numbers.map(\.entry)) >= 9 * Self.imageCount(known)
-    // Two numbers are flags, and a few that each belong to one class are codes of diagnoses.
+    guard areNumbers, distinct.count > 2, meaning != .code else { return (.category, categories()) }
+    // Numbers that each belong to one class are codes of diagnoses.
     let areDiagnoses =
       known.count <= Self.maxCategoryCount
       && known.allSatisfy { entry in Set(entry.images.map { classes[$0] }).count == 1 }
-    guard areNumbers, distinct.count > 2, meaning != .code else { return (.category, categories()) }
-    if areDiagnoses, let categories = categories() { return (.category, categories) }
-    if meaning == .counter { return (.number, distinct.count > Self.maxCounterCount ? nil : halves(numbers)) }
-    return (.number, meaning != .demographic && areSerialNumbers(distinct) ? nil : halves(numbers))
+    if distinct.count <= Self.maxCodeCount || areDiagnoses, let categories = categories() {
+      return (meaning == .counter ? .number : .category, categories)
+    }
+    let arePlain = numbers.allSatisfy { decimalNumber($0.number.text) != nil }
+    let countsRows = meaning == .counter || (meaning != .demographic && arePlain && areSerialNumbers(distinct))
+    return (.number, countsRows ? nil : halves(numbers))
   }
 
-  /// Returns the frequent texts, whatever their case; `nil` unless most images that have a text have one of these.
+  /// Returns the frequent texts, however they are spelled; `nil` unless most images that have a text have one of these.
   func categories() -> ColumnValues? {
     let known = known
     guard known.count <= Self.maxTextCount else { return nil }
-    // Each category has the name of its most frequent spelling, which comes first.
-    let all = Dictionary(grouping: known) { Self.spelling(of: $0.content ?? "") }.values
-      .sorted { (-Self.imageCount($0), $0[0].images[0]) < (-Self.imageCount($1), $1[0].images[0]) }
+    let all = spellings
     let frequent = all.indices.filter { index in
       Set(all[index].flatMap(\.images).map { patients[$0] }).count >= Self.minPatientCount
     }
-    let kept = frequent.prefix(Self.maxCategoryCount)
+    let kept = Array(frequent.prefix(Self.maxCategoryCount))
     guard !kept.isEmpty, 2 * Self.imageCount(kept.flatMap { all[$0] }) >= Self.imageCount(known) else { return nil }
-    let titles = all.map { $0[0].content ?? "" }.distinctlyTruncated
+    let values = values(of: all, keeping: kept)
+    return values.names.count > 1 ? values : nil
+  }
+
+  /// The spellings of each category. The most frequent category comes first, and so does its most frequent spelling.
+  private var spellings: [[Entry]] {
+    Dictionary(grouping: known) { Spelling.ofValue($0.text) }.values
+      .sorted { (-Self.imageCount($0), $0[0].images[0]) < (-Self.imageCount($1), $1[0].images[0]) }
+  }
+
+  /// Names each category after its first spelling.
+  /// - Parameter kept: the indices of the categories that do not become `ColumnValues.other`.
+  private func values(of categories: [[Entry]], keeping kept: [Int]) -> ColumnValues {
+    let titles = categories.map { $0[0].content ?? "" }.distinctlyTruncated
     var names = unknownNames
-    for (index, spellings) in all.enumerated() {
+    for (index, spellings) in categories.enumerated() {
       // A single rare category is not merged with anything.
-      let keepsName = kept.contains(index) || all.count == kept.count + 1
+      let keepsName = kept.contains(index) || categories.count == kept.count + 1
       for entry in spellings {
         names[entry.text] = keepsName ? titles[index] : ColumnValues.other
       }
     }
-    let values = ColumnValues(names)
-    return values.names.count > 1 ? values : nil
+    return ColumnValues(names)
   }
 
   /// Divides at least two different numbers at the median of the images.
-  private func halves(_ numbers: [(entry: Entry, number: Number)]) -> ColumnValues {
+  private func halves(_ numbers: [(entry: Entry, number: CellNumber)]) -> ColumnValues {
     let sorted = numbers.sorted { $0.number.value < $1.number.value }
     let total = Self.imageCount(numbers.map(\.entry))
     var median = sorted[0].number
@@ -139,29 +150,5 @@ struct ColumnTexts {
 
   private static func imageCount(_ entries: [Entry]) -> Int {
     entries.reduce(0) { $0 + $1.images.count }
-  }
-
-  /// Returns a text that is equal for the spellings of one value, such as `Yes`, `yes` and `Y`, or `1` and `1.0`.
-  private static func spelling(of content: String) -> String {
-    let text = content.lowercased()
-    return ["y": "yes", "n": "no"][text] ?? (text.hasSuffix(".0") ? String(text.dropLast(2)) : text)
-  }
-
-  /// A number by which a text is ordered, and the text that names it.
-  private typealias Number = (value: Double, text: String)
-
-  /// Reads a number, an age of DICOM such as `045Y`, or a date.
-  private static func number(_ content: String) -> Number? {
-    guard content.first?.isLetter == false else { return nil }
-    if let value = decimalNumber(content.hasSuffix("Y") ? String(content.dropLast()) : content), value.isFinite {
-      return (value, content)
-    }
-    let date = String(content.prefix { $0 != " " && $0 != "T" })
-    let parts = date.split { "-/.".contains($0) }
-    let numbers = parts.compactMap { UInt($0) }.map { Double($0) }
-    guard parts.count == 3, numbers.count == 3, parts[1].count <= 2 else { return nil }
-    if parts[0].count == 4, parts[2].count <= 2 { return (10_000 * numbers[0] + 100 * numbers[1] + numbers[2], date) }
-    // Day and month can be in either order before the year.
-    return parts[0].count <= 2 && parts[2].count == 4 ? (10_000 * numbers[2], String(parts[2])) : nil
   }
 }

@@ -8,7 +8,8 @@ import Images
 package struct ImageList {
   private(set) var entries: [ManifestEntry] = []
 
-  /// A sentence for each reason for which images were not listed, with their number.
+  /// A sentence for each reason for which images were not listed, with their number, and for names that were taken for
+  /// one patient.
   package private(set) var omissions: [String] = []
 
   /// The images that are known to be unusable without reading them. They have no entry, and are in no chunk.
@@ -77,6 +78,8 @@ package struct ImageList {
         add(try ImageLister(layout.withoutLabels, patients: patterns, option: patients).manifest(), in: layout.root)
       }
     }
+    // A patient may have files in several of the paths.
+    if let note = entries.unitePatients() { omissions.append(note) }
     guard masks.isEmpty || masks.count == entries.count else {
       throw HeatsweepError("--mask: expected one per image, found \(masks.count) for \(entries.count)")
     }
@@ -148,6 +151,7 @@ package struct ImageList {
     // A dataset may be a part of what its table lists, but each row of a table of new images asks for a prediction.
     omissions += manifest.omissionNotes.filter { hasLabels || $0 != manifest.absenceNote }
     if !hasLabels { omissions += manifest.notes.filter { $0.kind == .recognizedMasks }.map(\.text) }
+    omissions += manifest.spellingNotes
     unusableFiles += manifest.unusableFiles + (hasLabels ? [] : manifest.absentFiles)
     entries += manifest.entries.map { listed in
       var entry = listed

@@ -91,49 +91,50 @@ struct SplitAssigner {
   /// Makes each site a fold. A fifth of its patients are for validation while other sites are tested, so that models
   /// are trained on all other sites, and two sites suffice.
   private func assignSites(_ samples: inout [Sample], seed: UInt64) throws {
-    let names = ClassName.sorted(Set(samples.compactMap(\.site)))
     if let sample = samples.first(where: { $0.site == nil }) {
       throw DatasetError(
         location,
         "`split.folds`: \(quoted(sample.name)) has no site. Name it by `{site}` in `images`, or by a column `site`")
     }
+    let sites = ColumnCoding.sites(of: samples)
+    let names = sites.values
+    let folds = sites.indices
     guard (2...Folds.maxCount).contains(names.count) else {
       throw DatasetError(location, expected: "2 to \(Folds.maxCount) sites for `split.folds`", found: "\(names.count)")
     }
-    let first = Dictionary(samples.map { ($0.patient, $0) }) { first, _ in first }
-    if let sample = samples.first(where: { first[$0.patient]?.site != $0.site }) {
+    let firsts = samples.patientNumbers
+    if let index = samples.indices.first(where: { folds[$0] != folds[firsts[$0]] }) {
       throw DatasetError(
         location,
         """
-        `split.folds`: \(quoted(sample.name)) and \(quoted(first[sample.patient]?.name ?? "")) are from different \
+        `split.folds`: \(quoted(samples[index].name)) and \(quoted(samples[firsts[index]].name)) are from different \
         sites, but show one patient or are copies. If each site has its own numbers, make the site a part of the \
         patient's name
         """)
     }
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "sites"))
     var isForValidation: [Patient: Bool] = [:]
-    var counts: [[String]: Int] = [:]
-    for sample in random.permutation(of: samples.count).map({ samples[$0] })
-    where isForValidation[sample.patient] == nil {
-      let stratum = [sample.site ?? "", "\(sample.classIndex)"]
+    var counts: [[Int]: Int] = [:]
+    for index in random.permutation(of: samples.count) where isForValidation[samples[index].patient] == nil {
+      let sample = samples[index]
+      let stratum = [folds[index], sample.classIndex]
       // The first patient is for training.
       isForValidation[sample.patient] = counts[stratum, default: 0] % 5 == 1
       counts[stratum, default: 0] += 1
     }
-    for index in samples.indices {
-      let fold = names.firstIndex(of: samples[index].site ?? "") ?? 0
+    for (index, fold) in folds.enumerated() {
       samples[index].fold = fold
       samples[index].isForValidation = isForValidation[samples[index].patient]
       samples[index].split = DatasetSplit(fold: fold, isForValidation: samples[index].isForValidation)
     }
-    for (name, isValidation) in names.flatMap({ [($0, false), ($0, true)] }) {
-      let found = Set(samples.lazy.filter { $0.site != name && $0.isForValidation == isValidation }.map(\.classIndex))
+    for (fold, isValidation) in names.indices.flatMap({ [($0, false), ($0, true)] }) {
+      let found = Set(samples.lazy.filter { $0.fold != fold && $0.isForValidation == isValidation }.map(\.classIndex))
       guard let missing = classes.indices.first(where: { !found.contains($0) }) else { continue }
       throw DatasetError(
         location,
         """
-        `split.folds`: without the site \(quoted(name)), too few patients of class \(quoted(classes[missing])) remain \
-        for training and validation. Use random folds, such as `folds: 5`
+        `split.folds`: without the site \(quoted(names[fold])), too few patients of class \(quoted(classes[missing])) \
+        remain for training and validation. Use random folds, such as `folds: 5`
         """)
     }
   }

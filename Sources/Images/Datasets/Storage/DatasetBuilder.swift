@@ -114,7 +114,7 @@ struct DatasetBuilder {
   }
 
   private func checkGroupCount() throws {
-    let count = Set(images.samples.map(\.group)).count
+    let count = Set(images.samples.map { $0.group.flatMap(Spelling.ofValue) }).count
     guard count > ColumnCoding.maxGroupCount else { return }
     throw DatasetError(
       settings.source.path, expected: "at most \(ColumnCoding.maxGroupCount) groups", found: "\(count)")

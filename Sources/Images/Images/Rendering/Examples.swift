@@ -34,6 +34,9 @@ package struct ExampleMap: Sendable, Equatable {
   /// The mask values, height x width.
   package var mask: [UInt8]
 
+  /// Whether the image has a mask. Otherwise, `mask` is 0 everywhere.
+  package var hasMask = true
+
   /// The attribution map upsampled to height x width, with negative values set to 0.
   package var map: [Float]
 
@@ -83,10 +86,10 @@ extension ExampleImage {
 }
 
 extension ExampleMap {
-  /// The fraction of the heatmap inside the mask; `nil` if no value is positive or the dataset has no masks.
+  /// The fraction of the heatmap inside the mask; `nil` if no value is positive or the image has no mask.
   package var fractionInside: Double? {
     let weights = format.maskWeights
-    guard weights.contains(1) else { return nil }
+    guard weights.contains(1), hasMask, mask.contains(where: { weights[Int($0)] > 0 }) else { return nil }
     var inside = 0.0
     var total = 0.0
     for (value, maskValue) in zip(map, mask) where value > 0 && value.isFinite {

@@ -4,12 +4,9 @@ import Studies
 ///
 /// Small test sets cannot choose between methods, so the arm is fixed before any test image is read: the recommended
 /// one if the study has it, and otherwise the reference. Only a significant result on the study's own test images
-/// replaces it.
+/// replaces it, or the loss of many of its models.
 struct Advice: Sendable {
   let arm: ArmAnalysis
-
-  /// The models whose mean is used.
-  var members: [TrialRecord] { arm.included.bestConfiguration() }
 
   /// Returns `nil` if no arm has a model.
   /// - Parameter rows: the rows of a verdict that knows no external test set.
@@ -17,10 +14,13 @@ struct Advice: Sendable {
     let trained = experiment.judgedArms.filter { !$0.included.isEmpty }
     let reference = trained.first { $0.name == experiment.mainReference.name }
     guard let named = trained.first(where: \.settings.isRecommended) ?? reference ?? trained.first else { return nil }
-    // Among the combinations of lists of values, the validation images choose.
-    let combinations = trained.filter { $0.settings.baseName == named.settings.baseName }
-    let bestName = combinations.flatMap(\.included).bestConfiguration().first?.trial.arm.name
-    let bet = combinations.first { $0.name == bestName } ?? named
+    // The validation images choose among the combinations of lists of values, and whether an arm that has lost many of
+    // its models is still the best bet.
+    let candidates = trained.filter {
+      $0.settings.baseName == named.settings.baseName || named.hasLostManyMoreModels(than: $0)
+    }
+    let best = experiment.ranking.best { arm in candidates.contains { $0.name == arm.name } }
+    let bet = candidates.first { $0.name == best?.arm.name } ?? named
     arm = Self.replacement(of: bet, in: experiment, rows: rows) ?? bet
   }
 

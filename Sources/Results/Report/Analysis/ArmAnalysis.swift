@@ -96,9 +96,9 @@ struct ArmAnalysis: Sendable {
   /// Whether the included models may not be representative.
   var hasManyExclusions: Bool { counts.excluded * 10 > counts.planned }
 
-  /// Whether at least a quarter of the models is excluded, and fewer of another arm.
+  /// Whether at least a quarter of the models is excluded, and fewer of another arm. Cancelled trials do not count.
   func hasLostManyMoreModels(than other: ArmAnalysis) -> Bool {
-    counts.excluded > other.counts.excluded && counts.excluded * 4 >= counts.finished
+    counts.lost > other.counts.lost && counts.lost * 4 >= counts.lost + counts.included
   }
 
   /// The classes of which the models recognize at most 5 %, with that fraction. A high accuracy can hide them.
@@ -155,6 +155,9 @@ extension TrialCounts {
   var finished: Int { planned - pending - (unreadable ?? 0) }
 
   var excluded: Int { finished - included }
+
+  /// The number of excluded trials that speak against their arm.
+  var lost: Int { belowThreshold + diverged + failed }
 
   /// The exclusions as text, such as "3 below the accuracy threshold, 1 diverged".
   var exclusionSummary: String { Self.list(exclusions) }

@@ -9,25 +9,34 @@ struct ColumnAnalysis: Sendable {
     /// The column is the group, but is not shown to be associated with the class, so that there is nothing to follow.
     case unassociated
 
-    case determinesClass
+    /// The test images of each class have a single value.
+    case singleValuePerClass
 
-    /// The column is the site, and each site is tested by other models.
+    /// The values differ only between sites, each of which is tested by other models.
     case differsByFold
 
-    /// Too few test patients contradict the column.
+    /// Too few test patients of a class differ in their value.
     case tooFewPatients
 
-    /// - Parameter effects: those of the reference and of the advised arm.
-    case tested(ColumnContrast, effects: [Effect])
+    /// The effects are those of the reference and of the advised arm; at least one.
+    case tested([Effect])
   }
 
-  /// By how much a value of the column makes the models of an arm predict the classes that it speaks for.
+  /// By how much a value of the column changes how often the models of an arm predict the classes that it speaks for.
   struct Effect: Sendable {
     let arm: ArmAnalysis
+    let contrast: ColumnContrast
     let difference: StratifiedDifference
 
-    /// Whether the difference is significantly positive, after the correction for all columns and arms that are tested.
+    /// Whether the difference is significant, after the correction for all values, columns and arms that are tested.
     let isFollowed: Bool
+
+    /// Returns whether the effect is significant while the other is not, or else larger. The margin keeps rounding from
+    /// deciding between two values that are compared only with each other.
+    fileprivate func isStronger(than other: Effect) -> Bool {
+      guard isFollowed == other.isFollowed else { return isFollowed }
+      return abs(difference.estimate.value) > abs(other.difference.estimate.value) + 1e-9
+    }
   }
 
   /// The test images of one class that have one value.
@@ -49,9 +58,6 @@ struct ColumnAnalysis: Sendable {
     /// The comparison by the mean accuracy over the cells; `nil` if the arms have no fold in common.
     let balanced: PooledDifference?
   }
-
-  /// The accuracy on a cell of fewer patients is mostly noise, and takes no part in the mean over the cells.
-  static let minPatientsPerCell = 3
 
   /// Of more arms, only the reference, the advised one and the adjusted ones are shown.
   private static let maxArmCount = 6
@@ -86,7 +92,7 @@ struct ColumnAnalysis: Sendable {
     }
     let ordered = shown.filter { $0.name == tested[0] } + shown.filter { $0.name != tested[0] }
     let arms = ordered.map { (arm: $0, pooled: PooledPredictions($0.included, in: $0.testSets)) }
-    let testedCount = columns.count { $0.isNamed && !$0.determinesClass }
+    let testedCount = columns.count { $0.isNamed && $0.variesWithinClass }
     return columns.compactMap { column in
       ColumnAnalysis(column, in: experiment, arms: arms, testedArms: tested, testedColumnCount: testedCount)
     }
@@ -107,41 +113,61 @@ struct ColumnAnalysis: Sendable {
     cells = complete.images.sorted { $0.key < $1.key }.map { key, images in
       Cell(
         classIndex: key / column.values.count, value: key % column.values.count, imageCount: images.count,
-        patientCount: complete.patientCount(images),
+        patientCount: complete.pooled.patientCount(of: images),
         accuracies: arms.map { arm in arm.images[key].map(arm.pooled.accuracy(on:)) })
     }
     let adjusted = column.name == experiment.screening.group ? self.arms.filter(\.settings.adjustsForGroups) : []
     adjustments = adjusted.compactMap { Adjustment($0, for: column, in: experiment) }
+    let tested = arms.filter { testedArms.contains($0.arm.name) }
+    let hasSiteFolds = experiment.source.customDataset?.settings.folds == .sites
+    let effects = column.isNamed ? Self.effects(of: column, tested, testedColumnCount, withinFolds: hasSiteFolds) : []
     conclusion =
       if !column.isNamed {
         .unassociated
-      } else if column.determinesClass {
-        .determinesClass
-      } else if column.kind == .site, experiment.source.customDataset?.settings.folds == .sites {
+      } else if !effects.isEmpty {
+        .tested(effects)
+      } else if !complete.varies(withinFolds: false) {
+        .singleValuePerClass
+      } else if !complete.varies(withinFolds: hasSiteFolds) {
         .differsByFold
       } else {
-        Self.test(column, arms.filter { testedArms.contains($0.arm.name) }, columnCount: testedColumnCount)
+        .tooFewPatients
       }
   }
 
-  /// Tests the strongest contrast that enough patients allow.
-  private static func test(_ column: ScreenedColumn, _ arms: [ArmCells], columnCount: Int) -> Conclusion {
-    for contrast in ColumnContrast.all(counts: column.imageCounts, absence: column.absence) {
-      let effects = arms.compactMap { cells -> Effect? in
-        let pooled = cells.pooled
-        let difference = contrast.effect(
-          on: pooled.predictions, values: cells.values, classes: pooled.classes, patients: pooled.patients)
-        return difference.map {
-          Effect(arm: cells.arm, difference: $0, isFollowed: $0.isPositive(testCount: columnCount * arms.count))
-        }
-      }
-      if !effects.isEmpty { return .tested(contrast, effects: effects) }
+  /// Tests all values, and returns an effect for each arm that allows a test: that of the value with the largest effect
+  /// on any arm, unless the arm follows only other values.
+  /// - Parameter withinFolds: whether only images of one fold are compared. The models of different sites have learned
+  ///   from different sites, and so differ even on equal images.
+  private static func effects(
+    of column: ScreenedColumn, _ arms: [ArmCells], _ columnCount: Int, withinFolds: Bool
+  ) -> [Effect] {
+    func strongest(_ effects: [Effect]) -> Effect? {
+      effects.max { $1.isStronger(than: $0) }
     }
-    return .tooFewPatients
+
+    let contrasts = ColumnContrast.all(counts: column.imageCounts, absence: column.absence)
+    let byArm = arms.map { cells in
+      let pooled = cells.pooled
+      let strata = cells.strata(withinFolds: withinFolds)
+      let tests = contrasts.compactMap { contrast in
+        contrast.effect(on: pooled.predictions, values: cells.values, strata: strata, patients: pooled.patients)
+          .map { (contrast: contrast, difference: $0) }
+      }
+      return tests.map { contrast, difference in
+        let isFollowed = difference.isSignificant(testCount: columnCount * arms.count * tests.count)
+        return Effect(arm: cells.arm, contrast: contrast, difference: difference, isFollowed: isFollowed)
+      }
+    }
+    let leading = strongest(Array(byArm.joined()))?.contrast
+    return byArm.compactMap { effects in
+      let own = strongest(effects)
+      return effects.first { $0.contrast == leading && $0.isFollowed == own?.isFollowed } ?? own
+    }
   }
 
   /// The effects; empty unless the column was tested.
-  var effects: [Effect] { if case .tested(_, let effects) = conclusion { effects } else { [] } }
+  var effects: [Effect] { if case .tested(let effects) = conclusion { effects } else { [] } }
 
   var isFollowed: Bool { effects.contains(where: \.isFollowed) }
 }
@@ -163,9 +189,7 @@ extension ColumnAnalysis.Adjustment {
     let scores = [arm, reference].compactMap { arm -> ModelScores? in
       let pooled = PooledPredictions(arm.included.filter { folds.contains($0.trial.fold) }, in: arm.testSets)
       guard let cells = ArmCells(arm, pooled, column) else { return nil }
-      let large = cells.images.sorted { $0.key < $1.key }.map(\.value).filter {
-        cells.patientCount($0) >= ColumnAnalysis.minPatientsPerCell
-      }
+      let large = pooled.largeCells(values: cells.values)
       return large.isEmpty ? nil : pooled.scores(balancedOver: large)
     }
     self.init(
@@ -195,8 +219,16 @@ private struct ArmCells {
     images = Dictionary(grouping: values.indices) { classes[$0] * column.values.count + values[$0] }
   }
 
-  func patientCount(_ images: [Int]) -> Int {
-    Set(images.map { pooled.patients[$0] }).count
+  /// Returns a number for each image, which the images that can be compared have in common: those of a class.
+  func strata(withinFolds: Bool) -> [Int] {
+    let classCount = (pooled.classes.max() ?? 0) + 1
+    return withinFolds ? zip(pooled.foldIndices, pooled.classes).map { $0 * classCount + $1 } : pooled.classes
+  }
+
+  /// Returns whether any images that can be compared differ in their value.
+  func varies(withinFolds: Bool) -> Bool {
+    let strata = strata(withinFolds: withinFolds)
+    return Set(zip(strata, values).map { [$0, $1] }).count > Set(strata).count
   }
 }
 

@@ -11,6 +11,8 @@ struct ExperimentAnalysis: Sendable {
   /// The arms that the verdict is about: all except the optional ones that no comparison names.
   let judgedArms: [ArmAnalysis]
 
+  let ranking: Ranking
+
   /// The reported metrics that have a value.
   let metrics: [Metric]
 
@@ -35,6 +37,7 @@ struct ExperimentAnalysis: Sendable {
   ) {
     settings = experiment
     self.arms = arms
+    ranking = Ranking(arms.flatMap(\.records), in: experiment)
     judgedArms = arms.filter { arm in
       !experiment.isOptional(arm.settings) || planned.contains { [$0.arm, $0.reference].contains(arm.name) }
     }
@@ -190,10 +193,15 @@ extension ExperimentAnalysis {
     }
   }
 
+  /// Returns the models of an arm whose mean `heatsweep predict` uses.
+  func members(of arm: ArmAnalysis) -> [TrialRecord] {
+    ranking.best { $0.name == arm.name }?.members ?? []
+  }
+
   /// Returns an arm with only the models of its best configuration; `nil` unless a search has left others out.
   func bestConfiguration(of arm: ArmAnalysis) -> ArmAnalysis? {
     guard settings.isSearch else { return nil }
-    let members = arm.included.bestConfiguration()
+    let members = members(of: arm)
     guard members.count < arm.included.count else { return nil }
     return ArmAnalysis(
       arm.settings, label: arm.label, style: arm.style, in: settings, records: members, metrics: [],

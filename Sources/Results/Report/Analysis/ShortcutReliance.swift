@@ -44,7 +44,7 @@ struct ShortcutReliance {
     let unreliability = arm.unreliability(of: .robustAccuracy)
     let bound = arm.included.mean { $0.result?.robustness?.maxRobustAccuracy }
     let misled = unreliability == nil ? arm.mean(of: .robustAccuracy) : bound
-    let chance = 1 / Double(max(source.format.classes.count, 2))
+    let chance = source.chanceAccuracy
     self.arm = arm
     self.accuracy = accuracy
     accuracyWhenMisled = misled

@@ -14,6 +14,9 @@ struct Verdict: Sendable {
     /// No arm is clearly better than chance. The value belongs to the best arm.
     case guessing(Metric, value: Double, chance: Double)
 
+    /// All arms are clearly worse than chance. The value belongs to the best arm.
+    case worseThanGuessing(Metric, value: Double, chance: Double)
+
     /// The result of an experiment with one arm.
     case accuracy(Estimate)
 
@@ -121,10 +124,11 @@ struct Verdict: Sendable {
     return .noImprovement(isCertain: undecided.isEmpty)
   }
 
-  /// Returns whether an arm can be advised without being better: as the recommended one, or as the combination of
-  /// listed values that has beaten the reference on validation images.
+  /// Returns whether an arm can be advised without being better: as the recommended one, or since it has beaten the
+  /// reference on validation images, as another combination of listed values or with far fewer losses.
   private func isChosenWithoutTest(_ arm: ArmAnalysis) -> Bool {
     arm.settings.isRecommended || arm.settings.baseName == reference.settings.baseName
+      || experiment.judgedArms.contains { $0.hasLostManyMoreModels(than: arm) }
   }
 
   /// Returns a comparison by another metric in which the improved arm is worse. If an external test set decides, only
@@ -146,14 +150,27 @@ struct Verdict: Sendable {
     return reference.estimate(of: metric).map(Answer.accuracy) ?? .noModels
   }
 
-  /// The answer that all arms are guessing; `nil` if an arm is better than chance.
-  private var guessing: Answer? {
+  /// The metric that is compared with chance, and its value by chance; `nil` if test images are meant to mislead.
+  var chanceLevel: (measure: Metric, chance: Double)? {
     let source = experiment.source
     guard !source.description.hasMisleadingTestImages else { return nil }
     let candidates =
       metric.quantity == .auroc ? [metric] : [Metric(.balancedAccuracy, scope: metric.scope), .testAccuracy]
-    guard let measure = candidates.first(where: experiment.hasValues) else { return nil }
-    let chance = measure.quantity == .auroc ? 0.5 : 1 / Double(max(source.format.classes.count, 2))
+    return candidates.first(where: experiment.hasValues).map {
+      ($0, $0.quantity == .auroc ? 0.5 : source.chanceAccuracy)
+    }
+  }
+
+  /// Returns whether an estimate of the metric of `chanceLevel` is clearly below chance.
+  func isWorseThanGuessing(_ estimate: Estimate) -> Bool {
+    guard let (measure, chance) = chanceLevel, experiment.source.countsPatients(in: measure) else { return false }
+    return estimate.interval?.upper ?? 1 < chance
+  }
+
+  /// The answer that all arms are guessing, or worse; `nil` if an arm is better than chance.
+  private var guessing: Answer? {
+    let source = experiment.source
+    guard let (measure, chance) = chanceLevel else { return nil }
     let estimates = experiment.judgedArms.compactMap { $0.estimate(of: measure) }
     // A search has succeeded if its winner has learned, however many other settings have not.
     let winners = experiment.judgedArms.compactMap { experiment.bestConfiguration(of: $0)?.estimate(of: measure) }
@@ -164,6 +181,7 @@ struct Verdict: Sendable {
       return lowerBound <= chance
     }
     guard isAtChance, let best = estimates.map(\.value).max() else { return nil }
-    return .guessing(measure, value: best, chance: chance)
+    return (estimates + winners).allSatisfy(isWorseThanGuessing)
+      ? .worseThanGuessing(measure, value: best, chance: chance) : .guessing(measure, value: best, chance: chance)
   }
 }

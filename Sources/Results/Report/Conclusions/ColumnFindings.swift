@@ -17,27 +17,23 @@ struct ColumnFindings {
     self.columns = columns
   }
 
-  private var testable: [ColumnAnalysis] {
-    columns.filter { if case .determinesClass = $0.conclusion { false } else { true } }
-  }
+  private var testable: [ColumnAnalysis] { columns.filter(\.hasTable) }
 
   /// The sentences of each column, and its table if it has one here.
   private var parts: [(text: String, table: CellTable?)] {
     testable.enumerated().map { index, column in
-      let hasTable = index < Self.maxTableCount || !column.adjustments.isEmpty
+      let isShown = index < Self.maxTableCount || !column.adjustments.isEmpty
       return (
         ([column.sentence] + column.adjustmentSentences).joined(separator: " "),
-        hasTable ? CellTable(column, maxRowCount: 12) : nil
+        isShown ? CellTable(column, maxRowCount: 12) : nil
       )
     }
   }
 
   /// The columns that cannot be tested, and the limits of what is known about the others.
   private var notes: [String] {
-    let determining = columns.filter { if case .determinesClass = $0.conclusion { true } else { false } }
-    let untested = determining.map(\.quotedName).enumeration.map { names in
-      let verb = determining.count == 1 ? "says" : "say"
-      return "No image contradicts what \(names) \(verb) about the class, so that no test is possible."
+    let untested = columns.filter { !$0.hasTable }.map(\.quotedName).enumeration.map { names in
+      "The test images of each class have a single value of \(names), so that no test is possible."
     }
     let association = """
       These are associations, with 95\u{A0}% confidence intervals over the patients: images with such a value may also \
@@ -64,32 +60,43 @@ extension ColumnAnalysis {
 
   var quotedName: String { "“\(column.name)”" }
 
+  /// Whether a table by class and value says more than one by class.
+  fileprivate var hasTable: Bool { if case .singleValuePerClass = conclusion { false } else { true } }
+
   /// Whether the models follow the column, in one sentence.
   var sentence: String {
     let untested = "\(quotedName) is associated with the class, but whether models follow it cannot be tested"
     switch conclusion {
     case .unassociated: return "The group \(quotedName) is not shown to be associated with the class."
-    case .determinesClass: return "\(untested): no image contradicts it."
+    case .singleValuePerClass: return "\(untested): the test images of each class have a single value."
     case .differsByFold: return "\(untested): each site is tested by other models."
     case .tooFewPatients: return "\(untested): too few test patients contradict it."
-    case .tested(let contrast, let effects):
+    case .tested(let effects):
       let followers = effects.filter(\.isFollowed).map(\.arm.quotedName).enumeration
       let start = followers.map { "Models of \($0) follow" } ?? "Models are not shown to follow"
-      let names = contrast.favoredClasses.map { experiment.source.format.classes[$0] }
-      let classes =
-        names.count > Self.maxNamedClassCount
-        ? "the \(names.count) classes that it speaks for" : names.joined(separator: " or ")
-      let changes = effects.map { effect in
-        let estimate = effect.difference.estimate
-        let isLost = !effect.isFollowed && estimate.interval?.lower ?? 0 > 0
-        return "\(Self.text(estimate)) in \(effect.arm.quotedName)"
-          + (isLost ? ", which may be chance, given the number of tests" : "")
+      let clauses = effects.map(\.contrast.value).uniqued().map { value in
+        clause(effects.filter { $0.contrast.value == value })
       }
-      return """
-        \(start) \(quotedName): among images of the same class, the value “\(column.values[contrast.value])” changes \
-        how often they predict \(classes) by \(changes.joined(separator: ", and by ")).
-        """
+      return "\(start) \(quotedName): among images of the same class, \(clauses.joined(separator: "; "))."
     }
+  }
+
+  /// - Parameter effects: those of one value; at least one.
+  private func clause(_ effects: [Effect]) -> String {
+    let contrast = effects[0].contrast
+    let names = contrast.favoredClasses.map { experiment.source.format.classes[$0] }
+    let classes =
+      names.count > Self.maxNamedClassCount
+      ? "the \(names.count) classes that it speaks for" : names.joined(separator: " or ")
+    let changes = effects.map { effect in
+      let isLost = !effect.isFollowed && effect.difference.isSignificant(testCount: 1)
+      return "\(Self.text(effect.difference.estimate)) in \(effect.arm.quotedName)"
+        + (isLost ? ", which may be chance, given the number of tests" : "")
+    }
+    return """
+      the value “\(column.values[contrast.value])” changes how often they predict \(classes) by \
+      \(changes.joined(separator: ", and by "))
+      """
   }
 
   /// What each adjusted arm gains and costs, in one sentence.
@@ -107,10 +114,10 @@ extension ColumnAnalysis {
       let changes = [gain, cost].compactMap(\.self)
       guard !changes.isEmpty else { return nil }
       // The small cells are mostly those that contradict the column, in which readers look for the gain.
-      let smallCount = cells.count { $0.patientCount < Self.minPatientsPerCell }
+      let smallCount = cells.count { $0.patientCount < PooledPredictions.minPatientsPerCell }
       let omission = """
          The accuracy over classes and groups leaves out \(smallCount) of the \(cells.count) combinations, which \
-        \(smallCount == 1 ? "has" : "have") fewer than \(Self.minPatientsPerCell) test patients.
+        \(smallCount == 1 ? "has" : "have") fewer than \(PooledPredictions.minPatientsPerCell) test patients.
         """
       return """
         Compared with \(comparison.reference.quotedName), \(comparison.arm.quotedName) changes \
@@ -132,7 +139,7 @@ struct CellTable {
   /// - Parameter maxRowCount: of more cells, those are shown on which the first arm is least accurate.
   init(_ analysis: ColumnAnalysis, maxRowCount: Int) {
     func rank(_ cell: ColumnAnalysis.Cell) -> (Int, Double) {
-      (cell.patientCount < ColumnAnalysis.minPatientsPerCell ? 1 : 0, cell.accuracies[0] ?? 1)
+      (cell.patientCount < PooledPredictions.minPatientsPerCell ? 1 : 0, cell.accuracies[0] ?? 1)
     }
 
     let all = analysis.cells
@@ -143,9 +150,12 @@ struct CellTable {
   private var caption: String {
     let folds = analysis.experiment.source.foldCount == nil ? "" : ", pooled over the folds"
     let selection = " These are the \(cells.count) of \(analysis.cells.count) rows with the lowest accuracy."
+    let hasSmallCells = cells.contains { $0.patientCount < PooledPredictions.minPatientsPerCell }
+    let small =
+      " Rows of fewer than \(PooledPredictions.minPatientsPerCell) patients are mostly noise, and no worst group."
     // The verdict above the table may be about an external test set.
     return "The study’s own test images that are classified correctly, by class and \(analysis.quotedName)\(folds)."
-      + (cells.count < analysis.cells.count ? selection : "")
+      + (cells.count < analysis.cells.count ? selection : "") + (hasSmallCells ? small : "")
   }
 
   /// The titles and the rows.

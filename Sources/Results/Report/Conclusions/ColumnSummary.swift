@@ -59,17 +59,13 @@ struct ColumnSummary: Encodable {
     name = column.name
     sentence = analysis.sentence
     information = column.information
-    if case .tested(let contrast, let effects) = analysis.conclusion {
-      self.effects = effects.map { effect in
-        let estimate = effect.difference.estimate
-        return Effect(
-          arm: effect.arm.name, value: column.values[contrast.value],
-          classes: contrast.favoredClasses.map { classes[$0] },
-          difference: estimate.value, lower: estimate.interval?.lower, upper: estimate.interval?.upper,
-          p: effect.difference.p, followed: effect.isFollowed)
-      }
-    } else {
-      effects = []
+    effects = analysis.effects.map { effect in
+      let estimate = effect.difference.estimate
+      return Effect(
+        arm: effect.arm.name, value: column.values[effect.contrast.value],
+        classes: effect.contrast.favoredClasses.map { classes[$0] }, difference: estimate.value,
+        lower: estimate.interval?.lower, upper: estimate.interval?.upper, p: effect.difference.p,
+        followed: effect.isFollowed)
     }
     cells = analysis.cells.map { cell in
       let accuracies = Dictionary(zip(analysis.arms.map(\.name), cell.accuracies)) { first, _ in first }

@@ -30,7 +30,7 @@ struct ModelTable {
   init?(_ verdict: Verdict) {
     let experiment = verdict.experiment
     guard let advice = verdict.advice else { return nil }
-    let members = advice.members
+    let members = experiment.members(of: advice.arm)
     let testSets = advice.arm.testSets
     let quantities: [Metric.Quantity] =
       experiment.source.format.classes.count == 2 ? [.auroc, .sensitivity, .specificity] : [.auroc, .balancedAccuracy]
@@ -67,12 +67,9 @@ struct ModelTable {
     let model = members.count == 1 ? "the model" : "the mean of \(members.count) models"
     var text = "`heatsweep predict` uses \(model) of \(arm.quotedName)."
     if let threshold {
-      let aim = members[0].trial.experiment.evaluation.sensitivity.map {
-        "a sensitivity of \(NumberText.shortPercent($0))"
-      }
       text += """
          It calls an image \(source.format.classes[1]) above a probability of \(NumberText.significant(threshold)), \
-        chosen for \(aim ?? "the best balanced accuracy") without the test images.
+        \(members[0].trial.experiment.origin(ofThresholdOf: arm.settings)), without the test images.
         """
     }
     if members.count > 1, rows.contains(where: { $0.testSet == nil }) {
@@ -105,6 +102,16 @@ struct ModelTable {
         }
     }
     return TextTable([titles] + cells, textColumns: titles.count).lines + [caption]
+  }
+}
+
+extension Experiment {
+  /// Returns how the threshold of an arm's models is found, such as `chosen for the best balanced accuracy`.
+  func origin(ofThresholdOf arm: Arm) -> String {
+    if let sensitivity = evaluation.sensitivity {
+      return "chosen for a sensitivity of \(NumberText.shortPercent(sensitivity))"
+    }
+    return arm.adjustsForGroups ? "set to the frequency of the class" : "chosen for the best balanced accuracy"
   }
 }
 

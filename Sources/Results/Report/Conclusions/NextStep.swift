@@ -27,7 +27,7 @@ enum NextStep {
       let experiment = analysis.experiments.count > 1 ? adjusted.experiment.name : nil
       let arm = adjusted.adjustments[0].comparison.arm.name
       self = .predictAdjusted(column: adjusted.column.name, experiment: experiment, arm: arm)
-    } else if let followed = columns.first(where: { $0.isFollowed && $0.column.canBecomeGroup }),
+    } else if let followed = columns.first(where: { $0.isFollowed && $0.column.canBeAdjustedFor }),
       !followed.experiment.arms.contains(where: \.settings.adjustsForGroups),
       followed.experiment.source.customDataset?.settings.counterexampleFolder == nil
     {
@@ -52,7 +52,7 @@ enum NextStep {
       switch verdict.answer {
       case .unfinished: .resume
       case _ where analysis.counts.failed > 0: .retry
-      case .noModels, .guessing: .checkImages
+      case .noModels, .guessing, .worseThanGuessing: .checkImages
       case .notCompared where verdict.reference.included.isEmpty: .checkImages
       case .possibleImprovement where needsMoreModels, .bestBet where needsMoreModels:
         study.subset?.trialsPerArm == nil ? .trainMoreModels(perArm: neededModelCount) : .runFullStudy

@@ -45,13 +45,13 @@ extension StudyReport {
     let lists: [[Remark]] = [
       list(
         .caveat,
-        [stampCaveat, maskCaveat, adviceCaveat, omissionCaveat, harmCaveat, untestedModelCaveat]),
+        [stampCaveat, maskCaveat, chanceCaveat, adviceCaveat, omissionCaveat, harmCaveat, untestedModelCaveat]),
       list(.caveat, [hostCaveat, exploratoryCaveat, neglectedClassCaveat, externalLossCaveat, unknownPatientCaveat]),
       dataWarnings.flatMap(remarks),
       list(verdict?.experiment.settings.evaluation.skipsRobustness == true ? .note : .caveat, [shortcutCaveat]),
       list(verdict?.metric.method == nil ? .note : .caveat, [emptyMapCaveat]),
       list(.caveat, [deviceCaveat]),
-      list(.note, [subsetNote, pendingNote, sharedPatientNote, sliceNote]),
+      list(.note, [subsetNote, pendingNote, sharedPatientNote, sliceNote] + study.foldNotes),
       list(.warning, [unreadableWarning] + cancellationWarnings + study.untrainedValueWarnings),
       analysis.experiments.compactMap(exclusionRemark), list(.note, [addedComparisons, removedComparisons]),
       list(.note, changedCriteria), list(.note, [missingMasks]), list(.note, limitations),
@@ -76,6 +76,21 @@ extension StudyReport {
       All images were cropped around their masks, also the test images. These results hold only if new images come \
       with such masks.
       """
+  }
+
+  /// An arm can be better than another one, and still be worse than guessing.
+  private var chanceCaveat: String? {
+    guard let verdict, let measure = verdict.chanceLevel?.measure,
+      let estimate = verdict.chosenArm.estimate(of: measure), verdict.isWorseThanGuessing(estimate)
+    else { return nil }
+    switch verdict.answer {
+    case .worseThanGuessing, .unfinished, .bestConfiguration: return nil
+    default:
+      return """
+        Models of \(verdict.chosenArm.quotedName) are worse than guessing: \
+        \(measure.phrase(in: verdict.experiment.source)) is \(NumberText.percent(estimate.value)). \(Verdict.usualCauses)
+        """
+    }
   }
 
   /// The advice is fixed without external test sets, which may then speak against it.
@@ -210,7 +225,7 @@ extension StudyReport {
       let reliance = ShortcutReliance(verdict.chosenArm, in: verdict.experiment.source)
     else { return nil }
     switch (verdict.answer, reliance.conclusion) {
-    case (.reliance, _), (.guessing, _), (.unfinished, _), (_, .notDetected): return nil
+    case (.reliance, _), (.guessing, _), (.worseThanGuessing, _), (.unfinished, _), (_, .notDetected): return nil
     default:
       return reliance.sentence(
         about: "Models of \(reliance.arm.quotedName)", shortcut: verdict.experiment.source.shortcut)

@@ -68,11 +68,9 @@ extension Study {
     guard subset == nil else { return nil }
     let compared = experiments.filter { experiment in plannedComparisons.contains { $0.experiment == experiment.name } }
     let custom = compared.filter { $0.source.customDataset != nil }
-    if let experiment = custom.first(where: { $0.trialsPerArm < 3 }) {
-      return """
-        \(experiment.trialsPerArm.counted("trial")) per arm cannot show the variance between models. Set \
-        `trials_per_arm: \(experiment.source.foldCount ?? 5)`.
-        """
+    if let experiment = custom.first(where: { $0.trialsPerArm < 3 && $0.source.foldCount == nil }) {
+      let trials = experiment.trialsPerArm.counted("trial")
+      return "\(trials) per arm cannot show the variance between models. Set `trials_per_arm: 5`."
     }
     // The others are compared over the models alone, by p-values that have a minimum.
     guard custom.isEmpty, !compared.isEmpty else { return nil }

@@ -5,6 +5,9 @@ import Studies
 extension Verdict {
   static let maxWordCount = 25
 
+  /// The sentence that follows the statement that models are worse than guessing.
+  static let usualCauses = "Usually, a shortcut misleads, or labels are swapped."
+
   /// The answer in at most `maxWordCount` words: the most detailed wording that fits.
   /// - Parameter counts: the numbers of trials in the whole study.
   func sentence(counts: TrialCounts) -> String {
@@ -37,6 +40,10 @@ extension Verdict {
       return [
         "\(subject) clearly better than guessing: \(name(metric)) is \(texts.0)\(limit), and chance is \(texts.1)."
       ]
+    case .worseThanGuessing(let metric, let value, _):
+      let subject = rows.isEmpty ? "The models are" : "All arms are"
+      let start = "\(subject) worse than guessing: \(name(metric)) is \(MetricUnit.fraction.text(value))"
+      return ["\(start)\(rows.isEmpty ? "" : " at best"). \(Self.usualCauses)"]
     case .accuracy(let estimate):
       return ["\(name(metric).capitalizedStart) is \(text(of: estimate))."]
     case .bestConfiguration(let estimate):

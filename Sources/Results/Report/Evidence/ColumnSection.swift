@@ -9,7 +9,7 @@ extension StudyReport {
     let blocks = analysis.experiments.flatMap { experiment in
       experiment.screening.columns.flatMap { column -> [Block] in
         // The classes cannot be told apart within such a value, but the results of a site matter all the same.
-        guard !column.determinesClass || column.kind == .site else { return [] }
+        guard column.variesWithinClass || column.kind == .site else { return [] }
         let cells = columns(of: experiment).first { $0.column == column }.map { CellTable($0, maxRowCount: 200).table }
         return [experiment.predictions(by: column), cells].compactMap(\.self).map(Block.table)
       }

@@ -40,6 +40,9 @@ private struct SweepAnalysis {
     let name: String
     let records: [TrialRecord]
 
+    /// The metric of the ranking, in which missing models count; `nil` without trials.
+    let validationValue: Double?
+
     var included: [TrialRecord] { records.filter(\.isIncluded) }
 
     /// Returns the mean of a value over the included models; `nil` if none has a value.
@@ -52,7 +55,7 @@ private struct SweepAnalysis {
 
   let experiment: ExperimentAnalysis
   let leaderboard: Leaderboard
-  private let best: Ranking.Configuration
+  private let best: Configuration
   private let records: [TrialRecord]
 
   /// Whether trials are pending. Test results are then left out, so that they cannot decide when it ends.
@@ -84,7 +87,10 @@ private struct SweepAnalysis {
       let mean = best.members.mean(of: metric.value)
       return "\(metric.title(in: experiment.source).lowercasedStart) \(NumberText.percent(mean))"
     }
-    let test = " On the test images, which had no part in the choice: \(results.joined(separator: ", "))."
+    let images =
+      experiment.source.foldCount == nil
+      ? "test images, which had no part in the choice" : "test folds, whose images have also validated other models"
+    let test = " On the \(images): \(results.joined(separator: ", "))."
     return (results.isEmpty ? "" : test) + (leaderboard.rankingCaveat.map { " \($0)" } ?? "")
   }
 
@@ -99,19 +105,17 @@ private struct SweepAnalysis {
     let all = leaderboard.ranking.configurations
     let limit = all.count > Self.maxRankedCount ? "The best \(Self.maxRankedCount) of \(all.count)" : "All"
     let rows = all.prefix(Self.maxRankedCount).map { configuration -> [RichText] in
-      let first = configuration.members[0]
-      let values = leaderboard.settings.map { $0.value(of: first) }
-      let finished = records.filter { record in
-        record.trial.arm.name == first.trial.arm.name && leaderboard.settings.map { $0.value(of: record) } == values
-      }
-      let group = Group(name: leaderboard.name(of: configuration), records: finished)
+      let values = leaderboard.settings.map { leaderboard.value(of: $0, in: configuration) }
+      let group = Group(
+        name: leaderboard.name(of: configuration), records: configuration.trials.filter(\.hasKnownOutcome),
+        validationValue: configuration.value)
       let results = meanCells(group) + [RichText(configuration.lossText)]
       return [RichText(group.name)] + values.map { RichText($0?.shortText ?? "–") } + results
     }
     let settings = leaderboard.settings.map { Table.Column.text($0.name, isHiddenOnPhones: true) }
     let loss = Table.Column.number("validation loss", isHiddenOnPhones: true)
     return Table(
-      caption: "\(limit) configurations, by \(metric.title) and then by validation loss.",
+      caption: "\(limit) configurations, by \(metric.title) and then by validation loss.\(missingModelNote)",
       columns: [.text("configuration")] + settings + meanColumns + [loss], rows: rows)
   }
 
@@ -120,7 +124,9 @@ private struct SweepAnalysis {
   var effects: Table {
     let bySetting = leaderboard.settings.map { (field: $0.name, groups: groups(by: $0)) }
     return Table(
-      caption: "Means of the included models with each value of a setting, over all values of the other settings.",
+      caption: """
+        Means of the models with each value of a setting, over all values of the other settings.\(missingModelNote)
+        """,
       columns: [.text("setting and value")] + meanColumns,
       rows: bySetting.flatMap { field, groups in
         groups.indices.map { index in
@@ -135,7 +141,8 @@ private struct SweepAnalysis {
     let values = records.map { setting.value(of: $0) }
 
     func group(_ name: String, where isMember: (SettingColumn.Value) -> Bool) -> Group {
-      Group(name: name, records: records.indices.filter { values[$0].map(isMember) ?? false }.map { records[$0] })
+      let members = records.indices.filter { values[$0].map(isMember) ?? false }.map { records[$0] }
+      return Group(name: name, records: members, validationValue: members.meanCountingMissingModels(of: metric.value))
     }
 
     if case .categories(let categories) = setting.spacing {
@@ -150,6 +157,15 @@ private struct SweepAnalysis {
     }
   }
 
+  /// A sentence after a space; empty if all models are included.
+  private var missingModelNote: String {
+    guard !records.allSatisfy(\.isIncluded) else { return "" }
+    return """
+       On validation images, an excluded model counts with its value, and a diverged or failed one as chance; test \
+      results are those of the included models.
+      """
+  }
+
   private var meanColumns: [Table.Column] {
     [.number("models", "included, of the finished trials", isHiddenOnPhones: true), .number(metric.title)]
       + testMetrics.map { .number($0.title(in: experiment.source).lowercasedStart) }
@@ -157,10 +173,10 @@ private struct SweepAnalysis {
 
   /// - Parameter reference: adds the differences from this group, in percentage points.
   private func meanCells(_ group: Group, reference: Group? = nil) -> [RichText] {
-    let values: [(TrialRecord) -> Double?] = [metric.value] + testMetrics.map { $0.value }
+    let values: [(Group) -> Double?] = [\.validationValue] + testMetrics.map { metric in { $0.mean(metric.value) } }
     let means = values.map { value -> RichText in
-      let mean = group.mean(value)
-      guard let mean, let base = reference?.mean(value) else { return RichText(NumberText.percent(mean)) }
+      let mean = value(group)
+      guard let mean, let base = reference.flatMap(value) else { return RichText(NumberText.percent(mean)) }
       return RichText(NumberText.percent(mean)).noting("(\(NumberText.signed(100 * (mean - base), 1)))")
     }
     return [RichText("\(group.included.count) of \(group.records.count)")] + means

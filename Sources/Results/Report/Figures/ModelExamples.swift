@@ -108,6 +108,7 @@ extension TrialRecord {
         className: format.classes[result.trueClasses[example.image]], format: format, pixels: example.pixels,
         mask: example.mask, map: example.heatmap, rank: ExampleMap.Rank(rawValue: example.role.rawValue))
       map.image = example.image
+      map.hasMask = example.hasMask
       map.evidence = example.evidence
       if example.role == .error {
         let probabilities = result.logits?.probabilities(of: example.image) ?? []

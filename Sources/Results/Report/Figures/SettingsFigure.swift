@@ -8,45 +8,58 @@ extension ExperimentAnalysis {
 
   /// Returns `nil` unless several trials have finished.
   func settingsFigure(_ leaderboard: Leaderboard) -> Figure? {
-    let records = arms.flatMap(\.records).filter(\.hasKnownOutcome)
     let metric = leaderboard.ranking.metric
-    let settings = leaderboard.settings.filter { setting in records.count { setting.value(of: $0) != nil } > 1 }
-    let rows = records.map { record in
+    let points = points(of: leaderboard)
+    let settings = leaderboard.settings.filter { setting in points.count { setting.value(of: $0.record) != nil } > 1 }
+    let rows = points.map { _, record, value in
       [record.trial.id, record.trial.arm.name] + settings.map { $0.value(of: record)?.description ?? "" }
-        + [record.state.rawValue, "\(record.isIncluded)", DataTable.number(metric.value(of: record))]
+        + [record.state.rawValue, "\(record.isIncluded)", DataTable.number(value)]
     }
+    let marks =
+      leaderboard.plotsConfigurations
+      ? ", with a point for the mean of each configuration’s folds. Large: the best configuration; crosses"
+      : ". Large: the best configuration; hollow: below the accuracy threshold; crosses"
     return figure(
-      "settings", title: "Settings",
-      caption: """
-        \(metric.title) by setting. Large: the best configuration; hollow: below the accuracy threshold; crosses: \
-        diverged or failed trials.
-        """,
+      "settings", title: "Settings", caption: "\(metric.title) by setting\(marks): diverged or failed trials.",
       legend: (2...Self.maxLegendArms).contains(arms.count) ? arms : [],
-      panels: settings.map { panel(of: $0, leaderboard, values: records.compactMap(metric.value)) },
+      panels: settings.map { panel(of: $0, leaderboard, points) },
       data: DataTable(
         columns: ["trial_id", "arm"] + settings.map(\.name) + ["state", "included", metric.rawValue], rows: rows))
   }
 
-  /// - Parameter values: the metric of all models, so that the panels have the same vertical axis.
-  private func panel(of setting: SweptSetting, _ leaderboard: Leaderboard, values: [Double]) -> Panel {
-    let plot = Plot(height: 250)
-    let metric = leaderboard.ranking.metric
-    let points = arms.flatMap { arm in
-      arm.records.filter(\.hasKnownOutcome).compactMap { record in
-        setting.value(of: record).map { (style: arm.style, record: record, value: $0) }
+  /// A trial, or the first model of a configuration, and its validation metric; `nil` for a trial without a model.
+  private typealias Point = (style: ArmStyle, record: TrialRecord, value: Double?)
+
+  private func points(of leaderboard: Leaderboard) -> [Point] {
+    let means = leaderboard.plotsConfigurations ? leaderboard.finalValues : nil
+    return arms.flatMap { arm in
+      arm.records.filter(\.hasKnownOutcome).compactMap { record -> Point? in
+        guard let means, record.state == .done else {
+          return (arm.style, record, leaderboard.ranking.metric.value(of: record))
+        }
+        return means[record.trial.id].map { (arm.style, record, $0) }
       }
     }
-    let xScale = setting.axis(for: points.map(\.value), on: plot.xRange(margin: 8))
+  }
+
+  /// - Parameter all: the points of all panels, so that these have the same vertical axis.
+  private func panel(of setting: SweptSetting, _ leaderboard: Leaderboard, _ all: [Point]) -> Panel {
+    let plot = Plot(height: 250)
+    let metric = leaderboard.ranking.metric
+    let points = all.compactMap { point in setting.value(of: point.record).map { (point: point, position: $0) } }
+    let xScale = setting.axis(for: points.map(\.position), on: plot.xRange(margin: 8))
     // The crosses get a row of their own below the lowest value.
-    let yScale = Scale.linear(values, within: 0...1, unit: .fraction, on: (plot.yRange.start - 12, plot.yRange.end))
+    let yScale = Scale.linear(
+      all.compactMap(\.value), within: 0...1, unit: .fraction, on: (plot.yRange.start - 12, plot.yRange.end))
     let best = Set(leaderboard.best?.members.map(\.trial.id) ?? [])
-    return plot.panel(title: setting.name, description: "The \(metric.title), with one point per finished trial.") {
+    let unit = leaderboard.plotsConfigurations ? "configuration" : "finished trial"
+    return plot.panel(title: setting.name, description: "The \(metric.title), with one point per \(unit).") {
       plot.yAxis(yScale, title: metric.title)
       plot.xAxis(xScale, title: setting.name + (setting.spacing == .logarithmic ? " (log)" : ""))
-      for (style, record, value) in points {
-        let x = xScale.position(setting.coordinate(of: value, trialNumber: record.trial.number))
-        let name = "\(record.trial.id) at \(value.shortText)"
-        if let result = metric.value(of: record) {
+      for ((style, record, result), position) in points {
+        let x = xScale.position(setting.coordinate(of: position, trialNumber: record.trial.number))
+        let name = "\(record.trial.id) at \(position.shortText)"
+        if let result {
           style.mark(
             x: x, y: yScale.position(result), radius: best.contains(record.trial.id) ? 6 : 3.2,
             filled: record.isIncluded, title: "\(name): \(NumberText.percent(result))")

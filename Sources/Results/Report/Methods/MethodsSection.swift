@@ -30,13 +30,8 @@ extension StudyReport {
     let settings = study.experiments.flatMap { experiment in
       experiment.arms.map { (arm: $0.name, text: trainingText($0, in: experiment)) }
     }
-    let texts = settings.map { $0.text }.uniqued()
-    let textsWithArms = texts.map { text in
-      let names = settings.filter { $0.text == text }.map { $0.arm }.uniqued()
-      return texts.count == 1 ? text : "\(names.joined(separator: ", ")): \(text)"
-    }
     let isStoppedEarly = study.experiments.flatMap(\.arms).contains { $0.patience != nil }
-    var paragraph = "Training: \(textsWithArms.joined(separator: "; "))."
+    var paragraph = "Training: \(Self.descriptions(byArm: settings).joined(separator: "; "))."
     if !isStoppedEarly { paragraph += " Trials were not stopped early." }
     if analysis.records.contains(where: { $0.trial.arm.refit }) {
       paragraph += " After its validation, the head was trained again, on all images outside the test fold."
@@ -44,14 +39,24 @@ extension StudyReport {
     if study.experiments.contains(where: { $0.usesBFloat16 }) {
       paragraph += " The matrix products of frozen layers took their operands in bfloat16."
     }
-    let sensitivities = study.experiments.compactMap(\.evaluation.sensitivity).uniqued()
-    let aim = sensitivities.map { "a sensitivity of \(NumberText.shortPercent($0))" }.enumeration
+    let origins = study.experiments.flatMap { experiment in
+      experiment.arms.map { (arm: $0.name, text: experiment.origin(ofThresholdOf: $0)) }
+    }
+    let thresholds = Self.descriptions(byArm: origins).joined(separator: "; ")
     return paragraph + " "
       + """
-      Probabilities were calibrated with a slope and intercepts, and the operating point was chosen for \
-      \(aim ?? "the best balanced accuracy"), both on predictions for images that were held out of the training, and \
-      never on test images.
+      Probabilities were calibrated with a slope and intercepts. The calibration and the operating point \
+      (\(thresholds)) came from images that were held out of the training, and never from test images.
       """
+  }
+
+  /// Returns the different texts, each after the names of its arms unless all arms have the same.
+  private static func descriptions(byArm settings: [(arm: String, text: String)]) -> [String] {
+    let texts = settings.map(\.text).uniqued()
+    return texts.map { text in
+      let names = settings.filter { $0.text == text }.map(\.arm).uniqued()
+      return texts.count == 1 ? text : "\(names.joined(separator: ", ")): \(text)"
+    }
   }
 
   private func trainingText(_ arm: Arm, in experiment: Experiment) -> String {
@@ -181,15 +186,16 @@ extension StudyReport {
   private var columnTests: String? {
     guard columns.contains(where: { !$0.effects.isEmpty || !$0.adjustments.isEmpty }) else { return nil }
     return """
-      All columns of the dataset, with numbers divided at their median, were tested for an association with the class, \
-      by permuting the patients, with mutual information as the statistic, and with Bonferroni’s correction at a level \
-      of \(AssociationTest.level). For each associated column, the rate at which models predicted the classes that its \
-      most informative value speaks for was compared between the test images with and without this value, within the \
-      true classes (Mantel and Haenszel, 1959). The variance is the larger of the jackknife’s over the patients and \
-      that for exchangeable errors within patients. Models are said to follow a column if this difference is \
-      positive, and its two-sided p-value is below \(NumberText.short(GroupComparison.significanceLevel)) after \
-      Bonferroni’s correction for the columns and arms. The accuracy balanced over classes and groups is the mean \
-      over their combinations of at least \(ColumnAnalysis.minPatientsPerCell) patients.
+      All columns of the dataset, with many numbers divided at their median, were tested for an association with the \
+      class in the training images, by permuting the patients, with mutual information as the statistic, and with \
+      Bonferroni’s correction at a level of \(AssociationTest.level). For each value of an associated column, the \
+      rate at which models predicted the classes that it speaks for was compared between the test images with and \
+      without this value, within the true classes and, if the folds were sites, within these (Mantel and Haenszel, \
+      1959). The variance is the larger of the jackknife’s over the patients and that for exchangeable errors within \
+      patients. Models are said to follow a column if a two-sided p-value is below \
+      \(NumberText.short(GroupComparison.significanceLevel)) after Bonferroni’s correction for the values, columns and \
+      arms. The accuracy balanced over classes and groups is the mean over their combinations of at least \
+      \(PooledPredictions.minPatientsPerCell) patients.
       """
   }
 

@@ -12,7 +12,12 @@ extension Leaderboard {
   package var bestSentence: String? {
     guard let best else { return nil }
     let scope = (hasOtherExperiments ? " of \(experiment.name)" : "") + (isFinal ? "" : " so far")
-    let mean = best.members.count > 1 ? ", mean of \(best.members.count) models" : ""
+    let mean =
+      if best.missingCount > 0 {
+        ", counting \(best.missingCount) of \(best.missingCount + best.members.count) models that are excluded or failed"
+      } else {
+        best.members.count > 1 ? ", mean of \(best.members.count) models" : ""
+      }
     let result = "\(ranking.metric.title) (\(NumberText.percent(best.value))\(mean))"
     return "Best configuration\(scope) by \(result): \(description(of: best))."
   }
@@ -39,9 +44,9 @@ extension Leaderboard {
     if experiment.isSearch, ranking.configurations.count > 1 {
       let header = ["configuration"] + settings.map(\.name) + ["models", ranking.metric.title, "validation loss"]
       let rows = ranking.configurations.prefix(Self.maxListedCount).map { configuration -> [String] in
-        let values = settings.map { $0.value(of: configuration.members[0])?.shortText ?? "" }
+        let values = settings.map { self.value(of: $0, in: configuration)?.shortText ?? "" }
         let value = NumberText.percent(configuration.value)
-        let results = ["\(configuration.members.count)", value, configuration.lossText]
+        let results = [configuration.modelCountText, value, configuration.lossText]
         return [name(of: configuration)] + values + results
       }
       details += TextTable([header] + rows, textColumns: 1 + settings.count).lines
@@ -51,13 +56,19 @@ extension Leaderboard {
   }
 
   /// Returns the name of a configuration with its settings, such as `size-a-07 (learning_rate 0.001234)`.
-  private func description(of configuration: Ranking.Configuration) -> String {
+  private func description(of configuration: Configuration) -> String {
     let texts = values(of: configuration).map { "\($0.name) \($0.value.shortText)" }
     return name(of: configuration) + (texts.isEmpty ? "" : " (\(texts.joined(separator: ", ")))")
   }
 }
 
-extension Ranking.Configuration {
+extension Configuration {
+  /// The number of trials that count against the configuration, since they are excluded, have diverged or have failed.
+  var missingCount: Int { trials.count { $0.hasKnownOutcome && !$0.isIncluded } }
+
+  /// The number of included models, such as `5` or `3 of 5`.
+  var modelCountText: String { "\(members.count)" + (missingCount > 0 ? " of \(members.count + missingCount)" : "") }
+
   /// The validation loss with four significant digits, since it decides between the best models, whose losses are tiny.
   var lossText: String { loss.map { String(format: "%.4g", $0) } ?? "–" }
 }

@@ -144,6 +144,12 @@ extension Arm {
         it to 0
         """
     }
+    if adjustsForGroups, classificationLoss == .meanSquaredError {
+      return """
+        `group_adjustment` needs a loss on the probabilities of all classes together, found `classification_loss: \
+        \(classificationLoss.rawValue)`; set `classification_loss: cross_entropy`
+        """
+    }
     if weightDecay != 0, optimizer == .adam {
       return "`weight_decay` does not apply to `optimizer: adam`; set `optimizer: adamw`"
     }

@@ -5,7 +5,7 @@ package enum LearningRateSampler: Codable, Sendable, Equatable {
   /// Log-uniform random rates between the bounds.
   case random(low: Double, high: Double)
 
-  /// Trial k of an arm uses the value at index k modulo the number of values.
+  /// Round k of an arm uses the value at index k modulo the number of values.
   case grid([Double])
 
   /// Points of a scrambled Sobol sequence (Owen, 1998), which cover the logarithms between the bounds evenly.
@@ -53,13 +53,13 @@ package enum LearningRateSampler: Codable, Sendable, Equatable {
       }
   }
 
-  /// The learning rate of one trial; `nil` for samplers that need `Arm.searchSpace`.
+  /// The learning rate of a `Trial.round`; `nil` for samplers that need `Arm.searchSpace`.
   ///
   /// Random rates are log-uniform by bisection: each of 32 bits selects the lower or upper half of the interval. Unlike
   /// `exp`, products and square roots are rounded alike on every machine.
-  package func learningRate(replicate: Int, seed: UInt64) -> Double? {
+  package func learningRate(round: Int, seed: UInt64) -> Double? {
     switch self {
-    case .grid(let values): return values[replicate % values.count]
+    case .grid(let values): return values[round % values.count]
     case .sobol, .bayesian: return nil
     case .random(let lowerBound, let upperBound):
       var (low, high) = (lowerBound, upperBound)

@@ -2,7 +2,7 @@ import Documents
 import Randomness
 import Search
 
-/// The range from which a setting is sampled for each replicate.
+/// The range from which a setting is sampled for each `Trial.round`.
 package struct SettingRange: Codable, Sendable, Equatable {
   /// The way in which values are taken from a range; see `LearningRateSampler`. `grid` takes five evenly spaced values
   /// in turn.
@@ -45,22 +45,22 @@ extension Arm {
     return arm
   }
 
-  /// The values of a replicate, by setting, except those that a search chooses. A random or Sobol value does not depend
+  /// The values of a round, by setting, except those that a search chooses. A random or Sobol value does not depend
   /// on the arm's other settings, so that all arms with the same range have the same value.
-  func sampledValues(replicate: Int, seed: UInt64) -> [String: Double] {
+  func sampledValues(round: Int, seed: UInt64) -> [String: Double] {
     var values: [String: Double] = [:]
     for range in ranges(of: .random) {
       let sampler = RandomSampler(dimensions: 1, seed: RandomGenerator.derive(seed, range.setting))
-      values[range.setting] = range.value(at: sampler.point(replicate)[0])
+      values[range.setting] = range.value(at: sampler.point(round)[0])
     }
     for range in ranges(of: .sobol) {
       // The first two dimensions are reserved for the learning rate and for the weight that is searched with it.
       let dimension = 2 + (NumericSetting.all.firstIndex { $0.name == range.setting } ?? 0)
-      let point = SobolSampler(dimensions: dimension + 1, seed: seed).point(replicate)
+      let point = SobolSampler(dimensions: dimension + 1, seed: seed).point(round)
       values[range.setting] = range.value(at: point[dimension])
     }
     let gridRanges = ranges(of: .grid)
-    for (range, position) in zip(gridRanges, GridSampler(space: gridRanges.map(\.dimension)).point(replicate)) {
+    for (range, position) in zip(gridRanges, GridSampler(space: gridRanges.map(\.dimension)).point(round)) {
       values[range.setting] = range.value(at: position)
     }
     return values
@@ -74,7 +74,7 @@ extension Arm {
     }
   }
 
-  /// The number of trials after which all values that are taken in turn were trained.
+  /// The number of rounds after which all values that are taken in turn were trained.
   var gridSize: Int {
     let rangesSize = GridSampler(space: ranges(of: .grid).map(\.dimension)).count
     guard case .grid = learningRate else { return rangesSize }
@@ -83,6 +83,20 @@ extension Arm {
 }
 
 extension Study {
+  /// A line for each cross-validation that has more trials than it asks for, or fewer configurations than trials.
+  package var foldNotes: [String] {
+    fullExperiments.compactMap { experiment -> String? in
+      guard let foldCount = experiment.source.foldCount else { return nil }
+      let trials = "\(experiment.trialsPerArm.counted("trial")) per arm"
+      let count = experiment.requestedTrialsPerArm.map { "\(trials) instead of \($0)" }
+      guard experiment.arms.contains(where: { !experiment.searchedSamplings(of: $0).isEmpty }) else {
+        return count.map { "\($0), so that all \(foldCount) folds are tested equally often." }
+      }
+      let rounds = (experiment.trialsPerArm / foldCount).counted("round")
+      return "\(count ?? trials): \(rounds), each of which trains one configuration on all \(foldCount) folds."
+    }.uniqued()
+  }
+
   /// A line for each experiment whose arms take more values in turn than they have trials.
   package var untrainedValueWarnings: [String] {
     fullExperiments.compactMap { experiment in

@@ -65,18 +65,28 @@ extension Experiment {
     return (listed + sampled).uniqued().map { SweptSetting($0, of: arms) }
   }
 
+  /// Returns whether the learning rates of an arm are no settings to choose from. That is so if the experiment compares
+  /// arms whose rates are random within less than a factor of ten, as the paper does. Arms that take no part in the
+  /// verdict do not count.
+  func ratesOnlyVaryReplicates(of arm: Arm) -> Bool {
+    guard case .random(let low, let high) = arm.learningRate, arm.mitigationWeightRange == nil else { return false }
+    return high < 9.99 * low && arms.count { !isOptional($0) } > 1
+  }
+
   /// Whether the experiment looks for good settings.
-  ///
-  /// That is not so if it compares arms whose learning rates are random within less than a factor of ten, as the paper
-  /// does: these rates only vary the replicates. Arms that take no part in the verdict do not count.
   package var isSearch: Bool {
-    let arms = arms.filter { !isOptional($0) }
-    return arms.contains { arm in
-      guard arm.sweep == nil else { return true }
-      guard arms.count > 1, case .random(let low, let high) = arm.learningRate, high < 9.99 * low else {
-        return !arm.samplings.isEmpty
-      }
-      return arm.samplings.contains { $0.setting != "learning_rate" }
-    }
+    arms.contains { !isOptional($0) && ($0.sweep != nil || !searchedSamplings(of: $0).isEmpty) }
+  }
+
+  /// Returns the sampled settings of an arm, without learning rates that only vary its replicates.
+  func searchedSamplings(of arm: Arm) -> [Sampling] {
+    let variesReplicates = ratesOnlyVaryReplicates(of: arm)
+    return arm.samplings.filter { !variesReplicates || $0.setting != "learning_rate" }
+  }
+
+  /// Returns the sampled settings in which the configurations of an arm differ. The folds of a cross-validation make up
+  /// one model, even if each has its own learning rate.
+  func distinguishingSamplings(of arm: Arm) -> [Sampling] {
+    source.foldCount == nil ? arm.samplings : searchedSamplings(of: arm)
   }
 }

@@ -40,6 +40,9 @@ package enum ImageSource: Sendable {
 
   package var foldCount: Int? { foldCounts?.count }
 
+  /// The accuracy of guessing.
+  package var chanceAccuracy: Double { 1 / Double(max(format.classes.count, 2)) }
+
   /// The metric that stands for accuracy. With rare classes, the mean accuracy over the classes says more than the
   /// accuracy.
   package var accuracyMetric: Metric {

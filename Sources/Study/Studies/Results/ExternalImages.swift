@@ -73,31 +73,21 @@ package struct ExternalImages {
     let patients = images.imagesByPatient
     let copied = patients.filter { members in members.contains { originals[$0].map { $0 < learnedCount } ?? false } }
     exclude(Array(copied.joined()), because: "the training images include them, copies of them, or their patients")
-    let namesakes = namesakes(among: patients, in: own.subset(0..<learnedCount))
+    let learnedNames = Set(own.patientNames.prefix(learnedCount).compactMap(Spelling.ofPatient))
+    // Whether the classes agree says nothing, since a diagnosis can change.
     exclude(
-      Array(namesakes.joined()),
-      because: "training patients have the same names; if these are different people, rename them")
+      images.patientNames.indices.filter {
+        Spelling.ofPatient(images.patientNames[$0]).map(learnedNames.contains) == true
+      },
+      because: """
+        training patients have the same names, and are taken for the same people; if they are not, put the site \
+        before the names of this test set
+        """)
     let testedCount = evidence.count { originals[$0] != nil }
     if testedCount > 0 {
       omissions.append(
         "\(testedCount) of the images are the study’s own test images, and say nothing about other sources.")
     }
-  }
-
-  /// Returns the patients whose names occur among some other images. Two hospitals may both number their patients from
-  /// 1, which shows in different classes for the same names.
-  private func namesakes(among patients: [[Int]], in others: ImageDataset) -> [[Int]] {
-    guard !images.patientNames.isEmpty else { return [] }
-    let classes = Dictionary(grouping: others.patientNames.indices) { others.patientNames[$0] }
-      .mapValues { members in Set(members.map { others.classIndices[$0] }) }
-    let shared = patients.filter { members in
-      let name = images.patientNames[members[0]]
-      return !name.isEmpty && classes[name] != nil
-    }
-    let conflictCount = shared.count { members in
-      classes[images.patientNames[members[0]]]?.isDisjoint(with: members.map { images.classIndices[$0] }) == true
-    }
-    return 10 * conflictCount > shared.count ? [] : shared
   }
 
   private mutating func exclude(_ indices: [Int], because reason: String) {

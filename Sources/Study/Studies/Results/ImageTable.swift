@@ -8,6 +8,7 @@ import Statistics
 package struct ImageTable: Sendable {
   package let header: [String]
   private let records: [TrialRecord]
+  private let means: [[TrialRecord]]
   private let testSets: TestSets
   private let classes: [String]
 
@@ -18,7 +19,9 @@ package struct ImageTable: Sendable {
   private let hasSites: Bool
   private let hasFamiliarities: Bool
 
-  package init(_ records: some Sequence<TrialRecord>, testSets: TestSets = TestSets()) {
+  /// - Parameter means: for each arm, the models whose mean is its model.
+  package init(_ records: some Sequence<TrialRecord>, testSets: TestSets = TestSets(), means: [[TrialRecord]] = []) {
+    self.means = means.filter { $0.count > 1 }
     let sorted = records.sortedByNumber()
     self.records = sorted.filter { $0.result?.trueClasses.isEmpty == false }
     self.testSets = testSets
@@ -58,10 +61,9 @@ package struct ImageTable: Sendable {
       try body(rows(record))
     }
     guard !testSets.external.isEmpty else { return }
-    let arms = Dictionary(grouping: records) { "\($0.trial.experiment.name)-\($0.trial.arm.name)-mean" }
-    for (id, models) in arms.sorted(by: { $0.value[0].trial.number < $1.value[0].trial.number }) {
-      let members = models.bestConfiguration()
-      if members.count > 1 { try body(externalRows(meanOf: members, as: ["", id]).map(CSVWriter.line).joined()) }
+    for members in means {
+      let id = "\(members[0].trial.experiment.name)-\(members[0].trial.arm.name)-mean"
+      try body(externalRows(meanOf: members, as: ["", id]).map(CSVWriter.line).joined())
     }
   }
 

@@ -11,29 +11,41 @@ package struct Leaderboard: Sendable {
   package let hasOtherExperiments: Bool
 
   /// The best configuration; `nil` until a model is included.
-  package var best: Ranking.Configuration? { ranking.configurations.first }
+  package var best: Configuration? { ranking.configurations.first }
 
-  /// Returns the values of the swept settings that a configuration has.
-  package func values(of configuration: Ranking.Configuration) -> [(name: String, value: SettingColumn.Value)] {
-    settings.compactMap { setting in setting.value(of: configuration.members[0]).map { (setting.name, $0) } }
+  /// Returns a configuration's value of a swept setting; `nil` if it has none, or if its models differ in it.
+  package func value(of setting: SweptSetting, in configuration: Configuration) -> SettingColumn.Value? {
+    let values = Set(configuration.trials.filter { $0.result != nil }.map { setting.value(of: $0) })
+    return values.count == 1 ? values.first ?? nil : nil
   }
 
-  /// Returns the name of a configuration: that of its arm, or of its first trial if the arm has others.
-  package func name(of configuration: Ranking.Configuration) -> String {
+  /// Returns the values of the swept settings that a configuration has.
+  package func values(of configuration: Configuration) -> [(name: String, value: SettingColumn.Value)] {
+    settings.compactMap { setting in value(of: setting, in: configuration).map { (setting.name, $0) } }
+  }
+
+  /// Returns the name of a configuration: that of its arm, or of its first model if the arm has others.
+  package func name(of configuration: Configuration) -> String {
     let trial = configuration.members[0].trial
-    return trial.arm.samplings.isEmpty ? trial.arm.name : trial.id
+    return experiment.distinguishingSamplings(of: trial.arm).isEmpty ? trial.arm.name : trial.id
+  }
+
+  /// Whether plots against the settings have a point per configuration instead of one per model. The single models of
+  /// a cross-validation differ by their folds.
+  package var plotsConfigurations: Bool { experiment.isSearch && experiment.source.foldCount != nil }
+
+  /// The values of those configurations that are trained on all folds, by the ID of their first model.
+  package var finalValues: [String: Double] {
+    let foldCount = ranking.configurations.first?.endedFoldCount
+    let finished = ranking.configurations.filter { $0.endedFoldCount == foldCount }
+    return Dictionary(uniqueKeysWithValues: finished.map { ($0.members[0].trial.id, $0.value) })
   }
 
   /// The options with which `export` and `predict` use the best configuration; empty if there is none.
   package var optionsOfBest: [String] {
     guard let members = best?.members else { return [] }
-    let trial = members[0].trial
-    // `--arm` ranks the models of that arm alone, which may allow another metric, with another winner.
-    let ofArm = ranking.configurations.flatMap(\.members).filter { $0.trial.arm.name == trial.arm.name }
-    guard members.count > 1, ofArm.bestConfiguration().first?.trial.id == trial.id else {
-      return ["--trial", trial.id]
-    }
-    return (hasOtherExperiments ? ["--experiment", experiment.name] : []) + ["--arm", trial.arm.name]
+    guard members.count > 1 else { return ["--trial", members[0].trial.id] }
+    return (hasOtherExperiments ? ["--experiment", experiment.name] : []) + ["--arm", members[0].trial.arm.name]
   }
 }
 
@@ -41,12 +53,12 @@ extension Study {
   /// Returns a leaderboard per experiment.
   /// - Parameter records: ordered by trial number.
   package func leaderboards(of records: [TrialRecord]) -> [Leaderboard] {
-    let byExperiment = Dictionary(grouping: records.filter { $0.state != .pending }, by: \.trial.experiment.name)
+    let byExperiment = Dictionary(grouping: records, by: \.trial.experiment.name)
     return experiments.map { experiment in
-      let ended = byExperiment[experiment.name] ?? []
+      let own = byExperiment[experiment.name] ?? []
       return Leaderboard(
-        experiment: experiment, settings: experiment.sweptSettings, ranking: Ranking(ended),
-        isFinal: ended.count >= experiment.arms.count * experiment.trialsPerArm,
+        experiment: experiment, settings: experiment.sweptSettings, ranking: Ranking(own, in: experiment),
+        isFinal: own.count { $0.state != .pending } >= experiment.arms.count * experiment.trialsPerArm,
         hasOtherExperiments: experiments.count > 1)
     }
   }

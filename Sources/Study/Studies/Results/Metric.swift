@@ -87,7 +87,12 @@ package struct Metric: Sendable, Hashable {
 
   /// Returns the metric of a trial; `nil` if the model was not tested or the metric is undefined for all test images.
   package func value(of record: TrialRecord) -> Double? {
-    scope.isEmpty ? record.result.flatMap(value) : record.scopedMetrics[self]
+    needsTestSets(in: record.trial.experiment.source) ? record.scopedMetrics[self] : record.result.flatMap(value)
+  }
+
+  /// Returns whether a model's result does not contain the metric, which `TestSets.completing(_:)` then adds.
+  package func needsTestSets(in source: ImageSource) -> Bool {
+    !scope.isEmpty || (quantity == .worstGroupAccuracy && source.customDataset != nil)
   }
 
   package func value(of result: TrialResult) -> Double? {

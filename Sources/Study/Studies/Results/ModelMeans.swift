@@ -28,3 +28,8 @@ extension [TrialRecord] {
     return ModelScores(values: values, foldCount: foldCount)
   }
 }
+
+extension [Double] {
+  /// The arithmetic mean; `nil` if there are no numbers.
+  var mean: Double? { isEmpty ? nil : reduce(0, +) / Double(count) }
+}

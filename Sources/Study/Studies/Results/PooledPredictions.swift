@@ -14,6 +14,10 @@ package struct PooledPredictions: Sendable {
     let predictedClasses: [Int]
   }
 
+  /// The accuracy on the images of fewer patients is mostly noise. Such a cell of class and value takes no part in the
+  /// mean over the cells, and is never the worst group.
+  package static let minPatientsPerCell = 3
+
   /// The true class of each image.
   package private(set) var classes: [Int] = []
 
@@ -53,6 +57,29 @@ package struct PooledPredictions: Sendable {
     return byFold.count == folds.count && !folds.isEmpty ? Array(byFold.joined()) : nil
   }
 
+  /// For each image, the index of its fold among those that have models.
+  package var foldIndices: [Int] { folds.enumerated().flatMap { repeatElement($0, count: $1.files.count) } }
+
+  package func patientCount(of images: [Int]) -> Int {
+    Set(images.map { patients[$0] }).count
+  }
+
+  /// Returns the images of each combination of class and value that has enough patients, by class and then by value.
+  /// - Parameter values: one per image.
+  package func largeCells(values: [Int]) -> [[Int]] {
+    Dictionary(grouping: values.indices) { [classes[$0], values[$0]] }
+      .sorted { $0.key.lexicographicallyPrecedes($1.key) }.map(\.value)
+      .filter { patientCount(of: $0) >= Self.minPatientsPerCell }
+  }
+
+  /// The images of the large cell of class and group on which the models are least accurate; `nil` without such cells.
+  var worstGroup: [Int]? {
+    let groups = folds.flatMap(\.groups)
+    guard groups.count == classes.count else { return nil }
+    let indices = Dictionary(uniqueKeysWithValues: zip(Set(groups).sorted(), 0...))
+    return largeCells(values: groups.compactMap { indices[$0] }).min { accuracy(on: $0) < accuracy(on: $1) }
+  }
+
   /// Returns the mean accuracy of the models on some images, of which there is at least one.
   package func accuracy(on images: [Int]) -> Double {
     let fractions = images.map { image in
@@ -88,7 +115,7 @@ package struct PooledPredictions: Sendable {
       byReplicate: Dictionary(metrics) { first, _ in first }, foldCount: foldCount, patientCount: Set(patients).count)
     scores.areDeterministic = areDeterministic
     // A mean over cells is as uncertain as the smallest cell makes it.
-    scores.maxEffectiveCount = cells.map { images in cells.count * Set(images.map { patients[$0] }).count }.min()
+    scores.maxEffectiveCount = cells.map { cells.count * patientCount(of: $0) }.min()
     return scores
   }
 }

@@ -97,7 +97,10 @@ extension Quantity {
 
   package static let worstGroupAccuracy = Quantity(
     "worst_group_accuracy", title: "Worst-group accuracy",
-    definition: "worst-group accuracy, the lowest accuracy on a subgroup of a class")
+    definition: """
+      worst-group accuracy, the lowest accuracy on a subgroup of a class; for the groups of a dataset, pooled over the \
+      folds and without subgroups of fewer than \(PooledPredictions.minPatientsPerCell) patients
+      """)
 
   package static func accuracy(on variant: ImageVariant) -> Quantity {
     Quantity(

@@ -1,53 +1,27 @@
-/// The configurations of some trials of an experiment, ranked by validation images alone.
+/// The configurations of an experiment, ranked by validation images alone.
 ///
 /// Whatever names a best configuration takes it from here: `status`, the live page, the report, Python, and the
 /// commands that choose a model.
 package struct Ranking: Sendable {
-  /// The included models that were trained with the same settings.
-  package struct Configuration: Sendable {
-    /// At least one model. Identical models count once.
-    package let members: [TrialRecord]
-
-    /// The mean of the ranking's metric.
-    package let value: Double
-
-    /// The mean validation loss, which breaks ties; `nil` unless it is finite.
-    package let loss: Double?
-  }
-
-  /// What distinguishes a configuration from the others.
-  private struct Key: Hashable {
-    let arm: String
-    let sampledValues: [SettingColumn.Value?]
-  }
-
   package let metric: SelectionMetric
 
-  /// The best comes first. Of equally good ones, the earlier one does.
+  /// The configurations that have an included model. The best comes first. Of equally good ones, the earlier one does.
+  /// Those that are not yet trained on all folds come last, since their values are less certain.
   package let configurations: [Configuration]
 
-  init(_ records: [TrialRecord]) {
-    let models = records.filter(\.isIncluded)
-    let metric = SelectionMetric(for: models)
-    var indices: [Key: Int] = [:]
-    var groups: [[TrialRecord]] = []
-    for model in models {
-      let trial = model.trial
-      let values = trial.arm.samplings.map { SettingColumn(field: $0.setting)?.value(trial) }
-      let key = Key(arm: trial.arm.name, sampledValues: values)
-      guard let index = indices[key] else {
-        indices[key] = groups.count
-        groups.append([model])
-        continue
-      }
-      let isRepeated = trial.arm.isDeterministic && groups[index].contains { $0.trial.fold == trial.fold }
-      if !isRepeated { groups[index].append(model) }
-    }
-    self.metric = metric
-    configurations = groups.map { members in
-      Configuration(
-        members: members, value: members.mean(of: metric.value) ?? 0,
-        loss: members.mean { $0.result?.selectedEpoch?.validationLoss }.flatMap { $0.isFinite ? $0 : nil })
-    }.sorted { ($1.value, $0.loss ?? .infinity) < ($0.value, $1.loss ?? .infinity) }
+  /// - Parameter records: the trials of the experiment in any state, ordered by number, and any others.
+  package init(_ records: [TrialRecord], in experiment: Experiment) {
+    let own = records.filter { $0.trial.experiment.name == experiment.name }
+    metric = SelectionMetric(for: own.filter { $0.state == .done })
+    configurations = Configuration.all(of: own, in: experiment, by: metric.value)
+      .filter { $0.trials.contains(where: \.isIncluded) }
+      .map { (configuration: $0, key: (-$0.endedFoldCount, -$0.value, $0.loss ?? .infinity)) }
+      .sorted { $0.key < $1.key }.map(\.configuration)
+  }
+
+  /// Returns the best configuration of some arms; `nil` if they have no included model. Its members are the model that
+  /// a user takes away. Without a search, an arm has one configuration.
+  package func best(where isCandidate: (Arm) -> Bool) -> Configuration? {
+    configurations.first { isCandidate($0.arm) }
   }
 }

@@ -132,10 +132,6 @@ extension TrialResult {
   }
 }
 
-extension [Double] {
-  fileprivate var mean: Double? { isEmpty ? nil : reduce(0, +) / Double(count) }
-}
-
 extension ResultsColumn {
   var mayDiffer: Bool { name == "attempts" || name.hasPrefix("worker") || name.hasSuffix("_seconds") }
 }

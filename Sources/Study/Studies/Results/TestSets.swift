@@ -1,3 +1,4 @@
+import DatasetSources
 import Statistics
 
 /// The images on which a study's models were tested. Joins their predictions with the patients that the images show.
@@ -145,6 +146,13 @@ package struct TestSets: Sendable {
       record.scopedMetrics = scopedMetrics(of: record)
       return record
     }
+    let ofOwnImages = completed.indices.filter { records[$0].trial.experiment.source.customDataset != nil }
+    for indices in Dictionary(grouping: ofOwnImages, by: { Round(of: records[$0]) }).values {
+      let accuracy = worstGroup(of: indices.map { records[$0] }).map { $0.pooled.accuracy(on: $0.images) }
+      for index in indices where records[index].result?.test != nil {
+        completed[index].scopedMetrics[Metric(.worstGroupAccuracy)] = accuracy
+      }
+    }
     // If the images of a patient differ in their classes, no patient gets a class, not even in other folds.
     let withoutPatientMetrics = completed.filter { record in
       record.result?.test != nil && record.scopedMetrics[Metric(.testAccuracy, scope: .patients)] == nil
@@ -154,6 +162,13 @@ package struct TestSets: Sendable {
       completed[index].scopedMetrics = completed[index].scopedMetrics.filter { $0.key.scope != .patients }
     }
     return completed
+  }
+
+  /// Returns the worst group of the models of a round; `nil` if there is none.
+  private func worstGroup(of round: [TrialRecord]) -> (pooled: PooledPredictions, images: [Int])? {
+    guard let first = round.first, datasets.testImages(of: first.trial)?.groups.isEmpty == false else { return nil }
+    let pooled = PooledPredictions(round, in: self)
+    return pooled.worstGroup.map { (pooled, $0) }
   }
 
   private func scopedMetrics(of record: TrialRecord) -> [Metric: Double] {
@@ -195,6 +210,13 @@ extension TestSets {
       Self.addPatients(of: sets, to: &classes)
     }
     scores.describe(metric, patientsByClass: classes)
+    guard metric.quantity == .worstGroupAccuracy else { return scores }
+    // The models of a round have one value, which hides how their folds differ.
+    for round in Dictionary(grouping: records, by: Round.init).values {
+      guard let (pooled, images) = worstGroup(of: round) else { continue }
+      scores.byReplicate.merge(pooled.scores(balancedOver: [images]).byReplicate) { $1 }
+      scores.maxEffectiveCount = min(scores.maxEffectiveCount ?? .max, pooled.patientCount(of: images))
+    }
     return scores
   }
 
@@ -228,9 +250,9 @@ extension TestSets {
       return LinearizedMetric(meanOf: values, strata: classes)
     }
 
-    /// The accuracy in the class, or the group of a class, in which it is lowest.
-    func worstAccuracy(groups: [String]) -> LinearizedMetric? {
-      let cells = Dictionary(grouping: classes.indices) { "\(classes[$0]) \(groups.isEmpty ? "" : groups[$0])" }
+    /// The accuracy in the class in which it is lowest.
+    func worstAccuracy() -> LinearizedMetric? {
+      let cells = Dictionary(grouping: classes.indices) { classes[$0] }
       let accuracies = cells.sorted { $0.key < $1.key }.compactMap { _, members in
         var outcomes = [Double?](repeating: nil, count: classes.count)
         for image in members {
@@ -245,12 +267,27 @@ extension TestSets {
       return meanOverClasses(record.result?.imageMetrics[method]?[metric.quantity].map { $0.map(Double.init) })
     }
     return switch metric.quantity {
-    case .worstClassAccuracy: worstAccuracy(groups: [])
-    case .worstGroupAccuracy: worstAccuracy(groups: set.images.groups)
+    case .worstClassAccuracy: worstAccuracy()
+    case .worstGroupAccuracy: nil
     case let quantity where quantity.changesMaskedRegions:
       meanOverClasses(record.result?.robustness?.outcomes?[quantity]?.values)
     case let quantity: set.predictions.linearized(quantity)
     }
+  }
+}
+
+/// What the models have in common whose predictions are pooled: together, they have tested each image at most once.
+private struct Round: Hashable {
+  let experiment: String
+  let arm: String
+  let number: Int
+  let isIncluded: Bool
+
+  init(of record: TrialRecord) {
+    experiment = record.trial.experiment.name
+    arm = record.trial.arm.name
+    number = record.trial.round
+    isIncluded = record.isIncluded
   }
 }
 
@@ -313,8 +350,8 @@ private struct PatientNumbering {
     var used: Set<Int> = []
     for (_, members) in Dictionary(grouping: images, by: { own[$0] }).sorted(by: { $0.key < $1.key }) {
       var keys = members.map { set.fingerprints[$0] }.filter { $0 != 0 }.map(Key.image)
-      if !set.images.patientNames.isEmpty, !set.images.patientNames[members[0]].isEmpty {
-        keys.append(.name(set.images.patientNames[members[0]], trueClass: set.trueClasses[members[0]]))
+      if !set.images.patientNames.isEmpty, let name = Spelling.ofPatient(set.images.patientNames[members[0]]) {
+        keys.append(.name(name, trueClass: set.trueClasses[members[0]]))
       }
       // Within a set, patients stay apart.
       let number = keys.compactMap { known[$0] }.first { !used.contains($0) } ?? count

@@ -37,6 +37,9 @@ package struct TrialExamples: Sendable, Equatable {
     /// The mask values, height x width.
     package let mask: [UInt8]
 
+    /// Whether the image has a mask. Otherwise, `mask` is 0 everywhere.
+    package let hasMask: Bool
+
     /// The heatmap, height x width, from 0 to 1.
     package let heatmap: [Float]
 
@@ -68,7 +71,7 @@ package struct TrialExamples: Sendable, Equatable {
       let (role, image) = choice
       return Example(
         role: role, image: image, pixels: images.bytes(of: image), mask: images.mask(of: image),
-        heatmap: heatmap ?? emptyMap)
+        hasMask: images.hasMask[image], heatmap: heatmap ?? emptyMap)
     }
   }
 
@@ -79,7 +82,8 @@ package struct TrialExamples: Sendable, Equatable {
     examples = zip(chosen, try regions(chosen) ?? []).map { image, map in
       let mask: [UInt8] = images.mask(of: .inside, image: image).map { $0 && images.hasMask[image] ? 255 : 0 }
       return Example(
-        role: .region, image: image, pixels: images.bytes(of: image), mask: mask, heatmap: map.probabilities)
+        role: .region, image: image, pixels: images.bytes(of: image), mask: mask, hasMask: images.hasMask[image],
+        heatmap: map.probabilities)
     }
   }
 
@@ -121,6 +125,7 @@ extension TrialExamples {
     let image: Int
     let pixels: CompressedBytes
     let mask: CompressedBytes
+    let hasMask: Bool
 
     /// The square roots, since the many small values of a heatmap count in its sum.
     let heatmap: CompressedBytes
@@ -157,7 +162,8 @@ extension TrialExamples {
         let roots = example.heatmap.bytes(count: format.pixelsPerImage)
       else { throw damaged }
       return Example(
-        role: example.role, image: example.image, pixels: pixels, mask: mask, heatmap: roots.squaredFractions,
+        role: example.role, image: example.image, pixels: pixels, mask: mask, hasMask: example.hasMask,
+        heatmap: roots.squaredFractions,
         evidence: example.evidence?.bytes(count: format.pixelsPerImage)?.map { min(Float($0) / 127 - 1, 1) })
     }
   }
@@ -171,7 +177,8 @@ extension TrialExamples {
     let stored = examples.map { example in
       Stored(
         role: example.role, image: example.image, pixels: CompressedBytes(example.pixels, channels: format.channels),
-        mask: CompressedBytes(example.mask), heatmap: CompressedBytes(example.heatmap.squareRootBytes),
+        mask: CompressedBytes(example.mask), hasMask: example.hasMask,
+        heatmap: CompressedBytes(example.heatmap.squareRootBytes),
         evidence: example.evidence.map { map in
           CompressedBytes(map.map { abs($0) <= 1 ? UInt8((127 * ($0 + 1)).rounded()) : 127 })
         })

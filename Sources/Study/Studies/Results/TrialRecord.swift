@@ -30,7 +30,7 @@ package struct TrialRecord: Codable, Sendable, Equatable {
   /// A description of how the results of several hosts differ; `nil` if they agree.
   package var difference: String?
 
-  /// The values of `Metric.scoped`, which `TestSets.completing(_:)` adds.
+  /// The values that `TestSets.completing(_:)` adds; see `Metric.needsTestSets(in:)`.
   package var scopedMetrics: [Metric: Double] = [:]
 
   package init(
@@ -90,12 +90,6 @@ extension Sequence where Element == TrialRecord {
   package func included(experiment: String, arm: String) -> [TrialRecord] {
     filter { $0.isIncluded && $0.trial.experiment.name == experiment && $0.trial.arm.name == arm }
       .sortedByNumber()
-  }
-
-  /// The included models of the configuration that is best on validation images: the members of the model that a user
-  /// takes away. Without a search, an arm has one configuration.
-  package func bestConfiguration() -> [TrialRecord] {
-    Ranking(Array(self)).configurations.first?.members ?? []
   }
 
   /// The records of finished trials that are excluded from comparisons, ordered by trial number.

@@ -30,7 +30,7 @@ package struct ValueResults: Sendable {
       else { continue }
       let byPatient = Dictionary(zip(tested.images.patients, byImage)) { first, _ in first }
       let values = scope.contains(.patients) ? tested.patients.map { byPatient[$0] ?? 0 } : byImage
-      let number = record.trial.replicate / (record.trial.experiment.source.foldCount ?? 1)
+      let number = record.trial.round
       let predictions = tested.predictions
       for (value, indices) in Dictionary(grouping: values.indices, by: { values[$0] }) {
         var round = results[value].rounds[number] ?? Round(classCount: predictions.classCount)

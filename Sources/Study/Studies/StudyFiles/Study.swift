@@ -87,6 +87,9 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// Replicate k has the same random initial weights and order of images in every arm.
   package var trialsPerArm: Int
 
+  /// The number that was rounded up to `trialsPerArm` for a cross-validation; `nil` if there was no need.
+  package var requestedTrialsPerArm: Int?
+
   /// Models below the minimum accuracies are excluded from comparisons.
   package var minValidationAccuracy: Double
 

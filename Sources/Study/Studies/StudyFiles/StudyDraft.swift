@@ -59,11 +59,14 @@ package struct StudyDraft: Sendable {
 
   package var surroundings = Surroundings.harmless
 
-  /// The column for which an arm is adjusted. This is known only after the images have been read, since the test needs
+  /// The column whose values are the groups. This is known only after the images have been read, since the test needs
   /// their patients, and those images that can be used.
   package enum Group: Sendable, Equatable {
     case none
     case column(String)
+
+    /// Only test images contradict the column, so that no arm can be adjusted for it.
+    case testedColumn(String)
 
     /// The images could not be read.
     case unchecked
@@ -186,7 +189,8 @@ extension StudyDraft {
     }
     switch group {
     case .none: break
-    case .column(let name): fields.append(.field("group", .text(name), comment: "associated with the class"))
+    case .column(let name), .testedColumn(let name):
+      fields.append(.field("group", .text(name), comment: "associated with the class"))
     case .unchecked: fields.append(.comment(Self.unscreenedComment))
     }
     return fields + masks

@@ -74,38 +74,48 @@ package final class HyperparameterSearchService: Sendable {
       let armRecords = try records().filter {
         $0.trial.experiment.name == trial.experiment.name && $0.trial.arm.name == trial.arm.name
       }
-      // A finished trial that runs again keeps its hyperparameters.
-      let earlier = armRecords.first { $0.trial.id == trialID }?.result?.hyperparameters
-      let hyperparameters = earlier ?? search(for: trial, armRecords, answers.hyperparameters)
-      answers.hyperparameters[trialID] = hyperparameters
+      // The folds of a round share their hyperparameters, and a finished trial that runs again keeps them.
+      let round = armRecords.filter { $0.trial.round == trial.round }
+      let earlier = round.lazy.compactMap { [answers] in Self.hyperparameters(of: $0, answers) }.first
+      let hyperparameters = earlier ?? search(for: trial, armRecords, answers)
+      for id in round.map(\.trial.id) + [trialID] {
+        answers.hyperparameters[id] = hyperparameters
+      }
       try Self.save(answers, to: file)
       return hyperparameters
     }
   }
 
-  private func search(
-    for trial: Trial, _ records: [TrialRecord], _ answers: [String: TrialHyperparameters]
-  ) -> TrialHyperparameters {
-    let space = trial.arm.searchSpace
+  /// The answers for a renamed trial were removed, but its result contains the hyperparameters.
+  private static func hyperparameters(of record: TrialRecord, _ answers: Answers) -> TrialHyperparameters? {
+    answers.hyperparameters[record.trial.id] ?? record.result?.hyperparameters
+  }
+
+  /// - Parameter records: the trials of the arm.
+  private func search(for trial: Trial, _ records: [TrialRecord], _ answers: Answers) -> TrialHyperparameters {
+    var experiment = trial.experiment
+    experiment.arms = [trial.arm]
+    var configurations: [Int: Configuration] = [:]
+    for configuration in Configuration.all(of: records, in: experiment, by: \.result?.selectedEpoch?.selectionAccuracy)
+    {
+      configurations.merge(configuration.trials.map { ($0.trial.round, configuration) }) { $1 }
+    }
     var observed: [Observation] = []
     var pending: [[Double]] = []
-    for record in records {
-      // The answers for a renamed trial were removed, but its result contains the hyperparameters.
-      guard let known = answers[record.trial.id] ?? record.result?.hyperparameters,
-        let point = known.point(of: trial.arm)
+    for (number, round) in Dictionary(grouping: records, by: \.trial.round).sorted(by: { $0.key < $1.key }) {
+      guard let point = round.lazy.compactMap({ Self.hyperparameters(of: $0, answers) }).first?.point(of: trial.arm)
       else { continue }
-      if record.hasKnownOutcome {
-        // Diverged and failed trials have no value, so that the search avoids their hyperparameters.
-        let accuracy = record.result?.selectedEpoch?.selectionAccuracy
-        observed.append(Observation(point: point, value: record.state == .done ? accuracy : nil))
+      if round.contains(where: \.hasKnownOutcome), !round.contains(where: { $0.state == .pending }) {
+        // Without any model, a round has no value, so that the search avoids its hyperparameters.
+        let hasModel = round.contains { $0.state == .done }
+        observed.append(Observation(point: point, value: hasModel ? configurations[number]?.value : nil))
       } else {
         pending.append(point)
       }
     }
     let sampler = BayesianSampler(
-      space: space, seed: RandomGenerator.derive(seed, "experiment", trial.experiment.name, "search"))
-    return TrialHyperparameters(
-      at: sampler.point(trial.replicate, observed: observed, pending: pending), of: trial.arm)
+      space: trial.arm.searchSpace, seed: RandomGenerator.derive(seed, "experiment", trial.experiment.name, "search"))
+    return TrialHyperparameters(at: sampler.point(trial.round, observed: observed, pending: pending), of: trial.arm)
   }
 
   private static func save(_ answers: Answers, to file: URL) throws {

@@ -24,18 +24,20 @@ extension Study {
   private func trial(number: Int, id: String, replicate: Int, of arm: Arm, in experiment: Experiment) -> Trial {
     let imageSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "images")
     let searchSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "search")
-    let rateSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "learning rate", "\(replicate)")
+    let round = replicate / (experiment.source.foldCount ?? 1)
+    let rateIndex = experiment.ratesOnlyVaryReplicates(of: arm) ? replicate : round
+    let rateSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "learning rate", "\(rateIndex)")
     let trainingSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "training", "\(replicate)")
     var experiment = experiment
     experiment.arms = []
     if let folds = experiment.source.foldCounts {
       experiment.images = folds[replicate % folds.count].limited(to: subset?.imagesPerSplit ?? .max)
     }
-    let hyperparameters = arm.hyperparameters(replicate: replicate, rateSeed: rateSeed, searchSeed: searchSeed)
+    let hyperparameters = arm.hyperparameters(round: round, rateSeed: rateSeed, searchSeed: searchSeed)
     let trial = Trial(
       number: number, id: id, replicate: replicate, learningRate: hyperparameters.learningRate, seed: trainingSeed,
       imageSeed: imageSeed, experiment: experiment,
-      arm: arm.applying(arm.sampledValues(replicate: replicate, seed: searchSeed)), instructionSet: instructionSet,
+      arm: arm.applying(arm.sampledValues(round: round, seed: searchSeed)), instructionSet: instructionSet,
       requiredDevice: device.requiredDevice)
     return trial.applying(hyperparameters)
   }

@@ -52,6 +52,10 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The fold of a cross-validation on which the model is tested; `nil` without folds.
   package var fold: Int? { experiment.source.foldCount.map { replicate % $0 } }
 
+  /// The number of the pass over the folds to which the trial belongs, from 0; without folds, the replicate. Samplers
+  /// choose one point per round, so that each configuration is trained on all folds.
+  package var round: Int { replicate / (experiment.source.foldCount ?? 1) }
+
   /// The number of training steps over all epochs. The last batch of an epoch may be smaller than the others.
   package var stepCount: Int { arm.epochs * ((experiment.images.training + arm.batchSize - 1) / arm.batchSize) }
 

@@ -61,19 +61,19 @@ extension Arm {
     return [rate] + weight + ranges(of: .bayesian).map(\.dimension)
   }
 
-  /// The hyperparameters of one trial. For an adaptive search, those that it would choose if no trial had finished.
+  /// The hyperparameters of a `Trial.round`. For an adaptive search, those that it would choose if no trial had finished.
   /// - Parameter searchSeed: the same for all arms, so that arms with equal search spaces get equal hyperparameters.
-  func hyperparameters(replicate: Int, rateSeed: UInt64, searchSeed: UInt64) -> TrialHyperparameters {
+  func hyperparameters(round: Int, rateSeed: UInt64, searchSeed: UInt64) -> TrialHyperparameters {
     // If the study searches mitigation weights too, both hyperparameters come from one search space.
-    if mitigationWeightRange == nil, let rate = learningRate.learningRate(replicate: replicate, seed: rateSeed) {
+    if mitigationWeightRange == nil, let rate = learningRate.learningRate(round: round, seed: rateSeed) {
       return TrialHyperparameters(learningRate: rate, mitigationWeight: nil)
     }
     let space = searchSpace
     let point =
       switch learningRate {
-      case .random: RandomSampler(dimensions: space.count, seed: searchSeed).point(replicate)
-      case .grid: GridSampler(space: space).point(replicate)
-      case .sobol, .bayesian: SobolSampler(dimensions: space.count, seed: searchSeed).point(replicate)
+      case .random: RandomSampler(dimensions: space.count, seed: searchSeed).point(round)
+      case .grid: GridSampler(space: space).point(round)
+      case .sobol, .bayesian: SobolSampler(dimensions: space.count, seed: searchSeed).point(round)
       }
     return TrialHyperparameters(at: point, of: self)
   }

@@ -16,7 +16,7 @@ extension DashboardStudy {
     let experiments: [Experiment] = study.experiments.map { experiment in
       let planned = study.plannedComparisons.filter { $0.experiment == experiment.name }.map(\.metric)
         // The others are computed for the report.
-        .filter(\.scope.isEmpty)
+        .filter { !$0.needsTestSets(in: experiment.source) }
       let source = experiment.source
       let candidates = planned.isEmpty ? Study.defaultMetrics(for: source).filter(experiment.evaluates) : planned
       let shown = (candidates + [source.accuracyMetric]).uniqued().prefix(Self.maxMetrics)
@@ -64,6 +64,7 @@ extension DashboardLeaderboard {
     }
     self.init(
       experiment: leaderboard.experiment.name, metric: metric.title, values: values, configurations: configurations)
+    means = leaderboard.plotsConfigurations ? leaderboard.finalValues : nil
     sentence = leaderboard.bestSentence
     caveat = leaderboard.rankingCaveat
     command = leaderboard.exportCommand(directory: directory)

@@ -174,8 +174,8 @@ extension ImageSource {
     guard group.determinesClass else { return }
     throw field.error(
       """
-      `\(name)` needs images that contradict the group, but \(StudyField.quoted(group.name)) has a single value in \
-      each class, or a single class for each value; set `group` in `data` to another column
+      `\(name)` needs training images that contradict the group, but \(StudyField.quoted(group.name)) has a single \
+      value in each class, or a single class for each value; set `group` in `data` to another column
       """)
   }
 

@@ -18,9 +18,13 @@ extension Experiment {
       `{training: 1200, validation: 100, test: 300}`. All three numbers are required.
       """
     ) { $0.images = try ImageCounts($1) },
-    Setting("trials_per_arm", "The number of models per arm; 3 by default.") {
-      $0.trialsPerArm = try $1.integer(in: 1...Study.maxTrials)
-    },
+    Setting(
+      "trials_per_arm",
+      """
+      The number of models per arm; 3 by default. A cross-validation trains each configuration on all folds, and rounds \
+      the number up to a multiple of the folds or, for a grid, of its values times the folds.
+      """
+    ) { $0.trialsPerArm = try $1.integer(in: 1...Study.maxTrials) },
     Setting(
       "min_selection_accuracy",
       """
@@ -111,6 +115,16 @@ extension Experiment {
       throw field.error("`sensitivity` needs two classes, found \(source.format.classes.count); remove it")
     }
     try readArms(fields, directory: files?.directory)
+    completeRounds()
+  }
+
+  /// Rounds the number of trials up, so that each configuration of a cross-validation is trained on all folds.
+  private mutating func completeRounds() {
+    guard let foldCount = source.foldCount else { return }
+    let unit = foldCount * (arms.map(\.gridSize).max() ?? 1)
+    guard !trialsPerArm.isMultiple(of: unit) else { return }
+    requestedTrialsPerArm = trialsPerArm
+    trialsPerArm += unit - trialsPerArm % unit
   }
 
   private mutating func readArms(_ fields: StudyFields, directory: URL?) throws {

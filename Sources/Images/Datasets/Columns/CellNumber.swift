@@ -1,0 +1,97 @@
+import DatasetSources
+import Foundation
+
+/// A cell that has a place in an order: a number, a number with a unit, a date or a time of day.
+struct CellNumber {
+  /// The number by which the cells of a column are ordered.
+  let value: Double
+
+  /// The text that names the cell. A date loses its time.
+  let text: String
+
+  /// Units that can be converted into each other, in lower case, with their sizes. `M` is a month in ages of DICOM.
+  private static let unitFamilies: [[String: Double]] = [
+    ["µm": 0.001, "um": 0.001, "mm": 1, "cm": 10, "m": 1000],
+    ["d": 1, "days": 1, "w": 7, "weeks": 7, "m": 30.44, "months": 30.44, "y": 365.25, "years": 365.25],
+    ["mg": 0.001, "g": 1, "kg": 1000],
+  ]
+
+  private static let months = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"]
+
+  /// Reads the different cells of a column together, since one alone does not show the order of day and month.
+  /// - Returns: an element per cell; `nil` for other texts.
+  static func all(in cells: [String]) -> [CellNumber?] {
+    let readings = [quantities(in: cells), dates(in: cells), cells.map(time)]
+    // `max` returns the first of several equal elements.
+    return readings.max { $0.compactMap(\.self).count < $1.compactMap(\.self).count } ?? []
+  }
+
+  /// Reads numbers such as `3.5`, `12 mm` and `045Y`. Of units that cannot be converted, the most frequent one counts.
+  private static func quantities(in cells: [String]) -> [CellNumber?] {
+    let parsed = cells.map { cell -> (number: Double, unit: String)? in
+      if let number = decimalNumber(cell) { return number.isFinite ? (number, "") : nil }
+      let digits = cell.prefix { $0.isNumber || "+-.,".contains($0) }
+      let unit = cell[digits.endIndex...].trimmingCharacters(in: .whitespaces).lowercased()
+      // A unit may end with an exponent, as `mm2` does.
+      guard let number = decimalNumber(String(digits)), number.isFinite, unit.first?.isNumber == false,
+        !unit.hasPrefix(":"), !unit.dropLast().contains(where: \.isNumber)
+      else { return nil }
+      return (number, unit)
+    }
+    let counts = Dictionary(parsed.compactMap { $0.map { ($0.unit, 1) } }, uniquingKeysWith: +)
+    let units = Set(counts.keys).subtracting([""])
+    let usual = units.max { (counts[$0, default: 0], $0) < (counts[$1, default: 0], $1) } ?? ""
+    let sizes = unitFamilies.first { units.isSubset(of: $0.keys) } ?? [usual: 1]
+    return zip(cells, parsed).map { cell, quantity in
+      // A number without a unit has that of most others.
+      guard let (number, unit) = quantity, let size = sizes[unit.isEmpty ? usual : unit] ?? (units.isEmpty ? 1 : nil)
+      else { return nil }
+      return CellNumber(value: number * size, text: cell)
+    }
+  }
+
+  /// Reads dates such as `2021-03-04`, `04.03.2021`, `3/4/21`, `4 Mar 2021`, `March 4, 2021` and `2021-03`.
+  private static func dates(in cells: [String]) -> [CellNumber?] {
+    let texts = cells.map(withoutTime)
+    let parts = texts.map { $0.lowercased().split { " ,./-".contains($0) } }
+    let areDaysFirst = parts.contains { $0.count == 3 && $0[0].count == 2 && Int($0[0]) ?? 0 > 12 }
+    let areMonthsFirst = parts.contains { $0.count == 3 && Int($0[1]) ?? 0 > 12 }
+    return zip(texts, parts).map { text, parts in
+      // If no date shows the order, slashes are those of American dates.
+      let isMonthFirst = !areDaysFirst && (areMonthsFirst || text.contains("/"))
+      return dayNumber(of: parts, isMonthFirst: isMonthFirst).map { CellNumber(value: Double($0), text: text) }
+    }
+  }
+
+  /// Returns a date as a number such as 20210304; `nil` if the parts are no date.
+  private static func dayNumber(of parts: [Substring], isMonthFirst: Bool) -> Int? {
+    let namedMonth = parts.lazy.compactMap { part in months.firstIndex { part.hasPrefix($0) } }.first
+    var numbers = parts.compactMap { $0.count <= 4 ? Int($0) : nil }
+    guard (2...3).contains(parts.count), numbers.count == parts.count - (namedMonth == nil ? 0 : 1),
+      parts.count == 3 || namedMonth != nil || numbers.contains(where: { $0 > 1000 })
+    else { return nil }
+    let isYearFirst = numbers[0] > 31
+    let year = isYearFirst ? numbers.removeFirst() : numbers.removeLast()
+    let month =
+      namedMonth.map { $0 + 1 } ?? (isYearFirst || isMonthFirst ? numbers.removeFirst() : numbers.removeLast())
+    let day = numbers.first ?? 1
+    guard (1...12).contains(month), (1...31).contains(day) else { return nil }
+    // Years of two digits are those of POSIX, from 1969 to 2068.
+    let century = year >= 100 ? 0 : year >= 69 ? 1900 : 2000
+    return 10_000 * (century + year) + 100 * month + day
+  }
+
+  /// Returns the text before the hours of a time such as `T14:30:00` or ` 2:30 PM`.
+  private static func withoutTime(_ cell: String) -> String {
+    guard let colon = cell.firstIndex(of: ":") else { return cell }
+    return String(cell[..<(cell[..<colon].lastIndex { !$0.isNumber } ?? cell.startIndex)])
+  }
+
+  /// Reads a time of day such as `14:30` or `14:30:15`.
+  private static func time(_ cell: String) -> CellNumber? {
+    let parts = cell.split(separator: ":")
+    let numbers = parts.compactMap { decimalNumber(String($0)) }
+    guard (2...3).contains(parts.count), numbers.count == parts.count else { return nil }
+    return CellNumber(value: zip(numbers, [3600, 60, 1]).reduce(0) { $0 + $1.0 * $1.1 }, text: cell)
+  }
+}

@@ -1,0 +1,102 @@
+/// The trials of an arm that have the same settings, and their value on validation images.
+///
+/// Configurations are compared on the same folds, each of which counts equally. A model that is missing counts against
+/// its configuration: an excluded one with its own value, and a diverged or failed one as chance. A trial that says
+/// nothing about its settings, such as a cancelled one, does not count.
+package struct Configuration: Sendable {
+  /// The trials, in any state; at least one.
+  package let trials: [TrialRecord]
+
+  /// The mean of the validation metric, 0...1.
+  package let value: Double
+
+  /// The number of folds on which a trial has ended.
+  let endedFoldCount: Int
+
+  /// What distinguishes a configuration from the others.
+  private enum Key: Hashable {
+    case values(arm: String, [SettingColumn.Value?])
+
+    /// The values are those that a search has chosen, but no result has them.
+    case round(arm: String, Int)
+  }
+
+  /// Returns the configurations of an experiment that have a value, in the order of their first trials.
+  /// - Parameter value: returns the validation metric of a trial that is done.
+  static func all(
+    of records: [TrialRecord], in experiment: Experiment, by value: (TrialRecord) -> Double?
+  ) -> [Configuration] {
+    let keys = keys(of: records, in: experiment)
+    let indicesByKey = Dictionary(grouping: records.indices) { keys[$0] }
+    let groups = indicesByKey.values.sorted { $0[0] < $1[0] }.map { indices in indices.map { records[$0] } }
+    let byFold = groups.map { $0.valuesByFold(value) }
+    let difficulties = difficulties(byFold)
+    return zip(groups, byFold).compactMap { trials, values in
+      guard let mean = values.sorted(by: { $0.key < $1.key }).map({ $1 + difficulties[$0, default: 0] }).mean else {
+        return nil
+      }
+      let endedFolds = Set(trials.filter { $0.state != .pending }.map(\.trial.fold))
+      return Configuration(trials: trials, value: min(max(mean, 0), 1), endedFoldCount: endedFolds.count)
+    }
+  }
+
+  private static func keys(of records: [TrialRecord], in experiment: Experiment) -> [Key] {
+    var columnsByArm: [String: [SettingColumn?]] = [:]
+    for arm in experiment.arms {
+      columnsByArm[arm.name] = experiment.distinguishingSamplings(of: arm).map { SettingColumn(field: $0.setting) }
+    }
+    func values(of trial: Trial) -> Key {
+      .values(arm: trial.arm.name, columnsByArm[trial.arm.name, default: []].map { $0?.value(trial) })
+    }
+
+    var chosen: [Key: Key] = [:]
+    for record in records where record.trial.arm.learningRate.isChosenBySearch && record.result != nil {
+      chosen[.round(arm: record.trial.arm.name, record.trial.round)] = values(of: record.trial)
+    }
+    return records.map { record in
+      guard record.trial.arm.learningRate.isChosenBySearch else { return values(of: record.trial) }
+      let round = Key.round(arm: record.trial.arm.name, record.trial.round)
+      return chosen[round] ?? round
+    }
+  }
+
+  /// Returns by how much each fold is harder than the mean of all, for the configurations that have all folds. Adding
+  /// this leaves their means as they are, and keeps the others from winning by lacking a hard fold.
+  private static func difficulties(_ valuesByFold: [[Int: Double]]) -> [Int: Double] {
+    let folds = Set(valuesByFold.flatMap(\.keys)).sorted()
+    guard valuesByFold.contains(where: { (1..<max(folds.count, 1)).contains($0.count) }) else { return [:] }
+    let complete = valuesByFold.filter { $0.count == folds.count }
+    let known = complete.isEmpty ? valuesByFold : complete
+    let means = folds.map { fold in known.compactMap { $0[fold] }.mean ?? 0 }
+    let overall = means.mean ?? 0
+    return Dictionary(uniqueKeysWithValues: zip(folds, means.map { overall - $0 }))
+  }
+
+  package var arm: Arm { trials[0].trial.arm }
+
+  /// The included models, whose mean is the model of the configuration. Identical models count once.
+  package var members: [TrialRecord] {
+    var folds: Set<Int?> = []
+    return trials.filter { $0.isIncluded && (!$0.trial.arm.isDeterministic || folds.insert($0.trial.fold).inserted) }
+  }
+
+  /// The mean validation loss of the trained models, which breaks ties; `nil` unless it is finite.
+  package var loss: Double? {
+    trials.filter { $0.state == .done }.mean { $0.result?.selectedEpoch?.validationLoss }
+  }
+}
+
+extension [TrialRecord] {
+  /// Returns the mean of a validation metric, in which folds and missing models count as in a `Configuration`; `nil` if
+  /// no trial counts.
+  package func meanCountingMissingModels(of value: (TrialRecord) -> Double?) -> Double? {
+    valuesByFold(value).sorted { $0.key < $1.key }.map(\.value).mean
+  }
+
+  fileprivate func valuesByFold(_ value: (TrialRecord) -> Double?) -> [Int: Double] {
+    let ended = filter(\.hasKnownOutcome).map { (fold: $0.trial.fold ?? 0, value: $0.state == .done ? value($0) : nil) }
+    // Models that a shortcut misleads are worse than chance, and a failure must not improve their mean.
+    let missing = ended.compactMap(\.value).reduce(first?.trial.experiment.source.chanceAccuracy ?? 0, Swift.min)
+    return Dictionary(grouping: ended, by: \.fold).compactMapValues { $0.map { $0.value ?? missing }.mean }
+  }
+}
