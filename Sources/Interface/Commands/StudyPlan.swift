@@ -26,7 +26,7 @@ extension Study {
     let time = "roughly \((totalSeconds / Double(usedCores)).roughDuration) on \(usedCores.counted("core"))"
     let heading = "Plan: \((rows.count - 1).counted("arm")), \(trials.count.counted("trial")), \(time) of this machine"
     let cacheLines = cacheWarning(for: trialsByArm.values.map { $0[0] }).map { ["", "warning: \($0)"] } ?? []
-    return [heading, ""] + TextTable(rows, textColumns: 3).lines + cacheLines
+    return [heading] + foldNotes + [""] + TextTable(rows, textColumns: 3).lines + cacheLines
   }
 
   /// Returns a warning if the estimate assumes stored features that exceed the default limit of the cache.
