@@ -60,7 +60,7 @@ package struct ObjectMasks: Sendable {
     self.marksObjects = marksObjects
     // A patch is rarely what models must ignore.
     examples = marksObjects ? found : found.asBackground
-    locator = RegionLocator(features.network, learning: examples, penalty: LocatorFit.penalty)
+    locator = RegionLocator(features.network, learning: examples)
   }
 
   /// Returns the masks after some clicks, which replace all earlier ones.
@@ -69,7 +69,7 @@ package struct ObjectMasks: Sendable {
     var masks = self
     let network = features.network
     guard !clicks.isEmpty, let inputIndex = network.locatorInputIndex else {
-      masks.locator = RegionLocator(network, learning: examples, penalty: LocatorFit.penalty)
+      masks.locator = RegionLocator(network, learning: examples)
       return masks
     }
     // The first clicks change good masks little, and thirty suffice to teach something else.
@@ -87,8 +87,9 @@ package struct ObjectMasks: Sendable {
       let regions = [Float](repeating: click.isObject ? clickWeight / Float(regionCount) : 0, count: regionCount)
       all.append(map.array[first..<first + map.shape[3]], target: [click.isObject ? 0 : clickWeight] + regions)
     }
-    let penalty = Self.clickPenalty * Float(network.network.layers[inputIndex].shape[2]) / totalWeight
-    masks.locator = RegionLocator(network, learning: all, penalty: penalty)
+    let channels = network.network.layers[inputIndex].shape[2]
+    all.penalty = max(examples.penalty, Self.clickPenalty * Float(channels) / totalWeight)
+    masks.locator = RegionLocator(network, learning: all)
     return masks
   }
 

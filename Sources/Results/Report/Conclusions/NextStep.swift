@@ -27,9 +27,9 @@ enum NextStep {
   /// - Parameter columns: those of the verdict's experiment.
   static func cures(_ verdict: Verdict, columns: [ColumnAnalysis], in analysis: Analysis) -> [NextStep] {
     let experiment = analysis.experiments.count > 1 ? verdict.experiment.name : nil
-    let objects = verdict.experiment.revealingSurroundings.map {
-      NextStep.predictFromObjects(experiment: experiment, arm: $0.arm.name)
-    }
+    // An external test set shows by itself which arm to use.
+    let revealing = verdict.metric.scope.contains(.external) ? nil : verdict.experiment.revealingSurroundings
+    let objects = revealing.map { NextStep.predictFromObjects(experiment: experiment, arm: $0.arm.name) }
     return [objects, NextStep(curing: columns, in: analysis)].compactMap(\.self)
   }
 

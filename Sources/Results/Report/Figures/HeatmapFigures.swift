@@ -59,7 +59,7 @@ struct HeatmapFigures {
           map: isRegion ? nil : example.overlay, label: isRegion ? example.className : "",
           description: "\(title), test image \(example.image), \(example.className)")
       }
-      return PictureGrid(title: title, format: format, items: items, pictureWidth: 136).panel
+      return PictureGrid(title: title, format: format, items: items).panel
     }
 
     return experiment.figure(

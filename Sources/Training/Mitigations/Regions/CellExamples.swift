@@ -18,7 +18,12 @@ package struct CellExamples: Sendable {
   /// A linear layer gains nothing from more iterations.
   private static let maxIterations = 40
 
-  package init() {}
+  /// The weight of the squared weights beside the mean loss of the cells.
+  package var penalty: Float
+
+  init(penalty: Float) {
+    self.penalty = penalty
+  }
 
   /// - Parameters:
   ///   - target: the probabilities of the background and of each region, times the weight of the cell.
@@ -46,8 +51,7 @@ package struct CellExamples: Sendable {
   }
 
   /// Returns a network whose locator is fitted to the cells, of which there is at least one.
-  /// - Parameter penalty: the weight of the squared weights beside the mean loss of the cells.
-  func fitting(_ network: FittedNetwork, penalty: Float) -> FittedNetwork {
+  func fitting(_ network: FittedNetwork) -> FittedNetwork {
     let classCount = targets.count / count
     let offsets = excesses.flatMap { [0] + repeatElement($0, count: classCount - 1) }
     let regression = LogisticRegression(

@@ -13,23 +13,25 @@ package struct LocatorFit {
   private static let maxImageCount = 400
   private static let maxCellCount = 32_000
 
-  /// The number of images whose attention is used. Each takes a pass of the network, since features do not contain it,
-  /// and twice as many were no better on the validation images of Waterbirds.
-  package static let attendedImageCount = 16
+  /// The number of images whose attention is used. Each takes a pass of the network, since features do not contain it.
+  /// On the validation images of Waterbirds, 8, 16 and 32 did equally well.
+  package static let attendedImageCount = 12
 
   /// The fractions of the cells that count as the object, since they get the most attention, and as the background,
   /// since they get the least. A larger background would spoil large objects.
   private static let attendedFraction = 0.1
   private static let ignoredFraction = 0.3
 
-  /// The log-odds by which these cells overstate the object, since what is next to it resembles them too. It was chosen
-  /// on the validation images of Waterbirds, and by the overlap with drawn masks of horses.
-  private static let attentionExcess: Float = 2
+  /// The log-odds by which these cells overstate the object, since what is next to it resembles them too, and the
+  /// penalty per channel for such noisy targets. Both were chosen on the validation images of Waterbirds and on
+  /// photographs of leaves, whose regions get holes with a larger excess or a smaller penalty.
+  private static let attentionExcess: Float = 0.5
+  private static let attentionPenalty: Float = 2.5e-3
 
-  /// The weight of the penalty, chosen by the Dice coefficient of the crops on the folds of the tasks in
+  /// The penalty for masks, chosen by the Dice coefficient of the crops on the folds of the tasks in
   /// `cluster/evidence.md`. With a tenth of it, locators that learn from other patients disagree more, and the second
   /// pass sees that as noise.
-  package static let penalty: Float = 1e-2
+  private static let maskPenalty: Float = 1e-2
 
   /// A network that ends with a locator, whose last layer is not used.
   private let network: FittedNetwork
@@ -59,8 +61,7 @@ package struct LocatorFit {
   /// - Throws: `HeatsweepError` if none of them has a mask, unless the attention can replace masks.
   package func locator() throws -> RegionLocator {
     let learnsFromAttention = sets.training.format.segments.isEmpty && network.network.attendsToLocatorCells
-    return RegionLocator(
-      network, learning: try learnsFromAttention ? attentionExamples() : maskExamples(), penalty: Self.penalty)
+    return RegionLocator(network, learning: try learnsFromAttention ? attentionExamples() : maskExamples())
   }
 
   /// Returns the locator that all folds of a cross-validation share, or `locator()` without folds or masks.
@@ -70,7 +71,7 @@ package struct LocatorFit {
     guard positions.allSatisfy({ $0.contains { isUsed[$0] } }) else { return try locator() }
     let members = try positions.map { positions in
       RegionLocator.Member(
-        network: try maskExamples(at: positions).fitting(network, penalty: Self.penalty),
+        network: try maskExamples(at: positions).fitting(network),
         seenImages: positions.map { sets.image(at: $0).fingerprint(of: 0) }.sorted())
     }
     return RegionLocator(members: members)
@@ -106,7 +107,7 @@ package struct LocatorFit {
     let regions = MaskRegions(sets.training.format)
     let downsampling = AreaDownsampling(geometry)
     let classCount = 1 + regions.count
-    return try examples(at: chosen) { batch in
+    return try examples(at: chosen, penalty: Self.maskPenalty) { batch in
       try batch.images().map { image in
         let fractions = regions.fractions(of: image.mask(of: 0), downsampling)
         return random.permutation(of: geometry.cellCount).prefix(cellsPerImage).map { cell in
@@ -129,7 +130,8 @@ package struct LocatorFit {
     let regionCount = MaskRegions(sets.training.format).count
     let object = [0] + [Float](repeating: 1 / Float(regionCount), count: regionCount)
     let background = [1] + [Float](repeating: 0, count: regionCount)
-    return try examples(at: chosen, excess: Self.attentionExcess) { batch in
+    let penalty = Self.attentionPenalty * Float(network.network.layers[inputIndex].shape[2])
+    return try examples(at: chosen, penalty: penalty, excess: Self.attentionExcess) { batch in
       network.network.lastAttention(try batch.pixels(for: network.network), network.parameters).map { attention in
         let cells = attention.indices.sorted { attention[$0] > attention[$1] }
         let attended = cells.prefix(Int((Self.attendedFraction * cellCount).rounded(.up)))
@@ -137,6 +139,11 @@ package struct LocatorFit {
         return attended.map { ($0, object[...]) } + ignored.map { ($0, background[...]) }
       }
     }
+  }
+
+  private var inputIndex: Int {
+    guard let index = network.locatorInputIndex else { preconditionFailure("\(network.network.name) has no locator") }
+    return index
   }
 
   private var geometry: MapGeometry {
@@ -147,15 +154,14 @@ package struct LocatorFit {
   }
 
   /// - Parameters:
+  ///   - penalty: see `CellExamples.penalty`.
   ///   - excess: see `CellExamples.append`.
   ///   - cells: returns some cells of each image of a batch, with their targets.
   private func examples(
-    at positions: [Int], excess: Float = 0, cells: (ImageBatch) throws -> [[(cell: Int, target: ArraySlice<Float>)]]
+    at positions: [Int], penalty: Float, excess: Float = 0,
+    cells: (ImageBatch) throws -> [[(cell: Int, target: ArraySlice<Float>)]]
   ) throws -> CellExamples {
-    guard let inputIndex = network.locatorInputIndex else {
-      preconditionFailure("\(network.network.name) has no locator")
-    }
-    var examples = CellExamples()
+    var examples = CellExamples(penalty: penalty)
     for range in ImageBatch.ranges(positions.count) {
       let batch = try batch(Array(positions[range]))
       let maps = try batch.output(of: inputIndex, in: network)

@@ -36,9 +36,8 @@ package struct RegionLocator: Codable, Sendable {
   }
 
   /// Fits the last layer of a network that ends with a locator.
-  /// - Parameter penalty: the weight of the squared weights beside the mean loss of the cells.
-  package init(_ network: FittedNetwork, learning examples: CellExamples, penalty: Float) {
-    members = [Member(network: examples.fitting(network, penalty: penalty), seenImages: [])]
+  package init(_ network: FittedNetwork, learning examples: CellExamples) {
+    members = [Member(network: examples.fitting(network), seenImages: [])]
   }
 
   /// Creates the locator that a network contains; `nil` if it has none.
