@@ -1,0 +1,87 @@
+import Foundation
+import Report
+import Studies
+import Testing
+
+/// How often the reports of random designs make each kind of claim, if the truth is known.
+@Suite struct FairComparisonTests {
+  /// The claims of a report, from `summary.json`.
+  private struct Claims: Decodable {
+    struct Column: Decodable {
+      let effects: [Effect]
+    }
+
+    struct Effect: Decodable {
+      let value: String
+      let followed: Bool
+    }
+
+    struct Best: Decodable {
+      let settings: [String: Double]
+    }
+
+    let verdicts: [VerdictFile.Verdict]
+    let columns: [Column]
+    let best: [Best]
+
+    init(of study: RandomStudy) throws {
+      self = try JSONDecoder().decode(Claims.self, from: study.report.summaryJSON())
+    }
+
+    var betterArms: [String] { verdicts[0].arms.filter { $0.outcome == "better" }.map(\.arm) }
+    var followedValues: [String] { columns.flatMap(\.effects).filter(\.followed).map(\.value) }
+    var bestRate: Double? { best.first?.settings["learning_rate"] }
+  }
+
+  private typealias Outcome = (study: RandomStudy, claims: Claims)
+
+  private func outcomes(of effect: RandomStudy.Effect, count: UInt64) throws -> [Outcome] {
+    try (1...count).map { seed in
+      let study = try RandomStudy(seed: seed, effect: effect)
+      return (study, try Claims(of: study))
+    }
+  }
+
+  private func rate(among outcomes: [Outcome], where holds: (Outcome) -> Bool) -> Double {
+    Double(outcomes.count(where: holds)) / Double(outcomes.count)
+  }
+
+  /// Expects that a learning rate wins a third of some studies at most, apart from three standard errors.
+  private func expectChance(of learningRate: Double, among outcomes: [Outcome]) {
+    let wins = rate(among: outcomes) { $0.claims.bestRate == learningRate }
+    #expect(wins <= 1.0 / 3 + 3 * (2.0 / 9 / Double(outcomes.count)).squareRoot(), "\(learningRate)")
+  }
+
+  @Test func `without an effect, each claim is made in at most 7 percent, and no position wins too often`() throws {
+    let all = try outcomes(of: .nothing, count: 2_000)
+    let compared = all.filter { [.namedArms, .list].contains($0.study.variation) }
+    let better = rate(among: compared) { !$0.claims.betterArms.isEmpty }
+    let followed = rate(among: all) { !$0.claims.followedValues.isEmpty }
+    #expect(better <= 0.07)
+    #expect(followed <= 0.07)
+    for variation in [RandomStudy.Variation.list, .grid] {
+      let searches = all.filter { $0.study.variation == variation }
+      for learningRate in RandomStudy.rates {
+        expectChance(of: learningRate, among: searches.filter { !$0.study.hasFragileRate })
+      }
+      expectChance(of: RandomStudy.rates[2], among: searches.filter(\.study.hasFragileRate))
+    }
+  }
+
+  @Test(arguments: [RandomStudy.Effect.arm, .learningRate, .column])
+  func `large effect is found in at least 80 percent`(effect: RandomStudy.Effect) throws {
+    let found = rate(among: try outcomes(of: effect, count: 150)) { study, claims in
+      switch effect {
+      case .arm: return claims.betterArms.contains(study.study.experiments[0].arms.last?.name ?? "")
+      case .learningRate:
+        // Rates that a sampler has chosen close to each other differ too little.
+        let highest = study.records.filter(\.isIncluded).map(\.trial.learningRate).max() ?? 0
+        return claims.bestRate ?? 0 > highest / 5
+      case .column, .nothing:
+        // Of two values, one stands for both.
+        return claims.followedValues.contains { $0 == RandomStudy.visibleValue || study.valueCount == 2 }
+      }
+    }
+    #expect(found >= 0.8)
+  }
+}

@@ -1,0 +1,248 @@
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import Report
+import Statistics
+import Studies
+
+/// A study whose design is drawn at random, and whose results are generated from a known truth, without training.
+struct RandomStudy {
+  /// What makes a difference to the models.
+  enum Effect: CaseIterable {
+    case nothing
+    /// The models of the last arm are far better.
+    case arm
+    /// The models with the highest learning rates of a search are far better.
+    case learningRate
+    /// One value of the column makes the models predict one class.
+    case column
+  }
+
+  /// The way in which the models differ.
+  enum Variation: CaseIterable {
+    case namedArms, list, grid, random, sobol, bayesian
+  }
+
+  private struct Patient {
+    let classIndex: Int
+    let fold: Int
+    let value: Int
+    let difficulty: Double
+  }
+
+  /// The values of a list or a grid, and the bounds of the other samplers.
+  static let rates = [1e-4, 1e-3, 1e-2]
+
+  /// The value of the column that has the effect. Another one says more about the class.
+  static let visibleValue = "B"
+
+  let variation: Variation
+
+  /// Whether the highest learning rate often fails on the hardest fold, so that its remaining models look better.
+  let hasFragileRate: Bool
+
+  private(set) var study = Study(name: "random", seed: 1, experiments: [])
+  private(set) var records: [TrialRecord] = []
+  private var dataset = DatasetRecord(experiment: "scans")
+  private var patients: [Patient] = []
+  private var random: SyntheticStudy.Noise
+  private let effect: Effect
+
+  /// The number of folds; `nil` for a single split.
+  private let foldCount: Int?
+
+  /// Whether the folds are sites, which differ in their difficulty and in their values of the column.
+  private let hasSites: Bool
+
+  /// The probability that a trial fails, diverges or is cancelled.
+  private let lossRate: Double
+
+  /// The change of the scores of images with the `visibleValue`.
+  private let shift: Double
+
+  private static let classes = ["benign", "malignant"]
+  private static let patientCount = 120
+
+  /// The skill on the hardest site without any effect, which is an AUROC of 58 %. On the easiest one, it is 69 %.
+  private static let minSkill = 0.3
+
+  init(seed: UInt64, effect: Effect) throws {
+    var random = SyntheticStudy.Noise(state: seed &* 0x9E37_79B9_7F4A_7C15)
+    let variations: [Variation] =
+      switch effect {
+      case .arm: [.namedArms, .list]
+      case .learningRate: [.list, .grid, .random, .sobol, .bayesian]
+      // Lists and grids have the claims of which there are most to check.
+      case .nothing, .column: Variation.allCases + [.namedArms, .list, .grid, .grid]
+      }
+    self.effect = effect
+    variation = random.element(of: variations)
+    foldCount = random.element(of: [nil, 3, 5, 5])
+    hasSites = foldCount != nil && random.uniform() < 0.5
+    hasFragileRate = effect == .nothing && hasSites && random.uniform() < 0.3
+    lossRate = random.element(of: [0, 0, 0.1])
+    shift = effect == .column ? random.element(of: [-4, 4]) : 0
+    self.random = random
+    addPatients()
+    addExperiment(seed: seed)
+    try addRecords()
+  }
+
+  /// The number of values of the column.
+  var valueCount: Int { dataset.screening.columns[0].values.count }
+
+  var report: StudyReport {
+    StudyReport(
+      study: study, studyText: "", records: records, images: [], examples: [], datasets: [dataset],
+      versions: SyntheticStudy.versions)
+  }
+
+  private mutating func addPatients() {
+    let values = Array(["A", Self.visibleValue, "C", "D"].prefix(random.element(of: [2, 3, 4])))
+    patients = (0..<Self.patientCount).map { number in
+      let fold = number / 2 % (foldCount ?? 1)
+      var value = random.element(of: Array(values.indices))
+      if number % 2 == 1, random.uniform() < 0.4 { value = 0 }
+      if hasSites, fold == 0, random.uniform() < 0.4 { value = 1 }
+      return Patient(classIndex: number % 2, fold: fold, value: value, difficulty: random.normal())
+    }
+    func column(of patients: [Patient]) -> ImageColumn {
+      ImageColumn(name: "scanner", kind: .category, values: values, indices: patients.map(\.value))
+    }
+
+    dataset.folds = (0..<(foldCount ?? 1)).map { fold in
+      let members = patients.filter { $0.fold == fold }
+      var images = TestImages(files: members.indices.map { "\(fold)-\($0).png" })
+      images.columns = [column(of: members)]
+      return images
+    }
+    // In the training images of a single split, the column may speak for the other class.
+    let isReversed = foldCount == nil && random.uniform() < 0.5
+    dataset.screening.columns = [
+      ScreenedColumn(
+        column(of: patients), classes: patients.map { isReversed ? 1 - $0.classIndex : $0.classIndex }, classCount: 2,
+        patients: Array(patients.indices), isAssociated: true)
+    ]
+  }
+
+  private mutating func addExperiment(seed: UInt64) {
+    let counts = dataset.folds.map { ImageCounts(training: 100, validation: 20, test: $0.files.count) }
+    var source = CustomDataset(
+      settings: DatasetSettings(source: .files(.folder("scans"))), seed: 1,
+      format: ImageFormat(height: 32, width: 32, classes: Self.classes, segments: []), counts: counts[0], digest: "")
+    source.foldCounts = foldCount.map { _ in counts }
+    source.settings.folds = foldCount.map { hasSites ? .sites : .random($0) }
+    let arms = arms
+    let configurationCount = arms.count > 1 ? 1 : variation == .grid ? Self.rates.count : 5
+    let replicateCount = foldCount ?? (arms.count > 1 ? 5 : 1)
+    study.seed = seed
+    study.experiments = [
+      Experiment(
+        name: "scans", source: .custom(source), images: counts[0], trialsPerArm: configurationCount * replicateCount,
+        minValidationAccuracy: random.element(of: [0, 0, Self.accuracy(ofSkill: Self.minSkill) - 0.02]), arms: arms)
+    ]
+  }
+
+  private var arms: [Arm] {
+    func arm(_ name: String, _ rate: LearningRateSampler) -> Arm {
+      Arm(name: name, learningRate: rate, epochs: 1, batchSize: 8)
+    }
+
+    switch variation {
+    case .namedArms: return [arm("first", .grid([Self.rates[0]])), arm("last", .grid([Self.rates[2]]))]
+    case .list:
+      return Self.rates.map { rate in
+        var arm = arm("learning_rate_\(rate)", .grid([rate]))
+        let sweep = #"{"baseName": "", "values": [{"setting": "learning_rate", "text": "\#(rate)"}]}"#
+        arm.sweep = try? JSONDecoder().decode(ArmSweep.self, from: Data(sweep.utf8))
+        return arm
+      }
+    case .grid: return [arm("search", .grid(Self.rates))]
+    case .random: return [arm("search", .random(low: Self.rates[0], high: Self.rates[2]))]
+    case .sobol: return [arm("search", .sobol(low: Self.rates[0], high: Self.rates[2]))]
+    case .bayesian: return [arm("search", .bayesian(low: Self.rates[0], high: Self.rates[2]))]
+    }
+  }
+
+  /// Runs the trials one after the other, so that a Bayesian search knows the results of the earlier ones.
+  private mutating func addRecords() throws {
+    records = study.trials().map {
+      TrialRecord(trial: $0, state: .pending, result: nil, failure: nil, worker: nil, attempts: 0)
+    }
+    let directory = FileManager.default.temporaryDirectory.appending(path: "search-\(UUID().uuidString)")
+    try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(at: directory) }
+    for number in records.indices {
+      let chosen = try hyperparameters(of: records[number].trial, in: directory)
+      let trial = chosen.map(records[number].trial.applying) ?? records[number].trial
+      let isFragile = hasFragileRate && trial.learningRate == Self.rates[2] && trial.fold == 0
+      if random.uniform() < (isFragile ? 0.8 : lossRate) {
+        records[number].state = isFragile ? .failed : random.element(of: [.failed, .diverged, .cancelled])
+      } else {
+        var result = result(of: trial)
+        result.hyperparameters = chosen
+        records[number] = TrialRecord(
+          trial: trial, state: .done, result: result, failure: nil, worker: "local", attempts: 1)
+      }
+    }
+  }
+
+  private func hyperparameters(of trial: Trial, in directory: URL) throws -> TrialHyperparameters? {
+    let service = try HyperparameterSearchService(study, directory: directory) { [records] in records }
+    let answer = try service?.answer(to: HyperparameterSearchService.query(trialID: trial.id), for: trial.id)
+    return try answer.map { try JSONDecoder().decode(TrialHyperparameters.self, from: $0) }
+  }
+
+  /// Returns by how many standard deviations a model's scores of the two classes differ.
+  private mutating func skill(of trial: Trial) -> Double {
+    // The first site is the hardest.
+    let ofFold = 0.4 * (hasSites ? Double(trial.fold ?? 0) / Double((foldCount ?? 2) - 1) : 0.5)
+    // From 0 for the lowest rate to 1 for the highest.
+    let position = log(trial.learningRate / Self.rates[0]) / log(Self.rates[2] / Self.rates[0])
+    let gain =
+      switch effect {
+      case .arm: position == 1 ? 4.0 : 0
+      case .learningRate: 2.5 * position
+      case .nothing, .column: 0.0
+      }
+    return Self.minSkill + ofFold + gain + 0.1 * random.normal()
+  }
+
+  private static func accuracy(ofSkill skill: Double) -> Double {
+    NormalDistribution.upperTail(-skill / 2)
+  }
+
+  private mutating func result(of trial: Trial) -> TrialResult {
+    let skill = skill(of: trial)
+    // Each model has its own threshold, which depends on the sites that it has learned from.
+    let bias = 0.1 * random.normal() + (hasSites && trial.fold == 0 ? 1 : 0)
+    let tested = patients.filter { $0.fold == trial.fold ?? 0 }
+    let scores = tested.map { patient -> Double in
+      skill * (Double(patient.classIndex) - 0.5) + patient.difficulty + 0.5 * (random.uniform() - 0.5) + bias
+        + (patient.value == 1 ? shift : 0)
+    }
+    let classes = tested.map(\.classIndex)
+    let predictions = scores.map { $0 > 0 ? 1 : 0 }
+    let logits = scores.flatMap { score -> [Float] in [0, Float(score)] }
+    let accuracy = Double(zip(classes, predictions).count { $0 == $1 }) / Double(classes.count)
+    let validation = min(Self.accuracy(ofSkill: skill) + 0.02 * random.normal(), 1)
+    var result = TrialResult(
+      epochs: [EpochResult(trainingLoss: 1, trainingAccuracy: 1, validationLoss: 1, validationAccuracy: validation)],
+      test: Evaluation(imageCount: classes.count, accuracy: accuracy, loss: 1, mapMetrics: [:]), testByClass: [:])
+    result.trueClasses = classes
+    result.predictions = predictions
+    result.logits = ClassLogits(logits, classCount: 2)
+    // Further metrics decide nothing, and would double the time of the report.
+    result.predictionMetrics = ClassifierPredictions(
+      classCount: 2, trueClasses: classes, predictedClasses: predictions, logits: logits
+    )?.auroc.overall.map { PredictionMetrics(overall: [.auroc: $0]) }
+    return result
+  }
+}
+
+extension SyntheticStudy.Noise {
+  fileprivate mutating func element<Element>(of elements: [Element]) -> Element {
+    elements[Int(uniform() * Double(elements.count))]
+  }
+}
