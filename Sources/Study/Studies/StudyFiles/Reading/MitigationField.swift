@@ -60,9 +60,13 @@ extension MitigationSettings {
       `exchange` takes only the region, and `noise` fills it with noise.
       """
     ) { $0.fill = try $1.choice(RegionFill.self) },
-    Setting("mask_fraction", "The fraction of the training images whose masks are used, 0 to 1; all by default.") {
-      $0.maskFraction = try $1.number(in: StudyLimits.fraction)
-    },
+    Setting(
+      "mask_fraction",
+      """
+      The fraction of the training images whose masks are used, 0 to 1; all by default. On a pretrained network, the \
+      others get [predicted regions](how-mitigations-work.md#the-locator).
+      """
+    ) { $0.maskFraction = try $1.number(in: StudyLimits.fraction) },
     Setting(
       "start_epoch", "Epochs to train before the mitigation is enabled; by default 0, or a sixth with an additive head."
     ) {
