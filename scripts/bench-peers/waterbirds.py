@@ -8,7 +8,8 @@ Downloads the datasets from GitHub, and writes these folders; --prepare does not
 
     waterbirds-95        as published (Sagawa et al., 2020): the place agrees with the class in 95 % of the training images
     waterbirds-100       as published (Petryk et al., 2022): it does in all of them
-    waterbirds-48-boxes  a part of waterbirds-100, with the boxes of 48 training images
+    waterbirds-part      a part of waterbirds-100
+    waterbirds-48-boxes  the same part, with the boxes of 48 training images
     waterbirds-boxes     the same part with all boxes, for cluster/studies/waterbirds.yaml; only on request
 
 The results are in cluster/evidence.md. The datasets serve for measurements, under the terms of their authors.
@@ -33,7 +34,7 @@ PUBLISHED = {
 BOXES = "datasets/Waterbirds-100/data/CUB_200_2011/bounding_boxes.txt"
 
 # The number of training images with a box; None for all images of all splits.
-PARTS = {"waterbirds-48-boxes": 48, "waterbirds-boxes": None}
+PARTS = {"waterbirds-part": 0, "waterbirds-48-boxes": 48, "waterbirds-boxes": None}
 TRAINING_IMAGES = 1000
 
 # The images per combination of class and place, for the validation split (1) and the test split (2).
@@ -73,7 +74,8 @@ def write_part(name, draft, directory):
         "annotations": [{"id": number, "image_id": number, "category_id": 1, "bbox": boxes[row["img_id"]]} for number, row in annotated],
         "categories": [{"id": 1, "name": "bird"}],
     }
-    (draft / "annotations.json").write_text(json.dumps(coco))
+    if annotated:
+        (draft / "annotations.json").write_text(json.dumps(coco))
 
 
 def prepare(name, directory):
@@ -105,7 +107,7 @@ def main():
     parser.add_argument("--prepare", action="store_true")
     options = parser.parse_args()
     options.directory.mkdir(parents=True, exist_ok=True)
-    names = options.only or [*PUBLISHED, "waterbirds-48-boxes"]
+    names = options.only or [*PUBLISHED, "waterbirds-part", "waterbirds-48-boxes"]
     for name in names:
         prepare(name, options.directory)
     if options.prepare:
