@@ -100,6 +100,17 @@ import Testing
     #expect(screening.proposedGroup?.name == "Geraet")
   }
 
+  @Test func `equal days and lengths are one value, and codes that look like numbers are not`() throws {
+    let screening = try screening([
+      ("acquired", { "2021-03-0\($0 / 20 + 4) 10:\(10 + $0):00" }), ("version", { $0 < 20 ? "2.1" : "2.10" }),
+      ("length", { ["5 mm", "0.5 cm", "1 cm", "20 mm"][$0 / 10] }), ("room", { $0 < 20 ? "1_12" : "11_2" }),
+      ("ward", { "\($0 % 13 + 1)B" }),
+    ])
+    let columns = Dictionary(uniqueKeysWithValues: screening.columns.map { ($0.name, $0) })
+    #expect(columns.mapValues(\.values.count) == ["acquired": 2, "version": 2, "length": 3, "room": 2, "ward": 13])
+    #expect(columns["acquired"]?.values == ["2021-03-04", "2021-03-05"] && columns["length"]?.kind == .number)
+  }
+
   /// The cells are in ascending order, so that the first half of the images has the first value.
   @Test func `dates, times and numbers with units are divided at their median`() throws {
     let months = ["Jan", "Feb", "Mar", "Apr"]
@@ -110,6 +121,7 @@ import Testing
       ("words", { "\"\(months[$0 / 10]) \($0 % 10 + 1), 2021\"" }), ("month", { "\(2000 + $0 / 4)-0\($0 % 4 + 1)" }),
       ("stamp", { "2021-0\($0 / 10 + 1)-1\($0 % 10)T08:15:00Z" }), ("time", { "\(8 + $0 / 10):\(10 + $0 % 10)" }),
       ("voltage", { "\(80 + $0) kVp" }), ("length", { $0 < 25 ? "\(5 + $0)mm" : "\(Double($0) / 5) cm" }),
+      ("clock", { "\([11, 12, 1, 2][$0 / 10]):\(10 + $0 % 10) \($0 < 10 ? "AM" : "PM")" }),
       ("PatientAge", { $0 < 10 ? "0\(10 + $0)M" : "0\($0)Y" }),
     ]
     try withTable(columns) { folder in

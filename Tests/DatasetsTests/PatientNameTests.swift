@@ -7,7 +7,8 @@ import Testing
 /// Which names are those of one patient.
 @Suite struct PatientNameTests {
   @Test(arguments: [
-    ("7", "007", true), ("7.0", "07", true), ("0", "000", true), ("P7", "p007", true), ("70", "7", false),
+    ("7", "007", true), ("7.0", "07", true), ("0", "000", true), ("P7", "p007", true), ("S1-7", "S1-007", true),
+    ("1.2.0", "1.2", false), ("70", "7", false),
     ("1.1", "1.10", false), ("1.01", "1.1", false), ("1e3", "1000", false), ("01a1", "1a01", false),
     ("123456789012345678901", "123456789012345678902", false),
   ])

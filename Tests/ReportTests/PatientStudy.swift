@@ -71,6 +71,8 @@ struct PatientStudy {
     let arms = shape.skills.indices.map { number in
       var arm = SyntheticStudy.arm("arm\(number)", guided: number > 0 && !shape.isSolved)
       if shape.isSolved { arm.optimizer = .lbfgs }
+      // A single arm with random rates would be a search, whose columns are those of its best model.
+      if !shape.markEffects.isEmpty { arm.learningRate = .grid([1e-3]) }
       if shape.hasAdjustedArm, number == shape.skills.count - 1 {
         arm.mitigations = [MitigationSettings(.groupAdjustment)]
       }

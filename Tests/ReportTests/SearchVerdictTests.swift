@@ -65,6 +65,23 @@ struct SearchVerdictTests {
     #expect(advice["scans"] == "arm1" && study.report().title.hasPrefix("Use “arm1”, the best bet"))
   }
 
+  /// The higher rate has won, although a fold has failed, and only its models follow the marks.
+  @Test func `columns and folds of a search are those of its best configuration`() throws {
+    var study = PatientStudy(.init(skills: [2], foldCount: 5, trials: 10, markEffects: [4], failed: [9]))
+    study.study.experiments[0].arms[0].learningRate = .grid([0.1, 0.2])
+    for (index, trial) in study.study.trials().enumerated() {
+      study.records[index].trial = trial
+      guard index < 5, let count = study.records[index].result?.predictions.count else { continue }
+      study.records[index].result?.predictions = Array(repeating: 0, count: count)
+      study.records[index].result?.epochs[0].validationAccuracy = 0.5
+    }
+    let report = study.report()
+    let text = report.summary().joined(separator: "\n")
+    #expect(
+      text.contains(/predict malignant by \+[7-9]\d\.\d points/) && text.contains("with 4 of 5 models"), "\(text)")
+    #expect(report.caveats.contains { $0.hasPrefix("The best configuration has models for only 4 of 5 folds") })
+  }
+
   @Test func `ranking shows the tiny losses that break its ties`() throws {
     let html = try report(Self.range, Array(repeating: (1, 1), count: 4)).html()
     #expect(html.contains(">2e-06<") && html.contains(">4e-06<"))

@@ -87,9 +87,9 @@ import Testing
     #expect(board.best?.members[0].trial.learningRate == winner)
   }
 
-  @Test func `configuration that waits for folds does not lead`() throws {
-    let pending = Outcome.state(.pending)
-    let board = try leaderboard(of: [0.75, 0.75, 0.75, 0.75, 1.0, pending, pending, pending])
+  @Test(arguments: [TrialRecord.State.pending, .cancelled])
+  func `configuration that lacks most folds does not lead`(state: TrialRecord.State) throws {
+    let board = try leaderboard(of: [0.75, 0.75, 0.75, 0.75, 1.0, .state(state), .state(state), .state(state)])
     #expect(board.best?.value == 0.75 && board.finalValues == ["noise-a-00": 0.75])
   }
 

@@ -5,35 +5,44 @@ import Foundation
 package enum Spelling {
   /// The words for a missing value in a column, in lower case. A label can be `unknown`, and so has fewer of them.
   private static let missingValues = DatasetSettings.missingValues.union([
-    "?", "missing", "n.a.", "not available", "undefined", "unk", "unknown",
+    "?", "missing", "n.a", "n.a.", "not available", "not known", "undefined", "unk", "unknown",
   ])
 
   /// Further words for a missing patient. In other columns, `none` and `-` are values like `no`.
-  private static let missingPatients: Set = ["-", "--", "anonymized", "anonymous", "none"]
+  private static let missingPatients: Set = ["-", "--", "-1", ".", "anonymized", "anonymous", "nil", "none"]
 
   /// Returns a text that is equal for the spellings of one value, such as `Yes`, `yes` and `Y`, or `1` and `1.0`; `nil`
   /// if the value is missing.
   package static func ofValue(_ text: String) -> String? {
     let content = trimmed(text).lowercased()
     guard !missingValues.contains(content) else { return nil }
-    // Longer numbers are identifiers, whose digits would be lost.
-    if content.utf8.count <= 15, !content.contains("e"), let number = decimalNumber(content) { return "\(number)" }
-    return ["y": "yes", "n": "no"][content] ?? content.filter { $0 != " " && $0 != "_" }
+    // Separators count only between digits, as in the codes `1_12` and `11_2`.
+    let words = withoutZeros(content).split { $0 == " " || $0 == "_" }
+    let joined = words.reduce("") { text, word in
+      text + (text.last?.isNumber == true && word.first?.isNumber == true ? " " : "") + word
+    }
+    return ["y": "yes", "n": "no"][joined] ?? joined
   }
 
-  /// Returns a text that is equal for the spellings of a patient's name; `nil` if the name is missing.
-  ///
-  /// Case does not count. Neither do leading zeros and `.0` in a whole number that is the name or ends it, as in `007`,
-  /// `7.0` and `P07`. Names with several numbers, such as `1.01` and `1.1`, stay apart.
+  /// Returns a text that is equal for the spellings of a patient's name, such as `P7` and `p007`; `nil` if the name is
+  /// missing.
   package static func ofPatient(_ name: String) -> String? {
     let content = trimmed(name).lowercased()
-    guard !missingValues.contains(content), !missingPatients.contains(content) else { return nil }
-    let prefix = content.prefix { !$0.isNumber }
-    let digits = content[prefix.endIndex...].prefix(while: \.isNumber)
-    let rest = content[digits.endIndex...]
-    let isWhole = rest.isEmpty || (rest.first == "." && rest.dropFirst().allSatisfy { $0 == "0" })
-    guard let last = digits.last, isWhole else { return content }
-    return "\(prefix)\(digits.dropLast().drop { $0 == "0" })\(last)"
+    return missingValues.contains(content) || missingPatients.contains(content) ? nil : withoutZeros(content)
+  }
+
+  /// Removes `.0` after a whole number at the end of a text, and the zeros before it. Digits after a point stay, since
+  /// `2.1`, `2.10` and `2.01` may be different versions or codes.
+  private static func withoutZeros(_ text: String) -> String {
+    var rest = text[...]
+    if let point = text.lastIndex(of: "."), text[point...].dropFirst().allSatisfy({ $0 == "0" }),
+      text[..<point].last?.isNumber == true
+    {
+      rest = text[..<point]
+    }
+    let start = rest.lastIndex { !$0.isNumber }.map(rest.index(after:)) ?? rest.startIndex
+    guard let last = rest[start...].last, rest[..<start].last.map(".,".contains) != true else { return text }
+    return "\(rest[..<start])\(rest[start...].dropLast().drop { $0 == "0" })\(last)"
   }
 }
 

@@ -11,7 +11,7 @@ package struct ImageColumn: Codable, Sendable, Equatable {
     /// The field `group`, which is the dataset's group unless its settings name another column.
     case group
 
-    /// Many numbers or dates, divided at their median, or the numbers of files.
+    /// Measurements, many dates or the numbers of files. Many of them are divided at their median.
     case number
 
     /// Sex or age.

@@ -110,6 +110,11 @@ struct CompareCommand: ParsableCommand {
     if group == "arm", !table.columns.contains(group) {
       throw HeatsweepError("\(file): has no column `arm`; name the column that contains the groups with --group")
     }
+    // The rows of a round repeat one value, which would make any difference significant.
+    if value == Metric(.worstGroupAccuracy).name, Set(["trial_id", "fold"]).isSubset(of: table.columns) {
+      throw HeatsweepError(
+        "\(file): \(value) is pooled over the folds, whose rows are no separate results; compare the study's directory")
+    }
     let experiments = try compareExperiments(in: table)
     if json {
       try printJSON(experiments.flatMap(\.self))

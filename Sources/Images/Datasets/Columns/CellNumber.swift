@@ -9,11 +9,15 @@ struct CellNumber {
   /// The text that names the cell. A date loses its time.
   let text: String
 
+  /// Whether the cell is a date or a time.
+  var isTime = false
+
   /// Units that can be converted into each other, in lower case, with their sizes. `M` is a month in ages of DICOM.
   private static let unitFamilies: [[String: Double]] = [
     ["µm": 0.001, "um": 0.001, "mm": 1, "cm": 10, "m": 1000],
     ["d": 1, "days": 1, "w": 7, "weeks": 7, "m": 30.44, "months": 30.44, "y": 365.25, "years": 365.25],
     ["mg": 0.001, "g": 1, "kg": 1000],
+    ["ms": 0.001, "s": 1, "sec": 1, "min": 60, "h": 3600],
   ]
 
   private static let months = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"]
@@ -41,7 +45,10 @@ struct CellNumber {
     let counts = Dictionary(parsed.compactMap { $0.map { ($0.unit, 1) } }, uniquingKeysWith: +)
     let units = Set(counts.keys).subtracting([""])
     let usual = units.max { (counts[$0, default: 0], $0) < (counts[$1, default: 0], $1) } ?? ""
-    let sizes = unitFamilies.first { units.isSubset(of: $0.keys) } ?? [usual: 1]
+    // A whole number with another single letter, such as the ward `12B`, is a code.
+    let areCodes =
+      usual.count == 1 && usual.first?.isLetter == true && !cells.contains { $0.contains(where: ". ,".contains) }
+    let sizes = unitFamilies.first { units.isSubset(of: $0.keys) } ?? (areCodes ? [:] : [usual: 1])
     return zip(cells, parsed).map { cell, quantity in
       // A number without a unit has that of most others.
       guard let (number, unit) = quantity, let size = sizes[unit.isEmpty ? usual : unit] ?? (units.isEmpty ? 1 : nil)
@@ -59,7 +66,9 @@ struct CellNumber {
     return zip(texts, parts).map { text, parts in
       // If no date shows the order, slashes are those of American dates.
       let isMonthFirst = !areDaysFirst && (areMonthsFirst || text.contains("/"))
-      return dayNumber(of: parts, isMonthFirst: isMonthFirst).map { CellNumber(value: Double($0), text: text) }
+      return dayNumber(of: parts, isMonthFirst: isMonthFirst).map {
+        CellNumber(value: Double($0), text: text, isTime: true)
+      }
     }
   }
 
@@ -87,11 +96,16 @@ struct CellNumber {
     return String(cell[..<(cell[..<colon].lastIndex { !$0.isNumber } ?? cell.startIndex)])
   }
 
-  /// Reads a time of day such as `14:30` or `14:30:15`.
+  /// Reads a time of day such as `14:30`, `14:30:15` or `2:30 PM`.
   private static func time(_ cell: String) -> CellNumber? {
-    let parts = cell.split(separator: ":")
-    let numbers = parts.compactMap { decimalNumber(String($0)) }
-    guard (2...3).contains(parts.count), numbers.count == parts.count else { return nil }
-    return CellNumber(value: zip(numbers, [3600, 60, 1]).reduce(0) { $0 + $1.0 * $1.1 }, text: cell)
+    let clock = cell.prefix { $0.isNumber || ":.".contains($0) }
+    let half = cell[clock.endIndex...].lowercased().filter(\.isLetter)
+    let parts = clock.split(separator: ":")
+    var numbers = parts.compactMap { Double($0) }
+    guard (2...3).contains(parts.count), numbers.count == parts.count, ["", "am", "pm"].contains(half) else {
+      return nil
+    }
+    if !half.isEmpty { numbers[0] = numbers[0].truncatingRemainder(dividingBy: 12) + (half == "pm" ? 12 : 0) }
+    return CellNumber(value: zip(numbers, [3600, 60, 1]).reduce(0) { $0 + $1.0 * $1.1 }, text: cell, isTime: true)
   }
 }

@@ -10,7 +10,10 @@ struct ColumnTexts {
     let text: String
 
     /// The text without spaces around it; `nil` if it stands for a missing value.
-    let content: String?
+    var content: String?
+
+    /// A text that the spellings of one value have in common; `nil` like `content`.
+    var spelling: String?
 
     let images: [Int]
   }
@@ -29,7 +32,7 @@ struct ColumnTexts {
   private static let minPatientCount = 3
 
   /// The entries, the most frequent one first.
-  private let entries: [Entry]
+  private var entries: [Entry]
 
   private let classes: [Int]
   private let patients: [Int]
@@ -37,8 +40,9 @@ struct ColumnTexts {
   /// All arguments have an element per image.
   init(_ texts: [String], classes: [Int], patients: [Int]) {
     entries = Dictionary(grouping: texts.indices) { texts[$0] }.map { text, images in
-      let content = Spelling.ofValue(text) == nil ? nil : text.trimmingCharacters(in: .whitespaces)
-      return Entry(text: text, content: content, images: images)
+      let spelling = Spelling.ofValue(text)
+      let content = spelling == nil ? nil : text.trimmingCharacters(in: .whitespaces)
+      return Entry(text: text, content: content, spelling: spelling, images: images)
     }
     .sorted { (-$0.images.count, $0.images[0]) < (-$1.images.count, $1.images[0]) }
     self.classes = classes
@@ -69,23 +73,40 @@ struct ColumnTexts {
     let distinct = Set(numbers.map(\.number.value))
     // A few cells such as `>90` do not turn numbers into categories.
     let areNumbers = 10 * Self.imageCount(numbers.map(\.entry)) >= 9 * Self.imageCount(known)
-    guard areNumbers, distinct.count > 2, meaning != .code else { return (.category, categories()) }
+    guard areNumbers, !numbers.isEmpty, meaning != .code else { return (.category, categories()) }
+    let arePlain = numbers.allSatisfy { decimalNumber($0.number.text) != nil }
     // Numbers that each belong to one class are codes of diagnoses.
     let areDiagnoses =
       known.count <= Self.maxCategoryCount
       && known.allSatisfy { entry in Set(entry.images.map { classes[$0] }).count == 1 }
-    if distinct.count <= Self.maxCodeCount || areDiagnoses, let categories = categories() {
-      return (meaning == .counter ? .number : .category, categories)
+    if distinct.count <= Self.maxCodeCount || areDiagnoses {
+      let categories = (arePlain ? self : respelled(as: numbers)).categories()
+      guard distinct.count > 2 else { return (.category, categories) }
+      // Fractions and units show a measurement, however few its values are.
+      let areCodes = arePlain ? distinct.allSatisfy { $0 == $0.rounded() } : numbers[0].number.isTime
+      if let categories { return (areCodes && meaning != .counter ? .category : .number, categories) }
     }
-    let arePlain = numbers.allSatisfy { decimalNumber($0.number.text) != nil }
     let countsRows = meaning == .counter || (meaning != .demographic && arePlain && areSerialNumbers(distinct))
     return (.number, countsRows ? nil : halves(numbers))
+  }
+
+  /// Returns the texts with one spelling per number, as for `5 mm` and `0.5 cm`, or for all times of one day.
+  private func respelled(as numbers: [(entry: Entry, number: CellNumber)]) -> ColumnTexts {
+    let numberByText = Dictionary(uniqueKeysWithValues: numbers.map { ($0.entry.text, $0.number) })
+    var texts = self
+    for (index, entry) in entries.enumerated() {
+      guard let number = numberByText[entry.text] else { continue }
+      texts.entries[index].content = number.text
+      // The conversion of units may change the last digits.
+      texts.entries[index].spelling = String(format: "%.12g", number.value)
+    }
+    return texts
   }
 
   /// Returns the frequent texts, however they are spelled; `nil` unless most images that have a text have one of these.
   func categories() -> ColumnValues? {
     let known = known
-    guard known.count <= Self.maxTextCount else { return nil }
+    guard Set(known.map(\.spelling)).count <= Self.maxTextCount else { return nil }
     let all = spellings
     let frequent = all.indices.filter { index in
       Set(all[index].flatMap(\.images).map { patients[$0] }).count >= Self.minPatientCount
@@ -98,7 +119,7 @@ struct ColumnTexts {
 
   /// The spellings of each category. The most frequent category comes first, and so does its most frequent spelling.
   private var spellings: [[Entry]] {
-    Dictionary(grouping: known) { Spelling.ofValue($0.text) }.values
+    Dictionary(grouping: known, by: \.spelling).values
       .sorted { (-Self.imageCount($0), $0[0].images[0]) < (-Self.imageCount($1), $1[0].images[0]) }
   }
 

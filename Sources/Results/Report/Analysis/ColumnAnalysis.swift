@@ -91,7 +91,10 @@ struct ColumnAnalysis: Sendable {
       trained.count <= maxArmCount || tested.contains(arm.name) || arm.settings.adjustsForGroups
     }
     let ordered = shown.filter { $0.name == tested[0] } + shown.filter { $0.name != tested[0] }
-    let arms = ordered.map { (arm: $0, pooled: PooledPredictions($0.included, in: $0.testSets)) }
+    // The settings that a search has rejected would dilute what its model does.
+    let arms = ordered.map { arm in
+      (arm: arm, pooled: PooledPredictions((experiment.bestConfiguration(of: arm) ?? arm).included, in: arm.testSets))
+    }
     let testedCount = columns.count { $0.isNamed && $0.variesWithinClass }
     return columns.compactMap { column in
       ColumnAnalysis(column, in: experiment, arms: arms, testedArms: tested, testedColumnCount: testedCount)

@@ -150,12 +150,20 @@ struct CellTable {
   private var caption: String {
     let folds = analysis.experiment.source.foldCount == nil ? "" : ", pooled over the folds"
     let selection = " These are the \(cells.count) of \(analysis.cells.count) rows with the lowest accuracy."
+    let experiment = analysis.experiment
+    let isSearch = analysis.arms.contains { experiment.bestConfiguration(of: $0) != nil }
+    let hasOtherFolds = Set(analysis.arms.map { Set($0.included.map(\.trial.fold)) }).count > 1
     let hasSmallCells = cells.contains { $0.patientCount < PooledPredictions.minPatientsPerCell }
     let small =
       " Rows of fewer than \(PooledPredictions.minPatientsPerCell) patients are mostly noise, and no worst group."
     // The verdict above the table may be about an external test set.
-    return "The study’s own test images that are classified correctly, by class and \(analysis.quotedName)\(folds)."
-      + (cells.count < analysis.cells.count ? selection : "") + (hasSmallCells ? small : "")
+    let sentences = [
+      "The study’s own test images that are classified correctly, by class and \(analysis.quotedName)\(folds).",
+      isSearch ? " Each arm has the models of its best configuration." : "",
+      hasOtherFolds ? " An arm that lacks the model of a fold was not tested on that fold’s images." : "",
+      cells.count < analysis.cells.count ? selection : "", hasSmallCells ? small : "",
+    ]
+    return sentences.joined()
   }
 
   /// The titles and the rows.

@@ -18,7 +18,7 @@ enum NextStep {
   case predictAdjusted(column: String, experiment: String?, arm: String)
 
   /// The training of such an arm.
-  case adjust(column: String)
+  case adjust(column: String, isGroup: Bool)
 
   /// Creates the step for readers who know that a column is a shortcut; `nil` if there is no such column.
   /// - Parameter columns: those of one experiment.
@@ -31,7 +31,7 @@ enum NextStep {
       !followed.experiment.arms.contains(where: \.settings.adjustsForGroups),
       followed.experiment.source.customDataset?.settings.counterexampleFolder == nil
     {
-      self = .adjust(column: followed.column.name)
+      self = .adjust(column: followed.column.name, isGroup: followed.experiment.screening.group == followed.column.name)
     } else {
       return nil
     }
@@ -84,11 +84,10 @@ enum NextStep {
     case .predict(let experiment, let arm): return ("classify new images", predictCommand(experiment, arm))
     case .predictAdjusted(let column, let experiment, let arm):
       return ("if “\(column)” is no true sign of the class, use the adjusted model", predictCommand(experiment, arm))
-    case .adjust(let column):
-      let purpose = """
-        if “\(column)” is no true sign of the class, set `group: \(YAMLText.scalar(column))` in `data`, and add an arm \
-        with `mitigation: group_adjustment`
-        """
+    case .adjust(let column, let isGroup):
+      let setting = isGroup ? "" : "set `group: \(YAMLText.scalar(column))` in `data`, and "
+      let purpose =
+        "if “\(column)” is no true sign of the class, \(setting)add an arm with `mitigation: group_adjustment`"
       return (purpose, "heatsweep run \(studyFile) --output \(directory)")
     case .checkImages:
       return ("look at the images and labels as the models see them", "heatsweep check \(studyFile)")

@@ -45,7 +45,10 @@ extension StudyReport {
     let lists: [[Remark]] = [
       list(
         .caveat,
-        [stampCaveat, maskCaveat, chanceCaveat, adviceCaveat, omissionCaveat, harmCaveat, untestedModelCaveat]),
+        [
+          stampCaveat, maskCaveat, chanceCaveat, foldCaveat, adviceCaveat, omissionCaveat, harmCaveat,
+          untestedModelCaveat,
+        ]),
       list(.caveat, [hostCaveat, exploratoryCaveat, neglectedClassCaveat, externalLossCaveat, unknownPatientCaveat]),
       dataWarnings.flatMap(remarks),
       list(verdict?.experiment.settings.evaluation.skipsRobustness == true ? .note : .caveat, [shortcutCaveat]),
@@ -91,6 +94,19 @@ extension StudyReport {
         \(measure.phrase(in: verdict.experiment.source)) is \(NumberText.percent(estimate.value)). \(Verdict.usualCauses)
         """
     }
+  }
+
+  /// Folds differ in their difficulty, so that the test result of only some of them may be far off.
+  private var foldCaveat: String? {
+    guard let verdict, case .bestConfiguration = verdict.answer, !isVerdictExternal,
+      let foldCount = verdict.experiment.source.foldCount
+    else { return nil }
+    let count = Set(verdict.experiment.members(of: verdict.reference).map(\.trial.fold)).count
+    guard count < foldCount else { return nil }
+    return """
+      The best configuration has models for only \(count) of \(foldCount) folds. Its test result leaves out the patients \
+      of the others, who may be harder.
+      """
   }
 
   /// The advice is fixed without external test sets, which may then speak against it.

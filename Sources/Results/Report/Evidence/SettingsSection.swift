@@ -44,6 +44,7 @@ private struct SweepAnalysis {
     let validationValue: Double?
 
     var included: [TrialRecord] { records.filter(\.isIncluded) }
+    var modelCountText: String { "\(included.count) of \(records.count)" }
 
     /// Returns the mean of a value over the included models; `nil` if none has a value.
     func mean(_ value: (TrialRecord) -> Double?) -> Double? {
@@ -109,7 +110,7 @@ private struct SweepAnalysis {
       let group = Group(
         name: leaderboard.name(of: configuration), records: configuration.trials.filter(\.hasKnownOutcome),
         validationValue: configuration.value)
-      let results = meanCells(group) + [RichText(configuration.lossText)]
+      let results = [RichText(configuration.modelCountText)] + meanCells(group) + [RichText(configuration.lossText)]
       return [RichText(group.name)] + values.map { RichText($0?.shortText ?? "–") } + results
     }
     let settings = leaderboard.settings.map { Table.Column.text($0.name, isHiddenOnPhones: true) }
@@ -130,7 +131,7 @@ private struct SweepAnalysis {
       columns: [.text("setting and value")] + meanColumns,
       rows: bySetting.flatMap { field, groups in
         groups.indices.map { index in
-          [RichText("\(field): \(groups[index].name)")]
+          [RichText("\(field): \(groups[index].name)"), RichText(groups[index].modelCountText)]
             + meanCells(groups[index], reference: index > 0 ? groups[0] : nil)
         }
       })
@@ -174,11 +175,10 @@ private struct SweepAnalysis {
   /// - Parameter reference: adds the differences from this group, in percentage points.
   private func meanCells(_ group: Group, reference: Group? = nil) -> [RichText] {
     let values: [(Group) -> Double?] = [\.validationValue] + testMetrics.map { metric in { $0.mean(metric.value) } }
-    let means = values.map { value -> RichText in
+    return values.map { value -> RichText in
       let mean = value(group)
       guard let mean, let base = reference.flatMap(value) else { return RichText(NumberText.percent(mean)) }
       return RichText(NumberText.percent(mean)).noting("(\(NumberText.signed(100 * (mean - base), 1)))")
     }
-    return [RichText("\(group.included.count) of \(group.records.count)")] + means
   }
 }

@@ -12,12 +12,9 @@ extension Leaderboard {
   package var bestSentence: String? {
     guard let best else { return nil }
     let scope = (hasOtherExperiments ? " of \(experiment.name)" : "") + (isFinal ? "" : " so far")
+    let models = best.modelCountText
     let mean =
-      if best.missingCount > 0 {
-        ", counting \(best.missingCount) of \(best.missingCount + best.members.count) models that are excluded or failed"
-      } else {
-        best.members.count > 1 ? ", mean of \(best.members.count) models" : ""
-      }
+      models == "1" ? "" : models == "\(best.members.count)" ? ", mean of \(models) models" : ", with \(models) models"
     let result = "\(ranking.metric.title) (\(NumberText.percent(best.value))\(mean))"
     return "Best configuration\(scope) by \(result): \(description(of: best))."
   }
@@ -63,11 +60,12 @@ extension Leaderboard {
 }
 
 extension Configuration {
-  /// The number of trials that count against the configuration, since they are excluded, have diverged or have failed.
-  var missingCount: Int { trials.count { $0.hasKnownOutcome && !$0.isIncluded } }
-
-  /// The number of included models, such as `5` or `3 of 5`.
-  var modelCountText: String { "\(members.count)" + (missingCount > 0 ? " of \(members.count + missingCount)" : "") }
+  /// The number of included models, such as `5`, or `3 of 5` if some are lost or if folds have none.
+  var modelCountText: String {
+    let lostCount = trials.count { $0.hasKnownOutcome && !$0.isIncluded }
+    let missingCount = lostCount + (trials[0].trial.experiment.source.foldCount ?? 1) - foldCount
+    return "\(members.count)" + (missingCount > 0 ? " of \(members.count + missingCount)" : "")
+  }
 
   /// The validation loss with four significant digits, since it decides between the best models, whose losses are tiny.
   var lossText: String { loss.map { String(format: "%.4g", $0) } ?? "–" }

@@ -10,8 +10,8 @@ package struct Configuration: Sendable {
   /// The mean of the validation metric, 0...1.
   package let value: Double
 
-  /// The number of folds on which a trial has ended.
-  let endedFoldCount: Int
+  /// The number of folds on which a trial counts; 1 without a cross-validation.
+  package let foldCount: Int
 
   /// What distinguishes a configuration from the others.
   private enum Key: Hashable {
@@ -35,8 +35,7 @@ package struct Configuration: Sendable {
       guard let mean = values.sorted(by: { $0.key < $1.key }).map({ $1 + difficulties[$0, default: 0] }).mean else {
         return nil
       }
-      let endedFolds = Set(trials.filter { $0.state != .pending }.map(\.trial.fold))
-      return Configuration(trials: trials, value: min(max(mean, 0), 1), endedFoldCount: endedFolds.count)
+      return Configuration(trials: trials, value: min(max(mean, 0), 1), foldCount: values.count)
     }
   }
 
@@ -73,6 +72,12 @@ package struct Configuration: Sendable {
   }
 
   package var arm: Arm { trials[0].trial.arm }
+
+  /// Whether the value can stand for all folds: a trial has ended on each, and most of them count.
+  var isRepresentative: Bool {
+    let count = trials[0].trial.experiment.source.foldCount ?? 1
+    return 2 * foldCount > count && Set(trials.filter { $0.state != .pending }.map(\.trial.fold)).count == count
+  }
 
   /// The included models, whose mean is the model of the configuration. Identical models count once.
   package var members: [TrialRecord] {

@@ -34,10 +34,9 @@ package struct Leaderboard: Sendable {
   /// a cross-validation differ by their folds.
   package var plotsConfigurations: Bool { experiment.isSearch && experiment.source.foldCount != nil }
 
-  /// The values of those configurations that are trained on all folds, by the ID of their first model.
+  /// The values of the configurations that can stand for all folds, by the ID of their first model.
   package var finalValues: [String: Double] {
-    let foldCount = ranking.configurations.first?.endedFoldCount
-    let finished = ranking.configurations.filter { $0.endedFoldCount == foldCount }
+    let finished = ranking.configurations.filter(\.isRepresentative)
     return Dictionary(uniqueKeysWithValues: finished.map { ($0.members[0].trial.id, $0.value) })
   }
 

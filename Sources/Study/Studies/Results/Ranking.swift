@@ -6,7 +6,8 @@ package struct Ranking: Sendable {
   package let metric: SelectionMetric
 
   /// The configurations that have an included model. The best comes first. Of equally good ones, the earlier one does.
-  /// Those that are not yet trained on all folds come last, since their values are less certain.
+  /// Those that still wait for folds, or have lost most of them, come last, since
+  /// their values are less certain.
   package let configurations: [Configuration]
 
   /// - Parameter records: the trials of the experiment in any state, ordered by number, and any others.
@@ -15,7 +16,7 @@ package struct Ranking: Sendable {
     metric = SelectionMetric(for: own.filter { $0.state == .done })
     configurations = Configuration.all(of: own, in: experiment, by: metric.value)
       .filter { $0.trials.contains(where: \.isIncluded) }
-      .map { (configuration: $0, key: (-$0.endedFoldCount, -$0.value, $0.loss ?? .infinity)) }
+      .map { (configuration: $0, key: ($0.isRepresentative ? .min : -$0.foldCount, -$0.value, $0.loss ?? .infinity)) }
       .sorted { $0.key < $1.key }.map(\.configuration)
   }
 

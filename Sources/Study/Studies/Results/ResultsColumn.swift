@@ -94,6 +94,7 @@ extension ResultsColumn {
   ]
 
   private static let settings = [
+    ResultsColumn("fold") { $0.trial.fold.map { "\($0)" } },
     ResultsColumn("learning_rate", number: { $0.trial.arm.isSolved ? nil : $0.trial.learningRate }),
     ResultsColumn("mitigation_weight", number: { $0.trial.arm.mitigationWeight }),
     ResultsColumn("seed") { "\($0.trial.seed)" },

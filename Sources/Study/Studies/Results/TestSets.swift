@@ -330,12 +330,12 @@ extension TrialResult {
   }
 }
 
-/// Numbers the patients of several external test sets. Those with the same image, or with the same name and class, get
-/// the same number.
+/// Numbers the patients of several external test sets. Those with the same image or the same name get the same
+/// number.
 private struct PatientNumbering {
   private enum Key: Hashable {
     case image(UInt64)
-    case name(String, trueClass: Int)
+    case name(String)
   }
 
   private var known: [Key: Int] = [:]
@@ -351,7 +351,7 @@ private struct PatientNumbering {
     for (_, members) in Dictionary(grouping: images, by: { own[$0] }).sorted(by: { $0.key < $1.key }) {
       var keys = members.map { set.fingerprints[$0] }.filter { $0 != 0 }.map(Key.image)
       if !set.images.patientNames.isEmpty, let name = Spelling.ofPatient(set.images.patientNames[members[0]]) {
-        keys.append(.name(name, trueClass: set.trueClasses[members[0]]))
+        keys.append(.name(name))
       }
       // Within a set, patients stay apart.
       let number = keys.compactMap { known[$0] }.first { !used.contains($0) } ?? count
