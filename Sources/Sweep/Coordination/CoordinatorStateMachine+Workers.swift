@@ -105,11 +105,13 @@ extension CoordinatorStateMachine {
     if let trialNumber = workers[identity]?.trialNumber { actions.fileTasks.append(makeTask(trialNumber)) }
   }
 
-  /// Returns whether the worker of a lease may be training another trial. After a restart, a delayed message may claim
-  /// that the worker is idle, so that it is assigned a second trial.
+  /// Returns whether the worker of a lease may be training another trial, since it has not confirmed this one.
   func ownerMayRunOtherTrial(than lease: Lease) -> Bool {
-    // It is still unknown which worker is running some other trial from before the restart.
-    lease.lastProgress == nil && trials.contains { $0.state == .leased && $0.leases.isEmpty }
+    guard lease.lastProgress == nil else { return false }
+    // An assignment that was withdrawn may still have reached the worker first.
+    let hasEarlierAssignment = workers[lease.owner]?.formerAttempts.isEmpty == false
+    // After a restart, a delayed message may claim that a worker is idle while it runs a trial without a known worker.
+    return hasEarlierAssignment || trials.contains { $0.state == .leased && $0.leases.isEmpty }
   }
 
   /// - Parameter mayReturn: whether the worker may still be training, so that the tokens of its attempts stay valid.

@@ -25,6 +25,9 @@ package enum HistoryEvent: Sendable, Equatable {
   /// The coordinator received a message from a worker.
   case messageReceived(WorkerProcess)
 
+  /// The network lost a message from or to a worker.
+  case messageLost(WorkerProcess)
+
   // Changes stored by the coordinator.
   case leased(TrialAttempt, WorkerProcess)
 
@@ -143,6 +146,7 @@ extension HistoryEvent {
     case .coordinatorKilled: ("coordinator", "killed")
     case .coordinatorResumed: ("coordinator", "resumed")
     case .messageReceived(let worker): ("coordinator", "received a message from \(worker)")
+    case .messageLost(let worker): ("network", "lost a message from or to \(worker)")
     case .leased(let attempt, let worker): ("coordinator", "stored: \(attempt.text) leased to \(worker)")
     case .verifying(let attempt, let worker):
       ("coordinator", "stored: \(attempt.text) leased to \(worker), to verify it")

@@ -70,25 +70,18 @@ package struct HistoryChecker {
   private let hosts: Int
   private let timing: Timing
   private let timeLimits: TimeLimits
-  private let faultsEnd: Duration
 
-  /// - Parameters:
-  ///   - hosts: the number of hosts; workers are assigned to them in turn.
-  ///   - faultsEnd: the time from which no message is lost.
-  package init(
-    trials: [SimulatedTrial], hosts: Int = 1, timing: Timing, timeLimits: TimeLimits = TimeLimits(),
-    faultsEnd: Duration = .zero
-  ) {
+  /// - Parameter hosts: the number of hosts; workers are assigned to them in turn.
+  package init(trials: [SimulatedTrial], hosts: Int = 1, timing: Timing, timeLimits: TimeLimits = TimeLimits()) {
     self.trials = trials
     self.hosts = hosts
     self.timing = timing
     self.timeLimits = timeLimits
-    self.faultsEnd = faultsEnd
   }
 
   package func violations(in history: History) -> [HistoryViolation] {
     [
-      check(history, EveryTrialEndsOnce(trials, timing, faultsEnd: faultsEnd)), check(history, NoResultIsLost()),
+      check(history, EveryTrialEndsOnce(trials, timing)), check(history, NoResultIsLost()),
       check(history, LeasesAreExclusive(timing)), check(history, LeasesExpire(timing)),
       check(history, NoFileIsLost(trials)),
       check(history, WeightsMatchResult(trials)), check(history, FailuresHaveCauses(timing, hosts: hosts)),

@@ -214,6 +214,7 @@ extension SimulatedCluster {
     let message = usesCodec ? try MessageCodec.decodeCoordinatorMessage(MessageCodec.encode(message)) : message
     let delays = network.deliveryDelays(
       slot: process.slot, toCoordinator: false, payload: message.payloadSize, at: now, using: &random)
+    if delays.isEmpty { record(.messageLost(process)) }
     for delay in delays {
       schedule.add(.toWorker(message, process), at: now + delay)
     }

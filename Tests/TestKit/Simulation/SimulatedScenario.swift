@@ -109,7 +109,7 @@ package struct SimulatedScenario: Sendable, CustomStringConvertible {
   /// The invariants that a history of this scenario violates.
   package func violations(in history: History) -> [HistoryViolation] {
     let checker = HistoryChecker(
-      trials: trials, hosts: hosts, timing: timing, timeLimits: timeLimits, faultsEnd: .seconds(faults.faultsEnd))
+      trials: trials, hosts: hosts, timing: timing, timeLimits: timeLimits)
     return checker.violations(in: history)
   }
 }

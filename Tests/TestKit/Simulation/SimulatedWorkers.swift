@@ -221,6 +221,7 @@ extension SimulatedCluster {
     let message = usesCodec ? try MessageCodec.decodeWorkerMessage(MessageCodec.encode(message)) : message
     let delays = network.deliveryDelays(
       slot: slot, toCoordinator: true, payload: message.payloadSize, at: now, using: &random)
+    if delays.isEmpty { record(.messageLost(workers[slot].process)) }
     for delay in delays {
       schedule.add(.toCoordinator(message, workers[slot].identity), at: now + delay)
     }

@@ -16,22 +16,24 @@ struct EveryTrialEndsOnce: HistoryInvariant {
   private var losses = WorkerLosses()
   private var hasEnded = false
   private let timing: Timing
-  private let faultsEnd: Duration
 
-  /// The times of the leases whose training has not started.
-  private var preparing: [TrialAttempt: Duration] = [:]
+  /// The leases whose training has not started.
+  private var preparing: [TrialAttempt: (time: Duration, worker: WorkerProcess)] = [:]
 
-  init(_ trials: [SimulatedTrial], _ timing: Timing, faultsEnd: Duration) {
+  /// When a message from or to each worker was last lost.
+  private var lastLostMessage: [WorkerProcess: Duration] = [:]
+
+  init(_ trials: [SimulatedTrial], _ timing: Timing) {
     self.trials = trials
     self.timing = timing
-    self.faultsEnd = faultsEnd
   }
 
   mutating func observe(_ event: HistoryEvent, at time: Duration) {
     switch event {
-    case .leased(let attempt, _):
+    case .leased(let attempt, let worker):
       checkUnfinished(attempt.trialNumber, "assigned")
-      preparing[attempt] = time
+      preparing[attempt] = (time, worker)
+    case .messageLost(let worker): lastLostMessage[worker] = time
     case .trainingStarted(let attempt, _, _): preparing[attempt] = nil
     case .requeued(let trial): checkUnfinished(trial, "requeued")
     case .restarted(let trial): digests[trial] = nil
@@ -41,9 +43,7 @@ struct EveryTrialEndsOnce: HistoryInvariant {
     case .failed(let attempt, _, let isFinal):
       checkUnfinished(attempt.trialNumber, "counted as failed")
       if isFinal { failed.insert(attempt.trialNumber) }
-      // Simulations shorten the timeout so much that a worker can lose all answers within it.
-      let wasCutOff = time < faultsEnd && time - preparing[attempt, default: time] >= timing.stallTimeout
-      if wasCutOff || losses.counts[attempt.trialNumber, default: 0] >= timing.maxWorkerLosses {
+      if wasCutOff(attempt, at: time) || losses.counts[attempt.trialNumber, default: 0] >= timing.maxWorkerLosses {
         unlucky.insert(attempt.trialNumber)
       }
     case .accepted(let attempt, let digest):
@@ -60,6 +60,13 @@ struct EveryTrialEndsOnce: HistoryInvariant {
     default: break
     }
     losses.apply(event, at: time)
+  }
+
+  /// Whether an attempt has stalled before its training because a message was lost. Simulations shorten the timeout so
+  /// much that a worker can lose all answers within it.
+  private func wasCutOff(_ attempt: TrialAttempt, at time: Duration) -> Bool {
+    guard let lease = preparing[attempt], let loss = lastLostMessage[lease.worker] else { return false }
+    return time - lease.time >= timing.stallTimeout && time - loss <= timing.stallTimeout
   }
 
   mutating func finish(at time: Duration) {
@@ -310,7 +317,6 @@ struct FailuresHaveCauses: HistoryInvariant {
     var failedHosts: Set<Int> = []
 
     var hasFailedForGood = false
-    var isCancelled = false
   }
 
   private(set) var violations: [String] = []
@@ -338,7 +344,6 @@ struct FailuresHaveCauses: HistoryInvariant {
       trials[attempt.trialNumber, default: Trial()].crashedProcesses[attempt.number] = worker
     case .failed(let attempt, let failures, let isFinal):
       recordFailure(attempt, failures, isFinal, time)
-    case .cancelled(let trial, _): trials[trial, default: Trial()].isCancelled = true
     case .resultStored(_, _, let worker): successfulHosts.insert(worker.slot % hosts)
     default: break
     }
@@ -364,11 +369,9 @@ struct FailuresHaveCauses: HistoryInvariant {
     // A crash may be reported after the trial was reassigned, even to the crashed process.
     let owner = trial.leases[attempt.number]?.worker
     let hasCrashed = trial.crashedProcesses.contains { $0.key == attempt.number || $0.value == owner }
-    // A worker may start a cancelled trial after a delayed message, and its exit does not say which trial has crashed.
-    let isMistaken = trials.values.contains { $0.isCancelled && $0.crashedProcesses.contains { $0.value == owner } }
     let hasStalled = trial.leases[attempt.number].map { time - $0.time >= timing.stallTimeout } ?? false
     let hasEndedWorkers = losses.counts[attempt.trialNumber, default: 0] >= timing.maxWorkerLosses
-    if !trial.failedAttempts.contains(attempt.number), !hasCrashed, !isMistaken, !hasStalled, !hasEndedWorkers {
+    if !trial.failedAttempts.contains(attempt.number), !hasCrashed, !hasStalled, !hasEndedWorkers {
       violations.append("\(attempt.text) was counted as failed without a cause")
     }
     if let owner { trial.failedHosts.insert(owner.slot % hosts) }
