@@ -152,7 +152,7 @@ let support = group(
   "Support",
   [
     .target(name: "Files", dependencies: ["CSodium"]),
-    .target(name: "Documents", dependencies: ["CYAML"]),
+    .target(name: "Documents", dependencies: ["CExtendedAttributes", "CYAML"]),
     .target(name: "Downloads", dependencies: ["CCurl"]),
     .target(name: "Processes", dependencies: ["Files"]),
     .target(name: "Parallelism"),
@@ -167,6 +167,7 @@ let system = group(
   "System",
   [
     .systemLibrary(name: "CProcessor"),
+    .systemLibrary(name: "CExtendedAttributes"),
     .systemLibrary(name: "COneDNN", providers: [.apt(["libdnnl-dev"])]),
     .systemLibrary(name: "CZeroMQ", providers: [.apt(["libzmq3-dev"])]),
     .systemLibrary(name: "CSQLite", providers: [.apt(["libsqlite3-dev"])]),

@@ -151,7 +151,7 @@ import Testing
   /// Includes the fields that are commented out in the example.
   @Test func `the documented example is valid`() throws {
     let example = repositoryRoot.appending(path: "cluster/hosts.yaml")
-    #expect(try HostFile.load(path: example.standardizedFileURL.path).count == 6)
+    #expect(try HostFile(path: example.standardizedFileURL.path).hosts.count == 6)
     var text = try String(contentsOf: example, encoding: .utf8)
     // This key exists only on the author's machine.
     text.replace(/# identity:.*/, with: "")

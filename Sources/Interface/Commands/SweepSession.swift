@@ -284,7 +284,7 @@ struct SweepSession {
     // It may have been edited during the study.
     var current = hostFile
     do {
-      current = try HostFile(path: hostFile.path)
+      try current.reload()
     } catch {
       Logger.console.warning("\(error); testing on the hosts that the study began with")
     }

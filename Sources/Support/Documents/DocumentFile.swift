@@ -5,7 +5,27 @@ package enum DocumentFile {
   /// - Parameter expected: the kind of file in errors, such as `a study file`.
   /// - Throws: `DocumentError` for a file that is missing, too large, not a regular file, or not UTF-8.
   package static func text(path: String, expected: String, maxBytes: Int) throws -> String {
-    let data = try data(path: path, expected: expected, maxBytes: maxBytes)
+    try text(of: data(path: path, expected: expected, maxBytes: maxBytes), path: path)
+  }
+
+  /// Reads a file that the user has not just named, and that nobody else may therefore have changed.
+  /// - Parameter known: contents that count whoever has written them; `nil` if there are none.
+  /// - Throws: `DocumentError` as `text` does, and if other contents may be from another user.
+  package static func ownText(path: String, expected: String, maxBytes: Int, known: String?) throws -> String {
+    let (data, otherWriters) = try read(path: path, expected: expected, maxBytes: maxBytes)
+    if let otherWriters, data != known.map({ Data($0.utf8) }) {
+      let change = known == nil ? "" : "has changed, but "
+      throw DocumentError(file: path, "\(change)\(otherWriters); \(otherWriters.fix)")
+    }
+    return try text(of: data, path: path)
+  }
+
+  /// Returns the bytes of a document in any encoding.
+  package static func data(path: String, expected: String, maxBytes: Int) throws -> Data {
+    try read(path: path, expected: expected, maxBytes: maxBytes).data
+  }
+
+  private static func text(of data: Data, path: String) throws -> String {
     guard let text = String(validating: data, as: UTF8.self) else {
       let lines = data.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
       let line = lines.firstIndex { String(validating: $0, as: UTF8.self) == nil }.map { $0 + 1 }
@@ -14,30 +34,32 @@ package enum DocumentFile {
     return text
   }
 
-  /// Returns the bytes of a document in any encoding.
-  package static func data(path: String, expected: String, maxBytes: Int) throws -> Data {
+  private static func read(
+    path: String, expected: String, maxBytes: Int
+  ) throws -> (data: Data, otherWriters: OtherWriters?) {
+    func error(found: String) -> DocumentError {
+      DocumentError(file: path, "expected \(expected), found \(found)")
+    }
     let resolved = URL(fileURLWithPath: path).resolvingSymlinksInPath().path
-    let attributes: [FileAttributeKey: Any]
-    do {
-      attributes = try FileManager.default.attributesOfItem(atPath: resolved)
-    } catch {
-      throw DocumentError(
-        file: path, "expected \(expected), found \(readErrorDescription(error))\(fileSuggestion(for: resolved))")
+    // Opening a named pipe would wait for a writer.
+    let descriptor = open(resolved, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY)
+    guard descriptor >= 0 else {
+      let code = errno
+      throw error(found: description(ofError: code) + (code == ENOENT ? fileSuggestion(for: resolved) : ""))
     }
+    let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+    var status = stat()
+    fstat(descriptor, &status)
     // Reading a device or a pipe might never end.
-    guard attributes[.type] as? FileAttributeType == .typeRegular else {
-      let isDirectory = attributes[.type] as? FileAttributeType == .typeDirectory
-      let found = isDirectory ? "a directory" : "something that is not a regular file"
-      throw DocumentError(file: path, "expected \(expected), found \(found)")
+    guard status.st_mode & S_IFMT == S_IFREG else {
+      throw error(found: status.st_mode & S_IFMT == S_IFDIR ? "a directory" : "something that is not a regular file")
     }
-    guard let size = attributes[.size] as? NSNumber, size.intValue <= maxBytes else {
+    guard status.st_size <= maxBytes else {
       throw DocumentError(file: path, "expected at most \(maxBytes) bytes, found a larger file")
     }
-    do {
-      return try Data(contentsOf: URL(fileURLWithPath: resolved))
-    } catch {
-      throw DocumentError(file: path, "expected \(expected), found \(readErrorDescription(error))")
-    }
+    let otherWriters = OtherWriters(descriptor: descriptor, status: status)
+    guard let data = try? file.readToEnd() ?? Data() else { throw error(found: "a file that cannot be read") }
+    return (data, otherWriters)
   }
 
   /// `; did you mean ...?` with a file that has a similar name or another extension; empty if there is none.
@@ -56,11 +78,11 @@ package enum DocumentFile {
     return "; did you mean `\(similar)`?"
   }
 
-  private static func readErrorDescription(_ error: any Error) -> String {
-    switch (error as? CocoaError)?.code {
-    case .fileNoSuchFile?, .fileReadNoSuchFile?: return "no such file"
-    case .fileReadNoPermission?: return "no permission to read it"
-    case let code: return "a file that cannot be read (error \(code?.rawValue ?? 0))"
+  private static func description(ofError code: Int32) -> String {
+    switch code {
+    case ENOENT: "no such file"
+    case EACCES: "no permission to read it"
+    default: "a file that cannot be read (\(String(cString: strerror(code))))"
     }
   }
 }

@@ -25,7 +25,7 @@ struct Launch {
 
   /// The launch that a command line describes.
   init(_ options: LaunchOptions) throws {
-    try self.init(options, LaunchSettings(options))
+    try self.init(options, LaunchSettings(options), formerHosts: nil)
   }
 
   /// The last launch of an output directory, as a command line changes it.
@@ -54,21 +54,23 @@ struct Launch {
       Logger.console.notice("\(problem); they are not used")
       kept = kept.filter(\.isHarmless)
     }
-    if let index = kept.options.firstIndex(where: { $0.name == .hosts }) {
-      kept.options[index].values = try kept.options[index].values.map(stored.hostFilePath)
-    }
     let settings = LaunchSettings(options: kept.options + new.options)
     var options = try settings.parsed()
     options.unattended.detach = given.unattended.detach
-    try self.init(options, settings)
+    try self.init(options, settings, formerHosts: kept.contains(.hosts) ? stored.hostFileText : nil)
     hookDirectory = kept[.onFinish]?.directory
   }
 
-  private init(_ options: LaunchOptions, _ settings: LaunchSettings) throws {
+  /// - Parameter formerHosts: the contents that the host file had at the last launch; `nil` if the user has named it now.
+  private init(_ options: LaunchOptions, _ settings: LaunchSettings, formerHosts: String?) throws {
     try options.requireConsistent()
     self.options = options
     self.settings = settings
-    hostFile = try options.hosts.hostFile()
+    if let path = options.hosts.path, let formerHosts {
+      hostFile = try HostFile(path: path, formerText: formerHosts) { Logger.console.warning("\($0)") }
+    } else {
+      hostFile = try options.hosts.hostFile()
+    }
     advertisedAddresses = try options.addresses.addresses()
     guard options.hasExternalWorkers else {
       endpoint = try options.hosts.endpoint()
@@ -93,7 +95,7 @@ struct Launch {
 
   /// Stores the launch in an output directory, which must be locked and contain the study.
   func store(in directory: URL) throws {
-    try StoredLaunch.write(settings, hostFileText: hostFile?.initialText, to: directory)
+    try StoredLaunch.write(settings, hostFileText: hostFile?.text, to: directory)
   }
 
   /// Returns the shell command that resumes the study of a directory.

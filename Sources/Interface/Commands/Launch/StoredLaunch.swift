@@ -67,22 +67,6 @@ struct StoredLaunch: Codable {
     return try record.studyDigest == Self.studyDigest(in: directory)
   }
 
-  /// Returns the path of the host file to resume with. The user's file counts with its later changes. If it is gone,
-  /// or someone else has replaced it, the stored contents are written to a file that only the user can change.
-  func hostFilePath(original: String) throws -> String {
-    guard let hostFileText else { return original }
-    var status = stat()
-    if stat(original, &status) == 0, status.st_mode & S_IFMT == S_IFREG {
-      let isUnchanged = FileManager.default.contents(atPath: original) == Data(hostFileText.utf8)
-      if status.st_uid == geteuid() || isUnchanged { return original }
-    }
-    try Self.recordFolder.makeDirectory(mode: 0o700)
-    let copy = Self.recordFolder.appending(path: "hosts-\(sha256(Data(path.utf8)).prefix(12)).yaml").path
-    try SecretFile.write(hostFileText, to: copy)
-    Logger.console.notice("\(original) is gone, or another user has changed it; using its stored contents")
-    return copy
-  }
-
   /// Returns `nil` unless the user has stored these options in this directory.
   private func record(for directory: URL) -> Record? {
     guard let text = try? SecretFile.read(recordFile().path),

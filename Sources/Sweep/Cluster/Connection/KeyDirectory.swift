@@ -172,13 +172,14 @@ package struct AllowedKey: Encodable, Sendable, Equatable {
   package let publicKey: String
 }
 
-/// A version of a file, identified by inode, size and modification time. Detects changes without reading the file.
+/// A version of a file, identified by inode, size and time of the last change, also of its permissions. Detects
+/// changes without reading the file.
 package struct FileVersion: Equatable, Sendable {
   private let values: [Int]
 
   package init?(path: String) {
     var status = stat()
     guard stat(path, &status) == 0 else { return nil }
-    values = [Int(truncatingIfNeeded: status.st_ino), status.st_size, status.st_mtim.tv_sec, status.st_mtim.tv_nsec]
+    values = [Int(truncatingIfNeeded: status.st_ino), status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec]
   }
 }

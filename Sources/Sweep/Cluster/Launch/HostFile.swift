@@ -4,14 +4,20 @@ import Files
 import Foundation
 
 /// A YAML file with a list `hosts` and default settings for all hosts. It is read again when it changes during a study.
+///
+/// It decides who gets the study's images. The file that the user names counts as it is, and a later change only if
+/// nobody else can have made it.
 package struct HostFile: Sendable {
+  private static let expected = "a host file"
+  private static let maxBytes = 262_144
+
   /// The hosts in the last valid version of the file.
   package private(set) var hosts: [LaunchHost]
 
   package let path: String
 
-  /// The contents of the file when it was first read.
-  package let initialText: String
+  /// The contents of the last valid version.
+  package private(set) var text: String
 
   /// The version that was parsed last, valid or not.
   private var parsedVersion: FileVersion?
@@ -19,33 +25,58 @@ package struct HostFile: Sendable {
   /// The version at the last check.
   private var checkedVersion: FileVersion?
 
+  /// Reads a file that the user has just named.
   package init(path: String) throws {
+    try self.init(path: path) { try DocumentFile.text(path: path, expected: Self.expected, maxBytes: Self.maxBytes) }
+  }
+
+  /// Reads a file that must be the user's own.
+  init(ownPath path: String) throws {
+    try self.init(path: path) { try Self.ownText(path: path, known: nil) }
+  }
+
+  /// Reads the file of an earlier launch. Its former contents count if it is gone, or others may have changed it.
+  package init(path: String, formerText: String, warn: (String) -> Void) throws {
+    try self.init(path: path) {
+      do {
+        return try Self.ownText(path: path, known: formerText)
+      } catch {
+        warn("\(error); using its contents of the last launch")
+        return formerText
+      }
+    }
+  }
+
+  private init(path: String, read: () throws -> String) throws {
     self.path = path
     // The version is determined before the file is read, so that a change in the meantime is noticed later.
     parsedVersion = FileVersion(path: path)
     checkedVersion = parsedVersion
-    initialText = try Self.text(path: path)
-    hosts = try Self.parse(text: initialText, name: path)
+    text = try read()
+    hosts = try Self.parse(text: text, name: path)
   }
 
   /// Reads the file again if it has changed, and not since the last check, because an editor may still be writing it.
-  /// - Returns: whether `hosts` has changed. Throws `DocumentError` once per invalid version.
+  /// - Returns: whether `hosts` has changed. Throws `DocumentError` once per version that does not count.
   package mutating func refresh() throws -> Bool {
     let current = FileVersion(path: path)
     defer { checkedVersion = current }
     guard current != parsedVersion, current == checkedVersion else { return false }
     parsedVersion = current
-    let new = try Self.load(path: path)
-    defer { hosts = new }
-    return new != hosts
+    let former = hosts
+    try reload()
+    return hosts != former
   }
 
-  package static func load(path: String) throws -> [LaunchHost] {
-    try parse(text: text(path: path), name: path)
+  /// Reads the file again. Throws `DocumentError`, and changes nothing, if it is invalid or others may have changed it.
+  package mutating func reload() throws {
+    let current = try Self.ownText(path: path, known: text)
+    hosts = try Self.parse(text: current, name: path)
+    text = current
   }
 
-  private static func text(path: String) throws -> String {
-    try DocumentFile.text(path: path, expected: "a host file", maxBytes: 262_144)
+  private static func ownText(path: String, known: String?) throws -> String {
+    try DocumentFile.ownText(path: path, expected: expected, maxBytes: maxBytes, known: known)
   }
 
   package static func parse(text: String, name: String) throws -> [LaunchHost] {

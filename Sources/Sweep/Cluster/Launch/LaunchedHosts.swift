@@ -14,8 +14,7 @@ package struct LaunchedHosts {
 
   package var exists: Bool { FileManager.default.fileExists(atPath: path) }
 
-  /// Writes the hosts as a host file, so that a directory from another user is checked like a host file from another
-  /// user.
+  /// Writes the hosts as a host file, so that its values are checked like those of any other.
   func write(_ hosts: [LaunchHost]) throws {
     let locations = hosts.map { host in
       Location(
@@ -28,9 +27,10 @@ package struct LaunchedHosts {
     try DurableFile.write(encoder.encode(["hosts": locations]), to: path)
   }
 
-  /// Returns `nil` if no workers are left.
+  /// Returns `nil` if no workers are left. Throws `DocumentError` if others may have written the file: it says where a
+  /// program is run under the user's account.
   func read() throws -> HostFile? {
-    exists ? try HostFile(path: path) : nil
+    exists ? try HostFile(ownPath: path) : nil
   }
 
   func remove() {

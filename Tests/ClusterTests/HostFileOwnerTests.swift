@@ -1,0 +1,82 @@
+import Cluster
+import Documents
+import Foundation
+import TestKit
+import Testing
+
+/// A host file that changes after the user has named it.
+@Suite final class HostFileOwnerTests {
+  private static let original = "hosts: [lab1]"
+  private static let changed = "hosts: [lab1, lab2]"
+  private static let nobody: uid_t = 65_534
+
+  private let folder = FileManager.default.temporaryDirectory.appending(path: "host-file-\(UUID().uuidString)")
+  private var path: String { folder.appending(path: "hosts.yaml").path }
+
+  init() throws {
+    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+  }
+
+  deinit {
+    try? FileManager.default.removeItem(at: folder)
+  }
+
+  /// Replaces the file, as anybody can who may write to its folder.
+  private func write(_ text: String, mode: mode_t, owner: uid_t = geteuid(), group: gid_t = getegid()) throws {
+    try Data(text.utf8).write(to: URL(filePath: path), options: .atomic)
+    try #require(chown(path, owner, group) == 0 && chmod(path, mode) == 0)
+  }
+
+  /// A change counts at the second check.
+  private func refresh(_ file: inout HostFile) throws {
+    _ = try file.refresh()
+    _ = try file.refresh()
+  }
+
+  /// Expects that neither a running nor a resumed study takes over the file's new host.
+  private func expectRefusal(by file: inout HostFile, since reason: String) throws {
+    let error = #expect(throws: DocumentError.self) { try refresh(&file) }
+    #expect(error?.description.hasPrefix("\(path): has changed, but \(reason); check it") == true)
+    #expect(throws: DocumentError.self) { try file.reload() }
+    #expect(file.hosts.map(\.name) == ["lab1"])
+    var warnings: [String] = []
+    let resumed = try HostFile(path: path, formerText: Self.original) { warnings.append($0) }
+    #expect(resumed.hosts == file.hosts)
+    #expect(warnings.count == 1 && warnings[0].contains(reason))
+  }
+
+  @Test func `change that anybody can have made counts only once the file is protected`() throws {
+    try write(Self.original, mode: 0o666)
+    var file = try HostFile(path: path)
+    try write(Self.changed, mode: 0o666)
+    try expectRefusal(by: &file, since: "can be written by all users")
+    // The time of a change has the resolution of the kernel's tick.
+    try eventually("the change counts") {
+      chmod(path, 0o644)
+      try refresh(&file)
+      return file.hosts.count == 2
+    }
+  }
+
+  @Test func `unchanged contents count whoever may write them`() throws {
+    try write(Self.original, mode: 0o666)
+    var file = try HostFile(path: path, formerText: Self.original) { Issue.record("\($0)") }
+    try write(Self.original, mode: 0o666)
+    try refresh(&file)
+    #expect(file.hosts.count == 1)
+  }
+
+  @Test(.enabled(if: geteuid() == 0, "only root can give files away"))
+  func `file of another user or of a shared group does not change the hosts`() throws {
+    try write(Self.original, mode: 0o644, owner: Self.nobody)
+    var file = try HostFile(path: path)
+    try write(Self.changed, mode: 0o644, owner: Self.nobody)
+    try expectRefusal(by: &file, since: "belongs to another user")
+    try write(Self.changed + " ", mode: 0o664, group: Self.nobody)
+    try expectRefusal(by: &file, since: "can be written by its group")
+    // The group `root` is private.
+    try write(Self.changed + "  ", mode: 0o664, group: 0)
+    try refresh(&file)
+    #expect(file.hosts.count == 2)
+  }
+}
