@@ -363,6 +363,23 @@ struct CoordinatorStateMachineTests {
     #expect(machine.trials[0].stored.failures == 1 && machine.trials[0].owner == b, "the next attempt continues")
   }
 
+  @Test func `unexplained exits that later processes report count from the third on, once each`() {
+    var machine = machine()
+    var report: CrashReport?
+    for number in 1...4 {
+      let worker = PeerIdentity("process \(number)")
+      let now = Duration.seconds(number)
+      for _ in 1...2 {
+        _ = machine.receive(hello(crash: report), from: worker, at: now)
+      }
+      #expect(machine.trials[0].stored.failures == (number == 4 ? 1 : 0))
+      _ = join(&machine, worker, at: now)
+      guard let attempt = machine.trials[0].leases.first?.attempt else { continue }
+      report = CrashReport(attempt: attempt, fingerprint: "f", reason: "killed", isUnexplained: true)
+    }
+    #expect(machine.trials[0].stored.failureReason == "3 workers exited while training it; the last one: killed")
+  }
+
   @Test func `stalled trial is cancelled and counts as a failure`() {
     var machine = machine()
     _ = join(&machine, a)

@@ -41,8 +41,8 @@ struct SimulationTests {
     #expect(counts.mistakes < clusters / 100)
   }
 
-  /// 4003: lost answers stall a worker twice. 4385: workers exit while the coordinator is paused. 5116: a cancelled trial
-  /// crashes a worker to which another trial has been assigned in the meantime.
+  /// 4003: lost answers stall a worker twice. 4385: workers exit while the coordinator is paused. 5116: a cancelled
+  /// trial crashes a worker to which another trial has been assigned in the meantime.
   @Test(.enabled(if: runsAllSeeds, "SIMULATION_SEED is set"), arguments: [4003, 4385, 5116] as [UInt64])
   func `rare cluster violates no invariant`(seed: UInt64) throws {
     let scenario = SimulatedScenario(seed: seed)

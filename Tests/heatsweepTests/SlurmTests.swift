@@ -102,6 +102,15 @@ struct SlurmStudy {
     log("worker-\(array)-\(worker)")
   }
 
+  /// The last process of a worker, and the last trial that it has started; `nil` if it has started none.
+  func lastStart(of worker: Int) -> (process: pid_t, trial: String)? {
+    let log = workerLog(worker)
+    guard let start = log.matches(of: /process=(\d+)/).last, let process = pid_t(start.1),
+      let trial = log[start.range.upperBound...].matches(of: /starting (\S+)\n/).last
+    else { return nil }
+    return (process, String(trial.1))
+  }
+
   /// Pauses workers between the first checkpoint and the end of a trial.
   /// - Returns: the processes and trials by worker number.
   func workersPausedWhileTraining(workers: Int) throws -> [Int: WorkerProcess] {
@@ -143,9 +152,7 @@ struct SlurmStudy {
 
   /// The process and the last trial of a worker, if the trial has a checkpoint but no weights yet.
   private func training(_ worker: Int) -> WorkerProcess? {
-    let log = workerLog(worker)
-    guard let process = log.matches(of: /process=(\d+)/).last.flatMap({ pid_t($0.1) }),
-      let trial = log.matches(of: /starting (\S+)\n/).last.map({ String($0.1) }),
+    guard let (process, trial) = lastStart(of: worker),
       let files = try? FileManager.default.contentsOfDirectory(atPath: cluster.sandbox.file("models/\(trial)").path),
       files.contains(where: { $0.hasPrefix("checkpoint") }), !files.contains("weights.safetensors")
     else { return nil }
@@ -265,6 +272,26 @@ extension EndToEndTests {
       try cluster.setPartition(isUp: true)
       try study.waitForJobs()
       #expect(try sandbox.column("state") == ["size-a-00": "done"])
+
+      let again = try cluster.attempt([SlurmCluster.program, "run", "output"])
+      #expect(try again.waitForExit() == 0 && again.errors.contains("nothing was submitted"), "\(again.errors)")
+      #expect(try cluster.run("squeue", "--noheader") == "")
+    }
+
+    @Test func `trials that crash every worker fail, and the worker's job goes on`() throws {
+      let endless = ["b", "c"].map { SmallStudy.endlessArm.replacing("endless", with: $0) }
+      try sandbox.write(SmallStudy.text(arms: ["{name: a}"] + endless, trials: 1), to: "small.yaml")
+      let study = try cluster.submit(Self.arguments)
+      var crashed: Set<pid_t> = []
+      try eventually("all jobs end; the worker wrote: \(study.workerLog(1))") {
+        if let (process, trial) = study.lastStart(of: 1), trial != "size-a-00", crashed.insert(process).inserted {
+          kill(process, SIGABRT)
+        }
+        return try cluster.run("squeue", "--noheader").isEmpty
+      }
+      #expect(crashed.count >= 6)
+      let states = try sandbox.column("state")
+      #expect(states == ["size-a-00": "done", "size-b-00": "failed", "size-c-00": "failed"], "\(study.coordinatorLog)")
     }
 
     @Test func `workers outlast a requeue of the coordinator, but not its failure`() throws {

@@ -46,8 +46,9 @@ struct WorkerCommand: ParsableCommand {
 
   @Flag(help: .hidden) var supervised = false
 
-  // `run --slurm` passes this flag. After SIGTERM, the exit code then tells the batch script to requeue the job.
-  @Flag(help: .hidden) var batchJob = false
+  // A batch script of `run --slurm` passes its `WorkerOptions.trialMarker`. After SIGTERM, the exit code then tells it
+  // to requeue the job.
+  @Option(help: .hidden) var batchJob: String?
 
   func validate() throws {
     try requireOption("--threads", threads, in: 1...1024)
@@ -69,6 +70,7 @@ struct WorkerCommand: ParsableCommand {
     options.identity = identity
     options.threads = threads
     options.isSupervised = supervised
+    options.trialMarker = batchJob.map { URL(filePath: $0) }
     Threads.setCount(threads)
     let log = Logger(label: "heatsweep") { StreamLogHandler.standardError(label: $0) }
     let warnings = MachineWarnings()
@@ -83,7 +85,7 @@ struct WorkerCommand: ParsableCommand {
     // Not before the options have been checked, so that errors remain a single line.
     if let remark { log.info("\(remark)") }
     switch try worker.run() {
-    case .drained: if batchJob, worker.wasTerminated { throw ExitCode(EX_TEMPFAIL) }
+    case .drained: if batchJob != nil, worker.wasTerminated { throw ExitCode(EX_TEMPFAIL) }
     case .rejected(let reason): throw HeatsweepError("rejected by \(connect): \(reason)")
     case .coordinatorLost:
       Logger.console.error("\(connect): lost contact with the coordinator")

@@ -372,12 +372,16 @@ extension CoordinatorStateMachine {
     // If the worker was running another trial, its exit says nothing about the leased one.
     guard let lease = lease(of: worker.identity), !ownerMayRunOtherTrial(than: lease) else { return }
     if let crash { return recordFailure(of: lease.attempt, on: worker, reason: crash) }
-    // A single exit may have another cause, such as a user who killed the process.
-    trials[lease.attempt.trialNumber].workerLosses += 1
-    let losses = trials[lease.attempt.trialNumber].workerLosses
+    recordLoss(of: lease.attempt, on: worker, description: description)
+  }
+
+  /// Counts the unexplained exit of a worker. A single one may have another cause, such as a user who killed it.
+  mutating func recordLoss(of attempt: TrialAttempt, on worker: WorkerEntry, description: String) {
+    trials[attempt.trialNumber].workerLosses += 1
+    let losses = trials[attempt.trialNumber].workerLosses
     guard losses >= timing.maxWorkerLosses else { return }
     let reason = "\(losses) workers exited while training it; the last one: \(description)"
-    recordFailure(of: lease.attempt, on: worker, reason: reason)
+    recordFailure(of: attempt, on: worker, reason: reason)
   }
 
   /// Counts the failure of an attempt, at most once. Earlier attempts count, too: often only the worker's next process

@@ -37,8 +37,12 @@ extension CoordinatorStateMachine {
     if let crash = hello.crash, crash.fingerprint == configuration.welcome.fingerprint,
       hasValidToken(crash.attempt, from: identity), let worker = workers[identity]
     {
-      recordFailure(of: crash.attempt, on: worker, reason: crash.reason)
-      close(crash.attempt)
+      if !crash.isUnexplained {
+        recordFailure(of: crash.attempt, on: worker, reason: crash.reason)
+        close(crash.attempt)
+      } else if isNew {
+        recordLoss(of: crash.attempt, on: worker, description: crash.reason)
+      }
     }
     send(.welcome(configuration.welcome), to: identity)
     if let drainReason { send(.drain(Reason(drainReason)), to: identity) }

@@ -214,10 +214,14 @@ package struct CrashReport: Codable, Sendable, Equatable {
   package var fingerprint: String
   package var reason: String
 
-  package init(attempt: TrialAttempt, fingerprint: String, reason: String) {
+  /// Whether the process has ended for an unknown reason, which need not be the trial: it may have been killed.
+  package var isUnexplained: Bool
+
+  package init(attempt: TrialAttempt, fingerprint: String, reason: String, isUnexplained: Bool = false) {
     self.attempt = attempt
     self.fingerprint = fingerprint
     self.reason = reason
+    self.isUnexplained = isUnexplained
   }
 
   var isValid: Bool {

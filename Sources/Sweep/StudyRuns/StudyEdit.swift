@@ -15,15 +15,22 @@ extension StudyRun {
   package func adaptDirectory() throws -> String? {
     // The coordinator reports errors when it opens the directory.
     guard let stored = try? StoredStudy(directory: directory) else { return nil }
-    let old = stored.sweep
-    guard
-      old.fingerprint != sweep.fingerprint || old.studyText != sweep.studyText
-        || old.resolvedStudy != sweep.resolvedStudy
-    else { return nil }
-    try checkImages(of: try StudyDirectory.study(of: old, in: directory))
+    guard isEdit(of: stored.sweep) else { return nil }
+    try checkImages(of: try StudyDirectory.study(of: stored.sweep, in: directory))
     let edit = try StudyEdit(of: stored, to: self)
     try edit.apply()
     return hasMovedFiles ? "the files of the study were moved, and are unchanged" : edit.summary
+  }
+
+  /// Whether the output directory has this study as it is, with the results of all its trials, also of other shards.
+  package func isComplete() throws -> Bool {
+    guard let stored = try? StoredStudy(directory: directory), !isEdit(of: stored.sweep) else { return false }
+    let status = try StudyStatus(directory: directory) { _ in nil }
+    return status.state == .complete && status.trials.otherShards == nil
+  }
+
+  private func isEdit(of old: Sweep) -> Bool {
+    old.fingerprint != sweep.fingerprint || old.studyText != sweep.studyText || old.resolvedStudy != sweep.resolvedStudy
   }
 
   /// Throws if the output directory contains results with another value of `--images`, since such results are not

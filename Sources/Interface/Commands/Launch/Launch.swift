@@ -61,7 +61,7 @@ struct Launch {
     hookDirectory = kept[.onFinish]?.directory
   }
 
-  /// - Parameter formerHosts: the contents that the host file had at the last launch; `nil` if the user has named it now.
+  /// - Parameter formerHosts: the host file's contents at the last launch; `nil` if the user has named it now.
   private init(_ options: LaunchOptions, _ settings: LaunchSettings, formerHosts: String?) throws {
     try options.requireConsistent()
     self.options = options

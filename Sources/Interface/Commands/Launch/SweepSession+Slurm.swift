@@ -16,6 +16,12 @@ extension SweepSession {
     }
     _ = try options.web.map { try WebAddress($0) }
     let device = try options.device.setting(for: studyRun.study.device)
+    guard try !studyRun.isComplete() else {
+      let path = studyRun.directory.relativePath.shellWord
+      Logger.console.info(
+        "the study is complete, so nothing was submitted; for its results, run: heatsweep status \(path)")
+      return
+    }
     let isFirstRun = try prepareDirectory()
     try studyRun.directory.makeDirectory()
     let jobs = SlurmJobs(directory: studyRun.directory)
@@ -57,7 +63,7 @@ extension SweepSession {
   }
 
   private func workerJob(in directory: URL, keyFile: URL, device: DeviceSetting) -> SlurmJob {
-    var command = [CurrentExecutable.path, "worker", "--batch-job", "--connect", directory.path, "--key", keyFile.path]
+    var command = [CurrentExecutable.path, "worker", "--connect", directory.path, "--key", keyFile.path]
     command += ["--device", device.rawValue]
     command += launch.settings.filter { [.threads, .python, .cache, .cacheLimit].contains($0.name) }.words
     let cores = options.givenThreads.map { ["--cpus-per-task=\($0)"] } ?? []

@@ -62,7 +62,9 @@ final class WorkerSlot {
     let isClean: Bool
   }
 
-  private static let maxConsecutiveFailures = 6
+  /// A worker is given up when this many of its processes in a row have ended, and none but the first has got a trial.
+  /// So a trial that ends its workers fails long before they do. Slurm's jobs follow the same rule.
+  static let maxConsecutiveFailures = 6
 
   let name: String
   let logPath: String

@@ -23,8 +23,8 @@ package struct SlurmJob {
 
   private let prologue: Prologue
 
-  /// The program and its arguments. It has to exit with `EX_TEMPFAIL` to be requeued. Workers also get `--threads`,
-  /// with the number of cores of their job, unless the command has it.
+  /// The program and its arguments. It has to exit with `EX_TEMPFAIL` to be requeued. Workers also get `--batch-job`,
+  /// and `--threads` with the number of cores of their job, unless the command has it.
   private let command: [String]
 
   package init(_ role: SlurmQueue.Role, options: [String], prologue: Prologue, command: [String]) {
@@ -45,8 +45,9 @@ package struct SlurmJob {
 
   private var commandLine: String {
     let line = command.map(\.shellWord).joined(separator: " ")
-    guard role == .workers, !command.contains("--threads") else { return line }
-    return line + #" --threads "${SLURM_CPUS_PER_TASK:-1}""#
+    guard role == .workers else { return line }
+    let threads = command.contains("--threads") ? "" : #" --threads "${SLURM_CPUS_PER_TASK:-1}""#
+    return line + threads + #" --batch-job "$heatsweep_marker""#
   }
 
   /// Names have a prefix, since the prologue runs in the same shell.
@@ -149,10 +150,13 @@ package struct SlurmJob {
 
   private static func workerLoop(_ step: String) -> String {
     #"""
-    # A worker that a trial has crashed is started again.
-    for _ in 1 2 3 4 5 6; do
+    # A worker that has crashed or was killed is started again. It creates this file when it gets a trial.
+    heatsweep_marker=$heatsweep_logs/.trial-$SLURM_ARRAY_JOB_ID-$SLURM_ARRAY_TASK_ID
+    heatsweep_failures=0
+    while true; do
     \#(step)
       heatsweep_code=$?
+      rm "$heatsweep_marker" 2>/dev/null && heatsweep_failures=0
       ((heatsweep_code != 0)) && [[ $(heatsweep_state) == running ]] || break
       if heatsweep_wants_restart "$heatsweep_code"; then
         heatsweep_require_coordinator
@@ -160,6 +164,10 @@ package struct SlurmJob {
         break
       fi
       ((heatsweep_code > 128)) || break
+      if ((++heatsweep_failures >= \#(WorkerSlot.maxConsecutiveFailures))); then
+        echo "Error: the worker has ended $heatsweep_failures times in a row without getting another trial"
+        break
+      fi
     done
     exit "$heatsweep_code"
     """#

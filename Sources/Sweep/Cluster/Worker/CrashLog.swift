@@ -3,8 +3,8 @@ import Files
 import Foundation
 import Processes
 
-/// A file with a crash report, written while a trial is training. The next worker process on the machine sends it if a
-/// signal handler has added the signal of a crash, or if the kernel killed the process for lack of memory.
+/// A file with a crash report, written while a trial is training. The next worker process on the machine sends it. The
+/// trial is at fault if a signal handler has added the signal of a crash, or the kernel has killed for lack of memory.
 final class CrashLog: Sendable {
   /// The first line of the file.
   private struct Entry: Codable {
@@ -52,7 +52,8 @@ final class CrashLog: Sendable {
     } else if let entry, OutOfMemoryKiller.killCount > entry.earlierKills {
       crash?.reason = "the worker process was killed for lack of memory"
     } else {
-      crash = nil
+      crash?.reason = "the worker process was killed, or has exited"
+      crash?.isUnexplained = true
     }
     self.previousCrash = crash
     note = CrashNote(descriptor: descriptor) { "\($0)\n" }

@@ -28,6 +28,9 @@ package struct WorkerOptions: Sendable {
   /// Whether a coordinator on this machine started the worker, which then exits when its standard input is closed.
   package var isSupervised = false
 
+  /// A file that the worker creates when it gets a trial, for a script that restarts it; `nil` for none.
+  package var trialMarker: URL?
+
   /// Identifies the executable, which must be the same as the coordinator's.
   package var build: String
 
@@ -290,6 +293,7 @@ package final class Worker {
     guard let welcome = stateMachine.welcome else { return }
     FaultPoint.trialAssigned.hit()
     log.info("starting \(assignment.trialID)", metadata: ["attempt": "\(assignment.attempt.number)"])
+    if let marker = options.trialMarker { try? Data().write(to: marker) }
     uploadedFile = nil
     session = TrialSession(assignment, of: welcome, options: options, stateMachineCalls: stateMachineCalls, log: log)
     session?.start(runner, crashLog: crashLog)
