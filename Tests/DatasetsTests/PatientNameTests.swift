@@ -29,7 +29,8 @@ import Testing
   }
 
   @Test func `spellings of a patient are in one split, and a note says so`() throws {
-    try withTable({ $0 < 12 ? "\($0)" : "00\($0 - 12).0" }) { folder in
+    let cells = { (row: Int) in row < 12 ? "\(row)" : "00\(row - 12).0" }
+    try withTable(cells) { folder in
       let prepared = try folder.prepare("table: images.csv")
       #expect(Set(prepared.sets.all.patientNames) == Set((0..<12).map { "\($0)" }))
       #expect(Set(prepared.training.patientNames).isDisjoint(with: prepared.test.patientNames))
@@ -39,13 +40,15 @@ import Testing
 
   @Test func `error for a patient in two splits names both spellings`() throws {
     let splits = ["training", "validation", "test"]
-    try withTable(columns: "patient,split", { "\($0 == 22 ? "002" : "\($0)"),\(splits[$0 / 8])" }) { folder in
+    let cells = { (row: Int) in "\(row == 22 ? "002" : "\(row)"),\(splits[row / 8])" }
+    try withTable(columns: "patient,split", cells) { folder in
       #expect(folder.message("table: images.csv")?.contains("Names such as `2` and `002`") == true)
     }
   }
 
   @Test func `word for a missing value is no patient`() throws {
-    try withTable({ $0 < 12 ? "p\($0)" : ["unknown", "None", "-", "N/A"][$0 % 4] }) { folder in
+    let cells = { (row: Int) in row < 12 ? "p\(row)" : ["unknown", "None", "-", "N/A"][row % 4] }
+    try withTable(cells) { folder in
       let prepared = try folder.prepare("table: images.csv")
       #expect(prepared.summary.splits.reduce(0) { $0 + $1.patientCount } == 24)
       #expect(prepared.hasWarning("Images without a patient each count as one: 12"))

@@ -91,7 +91,8 @@ extension StudyReport {
     default:
       return """
         Models of \(verdict.chosenArm.quotedName) are worse than guessing: \
-        \(measure.phrase(in: verdict.experiment.source)) is \(NumberText.percent(estimate.value)). \(Verdict.usualCauses)
+        \(measure.phrase(in: verdict.experiment.source)) is \(NumberText.percent(estimate.value)). \
+        \(Verdict.usualCauses)
         """
     }
   }
@@ -104,8 +105,8 @@ extension StudyReport {
     let count = Set(verdict.experiment.members(of: verdict.reference).map(\.trial.fold)).count
     guard count < foldCount else { return nil }
     return """
-      The best configuration has models for only \(count) of \(foldCount) folds. Its test result leaves out the patients \
-      of the others, who may be harder.
+      The best configuration has models for only \(count) of \(foldCount) folds. Its test result leaves out the \
+      patients of the others, who may be harder.
       """
   }
 

@@ -61,7 +61,7 @@ extension Arm {
     return [rate] + weight + ranges(of: .bayesian).map(\.dimension)
   }
 
-  /// The hyperparameters of a `Trial.round`. For an adaptive search, those that it would choose if no trial had finished.
+  /// The hyperparameters of a `Trial.round`. For an adaptive search, those that it would choose without any result.
   /// - Parameter searchSeed: the same for all arms, so that arms with equal search spaces get equal hyperparameters.
   func hyperparameters(round: Int, rateSeed: UInt64, searchSeed: UInt64) -> TrialHyperparameters {
     // If the study searches mitigation weights too, both hyperparameters come from one search space.

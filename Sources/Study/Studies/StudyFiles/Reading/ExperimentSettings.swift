@@ -21,8 +21,8 @@ extension Experiment {
     Setting(
       "trials_per_arm",
       """
-      The number of models per arm; 3 by default. A cross-validation trains each configuration on all folds, and rounds \
-      the number up to a multiple of the folds or, for a grid, of its values times the folds.
+      The number of models per arm; 3 by default. A cross-validation trains each configuration on all folds, and \
+      rounds the number up to a multiple of the folds or, for a grid, of its values times the folds.
       """
     ) { $0.trialsPerArm = try $1.integer(in: 1...Study.maxTrials) },
     Setting(
