@@ -18,7 +18,7 @@ enum NextStep {
   case predictAdjusted(column: String, experiment: String?, arm: String)
 
   /// The training of such an arm.
-  case adjust(column: String)
+  case adjust(column: String, isGroup: Bool)
 
   /// The use of the arm that is trained to ignore the surroundings of the objects.
   case predictFromObjects(experiment: String?, arm: String)
@@ -44,7 +44,7 @@ enum NextStep {
       !followed.experiment.arms.contains(where: \.settings.adjustsForGroups),
       followed.experiment.source.customDataset?.settings.counterexampleFolder == nil
     {
-      self = .adjust(column: followed.column.name)
+      self = .adjust(column: followed.column.name, isGroup: followed.experiment.screening.group == followed.column.name)
     } else {
       return nil
     }
@@ -99,11 +99,10 @@ enum NextStep {
       return ("if “\(column)” is no true sign of the class, use the adjusted model", predictCommand(experiment, arm))
     case .predictFromObjects(let experiment, let arm):
       return ("if the surroundings are no true sign of the class, use “\(arm)”", predictCommand(experiment, arm))
-    case .adjust(let column):
-      let purpose = """
-        if “\(column)” is no true sign of the class, set `group: \(YAMLText.scalar(column))` in `data`, and add an arm \
-        with `mitigation: group_adjustment`
-        """
+    case .adjust(let column, let isGroup):
+      let setting = isGroup ? "" : "set `group: \(YAMLText.scalar(column))` in `data`, and "
+      let purpose =
+        "if “\(column)” is no true sign of the class, \(setting)add an arm with `mitigation: group_adjustment`"
       return (purpose, "heatsweep run \(studyFile) --output \(directory)")
     case .checkImages:
       return ("look at the images and labels as the models see them", "heatsweep check \(studyFile)")
