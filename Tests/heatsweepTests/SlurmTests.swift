@@ -294,6 +294,24 @@ extension EndToEndTests {
       #expect(states == ["size-a-00": "done", "size-b-00": "failed", "size-c-00": "failed"], "\(study.coordinatorLog)")
     }
 
+    @Test func `worker's job outlasts six kills with finished trials in between`() throws {
+      try sandbox.write(SmallStudy.text(arms: ["{name: a}", SmallStudy.endlessArm], trials: 7), to: "small.yaml")
+      let study = try cluster.submit(Self.arguments)
+      var interrupted: Set<String> = []
+      try eventually("all jobs end; the worker wrote: \(study.workerLog(1))") {
+        // The arms take turns, so that a trial of the first one has finished before each kill.
+        if let (process, trial) = study.lastStart(of: 1), trial.contains("endless"), interrupted.insert(trial).inserted
+        {
+          if interrupted.count <= 6 { kill(process, SIGKILL) }
+          try sandbox.succeed("cancel", "output", trial)
+        }
+        return try cluster.run("squeue", "--noheader").isEmpty
+      }
+      #expect(study.workerLog(1).matches(of: /process=\d+/).count == 7, "\(study.workerLog(1))")
+      let states = try sandbox.column("state").values
+      #expect(states.count { $0 == "done" } == 7 && states.count { $0 == "cancelled" } == 7, "\(study.coordinatorLog)")
+    }
+
     @Test func `workers outlast a requeue of the coordinator, but not its failure`() throws {
       try sandbox.write(Self.endless, to: "small.yaml")
       let study = try cluster.submit(Self.arguments + ["--prologue", "test ! -e refuse"])

@@ -28,11 +28,31 @@ extension EndToEndTests {
       #expect(try kept != nil && sandbox.column("training_seconds")["size-a-learning_rate_0.005-00"] == kept)
     }
 
+    @Test func `plan warns of features that exceed the cache`() throws {
+      // The heatmap loss needs the whole map of each image: 105 x 135 x 512 floats, or 29 MB.
+      let layers = ["conv 1x1x512", "global average", "dense 4"]
+      let sandbox = try StudySandbox(
+        study: """
+          name: small
+          images: {training: 300, validation: 8, test: 8}
+          model: {layers: [\(layers.joined(separator: ", "))]}
+          weights: start.safetensors
+          trainable_layers: head
+          batch_size: 1
+          experiments: [{name: size, scenario: size, arms: [{name: a, mitigation: contrastive}]}]
+          """)
+      try Network.sequential("layers", inputShape: [105, 135, 1], layers: layers).initialParameters(seed: 3)
+        .safetensors().write(to: sandbox.root.appending(path: "start.safetensors"))
+      let plan = try sandbox.succeed(["check", "small.yaml"]).output
+      #expect(plan.contains("--cache-limit 10,"), "\(plan)")
+    }
+
     @Test func `lists and ranges are planned, trained, and columns of the results`() throws {
       let fields = "batch_size: [4, 8]\noptimizer: [adam, sgd]\nweight_decay: {low: 0.001, high: 0.1}"
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: ["{name: a}"], fields))
       let plan = try sandbox.succeed(["check", "small.yaml"]).output
       #expect(plan.contains(/Plan: 4 arms, 8 trials, roughly \d+ s on/), "\(plan)")
+      #expect(!plan.contains("--cache-limit"), "\(plan)")
       #expect(plan.contains(/size +a-sgd-batch_size_4 +weight_decay +2\s/), "\(plan)")
       let run = try sandbox.succeed(SmallStudy.run + ["--tensorboard"])
       #expect(run.errors.contains("Best configuration by "))
