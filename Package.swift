@@ -75,7 +75,7 @@ let study = group(
       name: "Studies",
       dependencies: [
         "Attribution", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Kernels", "Mitigations",
-        "ModelExchange", "Networks", "Randomness", "Search", "Statistics",
+        "ModelExchange", "Models", "Networks", "Randomness", "Search", "Statistics",
       ]),
   ])
 
@@ -83,22 +83,27 @@ let training = group(
   "Training",
   [
     .target(
+      name: "Models",
+      dependencies: [
+        "Attribution", "Autodiff", "Datasets", "Files", "Images", "Kernels", "ModelExchange", "Networks", "Randomness",
+        "Statistics",
+      ]),
+    .target(
       name: "Mitigations",
       dependencies: [
-        "Attribution", "Autodiff", "Files", "Images", "Kernels", "Networks", "Randomness", "Registry", "Statistics",
+        "Attribution", "Autodiff", "Files", "Images", "Kernels", "Models", "Networks", "Randomness", "Registry",
       ]),
     .target(
       name: "Training",
       dependencies: [
-        "Attribution", "Autodiff", "DatasetSources", "Datasets", "Files", "Images", "Kernels", "Mitigations",
-        "ModelExchange",
+        "Attribution", "Autodiff", "DatasetSources", "Datasets", "Files", "Images", "Kernels", "Mitigations", "Models",
         "Networks", "Randomness", "Statistics", "Studies",
       ]),
     .target(
       name: "Masking",
       dependencies: [
-        "Autodiff", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Mitigations", "Networks",
-        "Studies", "Training",
+        "Autodiff", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Mitigations", "Models",
+        "Networks", "Studies", "Training",
       ]),
   ])
 
@@ -131,8 +136,8 @@ let sweep = group(
       name: "StudyRuns",
       dependencies: [
         "Attribution", "COneDNN", "Cluster", "Coordination", "Dashboard", "Datasets", "Documents", "Files", "Images",
-        "Kernels", "Mitigations", "Networks", "Parallelism", "Processes", "PyTorch", "Report", "SQLite", "Statistics",
-        "Studies", "Training", "ZeroMQ", logging,
+        "Kernels", "Models", "Networks", "Parallelism", "Processes", "PyTorch", "Report", "SQLite",
+        "Statistics", "Studies", "Training", "ZeroMQ", logging,
       ]),
   ])
 
@@ -143,7 +148,7 @@ let results = group(
     .target(
       name: "Report",
       dependencies: [
-        "Attribution", "Datasets", "Documents", "Files", "Images", "Mitigations", "Parallelism", "Statistics",
+        "Attribution", "Datasets", "Documents", "Files", "Images", "Mitigations", "Models", "Parallelism", "Statistics",
         "Studies",
       ]),
   ])
@@ -195,9 +200,8 @@ let interface = group(
       dependencies: [
         "Attribution", "CProcessor", "Cluster", "Coordination", "Dashboard", "DashboardPage",
         "DatasetSources", "Datasets", "Demos", "Documents", "Downloads", "Files", "Images", "Kernels", "Masking",
-        "Mitigations", "ModelExchange", "Networks",
-        "Processes", "PyTorch", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Training",
-        "ZeroMQ",
+        "Mitigations", "ModelExchange", "Models", "Networks", "Processes", "PyTorch", "Report", "Statistics", "Studies",
+        "StudyRuns", "TensorBoard", "Training", "ZeroMQ",
         .product(name: "ArgumentParser", package: "swift-argument-parser"),
         logging,
       ]),
@@ -289,8 +293,8 @@ let tests: [Target] = [
     name: "StudiesTests",
     dependencies: [
       "Attribution", "Autodiff", "Images", "DatasetSources", "Datasets", "Documents", "Files", "Kernels",
-      "ModelExchange", "Networks", "PyTorch", "Randomness", "Statistics", "Studies", "StudyTestKit", "TestKit",
-      "Training", protobuf,
+      "ModelExchange", "Models", "Networks", "PyTorch", "Randomness", "Statistics", "Studies", "StudyTestKit",
+      "TestKit", "Training", protobuf,
     ]),
   .testTarget(
     name: "MaskingTests",
@@ -304,15 +308,14 @@ let tests: [Target] = [
   .testTarget(
     name: "ClusterTests",
     dependencies: [
-      "Cluster", "Coordination", "Documents", "Files", "Processes", "Randomness", "SQLite", "sweep-fixture", "TestKit",
-      "ZeroMQ", logging,
+      "CExtendedAttributes", "Cluster", "Coordination", "Documents", "Files", "Processes", "Randomness", "SQLite",
+      "sweep-fixture", "TestKit", "ZeroMQ", logging,
     ]),
   .testTarget(
     name: "ReportTests",
     dependencies: [
-      "Attribution", "Images", "DatasetSources", "Datasets", "Documents", "Files", "Networks", "Report", "Statistics",
-      "Studies",
-      "StudyTestKit", "TestKit",
+      "Attribution", "Images", "DatasetSources", "Datasets", "Documents", "Files", "Models", "Networks", "Report",
+      "Statistics", "Studies", "StudyTestKit", "TestKit",
     ]),
   .testTarget(
     name: "BenchTests",
@@ -324,8 +327,8 @@ let tests: [Target] = [
     name: "heatsweepTests",
     dependencies: [
       "Cluster", "Commands", "Coordination", "Dashboard", "Documents", "Images", "Kernels", "Mitigations",
-      "ModelExchange", "Networks", "Processes", "PyTorch", "Randomness", "Report", "SQLite", "Statistics", "Studies",
-      "StudyRuns", "StudyTestKit", "TensorBoard", "TestKit", "Training", "ZeroMQ", logging, protobuf,
+      "ModelExchange", "Models", "Networks", "Processes", "PyTorch", "Randomness", "Report", "SQLite", "Statistics",
+      "Studies", "StudyRuns", "StudyTestKit", "TensorBoard", "TestKit", "Training", "ZeroMQ", logging, protobuf,
       // The programs that the tests run.
       "heatsweep", "heatsweep-dicom", "heatsweep-example", "library-fixture",
     ],
@@ -354,7 +357,7 @@ let package = Package(
 // since they loop over pixels, tensors or simulated events. Such loops do not belong in other modules.
 let optimized = [
   "Attribution", "Autodiff", "Coordination", "Datasets", "Demos", "Images", "Masking", "Microkernels", "Mitigations",
-  "Parallelism", "PyTorch", "Randomness", "Search", "Statistics", "Training",
+  "Models", "Parallelism", "PyTorch", "Randomness", "Search", "Statistics", "Training",
   // Tests that generate images, simulate clusters or compute their expected results.
   "CardiacMRITests", "KernelsTests", "RandomnessTests", "StatisticsTests", "StudyTestKit", "TestKit",
 ]

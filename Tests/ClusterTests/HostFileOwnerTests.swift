@@ -1,3 +1,4 @@
+import CExtendedAttributes
 import Cluster
 import Documents
 import Foundation
@@ -56,6 +57,33 @@ import Testing
       try refresh(&file)
       return file.hosts.count == 2
     }
+  }
+
+  @Test func `hosts of a launch are not contacted if anybody can have written their file`() throws {
+    let launch = folder.appending(path: LaunchedHosts.fileName)
+    try Data(Self.changed.utf8).write(to: launch)
+    try #require(chmod(launch.path, 0o666) == 0)
+    let error = #expect(throws: DocumentError.self) { try SSHLauncher.stopWorkers(leftIn: folder) }
+    #expect(error?.description.contains("can be written by all users") == true)
+  }
+
+  /// The permissions show such a list as the right of the file's group to write, which is private here.
+  @Test(.enabled(if: geteuid() == 0, "only the group of root is known to be private"))
+  func `access control list that lets another user write does not change the hosts`() throws {
+    try write(Self.original, mode: 0o644)
+    var file = try HostFile(path: path)
+    try write(Self.changed, mode: 0o644)
+    // The format of Linux: a version, and entries of a kind with its permissions in the upper half, and an ID.
+    let entries: [[UInt32]] = [
+      [0x6_0001, .max], [0x6_0002, Self.nobody], [0x4_0004, .max], [0x6_0010, .max], [0x4_0020, .max],
+    ]
+    let list = [2] + entries.joined()
+    guard setxattr(path, "system.posix_acl_access", list, 4 * list.count, 0) == 0 else {
+      // On a file system without such lists, there is nothing to refuse.
+      #expect(errno == EOPNOTSUPP)
+      return
+    }
+    try expectRefusal(by: &file, since: "can be written by its group")
   }
 
   @Test func `unchanged contents count whoever may write them`() throws {

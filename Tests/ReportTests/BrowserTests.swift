@@ -27,13 +27,14 @@ struct BrowserTests {
   }
 
   /// On a laptop with 1366 x 768 pixels.
-  @Test func `verdict and next step fit on the first screen`() throws {
-    let patients = PatientStudy(.init(skills: [1, 1, 2, 3, 0.5, 1], externalSkills: [[1, 1, 2, 0, 0.5, 1.2]]))
-    for page in try [SyntheticStudy().report(), patients.report()].map({ try $0.html() }) {
-      let inspection = try Inspection(of: page, on: .laptop)
-      #expect(
-        inspection.headlineBottoms.count == 3 && inspection.headlineBottoms.allSatisfy { $0 < 768 },
-        "\(inspection.headlineBottoms)")
+  @Test func `finding, picture and first table fit on the first screen`() throws {
+    let (marked, directory) = try PatientStudy(.init(skills: [2, 2], foldCount: 5, markEffects: [4, 0])).write()
+    defer { try? FileManager.default.removeItem(at: directory) }
+    let arms = PatientStudy(.init(skills: [1, 1, 2, 3, 0.5, 1], externalSkills: [[1, 1, 2, 0, 0.5, 1.2]]))
+    // With a table of groups, the verdict's table comes fourth.
+    for (report, count) in [(SyntheticStudy().report(), 3), (arms.report(), 2), (marked, 4)] {
+      let bottoms = try Inspection(of: try report.html(), on: .laptop).headlineBottoms
+      #expect(bottoms.count == count && bottoms.prefix(3).allSatisfy { $0 < 768 }, "\(bottoms)")
     }
   }
 

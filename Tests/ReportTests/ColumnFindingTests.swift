@@ -41,8 +41,12 @@ import Testing
     try JSONDecoder().decode(File.self, from: report.summaryJSON()).columns
   }
 
+  private func text(of report: StudyReport) throws -> String {
+    try #require(ReportTests.Reader.read(report.html())).text.replacing("\u{A0}", with: " ")
+  }
+
   private func terminal(_ report: StudyReport) -> String {
-    report.summary(directory: "out").joined(separator: "\n")
+    report.unwrappedSummary(directory: "out").joined(separator: "\n")
   }
 
   /// The first arm follows the marks, and the second is adjusted for them.
@@ -76,15 +80,15 @@ import Testing
     #expect(adjustment.reference == "arm0" && abs(adjustment.balanced["difference", default: 0] - gain) < 1e-9)
     #expect(adjustment.balanced["lower", default: 0] > 0 && adjustment.ordinary["lower"] != nil)
 
-    let page = try #require(ReportTests.Reader.read(report.html())).text
+    let page = try text(of: report)
     let parts = [
-      "Models of “arm0” follow “Marks”: among images of the same class, the value “Yes” changes how often they predict",
+      "Models of “arm0” follow “Marks”: among images of the same class, Marks = Yes changes how often they predict",
       "Compared with “arm0”, “arm1” changes the accuracy balanced over classes and groups from",
       "These are associations", "heatsweep cannot know whether a column is a shortcut", "80 (40)",
-      "If “Marks” is no true sign of the class, use the adjusted model",
+      "If “Marks” should not decide the class, use “arm1”",
     ]
     for part in parts {
-      #expect(page.contains(part) && terminal(report).contains(part), "\(part)")
+      #expect(page.contains(part), "\(part)")
     }
     #expect(terminal(report).hasSuffix("heatsweep predict out IMAGES --arm arm1"))
     #expect(page.contains("Experiment scans by Marks, per patient."))
@@ -112,7 +116,7 @@ import Testing
   @Test func `without an adjusted arm, the next step says how to add one`() {
     let report = PatientStudy(.init(skills: [2], foldCount: 5, markEffects: [4])).report()
     #expect(
-      terminal(report).contains("set `group: Marks` in `data`, and add an arm with `mitigation: group_adjustment`"))
+      terminal(report).contains("`group: Marks` in `data`, and add `{name: adjusted, mitigation: group_adjustment}`"))
   }
 
   @Test func `each column that is not followed or cannot be tested gets its reason`() throws {
@@ -120,7 +124,7 @@ import Testing
     study.addColumn("dx") { $0 % 2 }
     study.addColumn("typo") { $0 == 0 ? 1 : $0 % 2 }
     study.addColumn("site", kind: .site) { $0 / 2 % 5 < 2 ? 1 : 0 }
-    let text = terminal(study.report())
+    let text = try text(of: study.report())
     let parts = [
       "Models are not shown to follow “Marks”", "have a single value of “dx”, so that no test is possible",
       "“typo” is associated with the class, but whether models follow it cannot be tested: too few test patients",
@@ -129,7 +133,7 @@ import Testing
     for part in parts {
       #expect(text.contains(part), "\(part)")
     }
-    #expect(!text.contains("no true sign of the class"))
+    #expect(!text.contains("should not decide the class"))
   }
 
   @Test func `value that speaks for a class is followed if it makes models predict the other`() throws {

@@ -37,8 +37,9 @@ import Testing
     return (0..<count).map { _ in mean + spread * noise.normal() }
   }
 
+  /// Returns the sentence of the verdict.
   private func title(_ study: SyntheticStudy) -> String {
-    study.report().finding.replacingOccurrences(of: "\u{A0}", with: " ")
+    (study.report().findings.last ?? "").replacing("\u{A0}", with: " ")
   }
 
   private func comparison(_ study: SyntheticStudy) throws -> [String: Any] {
@@ -89,20 +90,20 @@ import Testing
     var study = Self.study(values.map { _ in 0.4 }, values)
     #expect(try study.report().mainVerdict().arms.map(\.outcome) == ["better"])
     study.study.comparisons.append(PlannedComparison(metric: .testAccuracy, reference: "control", arm: "guided"))
-    #expect(study.report().summary().contains { $0.contains("undecided after correction for 2 comparisons") })
+    #expect(study.report().unwrappedSummary().contains { $0.contains("undecided after correction for 2 comparisons") })
   }
 
   @Test func `underpowered study states the effect and the models that it needs`() throws {
     let study = Self.study([0.31, 0.36, 0.33, 0.4], [0.79, 0.86, 0.8, 0.9])
     #expect(title(study).hasPrefix("Undecided: “guided” leads “control” by 49 points in "), "\(title(study))")
     #expect(try study.report().mainVerdict().arms.map(\.needs) == ["about 6 models per arm"])
-    #expect(study.report().summary().last?.contains("`trials_per_arm: 6`") == true)
+    #expect(study.report().unwrappedSummary().last?.contains("`trials_per_arm: 6`") == true)
   }
 
   @Test func `underpowered subset is followed by the full study`() {
     var study = Self.study([0.31, 0.36, 0.33, 0.4], [0.79, 0.86, 0.8, 0.9])
     study.study.subset = StudySubset(trialsPerArm: 4, imagesPerSplit: nil, fullExperiments: study.study.experiments)
-    #expect(study.report().summary().last?.contains("run the full study, without --trials") == true)
+    #expect(study.report().unwrappedSummary().last?.contains("run the full study, without --trials") == true)
   }
 
   @Test func `small difference is equivalent within the margin`() throws {

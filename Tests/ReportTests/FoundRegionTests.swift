@@ -1,7 +1,7 @@
 import Autodiff
 import Foundation
 import Images
-import Mitigations
+import Models
 import Networks
 import Report
 import Studies
@@ -41,7 +41,7 @@ import Testing
 
   @Test func `regions stand beside the heatmaps of both arms, before the verdict`() throws {
     let html = try Self.report(explainedVariance: 0).html()
-    let start = try #require(html.firstRange(of: #"id="found-regions""#)).upperBound
+    let start = try #require(html.firstRange(of: #"id="heatmaps""#)).upperBound
     let section = html[start..<(try #require(html[start...].firstRange(of: #"id="verdict""#)).lowerBound)]
     #expect(section.contains("nobody drew") && section.contains("heatsweep masks FOLDER --web"))
     #expect(["Regions", "arm0", "arm1"].allSatisfy { section.contains("\($0), test image 0") })
@@ -51,9 +51,10 @@ import Testing
   @Test(arguments: [0.02, 0.42])
   func `arm is named only if the surroundings reveal the class`(explainedVariance: Double) throws {
     let report = try Self.report(explainedVariance: explainedVariance)
-    let lines = report.summary(directory: "output")
+    let lines = report.unwrappedSummary(directory: "output")
     let areRevealing = explainedVariance > 0.1
-    #expect(lines.count { $0.contains("reveal the class") && $0.contains("42 %") } == (areRevealing ? 1 : 0))
+    #expect(lines.count { $0.hasPrefix("caveat: Surroundings reveal the class") } == (areRevealing ? 1 : 0))
+    #expect(try report.html().contains("explain 42\u{A0}% of the variance") == areRevealing)
     #expect(lines.contains { $0.hasPrefix("If the surroundings") && $0.hasSuffix("--arm arm1") } == areRevealing)
     #expect(try report.html().contains("cannot be determined: no image has a mask") != areRevealing)
   }

@@ -40,7 +40,7 @@ struct Inspection: Decodable {
 
   var singlePointCharts: [String]
 
-  /// Lower edges of the title, the verdict's table and the next step, in pixels.
+  /// Lower edges of the title, the groups, the heatmaps and the verdict's table, in pixels.
   var headlineBottoms: [Double]
 
   /// Width by which the first table of the statistical evidence must be scrolled, in pixels.
@@ -117,8 +117,8 @@ struct Inspection: Decodable {
     clippedTexts,
         overlappingTexts, invalidTicks, singlePointCharts, errors, tableOverflow: table ? table.scrollWidth - \#
     table.clientWidth : 0,
-        headlineBottoms: [...document.querySelectorAll("h1, #verdict, #next")].map((element) => \#
-    element.getBoundingClientRect().bottom),
+        headlineBottoms: [...document.querySelectorAll("h1, #groups, #heatmaps .panels, #verdict > :first-child")] \#
+    .map((element) => element.getBoundingClientRect().bottom),
       });
     })()
     """#

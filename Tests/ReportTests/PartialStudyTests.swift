@@ -107,7 +107,7 @@ import Testing
   @Test(arguments: [1, 2, 3])
   func `few models per arm are underpowered`(count: Int) throws {
     let report = SyntheticStudy(trials: [count]).report()
-    #expect(report.title.hasPrefix("Undecided: “heatmap” leads “cce” by "), "\(report.title)")
+    #expect(report.findings.last?.hasPrefix("Undecided: “heatmap” leads “cce” by ") == true, "\(report.title)")
     #expect(try report.mainVerdict().arms.map(\.needs) == ["about 7 models per arm"])
   }
 
@@ -180,13 +180,13 @@ import Testing
       Experiment size: models excluded due to low accuracy: 4 of 4 in arm heatmap (required: validation accuracy of at \
       least 95\u{A0}%).
       """
-    let explanation =
+    let caveat =
       """
-       But their mean test accuracy is higher, 78.0\u{A0}% compared with 41.0\u{A0}%: the included models may rely \
-      on a shortcut that the validation images share.
+      The excluded models have a higher test accuracy than the others, 78.0\u{A0}% against 41.0\u{A0}%. \(warning) The \
+      included models may rely on a shortcut that the validation images share.
       """
-    #expect(study.report().caveats.contains(warning + explanation) && study.report().warnings == [])
-    #expect(try html(study).contains(warning + explanation))
+    #expect(study.report().caveats.contains(caveat) && study.report().warnings == [])
+    #expect(try html(study).contains(caveat))
     // The excluded models also have the lower test accuracy.
     for index in study.records.indices {
       study.records[index].result?.test?.accuracy = index < 4 ? 0.9 : 0.5

@@ -91,17 +91,18 @@ struct PatientStudy {
   }
 
   /// Three of four malignant patients have marks, and one of four benign ones.
-  private static func mark(ofPatient patient: Int) -> Int {
+  static func mark(ofPatient patient: Int) -> Int {
     (patient / 2).isMultiple(of: 4) ? 1 - patient % 2 : patient % 2
   }
 
-  /// Adds a column with the values `No` and `Yes` that the screening has named.
+  /// Adds a column with two values that the screening has named.
   /// - Parameter value: returns the index of a patient's value.
   mutating func addColumn(
-    _ name: String, kind: ImageColumn.Kind = .category, isGroup: Bool = false, value: (Int) -> Int
+    _ name: String, kind: ImageColumn.Kind = .category, values: [String] = ["No", "Yes"], isGroup: Bool = false,
+    value: (Int) -> Int
   ) {
     func column(of patients: [Int]) -> ImageColumn {
-      ImageColumn(name: name, kind: kind, values: ["No", "Yes"], indices: patients.map(value))
+      ImageColumn(name: name, kind: kind, values: values, indices: patients.map(value))
     }
 
     let byFold = datasets[0].folds.map { $0.patientNames.map { Int($0) ?? 0 } }
@@ -253,6 +254,11 @@ extension StudyReport {
     return try decoder.decode(VerdictFile.self, from: summaryJSON()).verdicts[0]
   }
 
-  /// The first sentence with ordinary spaces.
+  /// The findings with ordinary spaces.
   var title: String { finding.replacing("\u{A0}", with: " ") }
+
+  /// The summary for a terminal, with a line for each sentence or command, however long it is.
+  func unwrappedSummary(directory: String? = nil) -> [String] {
+    summary(directory: directory).joined(separator: "\n").replacing("\n  ", with: " ").components(separatedBy: "\n")
+  }
 }

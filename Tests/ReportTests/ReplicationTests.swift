@@ -32,7 +32,7 @@ import Testing
   /// The statistics are those of `scipy.stats.shapiro` and `scipy.stats.mannwhitneyu`.
   @Test func `table has the published figures beside the study's own`() throws {
     let report = try report(low, high)
-    #expect(report.summary().contains("Replicated: 1 of 1 published result."))
+    #expect(report.unwrappedSummary().contains("Replicated: 1 of 1 published result."))
     let text = try #require(ReportTests.Reader.read(report.html())).text.filter { !$0.isWhitespace }
     let rows = [
       "models 25 → 23 6 → 6", "mean 26.0 % → 79.6 % 33.7 % → 80.0 %", "Shapiro–Wilk p – 0.0029 → 0.89",
@@ -50,7 +50,7 @@ import Testing
     study.study.published = try StudyFile.parse(text: Self.studyText, name: "study.yaml").published
     study.records[0].state = .pending
     study.records[0].result = nil
-    #expect(study.report().summary().contains("Replication: not decided until all trials have finished."))
+    #expect(study.report().unwrappedSummary().contains("Replication: not decided until all trials have finished."))
   }
 
   @Test func `published result without models is counted and named`() throws {
@@ -60,13 +60,13 @@ import Testing
     let line = """
       Replicated: 0 of 1 published result. Not compared, since an arm has no value: hirescam_inside, experiment size.
       """
-    #expect(study.report().summary().contains(line))
+    #expect(study.report().unwrappedSummary().contains(line))
   }
 
   @Test func `reversed or missing difference is not replicated`() throws {
     let line = "Replicated: 0 of 1 published result. Not replicated: HiResCAM heatmap in the heart, experiment size."
-    #expect(try report(high, low).summary().contains(line))
-    #expect(try report(low, low.map { $0 + 0.001 }).summary().contains(line))
+    #expect(try report(high, low).unwrappedSummary().contains(line))
+    #expect(try report(low, low.map { $0 + 0.001 }).unwrappedSummary().contains(line))
   }
 
   @Test(arguments: [

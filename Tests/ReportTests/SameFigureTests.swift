@@ -63,7 +63,7 @@ import Testing
     #expect(report.title.hasSuffix("from 0 % to 21 %."), "\(report.title)")
     let caveats = report.caveats.map { $0.replacing("\u{A0}", with: " ") }
     #expect(caveats.contains { $0.contains("to 21 % if it indicates a wrong class") }, "\(caveats)")
-    #expect(report.summary().contains { $0.hasPrefix("cured") && $0.contains(" 21.0 %") })
+    #expect(report.unwrappedSummary().contains { $0.hasPrefix("cured") && $0.contains(" 21.0 %") })
     let page = try text(report)
     #expect(page.contains("20 models, mean 21.0 %"))
     // Only single models and quartiles have the value of the median.
@@ -83,7 +83,7 @@ import Testing
     #expect(abs(mean - 0.2745) < 1e-12)
     #expect(try report.mainVerdict().referenceValue == mean)
     #expect(file.groups[0].means["hirescam_inside"]?["mean"] == mean)
-    #expect(report.summary().contains { $0.contains("Differences use only the replicates that both arms have.") })
+    #expect(try report.html().contains("Differences use only the replicates that both arms have."))
   }
 
   @Test func `repeated fold counts once in every mean`() throws {

@@ -76,7 +76,7 @@ struct SearchVerdictTests {
       study.records[index].result?.epochs[0].validationAccuracy = 0.5
     }
     let report = study.report()
-    let text = report.summary().joined(separator: "\n")
+    let text = try report.html().replacing("\u{A0}", with: " ")
     #expect(
       text.contains(/predict malignant by \+[7-9]\d\.\d points/) && text.contains("with 4 of 5 models"), "\(text)")
     #expect(report.caveats.contains { $0.hasPrefix("The best configuration has models for only 4 of 5 folds") })

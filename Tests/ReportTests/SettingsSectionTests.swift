@@ -39,9 +39,9 @@ struct SettingsSectionTests {
   }
 
   @Test func `best configuration is chosen by validation images, and shown with its test result`() throws {
-    let line = try #require(try report().summary().first { $0.hasPrefix("Best configuration") })
+    let line = try #require(try report().unwrappedSummary().first { $0.hasPrefix("Best configuration") })
     #expect(line.contains("(80.0 %, mean of 4 models): sgd-batch_size_16 (optimizer sgd, batch_size 16)."), "\(line)")
-    #expect(line.hasSuffix("test accuracy 62.5 %."), "\(line)")
+    #expect(line.hasSuffix("Test accuracy 62.5 %."), "\(line)")
   }
 
   @Test func `search is shown before the verdict, with the command that exports its winner`() throws {

@@ -72,8 +72,9 @@ import Testing
       [Segment(value: 0, name: "background", region: .inside), Segment(value: 1, name: "1", region: .marker)])
   }
 
+  /// Returns the sentence of the verdict.
   private func title(_ study: SyntheticStudy) -> String {
-    study.report().finding.replacingOccurrences(of: "\u{A0}", with: " ")
+    (study.report().findings.last ?? "").replacing("\u{A0}", with: " ")
   }
 
   @Test func `decoy benchmark is compared with validation accuracy`() throws {
@@ -207,13 +208,12 @@ import Testing
     #expect(PatientStudy(.init(foldCount: 5, patientCount: 10)).study.powerWarning == nil)
   }
 
-  @Test func `finding about heatmaps has a caveat about the shortcut`() throws {
+  @Test func `finding about heatmaps follows that about the shortcut, which is then no caveat`() throws {
     var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("guided", Models(robust: 0.03))])
     study.study.comparisons = [PlannedComparison(metric: .hirescamInside, reference: "plain", arm: "guided")]
-    #expect(
-      caveats(study) == [
-        "Models of “plain” rely on the marked artifact: accuracy falls from 98 % to 2 % if it indicates a wrong class."
-      ])
+    let shortcut =
+      "Models of “plain” rely on the marked artifact: accuracy falls from 98 % to 2 % if it indicates a wrong class."
+    #expect(study.report().title.hasPrefix(shortcut + " ") && caveats(study) == [])
   }
 
   /// A missing measurement doesn't mean that there is no shortcut.
@@ -226,11 +226,14 @@ import Testing
     #expect(caveats(cured) == [])
   }
 
-  @Test func `long run summary includes all experiments`() throws {
-    let lines = SyntheticStudy.evidence(trials: 6).report().summary()
-    for name in ["marker", "weak", "strong", "weights"] {
-      #expect(lines.contains { $0.hasPrefix("\(name): ") })
+  @Test func `terminal has the further experiments that fit, and counts the others`() throws {
+    let report = SyntheticStudy.evidence(trials: 6).report()
+    let lines = report.unwrappedSummary()
+    let shown = ["marker", "weak", "strong", "weights"].count { name in
+      lines.contains { $0.hasPrefix("Experiment “\(name)”: ") }
     }
+    let counted = lines.joined().firstMatch(of: /The report has (\d) more experiment/).flatMap { Int($0.1) } ?? 0
+    #expect(shown > 0 && shown + counted == 4 && report.summary().count <= 22, "\(lines)")
   }
 
   @Test func `terminal shows the table of the verdict`() throws {
@@ -240,11 +243,13 @@ import Testing
       study.records[index].state = .diverged
       study.records[index].result = nil
     }
-    let rows = study.report().summary()[2...5].map { $0.split(separator: #/ {2,}/#).map(String.init) }
-    #expect(rows[0] == ["arm", "Accuracy with a misleading shortcut", "difference (95 % CI)", "verdict", "to decide"])
-    #expect(rows[1] == ["plain", "2.2 %", "reference"])
-    #expect(rows[2] == ["cured", "97.2 %", "+95.0 points (+95.0 to +95.0)", "better"])
-    #expect(rows[3] == ["lost", "–", "–", "undecided", "“lost” has no models to compare: 10 diverged."])
+    let rows = study.report().unwrappedSummary()[3...7].map { $0.split(separator: #/ {2,}/#).map(String.init) }
+    #expect(rows[0] == ["Accuracy with a misleading shortcut (10 seeds):"])
+    #expect(rows[1] == ["arm", "mean", "difference (95 % CI)", "verdict"])
+    #expect(rows[2] == ["plain", "2.2 %", "reference"])
+    #expect(rows[3] == ["cured", "97.2 %", "+95.0 points (+95.0 to +95.0)", "better"])
+    #expect(rows[4] == ["lost", "–", "–", "undecided"])
+    #expect(try study.report().html().contains("“lost” has no models to compare: 10 diverged."))
   }
 
   @Test func `accuracies are sorted by intervention`() throws {
@@ -275,7 +280,7 @@ import Testing
       datasets: [DatasetRecord(experiment: "photos", warnings: warnings)],
       versions: SyntheticStudy.versions)
     #expect(report.caveats.suffix(1) == [copies])
-    #expect(report.summary().contains("caveat: \(copies)"))
+    #expect(report.unwrappedSummary().contains("caveat: \(copies)"))
     let sections = try report.html().components(separatedBy: "<h2>")
     #expect(sections[1].hasPrefix("Caveats") && sections[1].contains(copies))
     let notes = try #require(sections.first { $0.hasPrefix("Dataset notes") })

@@ -19,21 +19,22 @@ import Testing
     let sentence = /Keep “arm0”: no other arm is better in external AUROC; “arm2” is \d+ points worse\./
     #expect(report.title.wholeMatch(of: sentence) != nil, "\(report.title)")
     #expect(
-      report.summary(directory: "out").last == "Next, classify new images: heatsweep predict out IMAGES --arm arm0")
+      report.unwrappedSummary(directory: "out").last
+        == "Next, classify new images: heatsweep predict out IMAGES --arm arm0")
   }
 
   @Test func `many images decide a large difference with few models`() throws {
     let report = PatientStudy(.init(skills: [0.8, 2], foldCount: 5, patientCount: 640)).report()
     #expect(report.title.hasPrefix("Use “arm1”: it raises AUROC from "), "\(report.title)")
-    #expect(report.summary(directory: "out").last?.hasSuffix("heatsweep test out FOLDER") == true)
+    #expect(report.unwrappedSummary(directory: "out").last?.hasSuffix("heatsweep test out FOLDER") == true)
   }
 
   @Test(arguments: [(true, false, true), (true, true, false), (false, false, false)])
-  func `only solved heads on random folds add no variance`(isSolved: Bool, foldsAreSites: Bool, isStable: Bool) {
+  func `only solved heads on random folds add no variance`(isSolved: Bool, foldsAreSites: Bool, isStable: Bool) throws {
     let shape = PatientStudy.Shape(foldCount: 5, foldsAreSites: foldsAreSites, isSolved: isSolved)
-    let lines = PatientStudy(shape).report().summary()
-    #expect(lines.contains { $0.contains("as the models are stable") } == isStable, "\(lines)")
-    #expect(lines.contains { $0.contains("from the test set and the models") } == !isStable, "\(lines)")
+    let page = try PatientStudy(shape).report().html()
+    #expect(page.contains("as the models are stable") == isStable)
+    #expect(page.contains("from the test set and the models") == !isStable)
   }
 
   @Test func `slices of few patients decide nothing`() throws {
@@ -53,7 +54,7 @@ import Testing
     #expect(try outcomes(report) == ["better"])
     #expect(report.caveats.contains { $0.hasPrefix("On hospital1 alone, “arm1” is ") }, "\(report.caveats)")
     // External images do not change the model that `predict` uses.
-    #expect(report.caveats.first?.hasSuffix("still uses it unless you add `--arm arm1`.") == true)
+    #expect(report.caveats.first?.hasPrefix("`heatsweep predict` uses “arm0” unless you add `--arm arm1`.") == true)
   }
 
   @Test(arguments: [(0.8, true), (3, false)])
@@ -116,7 +117,7 @@ import Testing
     try checkFigures(
       try String(contentsOf: directory.appending(path: "report.html"), encoding: .utf8), shape, directory)
     #expect(report.caveats.count <= 3)
-    #expect(report.summary().first == report.title)
+    #expect(report.unwrappedSummary().first == report.title)
   }
 
   private func checkVerdict(_ report: StudyReport, _ shape: PatientStudy.Shape, _ directory: URL) throws {

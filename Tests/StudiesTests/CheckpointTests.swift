@@ -16,7 +16,7 @@ import Training
     directory = try TrialDirectory()
     do {
       try directory.train(trial, cancelAfter: TrainingSamples.stepsPerEpoch)
-    } catch is TrialTrainer.Cancelled {}
+    } catch is CancellationError {}
     file = directory.checkpoint
     contents = try Data(contentsOf: file)
   }
@@ -123,7 +123,7 @@ import Training
   /// A training that was cancelled after six steps, with the checkpoints of the last two.
   private func stopped() throws -> TrialDirectory {
     let directory = try TrialDirectory()
-    #expect(throws: TrialTrainer.Cancelled.self) {
+    #expect(throws: CancellationError.self) {
       try directory.train(trial, cancelAfter: 6, checkpointInterval: .zero)
     }
     #expect(Checkpoints(directory: directory.url).all.count == 2)
@@ -167,7 +167,7 @@ import Training
   @Test func `checkpoint of another trial is renamed and not resumed`() throws {
     let directory = try TrialDirectory()
     let other = TrainingSamples.trials([TrainingSamples.light()], trials: 2)[1]
-    #expect(throws: TrialTrainer.Cancelled.self) { try directory.train(other, cancelAfter: 5) }
+    #expect(throws: CancellationError.self) { try directory.train(other, cancelAfter: 5) }
     try expectSame(directory, setAside: 2, steps: 8)
   }
 }
@@ -185,7 +185,7 @@ import Training
     for interruptions in [[], [0], [3], [4], [2, 1, 3, 0]] {
       let disturbed = try TrialDirectory()
       for steps in interruptions {
-        #expect(throws: TrialTrainer.Cancelled.self) { try disturbed.train(trial, cancelAfter: steps) }
+        #expect(throws: CancellationError.self) { try disturbed.train(trial, cancelAfter: steps) }
       }
       let done = interruptions.reduce(0, +)
       #expect(FileManager.default.fileExists(atPath: disturbed.checkpoint.path) == (done > 0))
@@ -206,7 +206,7 @@ import Training
       do {
         #expect(try disturbed.train(trial, cancelAfter: 1, checkpointInterval: .zero) == result)
         break
-      } catch is TrialTrainer.Cancelled {
+      } catch is CancellationError {
         seen.append(disturbed.checkpoint.lastPathComponent)
       }
     }
@@ -235,7 +235,7 @@ import Training
     let undisturbed = try TrialDirectory()
     let disturbed = try TrialDirectory()
     let result = try train(undisturbed, cancelAfter: .max)
-    #expect(throws: TrialTrainer.Cancelled.self) {
+    #expect(throws: CancellationError.self) {
       try train(disturbed, cancelAfter: TrainingSamples.stepsPerEpoch)
     }
     // Checked between the two batches of validation images: in the validation, in three passes for the robust accuracy,

@@ -94,7 +94,7 @@ struct DeviceTrainingTests {
     let undisturbed = try TrialDirectory()
     let moved = try TrialDirectory()
     let expected = try train(trial, in: undisturbed, on: nil)
-    #expect(throws: TrialTrainer.Cancelled.self) { try train(trial, in: moved, on: devices[0], cancelAfter: 6) }
+    #expect(throws: CancellationError.self) { try train(trial, in: moved, on: devices[0], cancelAfter: 6) }
     // Completed steps are not repeated.
     expectClose(try train(trial, in: moved, on: devices[1], cancelAfter: 2), expected)
   }
@@ -107,7 +107,7 @@ struct DeviceTrainingTests {
     let undisturbed = try TrialDirectory()
     let disturbed = try TrialDirectory()
     let expected = try train(trial, in: undisturbed, on: device)
-    #expect(throws: TrialTrainer.Cancelled.self) { try train(trial, in: disturbed, on: device, cancelAfter: 5) }
+    #expect(throws: CancellationError.self) { try train(trial, in: disturbed, on: device, cancelAfter: 5) }
     let result = try train(trial, in: disturbed, on: device)
     // GPUs add the gradients of pooling in varying order.
     guard !TestDevice.isGPU else { return expectClose(result, expected) }
@@ -134,7 +134,7 @@ struct DeviceTrainingTests {
     let undisturbed = try TrialDirectory()
     let disturbed = try TrialDirectory()
     let expected = try train(trial, in: undisturbed, on: nil)
-    #expect(throws: TrialTrainer.Cancelled.self) {
+    #expect(throws: CancellationError.self) {
       try train(trial, in: disturbed, on: first.device, cancelAfter: 6)
     }
     if isExhausted {
@@ -160,7 +160,7 @@ struct DeviceTrainingTests {
     let disturbed = try TrialDirectory()
     let expected = try train(trial, in: try TrialDirectory(), on: nil)
     // Ends with a checkpoint.
-    #expect(throws: TrialTrainer.Cancelled.self) {
+    #expect(throws: CancellationError.self) {
       try train(trial, in: try TrialDirectory(), on: first.device, cancelAfter: 6)
     }
     second.stopWorking(afterOperators: first.counts.operators - remainingOperators)

@@ -119,7 +119,7 @@ import Training
     let disturbed = try TrialDirectory()
     // One step at a time, with a checkpoint after each.
     for _ in 0..<result.epochs.count * TrainingSamples.stepsPerEpoch - 1 {
-      #expect(throws: TrialTrainer.Cancelled.self) {
+      #expect(throws: CancellationError.self) {
         try disturbed.train(trial, cancelAfter: 1, checkpointInterval: .zero)
       }
     }

@@ -93,7 +93,7 @@ import Training
       left -= 1
       return left < 0
     }
-    #expect(throws: TrialTrainer.Cancelled.self) { try cancelled.features(from: sandbox.cache()) }
+    #expect(throws: CancellationError.self) { try cancelled.features(from: sandbox.cache()) }
     #expect(sandbox.files("") == [])
     #expect(try request.batchesComputed(by: sandbox.cache()) == 4)
   }
@@ -164,7 +164,7 @@ import Training
     let sandbox = FeatureSandbox()
     var cancelled = FeatureRequest()
     cancelled.isCancelled = { true }
-    #expect(throws: TrialTrainer.Cancelled.self) { try cancelled.features(from: sandbox.cache()) }
+    #expect(throws: CancellationError.self) { try cancelled.features(from: sandbox.cache()) }
     #expect(try FeatureRequest().batchesComputed(by: sandbox.cache()) == 4)
   }
 }

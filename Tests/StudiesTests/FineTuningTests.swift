@@ -99,7 +99,7 @@ import Training
     let result = try undisturbed.train(trial)
     #expect(result.divergence == nil && result.epochs.count == 2)
     for steps in [9, 3, 2] {
-      #expect(throws: TrialTrainer.Cancelled.self) { try disturbed.train(trial, cancelAfter: steps) }
+      #expect(throws: CancellationError.self) { try disturbed.train(trial, cancelAfter: steps) }
     }
     #expect(try disturbed.train(trial) == result)
     #expect(try disturbed.weights() == undisturbed.weights())

@@ -74,7 +74,7 @@ import Training
     let result = try undisturbed.train(trial, pretrained: sharedWeights())
     // How often the trainer checks for cancellation before the first step depends on the features that it needs.
     for checks in 11..<30 where !FileManager.default.fileExists(atPath: disturbed.checkpoint.path) {
-      #expect(throws: TrialTrainer.Cancelled.self) {
+      #expect(throws: CancellationError.self) {
         try disturbed.train(trial, pretrained: sharedWeights(), cancelAfter: checks)
       }
     }
@@ -95,7 +95,7 @@ import Training
     for steps in [0, 2, 5, 8, 11, 14, 14] {
       do {
         #expect(try disturbed.train(trial, cancelAfter: steps) == result)
-      } catch is TrialTrainer.Cancelled {
+      } catch is CancellationError {
         cancelled += 1
       }
     }

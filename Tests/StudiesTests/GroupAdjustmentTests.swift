@@ -3,6 +3,7 @@ import Datasets
 import Foundation
 import Images
 import Mitigations
+import Models
 import Networks
 import Randomness
 import Studies

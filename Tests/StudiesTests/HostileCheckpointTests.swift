@@ -47,7 +47,7 @@ import Training
     }
     do {
       _ = try trainer.run()
-    } catch is TrialTrainer.Cancelled {}
+    } catch is CancellationError {}
   }
 
   private func error(after change: (inout Safetensors) throws -> Void) throws -> String {

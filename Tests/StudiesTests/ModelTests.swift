@@ -83,7 +83,7 @@ import Training
 
     let result = try train(undisturbed, cancelAfter: .max)
     for steps in [1, 2] {
-      #expect(throws: TrialTrainer.Cancelled.self) { try train(disturbed, cancelAfter: steps) }
+      #expect(throws: CancellationError.self) { try train(disturbed, cancelAfter: steps) }
     }
     #expect(try train(disturbed, cancelAfter: .max) == result)
     #expect(try disturbed.weights() == undisturbed.weights())

@@ -1,10 +1,10 @@
 import Foundation
+import Models
 import Networks
 import Randomness
 import Studies
 import TestKit
 import Testing
-import Training
 
 @Suite struct NoveltyTests {
   /// From NumPy's `linalg.svd`.
@@ -26,8 +26,13 @@ import Training
     #expect(subspace.distance(to: [1, 0, 2]) == 0 && subspace.distance(to: [1, 1, 2]) > 1)
   }
 
+  private func image(_ features: [Float], contrast: Float = 0.2) -> NoveltyDetector.Observation {
+    NoveltyDetector.Observation(features: features, contrast: contrast)
+  }
+
   /// Fits a detector to patients whose images are nearly equal.
-  private func detector(patientCount: Int, imagesPerPatient: Int = 1, heldOutCount: Int = .max) throws
+  private func detector(patientCount: Int, imagesPerPatient: Int = 1, heldOutCount: Int = .max, blankCount: Int = 0)
+    throws
     -> NoveltyDetector?
   {
     var random = RandomGenerator(seed: 1)
@@ -35,8 +40,8 @@ import Training
       let own = random.normals(64, deviation: 1)
       return (0..<imagesPerPatient).map { _ in
         NoveltyDetector.Sample(
-          features: zip(own, random.normals(64, deviation: 0.05)).map(+), patient: patient,
-          standsForNewImage: patient < heldOutCount)
+          image(zip(own, random.normals(64, deviation: 0.05)).map(+), contrast: patient < blankCount ? 0 : 0.2),
+          patient: patient, classIndex: 0, standsForNewImage: patient < heldOutCount)
       }
     }
     return NoveltyDetector(samples, of: try #require(PooledFeatures(of: .compact)))
@@ -46,10 +51,36 @@ import Training
   @Test func `new patients are familiar although the training patients have many similar images`() throws {
     let detector = try #require(try detector(patientCount: 24, imagesPerPatient: 5))
     var random = RandomGenerator(seed: 2)
-    let new = (0..<200).map { _ in detector.familiarity(of: random.normals(64, deviation: 1)) }
-    #expect(new.count { $0 == .unfamiliar } < 30 && !new.isUnfamiliarSet(patientCount: 200))
-    #expect(detector.familiarity(of: random.normals(64, deviation: 4)) == .unfamiliar)
-    #expect(detector.familiarity(of: Array(repeating: .nan, count: 64)) == .unfamiliar)
+    let new = (0..<200).map { _ in detector.familiarity(of: image(random.normals(64, deviation: 1))) }
+    #expect(new.count { $0 == .unfamiliar } < 30)
+    #expect(!SetFamiliarity(new, patients: new.indices.map { [$0] }).isUnfamiliar)
+    #expect(detector.familiarity(of: image(random.normals(64, deviation: 4))) == .unfamiliar)
+    #expect(detector.familiarity(of: image(Array(repeating: .nan, count: 64))) == .unfamiliar)
+  }
+
+  /// A ResNet's features of a blank image are closer to the components than those of many real images.
+  @Test(arguments: [0, 1, 20]) func `blank image is unfamiliar unless many training images are`(blankCount: Int) throws
+  {
+    let detector = try #require(try detector(patientCount: 60, blankCount: blankCount))
+    let features = [Float](repeating: 0, count: 64)
+    #expect(detector.familiarity(of: image(features, contrast: 0.1)) == .familiar)
+    #expect(detector.familiarity(of: image(features, contrast: 0)) == (blankCount < 20 ? .unfamiliar : .familiar))
+  }
+
+  /// With one limit for both classes, the 1 % of all images that exceed it would be 8 % of the ill.
+  @Test func `rare class with more varied features is not marked more often than stated`() throws {
+    var random = RandomGenerator(seed: 3)
+    let samples = (0..<400).map { patient in
+      let isIll = patient.isMultiple(of: 8)
+      return NoveltyDetector.Sample(
+        image(random.normals(64, deviation: isIll ? 2 : 1)), patient: patient, classIndex: isIll ? 1 : 0,
+        standsForNewImage: true)
+    }
+    let source = try #require(PooledFeatures(of: .compact))
+    let detector = try #require(NoveltyDetector(samples, of: source))
+    let ill = (0..<2000).map { _ in detector.familiarity(of: image(random.normals(64, deviation: 2))) }
+    #expect(ill.count { $0 == .unfamiliar } <= 60)
+    #expect(detector.familiarity(of: image(random.normals(64, deviation: 4))) == .unfamiliar)
   }
 
   @Test func `too few patients give no detector`() throws {
@@ -65,9 +96,18 @@ import Training
     }
   }
 
-  @Test func `set is unfamiliar if most images of several patients are unusual`() {
-    let images: [Familiarity] = [.unusual, .unfamiliar, .familiar]
-    #expect(images.isUnfamiliarSet(patientCount: 3) && !images.isUnfamiliarSet(patientCount: 2))
-    #expect(!(images + [.familiar]).isUnfamiliarSet(patientCount: 4))
+  @Test func `set is unfamiliar if most of several patients are unusual, however many slices they have`() {
+    func isUnfamiliar(_ patients: [Familiarity]...) -> Bool {
+      var set = SetFamiliarity()
+      for images in patients {
+        set.add(images, patients: [Array(images.indices)])
+      }
+      return set.isUnfamiliar
+    }
+
+    #expect(isUnfamiliar([.unusual], [.unfamiliar], [.familiar]) && !isUnfamiliar([.unusual], [.unfamiliar]))
+    #expect(!isUnfamiliar([.unusual], [.unfamiliar], [.familiar], [.familiar]))
+    #expect(!isUnfamiliar(Array(repeating: .unfamiliar, count: 100), [.familiar], [.familiar]))
+    #expect(isUnfamiliar(Array(repeating: .familiar, count: 100), [.unusual], [.unusual, .unusual, .familiar]))
   }
 }

@@ -1,5 +1,6 @@
 import Foundation
 import Images
+import Models
 import Networks
 import Statistics
 import Studies

@@ -6,11 +6,11 @@ import Images
 import Kernels
 import Mitigations
 import ModelExchange
+import Models
 import Networks
 import Studies
 import StudyTestKit
 import Testing
-import Training
 
 /// The parts of the mitigations that predict regions.
 @Suite struct RegionTests {

@@ -4,6 +4,7 @@ import Datasets
 import Foundation
 import Images
 import Mitigations
+import Models
 import Networks
 import Studies
 import StudyTestKit

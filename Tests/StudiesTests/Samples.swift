@@ -273,7 +273,7 @@ struct FeatureRequest {
     try cache.features(
       of: part, in: images, network: .compact, parameters: parameters, isShared: isShared
     ) { progress in
-      if isCancelled() { throw TrialTrainer.Cancelled() }
+      if isCancelled() { throw CancellationError() }
       report(progress.description)
     }
   }

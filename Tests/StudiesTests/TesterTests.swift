@@ -4,6 +4,7 @@ import Demos
 import Foundation
 import Images
 import Kernels
+import Models
 import Networks
 import Studies
 import StudyTestKit
@@ -126,10 +127,10 @@ import Training
 
   @Test func `evaluation is cancelled between batches`() throws {
     let evaluator = Evaluator(network: Self.network, classificationLoss: CrossEntropy(), isCancelled: { true })
-    #expect(throws: TrialTrainer.Cancelled.self) {
+    #expect(throws: CancellationError.self) {
       try evaluator.validate(Self.parameters, ModelInput(Self.images.validation))
     }
-    #expect(throws: TrialTrainer.Cancelled.self) {
+    #expect(throws: CancellationError.self) {
       let images = BatchedImages(Self.images.test) { true }
       _ = try Self.tester().run(images, validation: BatchedImages(Self.images.validation), seed: 1)
     }

@@ -197,7 +197,7 @@ import Training
     let trial = trial(MitigationSettings(type: loss, method: .hirescam, targetClass: .trueClass, weight: 1))
     let undisturbed = try TrialDirectory().train(trial)
     let directory = try TrialDirectory()
-    #expect(throws: TrialTrainer.Cancelled.self) { try directory.train(trial, cancelAfter: 2) }
+    #expect(throws: CancellationError.self) { try directory.train(trial, cancelAfter: 2) }
     #expect(try directory.train(trial) == undisturbed)
   }
 }

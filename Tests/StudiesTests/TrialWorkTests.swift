@@ -2,6 +2,7 @@ import Attribution
 import Foundation
 import Images
 import Mitigations
+import Models
 import Networks
 import Statistics
 import Studies

@@ -88,7 +88,7 @@ extension EndToEndTests {
       // The intervals over the patients contain chance level.
       let summary = run.output + run.errors
       #expect(summary.contains("The models are not clearly better than guessing: external AUROC"), "\(summary)")
-      #expect(summary.contains("“new”, for 6 patients"), "\(summary)")
+      #expect(summary.contains("new (6 patients)"), "\(summary)")
       let images = try CSVTable(path: sandbox.file("images.csv").path)
       let bySet = try Dictionary(grouping: images.rows) { $0.cells[try images.index(ofColumn: "test_set")] }
       let files = try bySet["internal", default: []].map { $0.cells[try images.index(ofColumn: "file")] }

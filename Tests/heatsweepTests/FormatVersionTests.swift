@@ -1,7 +1,7 @@
 import Cluster
 import Documents
 import Foundation
-import Mitigations
+import Models
 import Networks
 import TestKit
 import Testing

@@ -8,8 +8,8 @@ import Datasets
 import Files
 import Foundation
 import Images
-import Mitigations
 import ModelExchange
+import Models
 import Networks
 import Report
 import Studies
@@ -17,7 +17,6 @@ import StudyRuns
 import SwiftProtobuf
 import TestKit
 import Testing
-import Training
 
 extension EndToEndTests {
   /// No result or file from a worker, and no file of a model, ends the process that reads and uses it.

@@ -4,11 +4,11 @@ import Foundation
 import Images
 import Kernels
 import ModelExchange
+import Models
 import Networks
 import SwiftProtobuf
 import TestKit
 import Testing
-import Training
 
 /// Files of models that differ from a valid one in more than one field, and so are beyond `FieldFuzzer`.
 struct HostileModelTests {

@@ -161,7 +161,7 @@ extension EndToEndTests {
       let again = try sandbox.succeed("test", "output", "again").output
       #expect(!again.contains(/\b24 (external )?(images|patients)/), "\(again)")
       let own = try sandbox.succeed("test", "output", "scans/images.csv")
-      #expect(own.errors.contains("30 of 30 images do not count (patient"), "\(own.errors)")
+      #expect(own.errors.contains("30 of 30 images do not count. They are patient"), "\(own.errors)")
       #expect(!own.output.contains(/\b(42|54) (external )?(images|patients)/), "\(own.output)")
       try expectUnusableFilesAreLeftOutOnlyOnRequest()
     }
@@ -236,7 +236,7 @@ extension EndToEndTests {
       #expect(try #require(try result("validation_accuracy")) > 0.8)
       #expect(try #require(try result("test_accuracy")) < 0.2)
       let report = try String(contentsOf: sandbox.file("report.html"), encoding: .utf8)
-      for text in ["A letter was planted", "balanced accuracy", "orange for the predicted class"] {
+      for text in ["a letter was planted", "balanced accuracy", "orange for the predicted class"] {
         let isStated = report.contains(text)
         #expect(isStated, "\(text)")
       }

@@ -124,6 +124,9 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   /// Whether each fold of the cross-validation is a site.
   package var areFoldsSites = false
 
+  /// Whether the dataset names patients, or has volumes.
+  package var hasPatients = false
+
   /// The files that `--skip-damaged` has left out.
   package var unusableFiles = UnusableFiles()
 }
@@ -157,7 +160,7 @@ extension DatasetSummary {
   package var text: String {
     let blocks = [
       layout ?? "", imagesText, foldsText, countsText, grouping ?? "", labelsText,
-      screening.text(classes: classes, hasFolds: foldCount != nil),
+      screening.text(classes: classes, hasFolds: foldCount != nil, unit: unit),
       sizesText, propertiesText, maskValuesText, areasText, duplicatesText, fingerprint.table,
       unusableFiles.listing ?? "", warnings.map { "Warning: \($0.text)" }.joined(separator: "\n"),
     ]
@@ -181,12 +184,15 @@ extension DatasetSummary {
     return "\(count) \(folds). Each model is tested on another one. For the first model:"
   }
 
+  /// The noun for images that count as one: those of a patient or, if the dataset names none, related ones.
+  private var unit: String { hasPatients ? "patient" : "case" }
+
   /// A row per split, a column per class or, for many classes, for the smallest and the largest one.
   private var countsText: String {
     let hasManyClasses = classes.count > 20
     let columns =
       ["Split"] + (hasManyClasses ? ["smallest class", "largest class"] : classes)
-      + ["total", "patients", "without mask", "empty mask"]
+      + ["total", "\(unit)s", "without mask", "empty mask"]
     let rows = splits.flatMap { counts -> [[String]] in
       func row(_ name: String, _ imageCounts: [Int], _ otherCounts: [Int]) -> [String] {
         let shown = hasManyClasses ? [imageCounts.min() ?? 0, imageCounts.max() ?? 0] : imageCounts
@@ -239,7 +245,7 @@ extension DatasetSummary {
   }
 
   private var propertiesText: String {
-    let requirement = "at least \(PropertyTest.minPatients) patients"
+    let requirement = "at least \(PropertyTest.minPatients) \(unit)s"
     guard propertyClassCount != 0 else {
       return "Not checked whether properties such as size reveal the class: this needs two classes of \(requirement)."
     }

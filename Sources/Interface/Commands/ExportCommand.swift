@@ -2,10 +2,10 @@ import ArgumentParser
 import Files
 import Foundation
 import Logging
+import Models
 import Networks
 import Studies
 import StudyRuns
-import Training
 
 struct ExportCommand: ParsableCommand {
   enum Format: String, CaseIterable, ExpressibleByArgument {

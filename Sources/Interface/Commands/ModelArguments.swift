@@ -3,10 +3,10 @@ import Documents
 import Files
 import Foundation
 import Logging
+import Models
 import Networks
 import Studies
 import StudyRuns
-import Training
 
 /// The options that choose trained models of a study.
 struct ModelChoice: ParsableArguments {

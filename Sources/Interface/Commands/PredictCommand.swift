@@ -9,11 +9,11 @@ import Foundation
 import Images
 import Kernels
 import Logging
+import Models
 import Networks
 import Processes
 import Studies
 import StudyRuns
-import Training
 
 struct PredictCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -213,7 +213,7 @@ struct PredictCommand: ParsableCommand {
       Logger.console.warning("\(first)\(others)")
     }
     try write(PredictionTable(rows, classes: predictor.pipeline.classes))
-    if predictor.hasSeenUnfamiliarSet { Logger.console.warning("\(Familiarity.adviceToTest)") }
+    if predictor.familiarity.isUnfamiliar { Logger.console.warning("\(SetFamiliarity.adviceToTest)") }
   }
 
   private func write(_ table: PredictionTable) throws {

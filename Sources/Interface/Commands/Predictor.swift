@@ -1,9 +1,8 @@
 import Attribution
 import Images
-import Mitigations
+import Models
 import Statistics
 import Studies
-import Training
 
 /// Makes the rows and the pictures of `heatsweep predict` from the decisions of a pipeline.
 struct Predictor {
@@ -21,15 +20,12 @@ struct Predictor {
   /// The heatmaps to write; `nil` for none.
   var pictures: Pictures?
 
-  /// How familiar all images so far were, and the number of their patients.
-  private var seen = (familiarities: [Familiarity](), patientCount: 0)
+  /// How familiar the images of all calls of `rows` are as a whole.
+  private(set) var familiarity = SetFamiliarity()
 
   init(pipeline: Pipeline) {
     self.pipeline = pipeline
   }
-
-  /// Whether the images of all calls of `rows` are unfamiliar as a whole.
-  var hasSeenUnfamiliarSet: Bool { seen.familiarities.isUnfamiliarSet(patientCount: seen.patientCount) }
 
   /// - Parameters:
   ///   - hasLabels: whether the classes of the images are known.
@@ -59,8 +55,7 @@ struct Predictor {
     for (image, familiarity) in all.familiarities.enumerated() {
       rows[image].isUnfamiliar = familiarity == .unfamiliar
     }
-    seen.familiarities += all.familiarities
-    seen.patientCount += images.imagesByPatient.count
+    familiarity.add(all.familiarities, patients: images.imagesByPatient)
     return rows
   }
 

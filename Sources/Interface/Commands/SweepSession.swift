@@ -265,10 +265,10 @@ struct SweepSession {
     for warning in warnings {
       Logger.console.warning("\(warning)")
     }
+    logDashboardAdvice()
     for line in [""] + report.summary(directory: directory.relativePath, studyFile: studyRun.file) + [""] {
       Logger.console.info("\(line)")
     }
-    logDashboardAdvice()
     Logger.console.info("report: \(file.path)")
     let conclusion = DashboardConclusion(
       finding: report.finding, caveats: report.caveats, report: try String(contentsOf: file, encoding: .utf8))

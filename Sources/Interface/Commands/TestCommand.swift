@@ -6,11 +6,11 @@ import Files
 import Foundation
 import Kernels
 import Logging
+import Models
 import Processes
 import Statistics
 import Studies
 import StudyRuns
-import Training
 
 struct TestCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -117,8 +117,8 @@ struct TestCommand: ParsableCommand {
     print(TextTable([["metric", "value", "95 % interval"]] + rows))
     guard !all.familiarities.isEmpty else { return }
     print("unfamiliar: \(all.familiarities.count { $0 == .unfamiliar }) of \(images.count.counted("image"))")
-    if all.familiarities.isUnfamiliarSet(patientCount: patients.count) {
-      Logger.console.warning("\(folder): \(Familiarity.testSetWarning)")
+    if SetFamiliarity(all.familiarities, patients: images.imagesByPatient).isUnfamiliar {
+      Logger.console.warning("\(folder): \(SetFamiliarity.testSetWarning)")
     }
   }
 }

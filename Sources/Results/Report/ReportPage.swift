@@ -16,9 +16,9 @@ extension StudyReport {
       HeatmapFigures($0, images: pictures == .none ? [] : images, examples: examples, regions: regions)
     }
     let conclusions: [Section?] = [
-      bestSection, try foundRegionSection(maps), verdictSection, columnFindingSection, nextStepSection,
-      list("caveats", "Caveats", style: .warning, caveats), settingsSection, try findingSection(maps),
-      otherVerdictsSection, replicationSection,
+      bestSection, groupSection, try heatmapSection(maps), verdictSection, nextStepSection,
+      list("caveats", "Caveats", style: .warning, caveats), columnFindingSection, settingsSection,
+      try findingSection(maps), otherVerdictsSection, replicationSection,
     ]
     let limitations = furtherCaveats + texts(.warning, .note) + pictureNotes(pictures)
     let evidence: [Section?] = [
@@ -32,7 +32,7 @@ extension StudyReport {
     if isInterim { return interimDocument(overline: overline, figures: figures.compactMap(\.self)) }
     let methods: [Section?] = [designSection, analysis.exclusionSection, methodsSection, reproducibilitySection]
     return Document(
-      title: finding, overline: overline, subtitle: subtitle,
+      title: findings[0], lead: findings.dropFirst().joined(), overline: overline, subtitle: subtitle,
       sections: (conclusions + evidence + figures + methods).compactMap(\.self))
   }
 

@@ -55,9 +55,27 @@ package struct StudyReport: Sendable {
   /// The verdict of the experiment that answers the study's question; `nil` without experiments.
   var verdict: Verdict? { analysis.verdicts.first }
 
-  /// The verdict in one sentence: title of the report, `finding` in `summary.json`, and the first line in the terminal
-  /// and the dashboard.
-  package var finding: String { verdict?.sentence(counts: analysis.counts) ?? "The study has no trials." }
+  /// The shortcut that is found in the verdict's experiment.
+  var shortcut: Shortcut? { verdict.flatMap(shortcut(of:)) }
+
+  func shortcut(of verdict: Verdict) -> Shortcut? {
+    Shortcut(verdict, columns: columns(of: verdict.experiment))
+  }
+
+  /// What the study has found: a sentence about the first shortcut if there is one, and the verdict in one sentence.
+  package var findings: [String] {
+    guard let verdict else { return ["The study has no trials."] }
+    let sentence = verdict.sentence(counts: analysis.counts)
+    if let shortcut { return [shortcut.sentence, sentence] }
+    for other in analysis.verdicts.dropFirst() {
+      guard let shortcut = shortcut(of: other) else { continue }
+      return [other.experiment.introducing(shortcut.sentence), verdict.experiment.introducing(sentence)]
+    }
+    return [sentence]
+  }
+
+  /// The `findings` as one text: `finding` in `summary.json`, and the headline of `status` and of the dashboard.
+  package var finding: String { findings.joined(separator: " ") }
 
   private(set) var remarks: [Remark] = []
 

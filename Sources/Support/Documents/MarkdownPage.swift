@@ -34,15 +34,6 @@ package struct MarkdownPage {
 
   /// - Parameter indentation: the indentation of all lines except the first.
   private static func wrapped(_ text: String, indentation: String) -> String {
-    var lines: [String] = []
-    // Links and code in backticks stay in one line.
-    for word in text.matches(of: /(?:`[^`]*`|\[[^\]]*\]\(|\S)+/).map(\.output) {
-      if let last = lines.last, last.count + 1 + word.count <= width {
-        lines[lines.count - 1] += " \(word)"
-      } else {
-        lines.append((lines.isEmpty ? "" : indentation) + word)
-      }
-    }
-    return lines.joined(separator: "\n")
+    text.wrapped(toWidth: width, indentation: indentation).joined(separator: "\n")
   }
 }

@@ -1,8 +1,8 @@
 import Documents
 import Files
+import Models
 import Report
 import Studies
-import Training
 
 /// The trained models of a study.
 extension StudyDirectory {

@@ -71,10 +71,10 @@ package struct StudyOverview: WatchedStatus {
 
   package var resultLines: [String] {
     var lines = [link.map { "dashboard: \($0.outputText)" } ?? Self.dashboardAdvice(directory: directory)]
+    if let verdict { lines += StudyReport.lines(["verdict: \(verdict)"]) }
     lines += leaderboards.flatMap { $0.lines(directory: directory) }
     lines += leaderboards.compactMap(\.rankingCaveat).uniqued()
     if case .failure(let error) = results { lines.append("no results are shown: \(error)") }
-    if let verdict { lines.append("verdict: \(verdict.replacing("\u{A0}", with: " "))") }
     if let reportLine { lines.append(reportLine) }
     // The directory may come from someone else.
     return lines.map { $0.sanitized(maxLength: 2000) }

@@ -48,7 +48,7 @@ package struct StudyRun: Sendable {
     sweep = try Sweep(
       name: study.name, studyText: text, resolvedStudy: try JSONEncoder.stable.encode(study),
       analysisPlan: try JSONEncoder.stable.encode(AnalysisPlan(study)),
-      trials: trials.map { PlannedTrial(id: $0.id, payload: try JSONEncoder.stable.encode($0), identity: $0.identity) })
+      trials: trials.map { PlannedTrial(id: $0.id, payload: try $0.payload(), identity: $0.identity) })
   }
 
   /// The study of an output directory, to be resumed.
@@ -294,17 +294,10 @@ extension Sweep {
   /// Returns the sweep with a study and trials that differ only in the paths of their files.
   fileprivate func moved(to study: Study, trials moved: [Trial]) throws -> Sweep {
     let planned = try zip(trials, moved).map {
-      PlannedTrial(id: $0.id, payload: try JSONEncoder.stable.encode($1), identity: $0.identity)
+      PlannedTrial(id: $0.id, payload: try $1.payload(), identity: $0.identity)
     }
     return try Sweep(
       name: name, studyText: studyText, resolvedStudy: try JSONEncoder.stable.encode(study), analysisPlan: analysisPlan,
       trials: planned)
-  }
-}
-
-extension Trial {
-  /// Decodes a trial from the form in which the cluster stores and sends it.
-  init(payload: Data) throws {
-    self = try JSONDecoder().decode(Trial.self, from: payload)
   }
 }

@@ -32,10 +32,14 @@ package struct StudyTrialRunner: TrialRunner {
 
   package func run(_ session: TrialSession) throws -> TrialOutcome {
     warnings.send(to: session)
-    if let task = try? JSONDecoder().decode(ChunkTask.self, from: session.payload) {
-      return try chunkRunner.run(task, in: session)
+    switch try WorkerTask(payload: session.payload) {
+    case .train(let trial): return try train(trial, in: session)
+    case .classify(let chunk): return try chunkRunner.run(chunk, in: session)
     }
-    var trial = try Trial(payload: session.payload)
+  }
+
+  private func train(_ planned: Trial, in session: TrialSession) throws -> TrialOutcome {
+    var trial = planned
     var hyperparameters: TrialHyperparameters?
     if trial.arm.learningRate.isChosenBySearch {
       // The coordinator runs the hyperparameter search.
@@ -83,12 +87,7 @@ package struct StudyTrialRunner: TrialRunner {
     trainer.didSaveCheckpoint = { try session.didSaveCheckpoint($0) }
     // A study for CPUs may have workers that could use a GPU.
     let device = trial.requiredDevice == .cpu ? .cpu : device
-    var result: TrialResult
-    do {
-      result = try device.run(trainer.run)
-    } catch is TrialTrainer.Cancelled {
-      throw CancellationError()
-    }
+    var result = try device.run(trainer.run)
     result.imageSeconds = imageSeconds
     result.machine = .current
     result.machine?.gpu = device.gpu

@@ -2,6 +2,7 @@ import Autodiff
 import DatasetSources
 import Images
 import Mitigations
+import Models
 import Networks
 
 /// Masks of the objects in images: the maps of a locator, whose outlines are moved to the edges in the image.

@@ -2,6 +2,7 @@ import Autodiff
 import DatasetSources
 import Images
 import Mitigations
+import Models
 import Networks
 import Studies
 import Training

@@ -1,6 +1,7 @@
 import Attribution
 import Autodiff
 import Images
+import Models
 import Networks
 
 /// A training method against shortcuts, as hooks that the trainer calls. All hooks do nothing by default.

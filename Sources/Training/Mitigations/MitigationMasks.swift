@@ -1,6 +1,7 @@
 import Attribution
 import Autodiff
 import Images
+import Models
 import Networks
 import Randomness
 import Synchronization

@@ -1,3 +1,4 @@
+import Models
 import Networks
 
 /// Classifies the region of the masks alone, enlarged. A linear layer on the pretrained network, the locator, learns to

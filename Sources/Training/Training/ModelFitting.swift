@@ -1,7 +1,7 @@
 import Autodiff
 import Images
 import Kernels
-import Mitigations
+import Models
 import Networks
 import Statistics
 import Studies
@@ -102,11 +102,12 @@ struct ModelFitting {
   private func addPatientClassifiers(to model: inout TrainedModel, _ sets: ImageSets) throws {
     guard PatientClassifier.isNeeded(for: sets.training) else { return }
     let observations = try observations(of: .training, in: sets, by: model)
+    let weights = trial.arm.classWeights == .equal ? .balanced : trial.arm.classWeights
     for (index, branch) in trial.branches.enumerated() {
       model.branches[index].patientClassifier = PatientClassifier(
         trainedOn: sets.training, observations, branch: index, takesLogits: !branch.hasMitigatedHeadInputs,
         offsets: trial.arm.mitigations.logitOffsets(of: sets.training),
-        classWeights: trial.arm.classWeights == .equal ? .balanced : trial.arm.classWeights)
+        classWeights: { weights.values(classIndices: $0, classCount: sets.training.format.classes.count) })
     }
   }
 

@@ -1,6 +1,7 @@
 import Autodiff
 import Images
 import Mitigations
+import Models
 import Networks
 import Studies
 

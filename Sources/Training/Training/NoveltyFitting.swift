@@ -2,7 +2,7 @@ import Autodiff
 import Datasets
 import Images
 import Kernels
-import Mitigations
+import Models
 import Randomness
 import Studies
 
@@ -26,7 +26,7 @@ struct NoveltyFitting {
   private static let imagesPerCheck = 4 * ImageBatch.size
 
   /// Returns `nil` if there are too few patients, or if the network has no features.
-  /// - Throws: `TrialTrainer.Cancelled`.
+  /// - Throws: `CancellationError`.
   func detector(for model: TrainedModel) throws -> NoveltyDetector? {
     let network = model.firstNetwork
     guard let source = PooledFeatures(of: network.network) else { return nil }
@@ -43,11 +43,12 @@ struct NoveltyFitting {
       let firstPatient = split == .training ? 0 : sets.training.count
       let chosen = chosenImages(of: sets[split], maxCount: maxCount)
       for range in ImageBatch.ranges(chosen.count) {
-        if range.upperBound.isMultiple(of: Self.imagesPerCheck), isCancelled() { throw TrialTrainer.Cancelled() }
-        let rows = try source.values(in: input.batch(chosen[range].map(\.image)), by: network)
-        samples += zip(rows, chosen[range]).map {
+        if range.upperBound.isMultiple(of: Self.imagesPerCheck), isCancelled() { throw CancellationError() }
+        let batch = input.batch(chosen[range].map(\.image))
+        samples += zip(try NoveltyDetector.Observation.all(in: batch, of: source, by: network), chosen[range]).map {
           NoveltyDetector.Sample(
-            features: $0, patient: firstPatient + $1.patient, standsForNewImage: standsForNewImages)
+            $0, patient: firstPatient + $1.patient, classIndex: sets[split].classIndices[$1.image],
+            standsForNewImage: standsForNewImages)
         }
       }
     }

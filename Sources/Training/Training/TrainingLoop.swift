@@ -2,7 +2,7 @@ import Autodiff
 import Foundation
 import Images
 import Kernels
-import Mitigations
+import Models
 import Networks
 import Statistics
 import Studies
@@ -56,7 +56,7 @@ struct TrainingLoop {
       network: network, classificationLoss: trial.arm.classificationLoss.loss(), isCancelled: reporter.isCancelled)
   }
 
-  /// Throws `TrialTrainer.Cancelled`, `Divergence`, and the errors of `save` and of the device.
+  /// Throws `CancellationError`, `Divergence`, and the errors of `save` and of the device.
   func run(_ state: inout TrainingState) throws {
     // A resumed run may need no training images.
     guard !isComplete(state) else { return }
@@ -139,7 +139,7 @@ struct TrainingLoop {
     let validationStart = ContinuousClock.now
     do {
       try completeEpoch(&state, validation, after: epoch.progress)
-    } catch let cancelled as TrialTrainer.Cancelled {
+    } catch let cancelled as CancellationError {
       // With all batches completed, the resumed run starts with the validation.
       if epoch.progress.completedBatches > previouslyCompleted { try saveCheckpoint(&epoch, &state) }
       throw cancelled
@@ -180,7 +180,7 @@ struct TrainingLoop {
         try readResults(&epoch)
         try saveCheckpoint(&epoch, &state)
       }
-      if isCancelled { throw TrialTrainer.Cancelled() }
+      if isCancelled { throw CancellationError() }
       epoch.unreadResults.append(try step.run(&state, batch: batch, epoch: completedEpochs))
       if index.isMultiple(of: 10) {
         let loss = try readResults(&epoch)

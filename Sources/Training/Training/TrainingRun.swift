@@ -1,5 +1,6 @@
 import Images
 import Mitigations
+import Models
 import Networks
 import Studies
 

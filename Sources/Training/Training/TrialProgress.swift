@@ -48,13 +48,13 @@ final class ProgressReporter {
 
   /// Calls a function that may have to run frozen layers. If it does, reports its progress, and then the phase again.
   /// - Parameter title: what the features are for, such as `crop`; empty for the images of the dataset.
-  /// - Throws: `TrialTrainer.Cancelled`, and the errors of `body`.
+  /// - Throws: `CancellationError`, and the errors of `body`.
   func computingFeatures<Value>(
     for title: String, _ body: (FeatureCache.ProgressHandler) throws -> Value
   ) throws -> Value {
     var isInterrupted = false
     let value = try body { progress in
-      if isCancelled() { throw TrialTrainer.Cancelled() }
+      if isCancelled() { throw CancellationError() }
       isInterrupted = true
       send(
         TrialProgress(

@@ -3,17 +3,14 @@ import Files
 import Foundation
 import Images
 import Kernels
+import Models
 import Networks
 import Statistics
 import Studies
 
-/// Trains and tests the model of one trial, resuming from its latest checkpoint.
+/// Trains and tests the model of one trial, resuming from its latest checkpoint. If it is cancelled, it saves a
+/// checkpoint and throws `CancellationError`.
 package struct TrialTrainer {
-  /// Thrown after the latest state was saved in a checkpoint.
-  package struct Cancelled: Error {
-    package init() {}
-  }
-
   private let trial: Trial
   private let images: TrialImages
   private let weights: PretrainedWeights?
@@ -41,7 +38,7 @@ package struct TrialTrainer {
     artifactDirectory = directory
   }
 
-  /// Throws `Cancelled`, `FileError`, and the errors of `didSaveCheckpoint` and of the device.
+  /// Throws `CancellationError`, `FileError`, and the errors of `didSaveCheckpoint` and of the device.
   package func run() throws -> TrialResult {
     let isShared = trial.arm.isPretrained
     let reporter = ProgressReporter(isCancelled: isCancelled, sharesFeatures: isShared, send: reportProgress)

@@ -91,7 +91,7 @@ extension DatasetChecks {
     // Other warnings name the masks that the settings have emptied.
     let empty = names { $0.contains { $0.maskContent == .nothing && $0.maskLoss == nil } }
     if !empty.isEmpty {
-      warn("The masks of \(list(empty)) are empty, as those of healthy patients are. \(consequence)")
+      warn("The masks of \(list(empty)) are empty, as for images without a finding. \(consequence)")
     }
   }
 

@@ -60,7 +60,7 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
   /// Returns the line that leaves the decision about some columns to the user.
   package static func disclaimer(example name: String) -> String {
     """
-    heatsweep cannot know whether a column is a shortcut: it may be the diagnosis in other words, a true sign, or \
+    heatsweep cannot know whether a column is a shortcut: it may be the class in other words, a true sign, or \
     invisible in the images. To dismiss one, set `dismiss: [\(YAMLText.scalar(name))]` in `data`.
     """
   }
@@ -101,10 +101,12 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
 extension ColumnScreening {
   private static let maxShownCount = 20
 
-  /// - Parameter hasFolds: whether all images were screened, since all are training images of a cross-validation.
-  func text(classes: [String], hasFolds: Bool) -> String {
+  /// - Parameters:
+  ///   - hasFolds: whether all images were screened, since all are training images of a cross-validation.
+  ///   - unit: the noun for images that count as one, such as `patient`.
+  func text(classes: [String], hasFolds: Bool, unit: String) -> String {
     func table(of column: ScreenedColumn) -> String {
-      self.table(of: column, classes: classes, title: hasFolds ? "Images" : "Training images")
+      self.table(of: column, classes: classes, title: hasFolds ? "Images" : "Training images", unit: unit)
     }
 
     func line(_ title: String, _ names: [String]) -> String {
@@ -135,7 +137,7 @@ extension ColumnScreening {
   }
 
   /// Returns a row per value, with the images of each class or, for many classes, of all.
-  private func table(of column: ScreenedColumn, classes: [String], title: String) -> String {
+  private func table(of column: ScreenedColumn, classes: [String], title: String, unit: String) -> String {
     let showsPatients = column.imageCounts != column.patientCounts
     let hasManyClasses = classes.count > Self.maxShownCount
     let rows = column.values.indices.map { value -> [String] in
@@ -144,7 +146,7 @@ extension ColumnScreening {
       return [column.values[value]]
         + zip(images, column.patientCounts[value]).map { showsPatients ? "\($0) (\($1))" : "\($0)" }
     }
-    let title = "\(title)\(showsPatients && !hasManyClasses ? " (patients)" : "") by \(column.name)"
+    let title = "\(title)\(showsPatients && !hasManyClasses ? " (\(unit)s)" : "") by \(column.name)"
     let table = TextTable([[title] + (hasManyClasses ? ["all classes"] : classes)] + rows.prefix(Self.maxShownCount))
     let rest = rows.count > Self.maxShownCount ? ["  and \(rows.count - Self.maxShownCount) more"] : []
     return (table.lines + rest).joined(separator: "\n")

@@ -150,6 +150,7 @@ struct DatasetBuilder {
     summary.labels = manifest.labelSpellings
     summary.maskValues = MaskValueArea.all(in: images, settings)
     summary.screening = screening
+    summary.hasPatients = format.hasVolumes || manifest.entries.contains(where: \.patient.isNamed)
     summary.areFoldsSites = settings.folds == .sites
     summary.warnings = DatasetChecks(settings, manifest, images, related, summary).run()
     return summary

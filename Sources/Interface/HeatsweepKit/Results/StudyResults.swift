@@ -4,7 +4,7 @@ import StudyRuns
 
 /// The results of a study, which may be unfinished, as its report has them.
 public struct StudyResults: Sendable {
-  /// The report's main finding, in one sentence.
+  /// The report's findings: a sentence about a shortcut if there is one, and the verdict in one sentence.
   public let verdict: String
 
   /// All trials of the study, in the order of `results.csv`.

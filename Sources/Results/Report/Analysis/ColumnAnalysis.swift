@@ -48,6 +48,9 @@ struct ColumnAnalysis: Sendable {
 
     /// The accuracy of each of `arms`; `nil` if none of its models was tested on such images.
     let accuracies: [Double?]
+
+    /// Whether the accuracies are more than noise.
+    var isLarge: Bool { patientCount >= PooledPredictions.minPatientsPerCell }
   }
 
   /// An arm that is adjusted for the column, against the same arm without the adjustment.
@@ -173,6 +176,17 @@ struct ColumnAnalysis: Sendable {
   var effects: [Effect] { if case .tested(let effects) = conclusion { effects } else { [] } }
 
   var isFollowed: Bool { effects.contains(where: \.isFollowed) }
+
+  /// Returns the accuracy of an arm on a cell; `nil` if it is not shown, or was not tested on such images.
+  func accuracy(of arm: ArmAnalysis, on cell: Cell) -> Double? {
+    arms.firstIndex { $0.name == arm.name }.flatMap { cell.accuracies[$0] }
+  }
+
+  /// Returns the large cells on which an arm was tested, from its worst group to its best.
+  func rankedCells(of arm: ArmAnalysis) -> [(cell: Cell, accuracy: Double)] {
+    cells.filter(\.isLarge).compactMap { cell in accuracy(of: arm, on: cell).map { (cell, $0) } }
+      .sorted { $0.accuracy < $1.accuracy }
+  }
 }
 
 extension ColumnAnalysis.Adjustment {

@@ -41,9 +41,12 @@ struct ShortcutReliance {
   /// Returns `nil` if the arm has no models or the images have no irrelevant region.
   init?(_ arm: ArmAnalysis, in source: ImageSource) {
     guard source.mayHaveIrrelevantRegions, let accuracy = Self.accuracyWithShortcut(arm, source) else { return nil }
-    let unreliability = arm.unreliability(of: .robustAccuracy)
     let bound = arm.included.mean { $0.result?.robustness?.maxRobustAccuracy }
-    let misled = unreliability == nil ? arm.mean(of: .robustAccuracy) : bound
+    // A demo generates its test images with a misleading shortcut too, which serve if no regions were exchanged.
+    let variants = source.misleadingVariants.compactMap { arm.mean(of: Metric(.accuracy(on: $0))) }
+    let generated = bound == nil && arm.mean(of: .robustAccuracy) == nil ? variants.min() : nil
+    let unreliability = generated == nil ? arm.unreliability(of: .robustAccuracy) : nil
+    let misled = generated ?? (unreliability == nil ? arm.mean(of: .robustAccuracy) : bound)
     let chance = source.chanceAccuracy
     self.arm = arm
     self.accuracy = accuracy

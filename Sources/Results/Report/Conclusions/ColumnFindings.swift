@@ -3,18 +3,22 @@ import Documents
 import Statistics
 import Studies
 
-/// The words and tables for the columns of an experiment. The page and the terminal show the same.
+/// The words and tables for the columns of an experiment.
 struct ColumnFindings {
   /// The columns, the strongest first; at least one.
   private let columns: [ColumnAnalysis]
+
+  /// The name of the column whose table is on the first screen.
+  private let shownAbove: String?
 
   /// The number of columns that get a table here. The results by column have those of the others.
   private static let maxTableCount = 3
 
   /// Fails if there are no columns.
-  init?(_ columns: [ColumnAnalysis]) {
+  init?(_ columns: [ColumnAnalysis], shownAbove: ColumnAnalysis? = nil) {
     guard !columns.isEmpty else { return nil }
     self.columns = columns
+    self.shownAbove = shownAbove?.column.name
   }
 
   private var testable: [ColumnAnalysis] { columns.filter(\.hasTable) }
@@ -22,7 +26,7 @@ struct ColumnFindings {
   /// The sentences of each column, and its table if it has one here.
   private var parts: [(text: String, table: CellTable?)] {
     testable.enumerated().map { index, column in
-      let isShown = index < Self.maxTableCount || !column.adjustments.isEmpty
+      let isShown = (index < Self.maxTableCount || !column.adjustments.isEmpty) && column.column.name != shownAbove
       return (
         ([column.sentence] + column.adjustmentSentences).joined(separator: " "),
         isShown ? CellTable(column, maxRowCount: 12) : nil
@@ -36,8 +40,8 @@ struct ColumnFindings {
       "The test images of each class have a single value of \(names), so that no test is possible."
     }
     let association = """
-      These are associations, with 95\u{A0}% confidence intervals over the patients: images with such a value may also \
-      show their class more clearly.
+      These are associations, with 95\u{A0}% confidence intervals over the \(columns[0].experiment.unitNoun)s: images \
+      with such a value may also show their class more clearly.
       """
     let disclaimer = testable.first(where: \.column.isNamed).map { ColumnScreening.disclaimer(example: $0.column.name) }
     return [untested, columns.contains { !$0.effects.isEmpty } ? association : nil, disclaimer].compactMap(\.self)
@@ -47,11 +51,6 @@ struct ColumnFindings {
     parts.flatMap { [Block.paragraph(RichText($0.text))] + [$0.table?.table].compactMap(\.self).map(Block.table) }
       + [.note(notes.joined(separator: " ").replacing("`", with: ""))].filter { _ in !notes.isEmpty }
   }
-
-  /// The paragraphs for a terminal.
-  var paragraphs: [[String]] {
-    parts.map { [$0.text] + ($0.table?.lines ?? []) } + [notes]
-  }
 }
 
 extension ColumnAnalysis {
@@ -59,6 +58,11 @@ extension ColumnAnalysis {
   private static let maxNamedClassCount = 4
 
   var quotedName: String { "“\(column.name)”" }
+
+  /// Returns a value with the name of the column, such as `place = 1`.
+  func valueName(at index: Int) -> String {
+    column.values[index].written(withColumn: column.name)
+  }
 
   /// Whether a table by class and value says more than one by class.
   fileprivate var hasTable: Bool { if case .singleValuePerClass = conclusion { false } else { true } }
@@ -70,7 +74,7 @@ extension ColumnAnalysis {
     case .unassociated: return "The group \(quotedName) is not shown to be associated with the class."
     case .singleValuePerClass: return "\(untested): the test images of each class have a single value."
     case .differsByFold: return "\(untested): each site is tested by other models."
-    case .tooFewPatients: return "\(untested): too few test patients contradict it."
+    case .tooFewPatients: return "\(untested): too few test \(experiment.unitNoun)s contradict it."
     case .tested(let effects):
       let followers = effects.filter(\.isFollowed).map(\.arm.quotedName).enumeration
       let start = followers.map { "Models of \($0) follow" } ?? "Models are not shown to follow"
@@ -84,7 +88,7 @@ extension ColumnAnalysis {
   /// - Parameter effects: those of one value; at least one.
   private func clause(_ effects: [Effect]) -> String {
     let contrast = effects[0].contrast
-    let names = contrast.favoredClasses.map { experiment.source.format.classes[$0] }
+    let names = contrast.favoredClasses.map(experiment.source.className(at:))
     let classes =
       names.count > Self.maxNamedClassCount
       ? "the \(names.count) classes that it speaks for" : names.joined(separator: " or ")
@@ -94,7 +98,7 @@ extension ColumnAnalysis {
         + (isLost ? ", which may be chance, given the number of tests" : "")
     }
     return """
-      the value “\(column.values[contrast.value])” changes how often they predict \(classes) by \
+      \(valueName(at: contrast.value)) changes how often they predict \(classes) by \
       \(changes.joined(separator: ", and by "))
       """
   }
@@ -114,10 +118,11 @@ extension ColumnAnalysis {
       let changes = [gain, cost].compactMap(\.self)
       guard !changes.isEmpty else { return nil }
       // The small cells are mostly those that contradict the column, in which readers look for the gain.
-      let smallCount = cells.count { $0.patientCount < PooledPredictions.minPatientsPerCell }
+      let smallCount = cells.count { !$0.isLarge }
       let omission = """
          The accuracy over classes and groups leaves out \(smallCount) of the \(cells.count) combinations, which \
-        \(smallCount == 1 ? "has" : "have") fewer than \(PooledPredictions.minPatientsPerCell) test patients.
+        \(smallCount == 1 ? "has" : "have") fewer than \(PooledPredictions.minPatientsPerCell) test \
+        \(experiment.unitNoun)s.
         """
       return """
         Compared with \(comparison.reference.quotedName), \(comparison.arm.quotedName) changes \
@@ -129,61 +134,4 @@ extension ColumnAnalysis {
   private static func text(_ difference: Estimate) -> String {
     NumberText.difference(difference.value, difference.interval, .fraction).text
   }
-}
-
-/// The accuracy of each arm on the images of each class with each value of a column.
-struct CellTable {
-  private let analysis: ColumnAnalysis
-  private let cells: [ColumnAnalysis.Cell]
-
-  /// - Parameter maxRowCount: of more cells, those are shown on which the first arm is least accurate.
-  init(_ analysis: ColumnAnalysis, maxRowCount: Int) {
-    func rank(_ cell: ColumnAnalysis.Cell) -> (Int, Double) {
-      (cell.patientCount < PooledPredictions.minPatientsPerCell ? 1 : 0, cell.accuracies[0] ?? 1)
-    }
-
-    let all = analysis.cells
-    self.analysis = analysis
-    cells = all.indices.sorted { rank(all[$0]) < rank(all[$1]) }.prefix(maxRowCount).sorted().map { all[$0] }
-  }
-
-  private var caption: String {
-    let folds = analysis.experiment.source.foldCount == nil ? "" : ", pooled over the folds"
-    let selection = " These are the \(cells.count) of \(analysis.cells.count) rows with the lowest accuracy."
-    let experiment = analysis.experiment
-    let isSearch = analysis.arms.contains { experiment.bestConfiguration(of: $0) != nil }
-    let hasOtherFolds = Set(analysis.arms.map { Set($0.included.map(\.trial.fold)) }).count > 1
-    let hasSmallCells = cells.contains { $0.patientCount < PooledPredictions.minPatientsPerCell }
-    let small =
-      " Rows of fewer than \(PooledPredictions.minPatientsPerCell) patients are mostly noise, and no worst group."
-    // The verdict above the table may be about an external test set.
-    let sentences = [
-      "The study’s own test images that are classified correctly, by class and \(analysis.quotedName)\(folds).",
-      isSearch ? " Each arm has the models of its best configuration." : "",
-      hasOtherFolds ? " An arm that lacks the model of a fold was not tested on that fold’s images." : "",
-      cells.count < analysis.cells.count ? selection : "", hasSmallCells ? small : "",
-    ]
-    return sentences.joined()
-  }
-
-  /// The titles and the rows.
-  private var texts: [[String]] {
-    let showsPatients = analysis.cells.contains { $0.patientCount != $0.imageCount }
-    let titles = ["class", analysis.column.name, showsPatients ? "images (patients)" : "images"]
-    let rows = cells.map { cell in
-      let size = "\(cell.imageCount)" + (showsPatients ? " (\(cell.patientCount))" : "")
-      return [analysis.experiment.source.format.classes[cell.classIndex], analysis.column.values[cell.value], size]
-        + cell.accuracies.map(NumberText.percent)
-    }
-    return [titles + analysis.arms.map(\.name)] + rows
-  }
-
-  var table: Table {
-    let texts = texts
-    return Table(
-      caption: RichText(caption), columns: texts[0].enumerated().map { $0 < 2 ? .text($1) : .number($1) },
-      rows: texts.dropFirst().map { row in row.map { RichText($0) } })
-  }
-
-  var lines: [String] { TextTable(texts, textColumns: 2).lines + [caption] }
 }

@@ -68,7 +68,7 @@ struct ModelTable {
     var text = "`heatsweep predict` uses \(model) of \(arm.quotedName)."
     if let threshold {
       text += """
-         It calls an image \(source.format.classes[1]) above a probability of \(NumberText.significant(threshold)), \
+         It predicts \(source.className(at: 1)) above a probability of \(NumberText.significant(threshold)), \
         \(members[0].trial.experiment.origin(ofThresholdOf: arm.settings)), without the test images.
         """
     }
@@ -93,15 +93,22 @@ struct ModelTable {
       })
   }
 
-  var lines: [String] {
-    let cells = rows.map { row in
-      [name(of: row), row.size]
-        + row.estimates.map { estimate in
+  /// A row per metric, and a column per test set.
+  var terminalTable: TerminalTable {
+    let hasExternal = rows.contains { $0.testSet != nil }
+    let names = rows.map { "\($0.testSet ?? (hasExternal ? "internal" : "test set")) (\($0.size))" }
+    // The verdict is about the single models, and so has another value.
+    let ensemble = "On external images, `heatsweep predict` averages \(members.count) models, with these results:"
+    let cells = quantities.enumerated().map { index, quantity in
+      [Metric(quantity).title(in: source)]
+        + rows.map(\.estimates[index]).map { estimate in
           let interval = MetricUnit.fraction.text(estimate?.interval).map { " (\($0))" } ?? ""
           return MetricUnit.fraction.text(estimate?.value) + interval
         }
     }
-    return TextTable([titles] + cells, textColumns: titles.count).lines + [caption]
+    return TerminalTable(
+      title: hasExternal && members.count > 1 ? ensemble : "", rows: [["metric (95\u{A0}% CI)"] + names] + cells,
+      textColumns: 1 + rows.count)
   }
 }
 

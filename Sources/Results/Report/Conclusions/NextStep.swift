@@ -11,6 +11,7 @@ enum NextStep {
   case runFullStudy
   case testExternally
   case predict(experiment: String?, arm: String)
+  case export(Leaderboard)
   case checkImages
   case useOwnImages
 
@@ -23,14 +24,14 @@ enum NextStep {
   /// The use of the arm that is trained to ignore the surroundings of the objects.
   case predictFromObjects(experiment: String?, arm: String)
 
-  /// Returns the steps for readers who know that the surroundings or a column are a shortcut.
-  /// - Parameter columns: those of the verdict's experiment.
-  static func cures(_ verdict: Verdict, columns: [ColumnAnalysis], in analysis: Analysis) -> [NextStep] {
-    let experiment = analysis.experiments.count > 1 ? verdict.experiment.name : nil
+  /// Creates the step for readers who know that the surroundings are a shortcut; `nil` unless they reveal the class.
+  init?(curingSurroundingsIn verdict: Verdict, of analysis: Analysis) {
     // An external test set shows by itself which arm to use.
-    let revealing = verdict.metric.scope.contains(.external) ? nil : verdict.experiment.revealingSurroundings
-    let objects = revealing.map { NextStep.predictFromObjects(experiment: experiment, arm: $0.arm.name) }
-    return [objects, NextStep(curing: columns, in: analysis)].compactMap(\.self)
+    guard !verdict.metric.scope.contains(.external), let revealing = verdict.experiment.revealingSurroundings else {
+      return nil
+    }
+    let experiment = analysis.experiments.count > 1 ? verdict.experiment.name : nil
+    self = .predictFromObjects(experiment: experiment, arm: revealing.arm.name)
   }
 
   /// Creates the step for readers who know that a column is a shortcut; `nil` if there is no such column.
@@ -38,7 +39,9 @@ enum NextStep {
   init?(curing columns: [ColumnAnalysis], in analysis: Analysis) {
     if let adjusted = columns.first(where: { !$0.adjustments.isEmpty }) {
       let experiment = analysis.experiments.count > 1 ? adjusted.experiment.name : nil
-      let arm = adjusted.adjustments[0].comparison.arm.name
+      // The validation images choose, and an arm that is shown to make the groups worse is no cure.
+      let names = adjusted.adjustments.filter { $0.balanced?.interval?.upper ?? 0 >= 0 }.map(\.comparison.arm.name)
+      guard let arm = adjusted.experiment.ranking.best(where: { names.contains($0.name) })?.arm.name else { return nil }
       self = .predictAdjusted(column: adjusted.column.name, experiment: experiment, arm: arm)
     } else if let followed = columns.first(where: { $0.isFollowed && $0.column.canBeAdjustedFor }),
       !followed.experiment.arms.contains(where: \.settings.adjustsForGroups),
@@ -77,7 +80,8 @@ enum NextStep {
 
   /// The purpose as a phrase, and the command, which has placeholders for paths that are `nil`.
   func text(directory: String?, studyFile: String?) -> (purpose: String, command: String) {
-    let directory = directory?.shellWord ?? "DIRECTORY"
+    let path = directory
+    let directory = path?.shellWord ?? "DIRECTORY"
     let studyFile = studyFile?.shellWord ?? "STUDY"
 
     func predictCommand(_ experiment: String?, _ arm: String) -> String {
@@ -95,18 +99,41 @@ enum NextStep {
       return ("run the full study, without --trials or `subset`", "heatsweep run \(studyFile) --output \(directory)")
     case .testExternally: return ("test on images from another source", "heatsweep test \(directory) FOLDER")
     case .predict(let experiment, let arm): return ("classify new images", predictCommand(experiment, arm))
+    case .export(let leaderboard):
+      return ("export the best configuration", leaderboard.exportCommand(directory: path) ?? "")
     case .predictAdjusted(let column, let experiment, let arm):
-      return ("if “\(column)” is no true sign of the class, use the adjusted model", predictCommand(experiment, arm))
+      let purpose = "if “\(column)” should not decide the class, use “\(arm)” instead, which is trained against it"
+      return (purpose, predictCommand(experiment, arm))
     case .predictFromObjects(let experiment, let arm):
-      return ("if the surroundings are no true sign of the class, use “\(arm)”", predictCommand(experiment, arm))
+      return ("if the surroundings should not decide the class, use “\(arm)”", predictCommand(experiment, arm))
     case .adjust(let column, let isGroup):
       let setting = isGroup ? "" : "set `group: \(YAMLText.scalar(column))` in `data`, and "
-      let purpose =
-        "if “\(column)” is no true sign of the class, \(setting)add an arm with `mitigation: group_adjustment`"
+      let arm = "`{name: adjusted, mitigation: group_adjustment}`"
+      let purpose = "if “\(column)” should not decide the class, \(setting)add \(arm) to `arms`"
       return (purpose, "heatsweep run \(studyFile) --output \(directory)")
     case .checkImages:
       return ("look at the images and labels as the models see them", "heatsweep check \(studyFile)")
-    case .useOwnImages: return ("try your own images, in a folder per class", "heatsweep run FOLDER")
+    case .useOwnImages: return ("replace this demo by your own images, in a folder per class", "heatsweep run FOLDER")
+    }
+  }
+}
+
+extension StudyReport {
+  /// The steps that the terminal and the page recommend: the main one, and at most one that cures a shortcut or exports
+  /// the winner of a search.
+  var nextSteps: [NextStep] {
+    guard let verdict else { return [] }
+    let main = NextStep(verdict, in: analysis, of: study)
+    let cure =
+      NextStep(curing: columns(of: verdict.experiment), in: analysis)
+      ?? NextStep(curingSurroundingsIn: verdict, of: analysis)
+    switch (main, cure, search) {
+    // The column explains the errors, so that the labels need no check.
+    case (.checkImages, let cure?, _) where shortcut?.column != nil: return [cure]
+    case (_, let cure?, _): return [main, cure]
+    case (.checkImages, nil, _), (.resume, nil, _), (_, nil, nil): return [main]
+    case (.retry, nil, let search?): return [main, .export(search)]
+    case (_, nil, let search?): return [.export(search), main]
     }
   }
 }

@@ -3,10 +3,10 @@ import Foundation
 import Statistics
 import Studies
 
-/// Something that readers must know to judge the findings, in one or two sentences.
+/// Something that readers must know to judge the findings, in a few sentences.
 struct Remark {
   enum Kind {
-    /// A remark that may invalidate the verdict.
+    /// A remark that may invalidate the verdict. A terminal shows only its first sentence, which should fit a line.
     case caveat
 
     /// Finished trials are missing from the comparisons. Also shown in the terminal.
@@ -43,12 +43,8 @@ extension StudyReport {
     }
 
     let lists: [[Remark]] = [
-      list(
-        .caveat,
-        [
-          stampCaveat, maskCaveat, chanceCaveat, foldCaveat, adviceCaveat, omissionCaveat, harmCaveat,
-          untestedModelCaveat,
-        ]),
+      list(.caveat, [stampCaveat, maskCaveat, chanceCaveat, foldCaveat, adviceCaveat] + omissionCaveats),
+      list(.caveat, harmCaveats + [untestedModelCaveat]),
       list(.caveat, [hostCaveat, exploratoryCaveat, neglectedClassCaveat, externalLossCaveat, unknownPatientCaveat]),
       list(.caveat, [surroundingsCaveat]), dataWarnings.flatMap(remarks),
       list(verdict?.experiment.settings.evaluation.skipsRobustness == true ? .note : .caveat, [shortcutCaveat]),
@@ -67,8 +63,8 @@ extension StudyReport {
   private var stampCaveat: String? {
     verdict?.experiment.source.stampedClass.map { name in
       """
-      A letter was planted on the training images of “\(name)”, and on the test images of the other classes. Models \
-      that read it are wrong on the test images. Do not use these models for patients.
+      Do not use these models on real images: a letter was planted as a shortcut. It is on the training images of \
+      “\(name)”, and on the test images of the other classes, where models that read it are wrong.
       """
     }
   }
@@ -76,8 +72,8 @@ extension StudyReport {
   private var maskCaveat: String? {
     guard verdict?.experiment.source.preprocessing.needsMasks == true else { return nil }
     return """
-      All images were cropped around their masks, also the test images. These results hold only if new images come \
-      with such masks.
+      These results hold only for new images that come with masks. All images were cropped around their masks, also \
+      the test images.
       """
   }
 
@@ -85,9 +81,9 @@ extension StudyReport {
   private var surroundingsCaveat: String? {
     verdict?.experiment.revealingSurroundings.map { arm, explainedVariance in
       """
-      The surroundings of the objects reveal the class (their color and contrast explain \
-      \(Int((100 * explainedVariance).rounded()))\u{A0}% of its variance): test images with the same shortcut \
-      cannot show the gain of \(arm.quotedName), which may lose a few points on them.
+      Surroundings reveal the class; test images that share this hide the gain of \(arm.quotedName). The arm may even \
+      lose a few points on them. The color and contrast of the surroundings explain \
+      \(Int((100 * explainedVariance).rounded()))\u{A0}% of the variance of the class.
       """
     }
   }
@@ -117,7 +113,7 @@ extension StudyReport {
     guard count < foldCount else { return nil }
     return """
       The best configuration has models for only \(count) of \(foldCount) folds. Its test result leaves out the \
-      patients of the others, who may be harder.
+      images of the others, which may be harder.
       """
   }
 
@@ -128,17 +124,14 @@ extension StudyReport {
       return nil
     }
     return """
-      On the external images, \(advised.quotedName) is worse than \(verdict.chosenArm.quotedName). `heatsweep predict` \
-      still uses it unless you add `--arm \(verdict.chosenArm.name)`.
+      `heatsweep predict` uses \(advised.quotedName) unless you add `--arm \(verdict.chosenArm.name)`. On the external \
+      images, it is worse than \(verdict.chosenArm.quotedName).
       """
   }
 
   /// The images of external test sets that were left out or are no evidence.
-  private var omissionCaveat: String? {
-    let texts = testSets.external.filter { !$0.omissions.isEmpty }.map { test in
-      "External test set “\(test.name)”: \(test.omissions.joined(separator: " "))"
-    }
-    return texts.isEmpty ? nil : texts.joined(separator: " ")
+  private var omissionCaveats: [String] {
+    testSets.external.flatMap { test in test.omissions.map { "External test set “\(test.name)”: \($0)" } }
   }
 
   private var sharedPatientNote: String? {
@@ -155,7 +148,7 @@ extension StudyReport {
   }
 
   /// Every arm that is significantly worse in a comparison that the main table does not show.
-  private var harmCaveat: String? {
+  private var harmCaveats: [String] {
     let harms = analysis.verdicts.enumerated().flatMap { index, verdict in
       let inTable = index == 0 ? [] : verdict.comparisons(.worse).filter { $0.metric.method == nil }
       let experimentPrefix = index == 0 ? "" : "experiment \(verdict.experiment.name), "
@@ -175,8 +168,7 @@ extension StudyReport {
       }
       return "\(title): \(arms.joined(separator: ", "))."
     }
-    let all = harmsOnSingleTestSets + sentences
-    return all.isEmpty ? nil : all.joined(separator: " ")
+    return harmsOnSingleTestSets + sentences
   }
 
   /// The mean over several external test sets can hide harm on one of them.
@@ -205,8 +197,10 @@ extension StudyReport {
   }
 
   private var neglectedClassCaveat: String? {
-    guard let arm = verdict?.chosenArm else { return nil }
-    let classes = arm.neglectedClasses.map { "\(NumberText.percent($0.sensitivity)) of the class \($0.name)" }
+    guard let arm = verdict?.chosenArm, let source = verdict?.experiment.source else { return nil }
+    let classes = arm.neglectedClasses.map {
+      "\(NumberText.percent($0.sensitivity)) of the class \(source.className($0.name))"
+    }
     return classes.enumeration.map { "Models of \(arm.quotedName) recognize only \($0)." }
   }
 
@@ -231,8 +225,8 @@ extension StudyReport {
   private var unknownPatientCaveat: String? {
     guard let verdict, verdict.rows.contains(where: { $0.comparison.pooled?.patientCount == 0 }) else { return nil }
     return """
-      The intervals leave out the uncertainty from the test set, since the results have no value for each image or do \
-      not say which patient it shows.
+      The intervals leave out the uncertainty from the test set. The results have no value for each image, or do not \
+      say which images belong together.
       """
   }
 
@@ -247,11 +241,12 @@ extension StudyReport {
     return [Remark(kind: .caveat, text: caveat), Remark(kind: .datasetNote, text: text)]
   }
 
-  /// Whether the arm that readers would use relies on the shortcut, unless the verdict says so or settles it.
+  /// Whether the arm that readers would use relies on the shortcut, unless the findings say so or settle it.
   private var shortcutCaveat: String? {
     guard let verdict, !isVerdictExternal,
       let reliance = ShortcutReliance(verdict.chosenArm, in: verdict.experiment.source)
     else { return nil }
+    if case .region(let named, _) = shortcut, named.arm.name == reliance.arm.name { return nil }
     switch (verdict.answer, reliance.conclusion) {
     case (.reliance, _), (.guessing, _), (.worseThanGuessing, _), (.unfinished, _), (_, .notDetected): return nil
     default:
@@ -296,8 +291,8 @@ extension StudyReport {
     let pairs = Dictionary(grouping: finished) { [$0.trial.experiment.name, "\($0.trial.replicate)"] }
     let mixedCount = pairs.values.count { Set($0.map { $0.result?.machine?.gpu != nil }).count > 1 }
     guard mixedCount > 0 else { return nil }
-    return "The models of \(mixedCount.counted("replicate")) were trained partly on GPUs and partly on CPUs, so "
-      + "differences between arms may be due to rounding."
+    return "The models of \(mixedCount.counted("replicate")) were trained partly on GPUs and partly on CPUs. "
+      + "Differences between arms may be due to rounding."
   }
 
   private var exploratoryCaveat: String? {
@@ -354,10 +349,12 @@ extension StudyReport {
     guard let included = meanAccuracy(isIncluded: true), let excluded = meanAccuracy(isIncluded: false),
       excluded > included
     else { return Remark(kind: .warning, text: text) }
-    let explanation =
-      " But their mean test accuracy is higher, \(NumberText.percent(excluded)) compared with "
-      + "\(NumberText.percent(included)): the included models may rely on a shortcut that the validation images share."
-    return Remark(kind: .caveat, text: text + explanation)
+    let caveat = """
+      The excluded models have a higher test accuracy than the others, \(NumberText.percent(excluded)) against \
+      \(NumberText.percent(included)). \(text) The included models may rely on a shortcut that the validation images \
+      share.
+      """
+    return Remark(kind: .caveat, text: caveat)
   }
 
   // MARK: Changes to the study file after results were known, which make p-values too optimistic

@@ -6,39 +6,43 @@ extension StudyReport {
     verdict.map { Section(id: "verdict", title: "Verdict", style: .finding, blocks: $0.tables) }
   }
 
-  /// The regions that nobody has drawn, beside the heatmaps; `nil` unless an arm of the verdict has learned from such.
-  func foundRegionSection(_ maps: [HeatmapFigures]) throws -> Section? {
+  /// The accuracy by class and by the column that models rely on; `nil` without such a column.
+  var groupSection: Section? {
+    shortcut?.column.map {
+      Section(id: "groups", title: "Groups", style: .finding, blocks: [.table(CellTable($0, maxRowCount: 8).table)])
+    }
+  }
+
+  /// The heatmaps of each arm, beside the regions if nobody has drawn them; `nil` without heatmaps.
+  func heatmapSection(_ maps: [HeatmapFigures]) throws -> Section? {
     guard let maps = maps.first(where: { $0.experiment.name == verdict?.experiment.name }),
-      let figure = try maps.foundRegions()
+      let figure = try maps.foundRegions() ?? maps.overlays()
     else { return nil }
-    return Section(id: "found-regions", title: "Regions", style: .finding, blocks: [.figure(figure)])
+    return Section(id: "heatmaps", title: "Heatmaps", style: .finding, blocks: [.figure(figure)])
   }
 
   var columnFindingSection: Section? {
-    guard let verdict, let findings = ColumnFindings(columns(of: verdict.experiment)) else { return nil }
-    return Section(id: "columns", title: "Possible shortcuts", style: .finding, blocks: findings.blocks)
+    guard let verdict, let findings = ColumnFindings(columns(of: verdict.experiment), shownAbove: shortcut?.column)
+    else { return nil }
+    return Section(id: "columns", title: "Possible shortcuts", blocks: findings.blocks)
   }
 
   var nextStepSection: Section? {
-    guard let verdict else { return nil }
-    let next = NextStep(verdict, in: analysis, of: study).text(directory: nil, studyFile: nil)
-    let text = RichText.strong("Next") + RichText(", \(next.purpose): ") + .code(next.command)
-    let cures = NextStep.cures(verdict, columns: columns(of: verdict.experiment), in: analysis)
-    let cureTexts = cures.map { $0.text(directory: nil, studyFile: nil) }.map {
-      RichText("\($0.purpose.capitalizedStart): ") + .code($0.command)
+    let blocks = nextSteps.enumerated().map { index, step in
+      let (purpose, command) = step.text(directory: nil, studyFile: nil)
+      let start = index == 0 ? RichText.strong("Next") + RichText(", \(purpose)") : RichText(purpose.capitalizedStart)
+      return Block.paragraph(start + ": " + .code(command))
     }
-    let blocks = ([text] + cureTexts).map(Block.paragraph)
-    return Section(id: "next", title: "Next step", style: .finding, blocks: blocks)
+    return blocks.isEmpty ? nil : Section(id: "next", title: "Next step", style: .finding, blocks: blocks)
   }
 
-  /// The models by the deciding metric, their ROC curves, and their heatmaps or errors.
+  /// The models by the deciding metric, their ROC curves, and their errors.
   func findingSection(_ maps: [HeatmapFigures]) throws -> Section? {
     guard let verdict, let maps = maps.first(where: { $0.experiment.name == verdict.experiment.name }) else {
       return nil
     }
     let experiment = verdict.experiment
-    let overlays = maps.hasFoundRegions ? nil : try maps.overlays()
-    let figures = [experiment.rocCurves, overlays, try maps.errors(), modelFigure(verdict)]
+    let figures = [experiment.rocCurves, try maps.errors(), modelFigure(verdict)]
     let confusion = experiment.judgedArms.count == 1 ? experiment.confusionTables : []
     let blocks = figures.compactMap(\.self).map(Block.figure) + confusion.map(Block.table)
     return blocks.isEmpty ? nil : Section(id: "main-finding", title: "Main figures", style: .finding, blocks: blocks)

@@ -47,7 +47,9 @@ extension Verdict {
     case .accuracy(let estimate):
       return ["\(name(metric).capitalizedStart) is \(text(of: estimate))."]
     case .bestConfiguration(let estimate):
-      return ["In the best configuration, \(name(metric)) is \(text(of: estimate))."]
+      // The search has chosen by validation images, whose results stand next to this one.
+      let split = name(metric).contains(/test|external/) ? "" : "test "
+      return ["In the best configuration, \(split)\(name(metric)) is \(text(of: estimate))."]
     case .reliance(let reliance):
       return [experiment.source.shortcut, "a shortcut"].map { reliance.sentence(about: "Models", shortcut: $0) }
     case .improvement(let best, let cost):

@@ -2,7 +2,7 @@ import Documents
 import Statistics
 import Studies
 
-/// The table of a verdict: every arm against the reference. The page and the terminal show the same cells.
+/// The table of a verdict: every arm against the reference.
 struct VerdictTable {
   struct Row {
     let arm: ArmAnalysis
@@ -19,6 +19,9 @@ struct VerdictTable {
 
   private let verdict: Verdict
   private let rows: [Row]
+
+  /// Of more arms, a terminal shows the reference, the chosen one and the best.
+  private static let maxTerminalRowCount = 6
 
   init(_ verdict: Verdict) {
     self.verdict = verdict
@@ -46,17 +49,21 @@ struct VerdictTable {
     return start + ["difference (95\u{A0}% CI)", "verdict"] + (rows.contains { $0.need != nil } ? ["to decide"] : [])
   }
 
+  /// The quoted names of the external test sets that decide.
+  private var externalNames: [String] {
+    let tests = verdict.reference.testSets.externalTests(of: verdict.experiment.name)
+    return verdict.metric.scope.contains(.external) ? tests.map { "“\($0.name)”" } : []
+  }
+
   /// The caption, which explains the numbers and what they are based on.
   var caption: String {
     let metric = verdict.metric
     let experiment = verdict.experiment
     let isPooled = experiment.source.countsPatients(in: metric)
-    let names = verdict.reference.testSets.externalTests(of: experiment.name).map(\.name)
-    var external = ""
-    if metric.scope.contains(.external), let testSets = names.map({ "“\($0)”" }).enumeration {
-      external = " on the external test \(names.count == 1 ? "set" : "sets") \(testSets)"
+    let external = externalNames.enumeration.map {
+      " on the external test \(externalNames.count == 1 ? "set" : "sets") \($0)"
     }
-    let start = "Means of each arm’s models\(external)"
+    let start = "Means of each arm’s models\(external ?? "")"
     let compared = verdict.rows.map(\.comparison).filter { $0.test != nil }
     guard let first = compared.first else {
       let count = isPooled ? verdict.reference.scores(of: metric).patientCount : 0
@@ -91,11 +98,37 @@ struct VerdictTable {
     return Table(caption: RichText(caption), columns: columns, rows: cells)
   }
 
-  var lines: [String] {
-    let cells = rows.map { row -> [String] in
-      let outcome = [row.outcome?.word ?? "reference", row.qualification].compactMap(\.self).joined(separator: " ")
-      return [row.arm.name, row.value, row.difference, outcome, row.need ?? ""]
+  /// - Parameters:
+  ///   - groups: the column that models follow, which adds each arm's worst group, and the adjusted arms.
+  ///   - cure: the name of the adjusted arm that the next steps recommend.
+  func terminalTable(groups: ColumnAnalysis?, cure: String?) -> TerminalTable {
+    let metric = verdict.metric
+    let best = verdict.rows.sorted { $0.comparison.gain > $1.comparison.gain }.map(\.comparison.arm)
+    let names = ([verdict.reference, verdict.chosenArm] + best).map(\.name).uniqued().prefix(Self.maxTerminalRowCount)
+    let compared = rows.filter { names.contains($0.arm.name) }.map { row in
+      let outcome = [row.outcome?.word ?? (hasComparisons ? "reference" : ""), row.qualification].compactMap(\.self)
+      return (arm: row.arm, cells: [row.value, row.difference, outcome.joined(separator: " ")])
     }
-    return TextTable([titles] + cells.map { Array($0.prefix(titles.count)) }, textColumns: titles.count).lines
+    let adjusted = (groups?.adjustments ?? []).map(\.comparison.arm).filter { arm in
+      !rows.contains { $0.arm.name == arm.name }
+    }
+    let uncompared = adjusted.map { arm in
+      (arm: arm, cells: [metric.quantity.unit.text(arm.mean(of: metric)), "", arm.name == cure ? "see below" : ""])
+    }
+    let all = compared + uncompared
+    let cells = all.map { arm, cells in
+      [arm.name] + cells + [groups.map { NumberText.percent($0.rankedCells(of: arm).first?.accuracy) } ?? ""]
+    }
+    let sizes = Set(verdict.rows.map { $0.comparison.sampleSizes(pair: "seed") }.filter { !$0.isEmpty })
+    let details = [
+      sizes.count == 1 ? sizes.first : nil, rows.count > names.count ? "\(names.count) of \(rows.count) arms" : nil,
+    ]
+    let suffix = details.compactMap(\.self).joined(separator: "; ")
+    let worstGroup = metric.scope.contains(.external) ? "internal worst group" : "worst-group accuracy"
+    let header = hasComparisons ? Array(titles[2...3]) : [titles[2], ""]
+    return TerminalTable(
+      title:
+        "\(titles[1])\(externalNames.enumeration.map { " on \($0)" } ?? "")\(suffix.isEmpty ? "" : " (\(suffix))"):",
+      rows: [["arm", "mean"] + header + [groups == nil ? "" : worstGroup]] + cells, textColumns: 5)
   }
 }

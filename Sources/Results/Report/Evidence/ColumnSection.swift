@@ -34,7 +34,10 @@ extension ExperimentAnalysis {
       zip(arms, byArm).compactMap { arm, all -> [RichText]? in
         guard let results = all.first(where: { $0.value == value }) else { return nil }
         let estimates = quantities.map { RichText.estimate(results.estimate(of: $0), $0.unit) }
-        return [RichText("\(value) ") + .arm(arm), RichText("\(results.count)")] + estimates
+        return [
+          RichText("\(value.isNumeral ? value.written(withColumn: column.name) : value) ") + .arm(arm),
+          RichText("\(results.count)"),
+        ] + estimates
       }
     }
     guard !rows.isEmpty else { return nil }

@@ -27,10 +27,13 @@ extension StudyReport {
     return blocks.isEmpty ? nil : Section(id: "settings", title: "Effects of the settings", blocks: blocks)
   }
 
-  /// Returns two lines per search: its best configuration, and the command that exports it.
-  func bestLines(directory: String?) -> [String] {
-    searches.flatMap { [$0.bestText, "To export it: \($0.leaderboard.exportCommand(directory: directory) ?? "")"] }
-  }
+  /// The leaderboard of the verdict's experiment; `nil` unless it is a search that has a model.
+  var search: Leaderboard? { ownSearch?.leaderboard }
+
+  /// The best configuration of that search, with its results on the test images.
+  var bestText: String? { ownSearch?.bestText }
+
+  private var ownSearch: SweepAnalysis? { searches.first { $0.experiment.name == verdict?.experiment.name } }
 }
 
 /// The trials of an experiment by the values of their settings.
@@ -82,20 +85,24 @@ private struct SweepAnalysis {
 
   private var bestSentence: String { leaderboard.bestSentence ?? "" }
 
-  /// The sentences that follow `bestSentence`, each after a space.
-  private var bestDetails: String {
-    let results = testMetrics.map { metric in
+  /// The means of the best configuration's models on the test images, such as `test accuracy 62.5 %`.
+  private var results: [String] {
+    testMetrics.map { metric in
       let mean = best.members.mean(of: metric.value)
       return "\(metric.title(in: experiment.source).lowercasedStart) \(NumberText.percent(mean))"
     }
+  }
+
+  var bestText: String { bestSentence + (results.enumeration.map { " \($0.capitalizedStart)." } ?? "") }
+
+  /// The sentences that follow `bestSentence` on the page, each after a space.
+  private var bestDetails: String {
     let images =
       experiment.source.foldCount == nil
       ? "test images, which had no part in the choice" : "test folds, whose images have also validated other models"
     let test = " On the \(images): \(results.joined(separator: ", "))."
     return (results.isEmpty ? "" : test) + (leaderboard.rankingCaveat.map { " \($0)" } ?? "")
   }
-
-  var bestText: String { bestSentence + bestDetails }
 
   var bestParagraph: Block {
     let command = RichText.code(leaderboard.exportCommand(directory: nil) ?? "")

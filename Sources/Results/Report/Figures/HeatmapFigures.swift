@@ -1,5 +1,5 @@
 import Images
-import Mitigations
+import Models
 import Studies
 
 /// Example images of each class, and heatmaps of one model of each arm. Figure numbers in comments refer to the paper
@@ -43,13 +43,15 @@ struct HeatmapFigures {
     return byArm.filter { $0.maps.map(\.pixels) == first.map(\.pixels) }
   }
 
-  /// Whether `foundRegions()` takes the place of `overlays()`.
-  var hasFoundRegions: Bool { !regions.isEmpty && examplesByArm.first?.maps.map(\.pixels) == regions.map(\.pixels) }
+  /// Returns the width of the pictures that lets some panels of two pictures per row stand side by side.
+  private static func pictureWidth(panelCount: Int) -> Double {
+    min(max(550 / Double(panelCount) - 12, 96), 127).rounded(.down)
+  }
 
   /// The regions that nobody has drawn, beside the heatmaps of each arm of the verdict; `nil` without such regions.
   func foundRegions() throws -> Figure? {
     let shown = examplesByArm.filter { arm, _ in experiment.judgedArms.contains { $0.name == arm.name } }
-    guard hasFoundRegions, let first = shown.first?.maps else { return nil }
+    guard let first = shown.first?.maps, first.map(\.pixels) == regions.map(\.pixels) else { return nil }
     let format = first[0].format.markingRegion
 
     func panel(_ title: String, _ maps: [ExampleMap], isRegion: Bool) throws -> Panel {
@@ -59,7 +61,8 @@ struct HeatmapFigures {
           map: isRegion ? nil : example.overlay, label: isRegion ? example.className : "",
           description: "\(title), test image \(example.image), \(example.className)")
       }
-      return PictureGrid(title: title, format: format, items: items).panel
+      let width = Self.pictureWidth(panelCount: shown.count + 1)
+      return PictureGrid(title: title, format: format, items: items, pictureWidth: width).panel
     }
 
     return experiment.figure(
@@ -74,13 +77,14 @@ struct HeatmapFigures {
       data: Self.data(shown.flatMap(\.maps)))
   }
 
-  /// A column with some test images, and one with the heatmaps of each arm for the same images (Figure 1).
+  /// A panel with some test images, and one with the heatmaps of each arm for the same images (Figure 1).
   func overlays() throws -> Figure? {
     let shown = examplesByArm
     guard let first = shown.first?.maps else { return nil }
 
-    func column(_ title: String, _ items: [PictureGrid.Item]) -> Panel {
-      PictureGrid(title: title, format: first[0].format, items: items, columns: 1, pictureWidth: 168).panel
+    func panel(_ title: String, _ items: [PictureGrid.Item]) -> Panel {
+      let width = Self.pictureWidth(panelCount: shown.count + 1)
+      return PictureGrid(title: title, format: first[0].format, items: items, pictureWidth: width).panel
     }
 
     let images = try first.map { example in
@@ -99,7 +103,7 @@ struct HeatmapFigures {
         }
         return item
       }
-      return column(arm.name, items)
+      return panel(arm.name, items)
     }
     let source = experiment.source
     let masks =
@@ -119,7 +123,7 @@ struct HeatmapFigures {
         whatever the results: the first test images of \(classes)\(source.hasMasks ? " that have a mask" : "").\
         \(Self.evidenceNote(examples))\(masks)
         """,
-      panels: [column("Image", images)] + heatmaps, data: Self.data(shown.flatMap(\.maps)))
+      panels: [panel("Image", images)] + heatmaps, data: Self.data(shown.flatMap(\.maps)))
   }
 
   func errors() throws -> Figure? {
@@ -169,9 +173,10 @@ struct HeatmapFigures {
     let classPanels = try classes.map { name -> Panel in
       let items = try images.filter { $0.className == name }.enumerated().map { index, image in
         try PictureGrid.Item(
-          image.pixels, image.format, label: "\(name) \(index + 1)", description: "\(name), example \(index + 1)")
+          image.pixels, image.format, label: name.isNumeral ? "" : "\(name) \(index + 1)",
+          description: "\(name), example \(index + 1)")
       }
-      return PictureGrid(title: name, format: images[0].format, items: items).panel
+      return PictureGrid(title: experiment.source.className(name), format: images[0].format, items: items).panel
     }
     let shortcut = experiment.source.description.shortcutRegion
     let rows = images.map { image -> [String] in

@@ -100,12 +100,13 @@ extension TrialRecord {
 
   fileprivate func examples(in models: URL) throws -> [ExampleMap] {
     guard let result else { return [] }
-    let format = trial.experiment.source.format
+    let source = trial.experiment.source
+    let format = source.format
     let saved = try TrialExamples(contentsOf: examplesFile(in: models), of: trial)
     return saved.examples.filter { $0.role != .region && $0.image < result.trueClasses.count }.map { example in
       var map = ExampleMap(
         experiment: trial.experiment.name, arm: trial.arm.name, trialID: trial.id,
-        className: format.classes[result.trueClasses[example.image]], format: format, pixels: example.pixels,
+        className: source.className(at: result.trueClasses[example.image]), format: format, pixels: example.pixels,
         mask: example.mask, map: example.heatmap, rank: ExampleMap.Rank(rawValue: example.role.rawValue))
       map.image = example.image
       map.hasMask = example.hasMask
@@ -113,7 +114,7 @@ extension TrialRecord {
       if example.role == .error {
         let probabilities = result.logits?.probabilities(of: example.image) ?? []
         let probability = probabilities.dropFirst(result.predictions[example.image]).first.map { Double($0) }
-        map.error = "\(format.classes[result.predictions[example.image]]) \(NumberText.percent(probability))"
+        map.error = "\(source.className(at: result.predictions[example.image])) \(NumberText.percent(probability))"
       }
       return map
     }

@@ -8,6 +8,9 @@ extension ExperimentAnalysis {
     let testSet: String?
     let arm: ArmAnalysis
     let truePositiveRates: [Double]
+
+    /// The mean false and true positive rates of the models' decisions; `nil` unless there are two classes.
+    let operatingPoint: [Double]?
   }
 
   /// The mean curve of each arm on each test set; `nil` for demo datasets without an external test set.
@@ -27,9 +30,11 @@ extension ExperimentAnalysis {
     let all = byScope.flatMap { $0.curves }
     let classes = source.format.classes
     let target =
-      classes.count == 2 ? "for the class \(classes[1])" : "averaged over the classes, each against the others"
+      classes.count == 2 ? "for \(source.className(at: 1))" : "averaged over the classes, each against the others"
+    let points = all.contains { $0.operatingPoint != nil } ? " Markers: their operating points." : ""
     return figure(
-      "roc", title: "ROC curves", caption: "ROC curves \(target); means of each arm’s models. Dashed: chance.",
+      "roc", title: "ROC curves",
+      caption: "ROC curves \(target); means of each arm’s models.\(points) Dashed: chance.",
       legend: arms.filter { arm in all.contains { $0.arm.name == arm.name } }, panels: panels,
       data: DataTable(
         columns: ["test_set", "arm", "false_positive_rate", "true_positive_rate"],
@@ -48,12 +53,24 @@ extension ExperimentAnalysis {
       return tested.map(\.set.name).uniqued().compactMap { name in
         // Folds count equally, as in the tables, however often they were repeated.
         let folds = Dictionary(grouping: tested.filter { $0.set.name == name }, by: \.fold).sorted { $0.key < $1.key }
-        let byFold = folds.compactMap { _, models in
-          Self.mean(models.compactMap { $0.set.predictions.truePositiveRates(at: Self.falsePositiveRates) })
+
+        func mean(_ values: (ClassifierPredictions) -> [Double]?) -> [Double]? {
+          Self.mean(folds.compactMap { _, models in Self.mean(models.compactMap { values($0.set.predictions) }) })
         }
-        return Self.mean(byFold).map { Curve(testSet: name, arm: arm, truePositiveRates: $0) }
+
+        return mean { $0.truePositiveRates(at: Self.falsePositiveRates) }.map {
+          Curve(testSet: name, arm: arm, truePositiveRates: $0, operatingPoint: mean(Self.operatingPoint))
+        }
       }
     }
+  }
+
+  private static func operatingPoint(of predictions: ClassifierPredictions) -> [Double]? {
+    let confusion = predictions.confusion
+    guard predictions.classCount == 2, let sensitivity = confusion.sensitivity(of: 1),
+      let specificity = confusion.specificity(of: 1)
+    else { return nil }
+    return [1 - specificity.value, sensitivity.value]
   }
 
   private static func mean(_ curves: [[Double]]) -> [Double]? {
@@ -71,14 +88,16 @@ extension ExperimentAnalysis {
       plot.yAxis(y, title: "sensitivity")
       plot.xAxis(x, title: "1 − specificity")
       Plot.line(from: (x.position(0), y.position(0)), to: (x.position(1), y.position(1)), style: "threshold")
-      for (index, curve) in curves.enumerated() {
+      for curve in curves {
         let points = zip([0] + Self.falsePositiveRates, [0] + curve.truePositiveRates).map {
           (x.position($0), y.position($1))
         }
         Plot.path(points, style: "curve main \(curve.arm.style.stroke)", title: curve.arm.name)
-        // A marker tells the curves apart in print without colors.
-        let marked = points[min(16 + 9 * index, points.count - 1)]
-        curve.arm.style.mark(x: marked.0, y: marked.1, radius: 4.5, title: curve.arm.name)
+        if let point = curve.operatingPoint {
+          let rates = "sensitivity \(NumberText.percent(point[1])), specificity \(NumberText.percent(1 - point[0]))"
+          curve.arm.style.mark(
+            x: x.position(point[0]), y: y.position(point[1]), radius: 4.5, title: "\(curve.arm.name): \(rates)")
+        }
       }
     }
   }

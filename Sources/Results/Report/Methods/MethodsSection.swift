@@ -176,9 +176,10 @@ extension StudyReport {
         added no variance (Bayle et al., 2020).
         """
     }
+    let clusters = unit == "image" ? "" : " with all images of a \(unit) as one cluster"
     return """
-      Arms were compared by the means of their models, paired by patient and, if matched, by model. The variance of a \
-      difference is the sum of that from the patients, by linearization with all images of a patient as one cluster, \
+      Arms were compared by the means of their models, paired by \(unit) and, if matched, by model. The variance of a \
+      difference is the sum of that from the \(unit)s, by linearization\(clusters), \
       and that from the models, as in the multi-bootstrap (Sellam et al., 2022).\(folds) Confidence intervals and \
       two-sided p-values are from the t distribution with Satterthwaite’s degrees of freedom, and p-values were \
       adjusted by Holm’s method (Holm, 1979). An arm is called better or worse if the adjusted p is below \
@@ -187,20 +188,23 @@ extension StudyReport {
       """
   }
 
+  /// The noun for the independent units among the test images.
+  private var unit: String { verdict?.experiment.unitNoun ?? "image" }
+
   /// The description of the screening and of the test within classes; `nil` unless a column was tested or adjusted for.
   private var columnTests: String? {
     guard columns.contains(where: { !$0.effects.isEmpty || !$0.adjustments.isEmpty }) else { return nil }
     return """
       All columns of the dataset, with many numbers divided at their median, were tested for an association with the \
-      class in the training images, by permuting the patients, with mutual information as the statistic, and with \
+      class in the training images, by permuting the \(unit)s, with mutual information as the statistic, and with \
       Bonferroni’s correction at a level of \(AssociationTest.level). For each value of an associated column, the \
       rate at which models predicted the classes that it speaks for was compared between the test images with and \
       without this value, within the true classes and, if the folds were sites, within these (Mantel and Haenszel, \
-      1959). The variance is the larger of the jackknife’s over the patients and that for exchangeable errors within \
-      patients. Models are said to follow a column if a two-sided p-value is below \
+      1959). The variance is the larger of the jackknife’s over the \(unit)s and that for exchangeable errors within \
+      \(unit)s. Models are said to follow a column if a two-sided p-value is below \
       \(NumberText.short(GroupComparison.significanceLevel)) after Bonferroni’s correction for the values, columns and \
       arms. The accuracy balanced over classes and groups is the mean over their combinations of at least \
-      \(PooledPredictions.minPatientsPerCell) patients.
+      \(PooledPredictions.minPatientsPerCell) \(unit)s.
       """
   }
 

@@ -6,6 +6,10 @@ import Studies
 /// A self-contained page.
 struct Document {
   let title: String
+
+  /// A sentence that continues the title; empty for none.
+  var lead = ""
+
   let overline: String
   let subtitle: String
   let sections: [Section]
@@ -84,6 +88,12 @@ extension RichText: ExpressibleByStringInterpolation {
 
   static func highlighted(_ text: String) -> RichText {
     RichText(plain: text, markup: element("mark", ["class": "highlighted"]) { text })
+  }
+
+  /// The text on a red background.
+  /// - Parameter level: from 0 (no color) to 3 (darkest).
+  func shaded(_ level: Int) -> RichText {
+    RichText(plain: plain, markup: element("span", ["class": "shade shade-\(level)"]) { markup })
   }
 
   /// The text followed by a note in small print.

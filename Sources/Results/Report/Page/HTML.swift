@@ -131,6 +131,7 @@ struct HTMLWriter {
       element("header") {
         element("p", ["class": "overline"]) { document.overline }
         element("h1") { document.title }
+        if !document.lead.isEmpty { element("p", ["class": "lead"]) { document.lead } }
         if !document.subtitle.isEmpty { element("p", ["class": "subtitle"]) { document.subtitle } }
       }
       element("main") { sections }

@@ -65,6 +65,8 @@ struct PictureGrid {
         element("image", ["href": item.source, "width": "\(format.width)", "height": "\(format.height)"])
         if !item.outline.isEmpty { element("path", ["d": item.outline, "class": "outline"]) }
       }
+      // Without a frame, a white marker in a corner would look like a part of the page.
+      svgShape("rect", ["x": x, "y": y, "width": pictureWidth, "height": pictureHeight], ["class": "picture"])
       Plot.text(item.label, width: pictureWidth + 8, x: x, y: y + pictureHeight + 14, anchor: "start", style: "label")
     }
   }

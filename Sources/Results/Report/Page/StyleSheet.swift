@@ -28,6 +28,7 @@ enum FigureStyle {
       .curve.main { stroke-width: 2.4; stroke-opacity: 1; }
       .pareto-front { fill: none; stroke: \(muted); stroke-width: 1.4; stroke-dasharray: 6 3; }
       .frame { fill: none; stroke: \(text); stroke-width: 2.5; }
+      .picture { fill: none; stroke: \(muted); stroke-width: 1; }
       .outline { fill: none; stroke: #ffffff; stroke-width: 0.9; }
 
       """
@@ -66,6 +67,8 @@ enum StyleSheet {
     body { max-width: 1160px; margin: 0 auto; padding: 26px 24px 80px; }
     .overline { margin: 0; color: var(--muted); font-size: 0.9rem; }
     h1 { font-size: 1.85rem; line-height: 1.25; margin: 4px 0 8px; overflow-wrap: anywhere; text-wrap: pretty; }
+    h1:has(+ .lead) { font-size: 1.55rem; }
+    .lead { margin: 0 0 6px; font-size: 1.2rem; font-weight: 600; max-width: none; }
     .subtitle { margin: 0; color: var(--muted); max-width: 120ch; }
     h2 { font-size: 1.35rem; line-height: 1.3; margin: 44px 0 10px; overflow-wrap: anywhere; }
     h3 { font-size: 1.05rem; margin: 26px 0 6px; overflow-wrap: anywhere; }
@@ -124,6 +127,12 @@ enum StyleSheet {
     #verdict table { font-size: 1rem; }
     #verdict th, #verdict td { padding: 6px 22px 6px 0; }
     #verdict caption { caption-side: bottom; padding: 8px 0 0; }
+    #groups caption { caption-side: bottom; padding: 6px 0 0; }
+    #groups table { min-width: min(100%, 52rem); }
+    .shade { display: inline-block; min-width: 5.2em; margin: -3px -6px -3px 0; padding: 3px 6px; border-radius: 3px; }
+    .shade-1 { background: #d6453a26; }
+    .shade-2 { background: #d6453a5c; }
+    .shade-3 { color: #ffffff; background: #b3261e; }
     .outcome { white-space: nowrap; }
     .outcome.better, .outcome.worse { padding: 1px 8px; border-radius: 4px; color: #ffffff; background: #1a6b3c; }
     .outcome.worse { background: #b3261e; }
@@ -137,6 +146,9 @@ enum StyleSheet {
     @media screen and (max-width: 600px) {
       body { padding: 16px 14px 60px; }
       h1 { font-size: 1.4rem; }
+      h1:has(+ .lead) { font-size: 1.2rem; }
+      .lead { font-size: 1.05rem; }
+      .shade { min-width: 0; }
       h2 { margin-top: 34px; }
       .hidden-on-phones { display: none; }
       .warning { padding: 2px 12px 6px; }

@@ -32,15 +32,18 @@ extension ArmComparison {
   }
 
   /// The sample sizes as text, such as "30 matched pairs", "12 and 10 models" or "252 patients, 5 folds".
-  var sampleSizes: String {
+  var sampleSizes: String { sampleSizes(pair: "matched pair") }
+
+  /// - Parameter pair: the noun for a model of each arm with the same seed.
+  func sampleSizes(pair: String) -> String {
     switch test {
     case nil: return ""
     case .models(_, let statistics):
-      if let pairs = statistics.pairs { return pairs.counted("matched pair") }
+      if let pairs = statistics.pairs { return pairs.counted(pair) }
       guard statistics.countA != statistics.countB else { return "\(statistics.countA.counted("model")) per arm" }
       return "\(statistics.countB) and \(statistics.countA) models"
     case .pooled(let difference):
-      let unitWithoutFolds = isMatched ? "matched pair" : "model"
+      let unitWithoutFolds = isMatched ? pair : "model"
       let unit = experiment.source.foldCount != nil ? "fold" : unitWithoutFolds
       let models = difference.unitCount.counted(unit)
       guard difference.patientCount > 0 else { return models }
@@ -66,6 +69,16 @@ extension ArmAnalysis {
     if images.contains(where: { !$0.patientNames.isEmpty }) { return "patient" }
     return images.contains { !$0.patients.isEmpty } ? "case" : "image"
   }
+}
+
+extension ExperimentAnalysis {
+  /// Returns a sentence after the name of the experiment.
+  func introducing(_ sentence: String) -> String {
+    "Experiment “\(name)”: \(sentence)"
+  }
+
+  /// The noun for the independent units among the study's own test images; see `ArmAnalysis.testedNoun`.
+  var unitNoun: String { (arms.first { !$0.included.isEmpty } ?? mainReference).testedNoun(.testAccuracy) }
 }
 
 extension Outcome {

@@ -37,19 +37,34 @@ extension Leaderboard {
   /// Returns lines for a terminal: the best configuration and, after a search, the runners-up and how to export it.
   package func lines(directory: String) -> [String] {
     guard let bestSentence else { return [] }
-    var details: [String] = []
-    if experiment.isSearch, ranking.configurations.count > 1 {
-      let header = ["configuration"] + settings.map(\.name) + ["models", ranking.metric.title, "validation loss"]
-      let rows = ranking.configurations.prefix(Self.maxListedCount).map { configuration -> [String] in
-        let values = settings.map { self.value(of: $0, in: configuration)?.shortText ?? "" }
-        let value = NumberText.percent(configuration.value)
-        let results = [configuration.modelCountText, value, configuration.lossText]
-        return [name(of: configuration)] + values + results
-      }
-      details += TextTable([header] + rows, textColumns: 1 + settings.count).lines
-    }
+    var details = listedRows.isEmpty ? [] : TextTable(listedRows, textColumns: 1 + settings.count).lines
     if let command = exportCommand(directory: directory) { details.append("to export it: \(command)") }
     return ([bestSentence] + details.map { "  \($0)" }).map { $0.replacing("\u{A0}", with: " ") }
+  }
+
+  /// The titles and a row for each of the best configurations; empty unless a search has several.
+  var listedRows: [[String]] {
+    guard experiment.isSearch, ranking.configurations.count > 1 else { return [] }
+    let titles = ["configuration"] + settings.map(\.name) + ["models", ranking.metric.title, "validation loss"]
+    let rows = ranking.configurations.prefix(Self.maxListedCount).map { configuration -> [String] in
+      let values = settings.map { self.value(of: $0, in: configuration)?.shortText ?? "" }
+      let results = [configuration.modelCountText, NumberText.percent(configuration.value), configuration.lossText]
+      return [name(of: configuration)] + values + results
+    }
+    return [titles] + rows
+  }
+
+  /// The best configurations of a search. Settings that have no room are in `bestSentence` for the winner.
+  var terminalTable: TerminalTable? {
+    guard !listedRows.isEmpty else { return nil }
+    let all = ranking.configurations.count
+    let selection = all > Self.maxListedCount ? "The best \(Self.maxListedCount) of \(all)" : "All"
+    let tables = (0...settings.count).reversed().map { count in
+      TerminalTable(
+        title: "\(selection) configurations; the validation loss breaks ties:",
+        rows: listedRows.map { $0.prefix(1 + count) + $0.suffix(3) }, textColumns: 1 + count)
+    }
+    return tables.first(where: \.fits) ?? tables.last
   }
 
   /// Returns the name of a configuration with its settings, such as `size-a-07 (learning_rate 0.001234)`.

@@ -11,7 +11,7 @@ extension Metric {
   package func title(in source: ImageSource) -> String {
     let isOfSecondClass = quantity == .sensitivity && source.format.classes.count == 2
     var title = quantity.title.replacing("{target}", with: source.targetLocation)
-    if isOfSecondClass { title += " (\(source.format.classes[1]))" }
+    if isOfSecondClass { title += " (\(source.className(at: 1)))" }
     if let method { return "\(method.title.capitalizedStart) \(title)" }
     if !scope.isEmpty, quantity == .testAccuracy { title = "Accuracy" }
     if scope.contains(.external) { title = "External \(title.lowercasedStart)" }
@@ -36,6 +36,17 @@ extension String {
   }
 
   var capitalizedStart: String { prefix(1).uppercased() + dropFirst() }
+
+  /// Whether the text is a number, which says nothing without the name of its column.
+  var isNumeral: Bool { Double(self)?.isFinite == true }
+
+  /// Returns the value of a column as `place = 1`, which is never divided between lines.
+  func written(withColumn column: String) -> String {
+    "\(column)\u{A0}=\u{A0}\(self)"
+  }
+
+  /// The text up to the end of its first sentence.
+  var firstSentence: String { firstRange(of: /\. (?=[A-Z0-9“`])/).map { String(self[...$0.lowerBound]) } ?? self }
 }
 
 extension ImageSource {
@@ -45,9 +56,25 @@ extension ImageSource {
 
   var targetLocation: String { description.targetLocation }
 
+  /// The name of the column that has the classes; `class` if they come from no table.
+  var classColumn: String {
+    guard let table = customDataset?.settings.source.layout?.table else { return "class" }
+    // The study file may give the column by its number.
+    return table.columns["label"].flatMap { Int($0) == nil ? $0 : nil } ?? "label"
+  }
+
+  /// Returns a class as sentences and labels have it: a number is written with its column, such as `y = 1`.
+  func className(_ name: String) -> String {
+    name.isNumeral ? name.written(withColumn: classColumn) : name
+  }
+
+  func className(at index: Int) -> String {
+    className(format.classes[index])
+  }
+
   /// Returns the full name of a class, such as "Normal (NOR)".
   func classTitle(_ name: String) -> String {
-    description.classTitles[name] ?? name
+    description.classTitles[name] ?? className(name)
   }
 }
 

@@ -72,7 +72,7 @@ package struct ExternalImages {
     let originals = images.copies(of: own)
     let patients = images.imagesByPatient
     let copied = patients.filter { members in members.contains { originals[$0].map { $0 < learnedCount } ?? false } }
-    exclude(Array(copied.joined()), because: "the training images include them, copies of them, or their patients")
+    exclude(Array(copied.joined()), because: "the training images include them, their copies, or related images")
     let learnedNames = Set(own.patientNames.prefix(learnedCount).compactMap(Spelling.ofPatient))
     // Whether the classes agree says nothing, since a diagnosis can change.
     exclude(
@@ -99,6 +99,6 @@ package struct ExternalImages {
         ? images.names[image] : images.patientNames[image]
     }.uniqued()
     let examples = names.prefix(5).joined(separator: ", ") + (names.count > 5 ? " and \(names.count - 5) more" : "")
-    omissions.append("\(new.count) of \(images.count.counted("image")) do not count (\(examples)): \(reason).")
+    omissions.append("\(new.count) of \(images.count.counted("image")) do not count. They are \(examples): \(reason).")
   }
 }

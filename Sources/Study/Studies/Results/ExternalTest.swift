@@ -1,5 +1,6 @@
 import Datasets
 import Foundation
+import Models
 import Statistics
 
 /// The results of a study's models on an external test set: images that were used neither for training nor for any
@@ -71,11 +72,8 @@ package struct ExternalTest: Codable, Sendable, Equatable {
 
     /// Whether the images that count as evidence are unfamiliar as a whole to most of the models that can tell.
     package var isUnfamiliarSet: Bool {
-      let evidence = evidence
-      let patientCount = images.patients.isEmpty ? evidence.count : Set(evidence.map { images.patients[$0] }).count
-      let count = familiarities.values.count { all in
-        evidence.map { all[$0] }.isUnfamiliarSet(patientCount: patientCount)
-      }
+      let patients = Array(Dictionary(grouping: evidence) { images.patients.isEmpty ? $0 : images.patients[$0] }.values)
+      let count = familiarities.values.count { SetFamiliarity($0, patients: patients).isUnfamiliar }
       return 2 * count > familiarities.count
     }
   }

@@ -1,6 +1,7 @@
 import Attribution
 import Documents
 import Images
+import Models
 import Statistics
 
 /// The contents of `images.csv`: one row per trial and test image, including the images of external test sets. For

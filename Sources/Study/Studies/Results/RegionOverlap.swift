@@ -1,5 +1,5 @@
 import Images
-import Mitigations
+import Models
 
 /// The overlap between the regions that a model's locator has found in some images and the regions of their masks.
 package struct RegionOverlap: Codable, Sendable, Equatable {

@@ -1,7 +1,7 @@
 import Files
 import Foundation
 import Images
-import Mitigations
+import Models
 import Statistics
 
 /// A few test images with the HiResCAM heatmaps of one model for its predicted classes. The worker saves them beside

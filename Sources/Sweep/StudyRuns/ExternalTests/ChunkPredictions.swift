@@ -1,6 +1,6 @@
 import Images
+import Models
 import Studies
-import Training
 
 /// A model's predictions for a chunk of an external test set.
 package struct ChunkPredictions: Codable, Sendable {

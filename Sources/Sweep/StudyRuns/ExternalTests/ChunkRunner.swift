@@ -2,14 +2,14 @@ import Cluster
 import Files
 import Foundation
 import Kernels
+import Models
 import Processes
 import Studies
 import Synchronization
-import Training
 
-/// The payload of a trial of an `ExternalRun`: these models on this chunk. Both are digests, by which a worker requests
+/// The task of a trial of an `ExternalRun`: these models on this chunk. Both are digests, by which a worker requests
 /// the data.
-struct ChunkTask: Codable {
+package struct ChunkTask: Codable {
   struct Model: Codable {
     let trial: Trial
 

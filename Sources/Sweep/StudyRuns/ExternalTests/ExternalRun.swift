@@ -45,8 +45,8 @@ package struct ExternalRun: Sendable {
         let encode: @Sendable () throws -> Data = { try ChunkFile.encode(work.images(ofChunk: index)) }
         let task = ChunkTask(chunk: blake2b(try encode()), models: listDigest)
         data[task.chunk] = { (try encode(), nil) }
-        trials.append(
-          PlannedTrial(id: "\(work.experiment.name)-chunk-\(index)", payload: try JSONEncoder.stable.encode(task)))
+        let payload = try WorkerTask.classify(chunk: task).payload()
+        trials.append(PlannedTrial(id: "\(work.experiment.name)-chunk-\(index)", payload: payload))
       }
     }
     self.works = works

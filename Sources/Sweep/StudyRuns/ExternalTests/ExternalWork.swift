@@ -1,9 +1,8 @@
 import Coordination
 import Foundation
 import Images
-import Mitigations
+import Models
 import Studies
-import Training
 
 /// The test of an experiment's models on an external test set, divided into chunks of whole patients.
 ///

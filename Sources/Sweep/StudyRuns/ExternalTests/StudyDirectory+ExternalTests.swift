@@ -2,10 +2,9 @@ import Datasets
 import Files
 import Foundation
 import Images
-import Mitigations
+import Models
 import Processes
 import Studies
-import Training
 
 /// The results of a study's models on external test sets.
 extension StudyDirectory {
@@ -129,7 +128,7 @@ extension ExternalTest {
       regionExamples[trial.id] = try examples.encoded(format: images.format)
     }
     add(stored, of: work.experiment, records: work.records)
-    let warnings = [work.models.viewWarning(for: images), stored.isUnfamiliarSet ? Familiarity.testSetWarning : nil]
+    let warnings = [work.models.viewWarning(for: images), stored.isUnfamiliarSet ? SetFamiliarity.testSetWarning : nil]
     let sentences = work.external.omissions + warnings.compactMap(\.self)
     omissions = (omissions + sentences).uniqued()
     unusableFiles = (unusableFiles + work.external.unusableFiles.lines).uniqued()

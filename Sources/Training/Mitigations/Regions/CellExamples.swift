@@ -1,5 +1,6 @@
 import Autodiff
 import Kernels
+import Models
 import Networks
 
 /// Cells of a feature map and what they show, from which a locator learns.
@@ -62,5 +63,12 @@ package struct CellExamples: Sendable {
     let weights = [Network.locatorKernel: kernel, Network.locatorBias: regression.bias]
     return FittedNetwork(
       network.network, network.parameters.replacing(weights), lastFrozenLayer: network.lastFrozenLayer)
+  }
+}
+
+extension RegionLocator {
+  /// Fits the last layer of a network that ends with a locator.
+  package init(_ network: FittedNetwork, learning examples: CellExamples) {
+    self.init(members: [Member(network: examples.fitting(network), seenImages: [])])
   }
 }

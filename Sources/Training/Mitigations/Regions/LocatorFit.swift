@@ -3,6 +3,7 @@ import Autodiff
 import Files
 import Images
 import Kernels
+import Models
 import Networks
 import Randomness
 

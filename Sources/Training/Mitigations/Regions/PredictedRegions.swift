@@ -1,4 +1,5 @@
 import Images
+import Models
 
 /// The regions that mitigations use in place of missing masks.
 package struct PredictedRegions: Sendable {

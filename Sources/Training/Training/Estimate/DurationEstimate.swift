@@ -2,7 +2,7 @@ import Attribution
 import Autodiff
 import Images
 import Kernels
-import Mitigations
+import Models
 import Networks
 import Studies
 

@@ -1,6 +1,7 @@
 import Attribution
 import Images
 import Mitigations
+import Models
 import Networks
 import Studies
 

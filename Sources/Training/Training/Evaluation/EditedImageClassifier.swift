@@ -1,5 +1,5 @@
 import Images
-import Mitigations
+import Models
 import Statistics
 
 /// Classifies images that an evaluation makes from validation or test images, such as by exchanging their regions.
@@ -17,7 +17,7 @@ struct EditedImageClassifier {
   /// Returns the model's decision on each image after its edit.
   /// - Parameter edit: receives the index of an image and the image, as a dataset of its own, and returns the edited
   ///   one. Called once per image, in their order.
-  /// - Throws: `TrialTrainer.Cancelled`.
+  /// - Throws: `CancellationError`.
   func decisions(
     on indices: [Int], of images: ImageDataset, edit: (Int, ImageDataset) -> ImageDataset
   ) throws -> [Decision] {
@@ -29,7 +29,7 @@ struct EditedImageClassifier {
       let edited = zip(chunk, originals).map { edit($0, $1) }
       let features = shared?.features(of: edited, originals: originals, position: (first, indices.count))
       for range in ImageBatch.ranges(edited.count) {
-        if !decisions.isEmpty, isCancelled() { throw TrialTrainer.Cancelled() }
+        if !decisions.isEmpty, isCancelled() { throw CancellationError() }
         let stored = features?.outputs(of: range)
         let batch = ImageBatch(Array(edited[range]), originals: Array(originals[range]), stored: stored)
         decisions += try model.decisions(for: batch)

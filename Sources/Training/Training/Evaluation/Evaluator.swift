@@ -29,7 +29,7 @@ package struct Evaluator {
     var isCorrect: [Bool] = []
     var logits: [Float] = []
     for batch in Self.batchRanges(images.count) {
-      if batch.lowerBound > 0, isCancelled() { throw TrialTrainer.Cancelled() }
+      if batch.lowerBound > 0, isCancelled() { throw CancellationError() }
       let outputs = try input.outputs(of: network, parameters, batch)
       let classes = images.classIndices(batch)
       lossSum += Double(classificationLoss(logits: outputs.logits, classes: classes).scalar) * Double(batch.count)

@@ -28,7 +28,7 @@ struct RegionInterventions {
 
   /// Returns the model's decision on each image after the image's changes.
   /// - Parameter changes: called once per image, in their order.
-  /// - Throws: `TrialTrainer.Cancelled`.
+  /// - Throws: `CancellationError`.
   func decisions(on indices: [Int], after changes: (_ image: Int) -> [Change]) throws -> [Decision] {
     try classifier.decisions(on: indices, of: images) { image, original in
       let changes = changes(image)

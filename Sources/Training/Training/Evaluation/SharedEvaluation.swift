@@ -1,7 +1,7 @@
 import Autodiff
 import Images
 import Kernels
-import Mitigations
+import Models
 import Networks
 import Randomness
 import Statistics

@@ -1,7 +1,7 @@
 import Autodiff
 import Files
 import Images
-import Mitigations
+import Models
 import Networks
 
 /// Gives images that an evaluation has edited the features of frozen layers from the `FeatureCache`, before and after

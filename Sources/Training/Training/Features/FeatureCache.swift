@@ -3,7 +3,7 @@ import Files
 import Foundation
 import Images
 import Kernels
-import Mitigations
+import Models
 import Networks
 import Studies
 import Synchronization

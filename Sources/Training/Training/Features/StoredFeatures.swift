@@ -1,7 +1,7 @@
 import Autodiff
 import Images
 import Kernels
-import Mitigations
+import Models
 import Networks
 
 /// Gives the batches of a trial the outputs of frozen layers from the `FeatureCache`, which has them for the images of
@@ -40,7 +40,7 @@ final class StoredFeatures {
 
   /// Returns the images at some positions of the dataset, after some steps that were added.
   func batch(at positions: [Int], of sets: ImageSets, after steps: [any ImageStep]) throws -> ImageBatch {
-    if progress.isCancelled() { throw TrialTrainer.Cancelled() }
+    if progress.isCancelled() { throw CancellationError() }
     let stored = Selection(features: self, steps: steps.map(\.identity), positions: positions)
     return ImageBatch(positions.map(sets.image(at:)), stored: stored)
   }

@@ -1,7 +1,7 @@
 import Attribution
 import Autodiff
 import Images
-import Mitigations
+import Models
 import Networks
 
 /// A dataset as input of a network in training: its pixels, or the precomputed features of frozen convolutions.

@@ -1,6 +1,5 @@
 import Autodiff
 import Kernels
-import Mitigations
 import Randomness
 
 /// The first principal components of some standardized features.

@@ -1,5 +1,4 @@
 import Images
-import Mitigations
 import Statistics
 
 /// A model's decisions on some images and on their patients.
@@ -63,16 +62,16 @@ package struct BatchedImages {
     ImageBatch(images, indices, stored: stored(indices))
   }
 
-  /// - Throws: `TrialTrainer.Cancelled`, and the errors of `body`.
-  func forEachBatch(maxImages: Int = .max, _ body: (ImageBatch, Range<Int>) throws -> Void) throws {
+  /// - Throws: `CancellationError`, and the errors of `body`.
+  package func forEachBatch(maxImages: Int = .max, _ body: (ImageBatch, Range<Int>) throws -> Void) throws {
     for range in ImageBatch.ranges(min(images.count, maxImages)) {
-      if range.lowerBound > 0, isCancelled() { throw TrialTrainer.Cancelled() }
+      if range.lowerBound > 0, isCancelled() { throw CancellationError() }
       try body(batch(Array(range)), range)
     }
   }
 
   /// Returns what a model makes of each image.
-  func observations(by model: TrainedModel) throws -> [TrainedModel.Observation] {
+  package func observations(by model: TrainedModel) throws -> [TrainedModel.Observation] {
     var observations: [TrainedModel.Observation] = []
     try forEachBatch { batch, _ in observations += try model.observations(of: batch) }
     return observations

@@ -1,7 +1,6 @@
 import Attribution
 import Autodiff
 import Networks
-import Studies
 
 /// Generates attribution maps, upsampled to the size of the images and averaged over the target layers.
 struct HeatmapGenerator {

@@ -210,34 +210,3 @@ package struct RegionCrop: Sendable {
     (0..<count).map { Tap(at: (Float($0) + 0.5) / Float(count), of: range, count: count) }
   }
 }
-
-/// The step that replaces each image by the `RegionCrop` around the region that a locator finds.
-struct CropStep: ImageStep {
-  static let name = "crop"
-
-  private let locator: RegionLocator
-  let identity: String
-
-  init(_ locator: RegionLocator) {
-    self.locator = locator
-    identity = "\(Self.name) \(locator.digest)"
-  }
-
-  var networks: [FittedNetwork] { locator.networks }
-
-  func apply(to batch: ImageBatch) throws -> [ChangedImage] {
-    // Winograd's tiles span several images, so that the rounding of a convolution depends on the batch. A classifier
-    // can amplify that in the edge of a crop, whose pixels therefore come from a map of the image alone.
-    let dependsOnBatch = !networks[0].network.gainsFromBFloat16
-    return try zip(batch.separated(), locator.maps(in: batch)).map { single, map in
-      // The test of a frozen network needs the crops only for heatmaps.
-      lazy var crop = RegionCrop(map)
-
-      func croppedImage() throws -> ImageDataset {
-        try (dependsOnBatch ? RegionCrop(locator.maps(in: single)[0]) : crop).apply(to: single.images()[0])
-      }
-
-      return ChangedImage(image: croppedImage, placingHeatmap: { crop.placingInImage($0) }, region: map)
-    }
-  }
-}

@@ -1,6 +1,5 @@
 import Autodiff
 import Kernels
-import Mitigations
 import Networks
 import Statistics
 

@@ -8,11 +8,17 @@ import Networks
 /// In a cross-validation, all folds share two networks, each of which was fitted to the masks of half of the folds. An
 /// image of the study is then located by the one that has not seen its mask, and a new image by both.
 package struct RegionLocator: Codable, Sendable {
-  struct Member: Codable, Sendable {
+  /// A network, and the images that it has learned from.
+  package struct Member: Codable, Sendable {
     let network: FittedNetwork
 
     /// The fingerprints of the images that this network must not locate, in ascending order.
     let seenImages: [UInt64]
+
+    package init(network: FittedNetwork, seenImages: [UInt64]) {
+      self.network = network
+      self.seenImages = seenImages
+    }
 
     func hasSeen(_ fingerprint: UInt64) -> Bool {
       var range = seenImages.indices[...]
@@ -31,13 +37,8 @@ package struct RegionLocator: Codable, Sendable {
   /// A cross-fitted locator has two members.
   private static let maxMemberCount = 8
 
-  init(members: [Member]) {
+  package init(members: [Member]) {
     self.members = members
-  }
-
-  /// Fits the last layer of a network that ends with a locator.
-  package init(_ network: FittedNetwork, learning examples: CellExamples) {
-    members = [Member(network: examples.fitting(network), seenImages: [])]
   }
 
   /// Creates the locator that a network contains; `nil` if it has none.
@@ -62,7 +63,7 @@ package struct RegionLocator: Codable, Sendable {
   package var networks: [FittedNetwork] { members.map(\.network) }
 
   /// Identifies the weights of the last layers, which depend on all earlier ones.
-  var digest: String {
+  package var digest: String {
     let hash = BLAKE2b()
     for member in members {
       member.network.parameters[Network.locatorKernel].buffer.withBytes { hash.update($0) }
@@ -86,7 +87,7 @@ package struct RegionLocator: Codable, Sendable {
   }
 
   /// Returns the indices of the members that have not seen an image, or of all if the dataset has it twice.
-  func unseenMembers(for fingerprint: UInt64) -> [Int] {
+  package func unseenMembers(for fingerprint: UInt64) -> [Int] {
     let unseen = members.indices.filter { !members[$0].hasSeen(fingerprint) }
     return unseen.isEmpty ? Array(members.indices) : unseen
   }

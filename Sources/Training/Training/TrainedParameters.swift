@@ -3,6 +3,7 @@ import Files
 import Foundation
 import Images
 import Mitigations
+import Models
 import Networks
 import Studies
 

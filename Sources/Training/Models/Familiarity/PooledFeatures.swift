@@ -1,6 +1,5 @@
 import Autodiff
 import Kernels
-import Mitigations
 import Networks
 
 /// The features by which a network describes a whole image: the mean over all positions of each channel that enters its

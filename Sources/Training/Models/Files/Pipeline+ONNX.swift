@@ -3,7 +3,6 @@ import Datasets
 import Files
 import Foundation
 import Images
-import Mitigations
 import ModelExchange
 import Networks
 import Statistics

@@ -37,7 +37,7 @@ package struct RegionMap: Sendable {
   /// The log-odds of each cell, rows x columns, which may be infinite.
   package var logOdds: [Float] { cells.map { log($0) - log(1 - $0) } }
 
-  var width: Int { upsampling.geometry.columns.pixelCount }
+  package var width: Int { upsampling.geometry.columns.pixelCount }
 
   /// The probability at each pixel, height x width, from 0 to 1.
   package var probabilities: [Float] { upsampling.upsample(cells) }

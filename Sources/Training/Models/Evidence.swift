@@ -1,5 +1,4 @@
 import Attribution
-import Mitigations
 import Networks
 import Statistics
 

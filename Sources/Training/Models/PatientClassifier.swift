@@ -1,13 +1,11 @@
 import Autodiff
 import Images
 import Kernels
-import Mitigations
 import Networks
-import Studies
 
 /// Classifies a patient by all of their images: a logistic regression on the inputs of a branch's head, of which the
 /// images of each view are averaged, and the views stand side by side.
-struct PatientClassifier: Codable, Sendable {
+package struct PatientClassifier: Codable, Sendable {
   /// The names of the views, sorted. A single empty name stands for all images.
   private let views: [String]
 
@@ -23,7 +21,7 @@ struct PatientClassifier: Codable, Sendable {
   private let mean: PackedFloats
 
   /// Whether the patients have several images, and are enough to learn from.
-  static func isNeeded(for images: ImageDataset) -> Bool {
+  package static func isNeeded(for images: ImageDataset) -> Bool {
     images.hasPatientClasses && PatientFormat.canLearn(from: images.count, ofPatients: images.imagesByPatient.count)
   }
 
@@ -32,9 +30,10 @@ struct PatientClassifier: Codable, Sendable {
   /// - Parameters:
   ///   - observations: one per image.
   ///   - offsets: see `Mitigation.logitOffsets`; empty for none. A patient gets the mean of their images.
-  init?(
+  ///   - classWeights: returns the weight of each class, given the class of each patient.
+  package init?(
     trainedOn images: ImageDataset, _ observations: [TrainedModel.Observation], branch: Int, takesLogits: Bool,
-    offsets: [[Float]], classWeights: ClassWeights
+    offsets: [[Float]], classWeights: ([Int]) -> [Double]
   ) {
     let names = PatientFormat.views(among: images.viewNames)
     let views = names.isEmpty ? [""] : names
@@ -50,8 +49,7 @@ struct PatientClassifier: Codable, Sendable {
     let classes = patients.map { images.classIndices[$0[0]] }
     let regression = LogisticRegression(
       inputs: Tensor([inputs.count, completed.count / inputs.count], completed), classes: classes,
-      classWeights: classWeights.values(classIndices: classes, classCount: images.format.classes.count),
-      independentCount: classes.count,
+      classWeights: classWeights(classes), independentCount: classes.count,
       offsets: offsets.isEmpty ? [] : patients.map { members in [Float](meanOf: members.map { offsets[$0] }) })
     self.views = views
     self.takesLogits = takesLogits
@@ -100,5 +98,7 @@ struct PatientClassifier: Codable, Sendable {
 
 extension ImageDataset {
   /// Whether `hasPatients`, and all images of each patient have the same class.
-  var hasPatientClasses: Bool { hasPatients && imagesByPatient.allSatisfy { Set(classIndices($0)).count == 1 } }
+  package var hasPatientClasses: Bool {
+    hasPatients && imagesByPatient.allSatisfy { Set($0.map { classIndices[$0] }).count == 1 }
+  }
 }

@@ -2,10 +2,8 @@ import Attribution
 import Datasets
 import Foundation
 import Images
-import Mitigations
 import Networks
 import Statistics
-import Studies
 
 /// The trained result that users deploy: one value that turns image files into decisions, like a `Pipeline` of
 /// scikit-learn.

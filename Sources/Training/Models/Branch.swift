@@ -1,20 +1,18 @@
 import Attribution
 import Autodiff
 import Images
-import Mitigations
 import Networks
-import Studies
 
 /// A path from a prepared image to logits: steps that change the image, then a network. A model averages the logits of
 /// its branches. Most models have one, without steps.
 package struct Branch: Codable, Sendable {
-  let steps: [AnyImageStep]
+  package let steps: [AnyImageStep]
   package let network: FittedNetwork
 
   /// The classifier of patients; `nil` if the logits of a patient are the mean of their images' logits.
-  var patientClassifier: PatientClassifier?
+  package var patientClassifier: PatientClassifier?
 
-  init(steps: [any ImageStep] = [], network: FittedNetwork) {
+  package init(steps: [any ImageStep] = [], network: FittedNetwork) {
     self.steps = steps.map(AnyImageStep.init)
     self.network = network
   }
@@ -104,7 +102,7 @@ package struct HeatmapRequest {
 }
 
 extension [Float] {
-  func rows(ofLength length: Int) -> [[Float]] {
+  package func rows(ofLength length: Int) -> [[Float]] {
     stride(from: 0, to: count, by: length).map { Array(self[$0..<$0 + length]) }
   }
 
@@ -113,7 +111,7 @@ extension [Float] {
 
   /// Creates the mean of some rows of equal length, of which there is at least one.
   /// - Parameter weights: one per row, not negative; `nil` for equal weights, which are also used if all are 0.
-  init(meanOf rows: [[Float]], weights: [Float]? = nil) {
+  package init(meanOf rows: [[Float]], weights: [Float]? = nil) {
     let weights = weights.flatMap { $0.reduce(0, +) > 0 ? $0 : nil } ?? rows.map { _ in 1 }
     let total = weights.reduce(0, +)
     self.init(repeating: 0, count: rows[0].count)

@@ -1,10 +1,8 @@
 import Attribution
 import Autodiff
 import Images
-import Mitigations
 import Networks
 import Statistics
-import Studies
 
 /// The model of one trial: everything that turns prepared images into decisions about them and their patients.
 ///
@@ -12,20 +10,20 @@ import Studies
 /// apply it through this type, and none of them shows it a mask.
 package struct TrainedModel: Codable, Sendable {
   /// The branches, of which there is at least one.
-  package internal(set) var branches: [Branch]
+  package var branches: [Branch]
 
   /// Weights each slice of a volume by the area of the region that it finds there; `nil` for equal weights.
-  var sliceLocator: RegionLocator?
+  package var sliceLocator: RegionLocator?
 
-  package internal(set) var rule: DecisionRule
+  package var rule: DecisionRule
 
   /// The decision rule for patients; `nil` if the training images had no patients with several images. Patients are
   /// then decided like images.
-  var patientRule: DecisionRule?
+  package var patientRule: DecisionRule?
 
   /// Marks unfamiliar images by the features of `firstNetwork`; `nil` if the model had too few patients, or comes from
   /// another program.
-  var noveltyDetector: NoveltyDetector?
+  package var noveltyDetector: NoveltyDetector?
 
   /// The model's outputs for one image, from which the decisions on the image and on its patient are computed.
   package struct Observation: Sendable {
@@ -39,11 +37,11 @@ package struct TrainedModel: Codable, Sendable {
     let weight: Float
 
     /// The logits before the calibration.
-    var logits: [Float] { [Float](meanOf: outputs.map(\.logits)) }
+    package var logits: [Float] { [Float](meanOf: outputs.map(\.logits)) }
   }
 
   /// Creates a model that predicts the class with the largest logit.
-  init(branches: [Branch]) {
+  package init(branches: [Branch]) {
     self.branches = branches
     rule = DecisionRule(classCount: branches[0].network.network.classCount)
   }
@@ -53,7 +51,7 @@ package struct TrainedModel: Codable, Sendable {
     self.init(branches: [Branch(network: FittedNetwork(network, parameters))])
   }
 
-  func observations(of batch: ImageBatch) throws -> [Observation] {
+  package func observations(of batch: ImageBatch) throws -> [Observation] {
     let outputs = try branches.map { try $0.outputs(for: batch) }
     let images = try batch.images()
     let weights = images[0].hasPatients ? try sliceLocator?.maps(in: batch).map(\.softArea) : nil
@@ -73,7 +71,7 @@ package struct TrainedModel: Codable, Sendable {
   }
 
   /// The network that sees each image first, and so sees all of it.
-  var firstNetwork: FittedNetwork { branches[0].networks[0] }
+  package var firstNetwork: FittedNetwork { branches[0].networks[0] }
 
   /// Returns the decision on a patient, by all of their images.
   func decision(forPatient observations: [Observation]) -> Decision {
@@ -84,7 +82,7 @@ package struct TrainedModel: Codable, Sendable {
   }
 
   /// Returns the logits of a patient before the calibration.
-  func logits(ofPatient observations: [Observation]) -> [Float] {
+  package func logits(ofPatient observations: [Observation]) -> [Float] {
     let byBranch = branches.enumerated().map { index, branch in
       branch.patientClassifier?.logits(for: observations, branch: index)
         ?? [Float](meanOf: observations.map { $0.outputs[index].logits }, weights: observations.map(\.weight))
@@ -136,7 +134,7 @@ package struct TrainedModel: Codable, Sendable {
   package var networks: [FittedNetwork] { branches.flatMap(\.networks) + (sliceLocator?.networks ?? []) }
 
   /// Whether the model, which may come from a file, can be applied to images of a format.
-  func fits(_ format: ImageFormat) -> Bool {
+  package func fits(_ format: ImageFormat) -> Bool {
     let classCount = format.classes.count
     let takesImages = networks.map(\.network).allSatisfy { network in
       network.imageHeight == format.height && network.imageWidth == format.width
