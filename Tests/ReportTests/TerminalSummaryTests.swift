@@ -117,6 +117,7 @@ import Testing
   @Test(arguments: [
     shape, .init(skills: [2]), .init(skills: [2], markEffects: [4]),
     .init(skills: [2], externalSkills: [[1], [1], [1], [1], [1]], foldCount: 5),
+    .init(skills: [2, 2, 2], externalSkills: Array(repeating: [3, 0.3, 0.3], count: 8), foldCount: 5),
     .init(skills: (0..<14).map { 0.5 + 0.2 * Double($0) }, trials: 3),
     .init(skills: [1.5, 1.5, 3], externalSkills: [[1, 1, 0.4], [1, 0.2, 1]], foldCount: 5, failed: [1, 7]),
   ])

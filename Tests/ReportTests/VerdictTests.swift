@@ -54,7 +54,8 @@ import Testing
     #expect(try outcomes(report) == ["better"])
     #expect(report.caveats.contains { $0.hasPrefix("On hospital1 alone, “arm1” is ") }, "\(report.caveats)")
     // External images do not change the model that `predict` uses.
-    #expect(report.caveats.first?.hasPrefix("`heatsweep predict` uses “arm0” unless you add `--arm arm1`.") == true)
+    let advice = "`heatsweep predict` uses “arm0”, which is worse on the external images, unless you add `--arm arm1`."
+    #expect(report.caveats.first == advice)
   }
 
   @Test(arguments: [(0.8, true), (3, false)])

@@ -161,7 +161,7 @@ extension EndToEndTests {
       let again = try sandbox.succeed("test", "output", "again").output
       #expect(!again.contains(/\b24 (external )?(images|patients)/), "\(again)")
       let own = try sandbox.succeed("test", "output", "scans/images.csv")
-      #expect(own.errors.contains("30 of 30 images do not count. They are patient"), "\(own.errors)")
+      #expect(own.errors.contains(/30 of 30 images do not count: .* They are patient/), "\(own.errors)")
       #expect(!own.output.contains(/\b(42|54) (external )?(images|patients)/), "\(own.output)")
       try expectUnusableFilesAreLeftOutOnlyOnRequest()
     }

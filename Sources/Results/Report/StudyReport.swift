@@ -66,7 +66,8 @@ package struct StudyReport: Sendable {
   package var findings: [String] {
     guard let verdict else { return ["The study has no trials."] }
     let sentence = verdict.sentence(counts: analysis.counts)
-    if let shortcut { return [shortcut.sentence, sentence] }
+    // A shortcut that is known needs no guess at the causes of bad results.
+    if let shortcut { return [shortcut.sentence, sentence.replacing(" \(Verdict.usualCauses)", with: "")] }
     for other in analysis.verdicts.dropFirst() {
       guard let shortcut = shortcut(of: other) else { continue }
       return [other.experiment.introducing(shortcut.sentence), verdict.experiment.introducing(sentence)]

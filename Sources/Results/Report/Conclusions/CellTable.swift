@@ -85,7 +85,8 @@ struct CellTable {
   }
 
   var terminalTable: TerminalTable {
-    let selection = cells.count < analysis.cells.count ? " (the worst \(cells.count) of \(analysis.cells.count))" : ""
+    let selection =
+      cells.count < analysis.cells.count ? " (\(cells.count) of \(analysis.cells.count), with the worst)" : ""
     return TerminalTable(
       title: "Test accuracy by group\(selection):",
       rows: [titles] + cells.map { labels(of: $0) + $0.accuracies.map(NumberText.percent) }, textColumns: 2)

@@ -133,6 +133,7 @@ extension StudyReport {
     case (_, let cure?, _): return [main, cure]
     case (.checkImages, nil, _), (.resume, nil, _), (_, nil, nil): return [main]
     case (.retry, nil, let search?): return [main, .export(search)]
+    case (_, nil, let search?) where search.rankingCaveat != nil: return [main, .export(search)]
     case (_, nil, let search?): return [.export(search), main]
     }
   }

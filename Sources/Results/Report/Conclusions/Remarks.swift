@@ -124,8 +124,8 @@ extension StudyReport {
       return nil
     }
     return """
-      `heatsweep predict` uses \(advised.quotedName) unless you add `--arm \(verdict.chosenArm.name)`. On the external \
-      images, it is worse than \(verdict.chosenArm.quotedName).
+      `heatsweep predict` uses \(advised.quotedName), which is worse on the external images, unless you add \
+      `--arm \(verdict.chosenArm.name)`.
       """
   }
 

@@ -20,7 +20,7 @@ extension StudyReport {
       return line.count <= TerminalTable.width ? [line] : Self.lines([start]) + ["  \(command)"]
     }
     let start = [Self.lines(findings + [bestText].compactMap(\.self)), table(of: verdict).lines]
-    let end = [Self.lines(texts(.caveat).map { "caveat: \($0.firstSentence)" }), steps]
+    let end = [Self.lines(shortCaveats.map { "caveat: \($0)" }), steps]
     // Further experiments get the room that is left.
     let screens = analysis.verdicts.indices.prefix(Self.maxLineCount).reversed().map { count in
       let others = Self.lines(otherVerdicts(count: count) + [replicationSummary].compactMap(\.self))
@@ -34,6 +34,13 @@ extension StudyReport {
   package static func lines(_ sentences: [String]) -> [String] {
     sentences.flatMap { $0.wrapped(toWidth: TerminalTable.width, indentation: "  ") }
       .map { $0.replacing("\u{A0}", with: " ") }
+  }
+
+  /// The first sentences of the caveats. Many caveats are counted instead.
+  private var shortCaveats: [String] {
+    let all = texts(.caveat).map(\.firstSentence).uniqued()
+    guard all.count > Self.maxCaveatCount + 1 else { return all }
+    return all.prefix(Self.maxCaveatCount) + ["The report has \(all.count - Self.maxCaveatCount) more."]
   }
 
   /// Returns the table that shows the findings best.

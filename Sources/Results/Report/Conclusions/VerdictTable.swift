@@ -120,8 +120,10 @@ struct VerdictTable {
       [arm.name] + cells + [groups.map { NumberText.percent($0.rankedCells(of: arm).first?.accuracy) } ?? ""]
     }
     let sizes = Set(verdict.rows.map { $0.comparison.sampleSizes(pair: "seed") }.filter { !$0.isEmpty })
+    let isSearch = groups != nil && verdict.experiment.settings.isSearch
     let details = [
       sizes.count == 1 ? sizes.first : nil, rows.count > names.count ? "\(names.count) of \(rows.count) arms" : nil,
+      isSearch ? "worst groups of each arm’s best configuration" : nil,
     ]
     let suffix = details.compactMap(\.self).joined(separator: "; ")
     let worstGroup = metric.scope.contains(.external) ? "internal worst group" : "worst-group accuracy"

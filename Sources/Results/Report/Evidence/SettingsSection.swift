@@ -93,7 +93,10 @@ private struct SweepAnalysis {
     }
   }
 
-  var bestText: String { bestSentence + (results.enumeration.map { " \($0.capitalizedStart)." } ?? "") }
+  var bestText: String {
+    [bestSentence, results.enumeration.map { "\($0.capitalizedStart)." }, leaderboard.rankingCaveat].compactMap(\.self)
+      .joined(separator: " ")
+  }
 
   /// The sentences that follow `bestSentence` on the page, each after a space.
   private var bestDetails: String {

@@ -31,6 +31,11 @@ struct HeatmapFigures {
     self.examples = valid.filter { $0.error == nil && $0.rank == nil }
   }
 
+  /// Returns the class of an example as a label has it.
+  private func className(of example: ExampleMap) -> String {
+    experiment.source.className(example.className)
+  }
+
   /// The maximum number of images. With more, the figure would not fit on a screen.
   private static let maxImageCount = 4
 
@@ -58,8 +63,8 @@ struct HeatmapFigures {
       let items = try zip(maps, regions).map { example, region in
         try PictureGrid.Item(
           example.pixels, format, mask: RegionMap.likeliestRegion(in: region.heatmap).map { $0 ? 255 : 0 },
-          map: isRegion ? nil : example.overlay, label: isRegion ? example.className : "",
-          description: "\(title), test image \(example.image), \(example.className)")
+          map: isRegion ? nil : example.overlay, label: isRegion ? className(of: example) : "",
+          description: "\(title), test image \(example.image), \(className(of: example))")
       }
       let width = Self.pictureWidth(panelCount: shown.count + 1)
       return PictureGrid(title: title, format: format, items: items, pictureWidth: width).panel
@@ -89,12 +94,12 @@ struct HeatmapFigures {
 
     let images = try first.map { example in
       try PictureGrid.Item(
-        example.pixels, example.format, mask: example.mask, label: example.className,
-        description: "test image \(example.image), \(example.className)")
+        example.pixels, example.format, mask: example.mask, label: className(of: example),
+        description: "test image \(example.image), \(className(of: example))")
     }
     let heatmaps = try shown.map { arm, maps in
       let items = try maps.map { example in
-        var item = try Self.item(example)
+        var item = try self.item(example)
         if let fraction = example.fractionInside {
           item.label = NumberText.percent(fraction)
         } else {
@@ -130,8 +135,9 @@ struct HeatmapFigures {
     guard let first = errorExamples.first else { return nil }
     let items = try errorExamples.map { example in
       try PictureGrid.Item(
-        example.pixels, example.format, map: example.overlay, label: "\(example.className), not \(example.error ?? "")",
-        description: "\(example.className), predicted: \(example.error ?? "")")
+        example.pixels, example.format, map: example.overlay,
+        label: "\(className(of: example)), not \(example.error ?? "")",
+        description: "\(className(of: example)), predicted: \(example.error ?? "")")
     }
     return experiment.figure(
       "errors", title: "Errors with the highest probability",
@@ -149,7 +155,7 @@ struct HeatmapFigures {
   /// Best, median and worst heatmaps of each arm's median model.
   func gallery() throws -> Figure? {
     let armPanels = try panels(rankedExamples, columns: 3, pictureWidth: 112) { example in
-      var item = try Self.item(example)
+      var item = try self.item(example)
       let rank = example.rank?.rawValue ?? ""
       item.label = "\(rank) \(NumberText.percent(example.fractionInside ?? 0))"
       item.description = "\(rank): \(item.description)"
@@ -216,7 +222,7 @@ struct HeatmapFigures {
   }
 
   /// A heatmap over its image, labeled with the fraction inside the mask if there are masks.
-  private static func item(_ example: ExampleMap) throws -> PictureGrid.Item {
+  private func item(_ example: ExampleMap) throws -> PictureGrid.Item {
     let description: String
     let label: String
     if let fraction = example.fractionInside {
@@ -230,8 +236,9 @@ struct HeatmapFigures {
       label = " empty"
     }
     return try PictureGrid.Item(
-      example.pixels, example.format, mask: example.mask, map: example.overlay, label: "\(example.className)\(label)",
-      description: "\(example.trialID), \(example.className): \(description)")
+      example.pixels, example.format, mask: example.mask, map: example.overlay,
+      label: "\(className(of: example))\(label)",
+      description: "\(example.trialID), \(className(of: example)): \(description)")
   }
 
   private static func data(_ examples: [ExampleMap]) -> DataTable {

@@ -106,7 +106,7 @@ extension TrialRecord {
     return saved.examples.filter { $0.role != .region && $0.image < result.trueClasses.count }.map { example in
       var map = ExampleMap(
         experiment: trial.experiment.name, arm: trial.arm.name, trialID: trial.id,
-        className: source.className(at: result.trueClasses[example.image]), format: format, pixels: example.pixels,
+        className: format.classes[result.trueClasses[example.image]], format: format, pixels: example.pixels,
         mask: example.mask, map: example.heatmap, rank: ExampleMap.Rank(rawValue: example.role.rawValue))
       map.image = example.image
       map.hasMask = example.hasMask

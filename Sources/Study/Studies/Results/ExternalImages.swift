@@ -99,6 +99,6 @@ package struct ExternalImages {
         ? images.names[image] : images.patientNames[image]
     }.uniqued()
     let examples = names.prefix(5).joined(separator: ", ") + (names.count > 5 ? " and \(names.count - 5) more" : "")
-    omissions.append("\(new.count) of \(images.count.counted("image")) do not count. They are \(examples): \(reason).")
+    omissions.append("\(new.count) of \(images.count.counted("image")) do not count: \(reason). They are \(examples).")
   }
 }
