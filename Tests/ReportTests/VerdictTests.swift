@@ -151,11 +151,15 @@ import Testing
     if let best = better.max(by: { $0.difference ?? 0 < $1.difference ?? 0 }) {
       #expect(title.hasPrefix("Use “\(best.arm)”"), "\(title)")
     } else {
-      #expect(!title.hasPrefix("Use"), "\(title)")
+      // Another arm is the best bet if many trials of the reference have failed.
+      let lostCount = shape.failed.count { $0 < shape.trials }
+      let isBet = title.contains("the best bet") && 4 * lostCount >= shape.trials
+      #expect(!title.hasPrefix("Use") || isBet, "\(title)")
     }
     #expect(title.contains(/(is [\d.]+ points?|is|are) worse/) == !worse.isEmpty, "\(title)")
     if worse.count > 1 { #expect(title.contains("\(worse.count) arms are worse"), "\(title)") }
-    if let match = title.firstMatch(of: /“(\w+)” (?:is|by|leads “arm0” by) ([\d.]+) point/) {
+    let amount = /“(\w+)”(?:, the best bet: it)? (?:is|by|(?:leads|trails) “arm0” by) ([\d.]+) point/
+    if let match = title.firstMatch(of: amount) {
       let difference = try #require(verdict.arms.first { $0.arm == match.1 }?.difference)
       #expect(abs(abs(difference) * 100 - (Double(match.2) ?? 0)) <= 0.5, "\(title)")
     }
