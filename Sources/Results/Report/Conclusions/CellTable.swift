@@ -13,7 +13,7 @@ struct CellTable {
   /// The smallest range of the shades, so that a few points of accuracy do not look like a failure.
   private static let minShadeRange = 0.25
 
-  /// - Parameter maxRowCount: of more cells, those are shown on which the first arm is least accurate.
+  /// - Parameter maxRowCount: if there are more cells, the large ones with the first arm's lowest accuracy are shown.
   init(_ analysis: ColumnAnalysis, maxRowCount: Int) {
     func rank(_ cell: ColumnAnalysis.Cell) -> (Int, Double) {
       (cell.isLarge ? 0 : 1, cell.accuracies[0] ?? 1)

@@ -2,8 +2,8 @@ import Documents
 import Statistics
 import Studies
 
-/// The results of the model that a user takes away, at its operating point. The page, the terminal and `summary.json`
-/// show the same cells.
+/// The results of the model that a user takes away, at its operating point. The page and `summary.json` have them, and
+/// so does the terminal if there are no arms to compare.
 struct ModelTable {
   struct Row {
     /// The name of an external test set; `nil` for the study's own test images.

@@ -36,7 +36,7 @@ extension StudyReport {
       .map { $0.replacing("\u{A0}", with: " ") }
   }
 
-  /// The first sentences of the caveats. Many caveats are counted instead.
+  /// The first sentence of each caveat. If there are more than four, all except the first three are only counted.
   private var shortCaveats: [String] {
     let all = texts(.caveat).map(\.firstSentence).uniqued()
     guard all.count > Self.maxCaveatCount + 1 else { return all }

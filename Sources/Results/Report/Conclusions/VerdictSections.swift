@@ -13,7 +13,7 @@ extension StudyReport {
     }
   }
 
-  /// The heatmaps of each arm, beside the regions if nobody has drawn them; `nil` without heatmaps.
+  /// The heatmaps of each arm, beside the regions if they are predicted; `nil` without heatmaps.
   func heatmapSection(_ maps: [HeatmapFigures]) throws -> Section? {
     guard let maps = maps.first(where: { $0.experiment.name == verdict?.experiment.name }),
       let figure = try maps.foundRegions() ?? maps.overlays()

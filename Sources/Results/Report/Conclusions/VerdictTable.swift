@@ -20,7 +20,7 @@ struct VerdictTable {
   private let verdict: Verdict
   private let rows: [Row]
 
-  /// Of more arms, a terminal shows the reference, the chosen one and the best.
+  /// The maximum number of compared arms in a terminal: the reference, the chosen arm, and then the best.
   private static let maxTerminalRowCount = 6
 
   init(_ verdict: Verdict) {
