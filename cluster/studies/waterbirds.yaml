@@ -4,7 +4,7 @@
 #
 # To get the images into the folder `waterbirds-boxes` beside this file:
 #
-#     python3 scripts/bench-peers/waterbirds.py --prepare --only waterbirds-boxes --directory cluster/studies
+#     python3 scripts/bench-peers/photographs.py --prepare --only waterbirds-boxes --directory cluster/studies
 name: waterbirds
 question: Does a heatmap loss keep a fine-tuned network from classifying birds by their background?
 seed: 1

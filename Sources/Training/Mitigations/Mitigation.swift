@@ -157,6 +157,15 @@ package protocol UntrainedModel {
   /// - Parameter maskFraction: see `MitigationSettings.maskFraction`.
   func locator(maskFraction: Double) throws -> RegionLocator
 
+  /// The training images, after the steps so far.
+  var trainingImages: BatchedImages { get }
+
+  /// The seed for samples of the images, which all trials of an experiment share.
+  var imageSeed: UInt64 { get }
+
+  /// Adds a term to the loss of a head that is solved.
+  mutating func add(_ penalty: QuadraticPenalty)
+
   /// Replaces initial parameters of `network`, by their names.
   mutating func setInitialWeights(_ weights: [String: Tensor])
 

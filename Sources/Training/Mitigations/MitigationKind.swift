@@ -11,7 +11,8 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
 
   private static let builtIn: [MitigationKind] =
     namedLosses.map(MitigationKind.init) + [
-      .regionEnsemble, .regionPooling, .secondPass, .backgroundExchange, .lastLayerRetraining, .groupAdjustment,
+      .camVariance, .regionEnsemble, .regionPooling, .secondPass, .backgroundExchange, .lastLayerRetraining,
+      .groupAdjustment,
     ]
 
   /// The name of the mitigation in study files, such as `right_reasons`.
@@ -42,6 +43,9 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
   /// Whether the mitigation adds an `ImageStep`, which it fits with the pretrained network.
   package var addsStep = false
 
+  /// Whether the mitigation adds a `QuadraticPenalty`, for which the head has to be solved.
+  package var penalizesHead = false
+
   /// The mitigations that replace this one, each in a branch of the model; empty for a single branch.
   package var branches: [MitigationKind] = []
 
@@ -70,7 +74,7 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
     self.make = make
   }
 
-  package var addsLossTerm: Bool { loss != nil || function != nil }
+  package var addsLossTerm: Bool { loss != nil || function != nil || penalizesHead }
 
   package var usesActivationMaps: Bool { function?.usesActivationMaps ?? (loss is any HeatmapLoss.Type) }
 

@@ -2,6 +2,7 @@ import Attribution
 import Autodiff
 import Images
 import Kernels
+import Models
 import Networks
 
 /// Classifies only the features in the regions of the masks, which a linear layer, the locator, learns to find. New
@@ -26,11 +27,15 @@ struct RegionPooling: Mitigation {
     let network = model.network
     // Random features change too much in the first steps for a fit to be of use.
     guard model.isPretrained || !trainsLocator(of: network) else { return }
-    let locator = try model.locator(maskFraction: settings.maskFraction)
-    let member = locator.unseenMembers(for: model.testImages.fingerprint(of: 0))[0]
-    let parameters = locator.networks[member].parameters
+    let parameters = try locator(of: model).parameters
     model.setInitialWeights(
       Dictionary(uniqueKeysWithValues: Network.locatorParameterNames.map { ($0, parameters[$0]) }))
+  }
+
+  /// Returns the network of the model's locator that has not seen the masks of the test images.
+  func locator(of model: some UntrainedModel) throws -> FittedNetwork {
+    let locator = try model.locator(maskFraction: settings.maskFraction)
+    return locator.networks[locator.unseenMembers(for: model.testImages.fingerprint(of: 0))[0]]
   }
 
   func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {

@@ -23,7 +23,11 @@ package struct LogisticRegression {
   ///   - classWeights: one per class. Only their ratios matter.
   ///   - independentCount: the number of samples, without further versions of the same images.
   ///   - offsets: samples x classes, which are added to the logits only in this fit; empty for none.
-  package init(inputs: Tensor, classes: [Int], classWeights: [Double], independentCount: Int, offsets: [[Float]] = []) {
+  ///   - kernelPenalties: further terms of the loss, on the kernel for the inputs as they are given.
+  package init(
+    inputs: Tensor, classes: [Int], classWeights: [Double], independentCount: Int, offsets: [[Float]] = [],
+    kernelPenalties: [QuadraticPenalty] = []
+  ) {
     let meanWeight = classes.reduce(0) { $0 + classWeights[$1] } / Double(classes.count)
     let targets = classes.flatMap { trueClass in
       classWeights.indices.map { $0 == trueClass ? Float(classWeights[trueClass] / meanWeight) : 0 }
@@ -31,7 +35,8 @@ package struct LogisticRegression {
     self.init(
       inputs: inputs, targets: Tensor([classes.count, classWeights.count], targets),
       penalty: 1 / (Self.inversePenalty * Float(independentCount)), maxIterations: 300,
-      offsets: offsets.isEmpty ? nil : Tensor([classes.count, classWeights.count], Array(offsets.joined())))
+      offsets: offsets.isEmpty ? nil : Tensor([classes.count, classWeights.count], Array(offsets.joined())),
+      kernelPenalties: kernelPenalties)
   }
 
   /// Minimizes the mean cross-entropy plus `penalty` / 2 times the sum of the squared weights of standardized inputs.
@@ -40,10 +45,14 @@ package struct LogisticRegression {
   ///   - targets: samples x classes, the probability of each class, times the weight of the sample.
   ///   - penalty: 1 / (C x samples) in scikit-learn.
   ///   - offsets: samples x classes; `nil` for none.
-  package init(inputs: Tensor, targets: Tensor, penalty: Float, maxIterations: Int, offsets: Tensor? = nil) {
+  package init(
+    inputs: Tensor, targets: Tensor, penalty: Float, maxIterations: Int, offsets: Tensor? = nil,
+    kernelPenalties: [QuadraticPenalty] = []
+  ) {
     let kernelShape: Shape = [inputs.shape[1], targets.shape[1]]
     let (mean, scales) = inputs.channelStandardization
     let scaled = inputs.channelAffine(scale: scales, offset: -(mean * scales))
+    let rowScales = scales.reshaped([kernelShape[0], 1])
 
     /// Splits a flat list of values into the kernel, which comes first, and the bias.
     func weights(_ values: [Float]) -> (kernel: Tensor, bias: Tensor) {
@@ -58,12 +67,13 @@ package struct LogisticRegression {
       let logits = matrixProduct(scaled, kernel, bias: bias)
       let logProbabilities = logSoftmax(offsets.map { logits + $0 } ?? logits)
       let crossEntropy = (targets * logProbabilities).sum() * (-1 / Float(inputs.shape[0]))
-      let loss = crossEntropy + (kernel * kernel).sum() * (penalty / 2)
+      let ridge = (kernel * kernel).sum() * (penalty / 2)
+      let loss = kernelPenalties.reduce(crossEntropy + ridge) { $0 + $1(kernel * rowScales) }
       let gradients = gradient(of: loss, wrt: [kernel, bias], isDifferentiable: false)
       return (loss.scalar, gradients[0].array + gradients[1].array)
     }
     let (scaledKernel, scaledBias) = weights(solution)
-    let kernel = scaledKernel * scales.reshaped([kernelShape[0], 1])
+    let kernel = scaledKernel * rowScales
     self.kernel = kernel
     self.mean = mean
     bias = scaledBias - matrixProduct(mean.reshaped([1, kernelShape[0]]), kernel).reshaped(scaledBias.shape)

@@ -47,7 +47,7 @@ package struct BatchedImages {
   /// Returns the stored outputs of frozen layers for the images at some indices.
   private let stored: ([Int]) -> (any StoredOutputs)?
 
-  private let isCancelled: () -> Bool
+  package let isCancelled: () -> Bool
 
   package init(
     _ images: ImageDataset, isCancelled: @escaping () -> Bool = { false },

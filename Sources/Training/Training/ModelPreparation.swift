@@ -16,6 +16,7 @@ struct ModelPreparation {
 
   private(set) var weights: PretrainedWeights?
   private(set) var steps: [any ImageStep] = []
+  private(set) var headPenalties: [QuadraticPenalty] = []
 
   /// Calls the hooks of the trial's mitigations.
   /// - Parameter trial: one of `Trial.branches`.
@@ -159,6 +160,8 @@ extension ModelPreparation: UntrainedModel {
   var network: Network { trial.trainedNetwork }
   var isPretrained: Bool { trial.arm.isPretrained }
   var testImages: ImageDataset { trialImages.test }
+  var trainingImages: BatchedImages { features.batches(.training, of: trialImages.sets, after: steps) }
+  var imageSeed: UInt64 { trial.imageSeed }
 
   func locator(maskFraction: Double) throws -> RegionLocator {
     func fit() throws -> LocatorFit {
@@ -169,6 +172,10 @@ extension ModelPreparation: UntrainedModel {
     return try featureCache.shared("locator \(locatorKey(maskFraction: maskFraction))") {
       try fit().crossFittedLocator()
     }
+  }
+
+  mutating func add(_ penalty: QuadraticPenalty) {
+    headPenalties.append(penalty)
   }
 
   mutating func setInitialWeights(_ others: [String: Tensor]) {

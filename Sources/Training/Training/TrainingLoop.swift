@@ -28,6 +28,9 @@ struct TrainingLoop {
 
   var checkpointInterval: Duration = .seconds(30)
 
+  /// The terms that mitigations add to the loss of a head that is solved.
+  var headPenalties: [QuadraticPenalty] = []
+
   /// Whether the results of the epochs are kept. If not, the epochs are only counted.
   private var isRecorded = true
 
@@ -48,6 +51,7 @@ struct TrainingLoop {
       trial: trial, images: self.images.replacingSets(by: images), featureCache: featureCache,
       reporter: ProgressReporter(isCancelled: reporter.isCancelled))
     loop.isRecorded = false
+    loop.headPenalties = headPenalties
     return loop
   }
 
@@ -116,7 +120,7 @@ struct TrainingLoop {
     let regression = LogisticRegression(
       inputs: inputs, classes: Array(repeatElement(classes, count: training.versionCount).joined()),
       classWeights: classWeights, independentCount: classes.count,
-      offsets: Array(repeatElement(offsets, count: training.versionCount).joined()))
+      offsets: Array(repeatElement(offsets, count: training.versionCount).joined()), kernelPenalties: headPenalties)
     for (name, value) in zip(network.headParameterNames, [regression.kernel, regression.bias]) {
       state.parameters[name] = value
     }

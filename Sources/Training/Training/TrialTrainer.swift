@@ -91,6 +91,7 @@ package struct TrialTrainer {
     let fractionPerBranch = ProgressReporter.trainedFraction / Double(trial.branches.count)
     loop.fractions = Double(index) * fractionPerBranch...Double(index + 1) * fractionPerBranch
     loop.imageTitle = preparation.steps.title
+    loop.headPenalties = preparation.headPenalties
     loop.checkpointInterval = checkpointInterval
     loop.robustAccuracy = { try robustAccuracy(of: [preparation.branch(with: $0)], after: $1, features, shared) }
     if isResumable { loop.save = { try didSaveCheckpoint(try Checkpoints(directory: directory).save($0, of: branch)) } }

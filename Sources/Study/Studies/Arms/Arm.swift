@@ -136,6 +136,9 @@ extension Arm {
   /// Whether a mitigation retrains the head on the dataset's counterexamples.
   var usesCounterexamples: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }
 
+  /// The mitigation that needs a head that is solved; `nil` if none does.
+  var headPenalty: MitigationKind? { mitigations.map(\.type).first(where: \.penalizesHead) }
+
   /// An error message if two settings contradict each other; otherwise `nil`.
   var combinationError: String? {
     if labelSmoothing != 0, classificationLoss != .crossEntropy {
@@ -149,6 +152,9 @@ extension Arm {
         `group_adjustment` needs a loss on the probabilities of all classes together, found `classification_loss: \
         \(classificationLoss.rawValue)`; set `classification_loss: cross_entropy`
         """
+    }
+    if let headPenalty, !isSolved {
+      return "`\(headPenalty.name)` is solved, found `optimizer: \(optimizer.rawValue)`; set `optimizer: lbfgs`"
     }
     if weightDecay != 0, optimizer == .adam {
       return "`weight_decay` does not apply to `optimizer: adam`; set `optimizer: adamw`"

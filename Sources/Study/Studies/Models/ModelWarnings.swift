@@ -15,7 +15,7 @@ extension Study {
       add(experiment.zeroMapWarning(for: arm))
       // A study with a recommended arm follows the advice of this warning already.
       if !experiment.arms.contains(where: \.isRecommended) { add(experiment.receptiveFieldWarning(for: arm)) }
-      if arm.mitigations.contains(where: { $0.weight == 0 || $0.maskFraction == 0 }) {
+      if arm.mitigations.contains(where: { ($0.weight == 0 && !$0.type.penalizesHead) || $0.maskFraction == 0 }) {
         add("arm \(arm.name): the mitigation is switched off, since its `weight` or `mask_fraction` is 0")
       }
       guard let file = arm.weights else {

@@ -54,6 +54,9 @@ extension Arm {
         return "`\(ensemble.type.name)` includes `\(other.type.name)`; remove one of them"
       }
     }
+    if let headPenalty, mitigations.contains(where: { $0.type == .regionPooling }) {
+      return "`\(headPenalty.name)` includes `region_pooling`; remove one of them"
+    }
     if let cropping = mitigations.first(where: \.type.addsStep) {
       guard isPretrained else {
         return "`\(cropping.type.name)` finds the region with a pretrained network; set `weights`"

@@ -250,12 +250,12 @@ extension StudyDraft {
       arms.append(.item(["name": "retrained", "mitigation": "last_layer_retraining"]))
     }
     let recommended = YAMLEntry.item(["name": "recommended", "mitigation": "recommended"])
-    let loss = YAMLEntry.item(["name": "heatmap_loss", "mitigation": "contrastive"])
+    let loss = YAMLEntry.item(["name": "heatmap_loss", "mitigation": "cam_variance"])
     let exchange = YAMLEntry.item(["name": "exchange", "mitigation": "background_exchange"])
     if canFindObjects {
       let reason =
         survey.isInColor
-        ? "Trained to look only at the objects that the network’s attention finds:"
+        ? "Classifies the objects that the network’s attention finds, and keeps its map flat around them:"
         : "Left out for gray images, since the network’s attention has found nothing useful in X-rays:"
       arms += [.comment(reason), survey.isInColor ? loss : .disabled(loss)]
       let cost = "These use the same regions, but send the images through the network again, which is slow:"

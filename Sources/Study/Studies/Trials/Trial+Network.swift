@@ -49,7 +49,8 @@ extension Trial {
   /// Whether a new classifier on the inputs of the head would benefit from all mitigations. It would not if one of
   /// them changes only the weights of the head. An adjustment for groups applies to the new classifier too.
   package var hasMitigatedHeadInputs: Bool {
-    !arm.usesCounterexamples && (arm.trainableLayers != .head || arm.mitigationInput == .nothing)
+    !arm.usesCounterexamples && arm.headPenalty == nil
+      && (arm.trainableLayers != .head || arm.mitigationInput == .nothing)
   }
 }
 

@@ -45,6 +45,12 @@ package struct RegionMap: Sendable {
   /// Whether each pixel more probably shows a region than the background: height x width.
   package var region: [Bool] { probabilities.map { $0 >= Self.threshold } }
 
+  /// The indices of the cells that are outside the most probable region.
+  package var backgroundCells: [Int] {
+    let isInRegion = Self.likeliestRegion(in: cells)
+    return cells.indices.filter { !isInRegion[$0] }
+  }
+
   /// Returns whether each pixel is in the most probable region, even if that is improbable: height x width.
   /// - Parameter probabilities: see `probabilities`.
   package static func likeliestRegion(in probabilities: [Float]) -> [Bool] {

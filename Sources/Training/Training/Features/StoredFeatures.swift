@@ -30,11 +30,11 @@ final class StoredFeatures {
     images[steps.map(\.identity)] = (changed, steps.title)
   }
 
-  /// Returns the images of a split of some sets that were selected from the dataset.
-  func batches(_ split: DatasetSplit, of sets: ImageSets) -> BatchedImages {
+  /// Returns the images of a split of some sets that were selected from the dataset, after some steps that were added.
+  func batches(_ split: DatasetSplit, of sets: ImageSets, after steps: [any ImageStep] = []) -> BatchedImages {
     let positions = sets.positions(of: split)
     return BatchedImages(sets[split], isCancelled: progress.isCancelled) { [self] indices in
-      Selection(features: self, steps: [], positions: indices.map { positions[$0] })
+      Selection(features: self, steps: steps.map(\.identity), positions: indices.map { positions[$0] })
     }
   }
 

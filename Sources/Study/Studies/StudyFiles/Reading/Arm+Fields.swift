@@ -41,7 +41,7 @@ extension Arm {
       if try solvesForHead(fields, in: experiment, backbone: network) { self = try solved(fields, model: model) }
     }
     sweep = armFields.sweep
-    if !isSolved { try armFields.readRanges(into: &self) }
+    try armFields.readRanges(into: &self)
     try check(fields, network: model.network, in: experiment)
   }
 
@@ -68,6 +68,7 @@ extension Arm {
       learningRate: .grid([defaults.learningRate]), learningRateSchedule: hasDefaultRate ? .standard : .constant,
       epochs: defaults.epochs, batchSize: defaults.batchSize)
     self.head = head
+    if headPenalty != nil { optimizer = .lbfgs }
     if choices.contains(.recommended) { recommendation = recommended }
     if mitigations.contains(where: \.type.needsUniformLastLayer) { lastLayerInit = .uniform }
     try read(ArmSetting.all, from: fields, model: model)
@@ -104,6 +105,9 @@ extension Arm {
     let asksForSteps = fields["optimizer"] != nil || hasAugmentation || stepSettings.contains { fields[$0.name] != nil }
     guard isSolved || !asksForSteps else { return false }
     if let obstacle = obstacleToSolving(backbone: backbone, format: experiment.source.format) {
+      if let name = headPenalty?.name {
+        throw fields.mapping.error("`\(name)` \(obstacle); to train in steps, use `mitigation: contrastive`")
+      }
       if isSolved { throw fields.mapping.error("`optimizer: lbfgs` \(obstacle); set `optimizer: adamw`") }
       return false
     }

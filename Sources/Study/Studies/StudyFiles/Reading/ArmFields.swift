@@ -57,7 +57,7 @@ struct ArmFields {
       }
       // A solved head has no steps, whose settings are meant for the other optimizers or arms.
       let hasOtherArms = !baseName.isEmpty || chosen.contains { $0.name == "optimizer" && !$0.variant.choices.isEmpty }
-      if armFields["optimizer"]?.node.text == OptimizerKind.lbfgs.rawValue, hasOtherArms {
+      if try armFields.asksForSolvedHead(), hasOtherArms {
         chosen.removeAll { field in ArmSetting.all.contains { $0.name == field.name && $0.requiresSteps } }
       }
       let choices = chosen.flatMap(\.variant.choices)
@@ -93,6 +93,8 @@ struct ArmFields {
 
   /// Sets the ranges of an arm whose other settings are read. A Bayesian range makes the arm a search.
   func readRanges(into arm: inout Arm) throws {
+    // The other ranges configure steps, and are meant for other arms.
+    let ranges = ranges.filter { !arm.isSolved || $0.setting.name == "mitigation.weight" }
     guard !ranges.isEmpty else { return }
     let defaultSampler: SettingRange.Sampler =
       switch arm.learningRate {
@@ -115,5 +117,13 @@ struct ArmFields {
       throw ranges[index].field.error("a Bayesian search needs a fixed or Bayesian `learning_rate`")
     }
     arm.learningRate = .bayesian(low: rates[0], high: rates[0])
+  }
+}
+
+extension StudyFields {
+  /// Returns whether the fields of an arm name the solver, or a mitigation that needs it.
+  fileprivate func asksForSolvedHead() throws -> Bool {
+    if let optimizer = self["optimizer"] { return optimizer.node.text == OptimizerKind.lbfgs.rawValue }
+    return try self["mitigation"].map(MitigationChoice.list)?.contains(where: \.penalizesHead) ?? false
   }
 }

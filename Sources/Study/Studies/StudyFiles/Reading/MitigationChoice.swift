@@ -64,6 +64,13 @@ enum MitigationChoice: Equatable {
     }
   }
 
+  var penalizesHead: Bool {
+    switch self {
+    case .recommended: false
+    case .stated(let settings, _): settings.type.penalizesHead
+    }
+  }
+
   private var name: String {
     switch self {
     case .recommended: "recommended"

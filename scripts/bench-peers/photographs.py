@@ -1,16 +1,23 @@
 #!/usr/bin/env python3
-"""Measures `heatsweep run FOLDER` on Waterbirds, and prints the accuracy of the worst group for each arm.
+"""Measures `heatsweep run FOLDER` on photographs, and prints the accuracies of each arm.
 
-    waterbirds.py [--only FOLDER]... [--heatsweep PROGRAM] [--directory DIRECTORY]
-    waterbirds.py --prepare [--only FOLDER]... [--directory DIRECTORY]
+    photographs.py [--only FOLDER]... [--heatsweep PROGRAM] [--directory DIRECTORY]
+    photographs.py --prepare [--only FOLDER]... [--directory DIRECTORY]
 
-Downloads the datasets from GitHub, and writes these folders; --prepare does nothing else. Needs git.
+Downloads the datasets from GitHub, and writes these folders; --prepare does nothing else. Needs git, NumPy and Pillow.
 
+    bar                  six actions, each in its usual place (Nam et al., 2020); bar-test has them in other places
+    trashnet             six kinds of waste on a plain ground (Yang and Thung, 2016), without a known shortcut
+    tomatoes             two diseases, each from a laboratory; tomatoes-test has each from the other one
+    species              30 species of the birds with 20 images each, whose place says nothing
+    huskies              huskies and wolves
     waterbirds-95        as published (Sagawa et al., 2020): the place agrees with the class in 95 % of the training images
     waterbirds-100       as published (Petryk et al., 2022): it does in all of them
     waterbirds-part      a part of waterbirds-100
     waterbirds-48-boxes  the same part, with the boxes of 48 training images
     waterbirds-boxes     the same part with all boxes, for cluster/studies/waterbirds.yaml; only on request
+
+Each study gets the further arm `weight_0`, which shows what the loss adds to the pooling.
 
 The results are in cluster/evidence.md. The datasets serve for measurements, under the terms of their authors.
 """
@@ -19,12 +26,22 @@ import argparse
 import csv
 import json
 import random
+import re
 import shutil
 import statistics
 import subprocess
 from pathlib import Path
 
+import nature
 from folders import clone
+
+# The repository, and a pattern for the paths of the images that captures their class.
+BY_CLASS = {
+    "bar": ("alinlab/BAR", r"train/(.*)_\d+\.jpg"),
+    "bar-test": ("alinlab/BAR", r"test/(.*)_\d+\.jpg"),
+    "trashnet": ("congduytran12/Trash-Classification-", r"dataset-resized/(\w+)/.*\.jpg"),
+    "huskies": ("AhmedSamir423/Husky-vs.-Wolf-Classification", r"data/train/(\w+)/.*\.jpeg"),
+}
 
 # The repository, the commit and the folder.
 PUBLISHED = {
@@ -39,6 +56,40 @@ TRAINING_IMAGES = 1000
 
 # The images per combination of class and place, for the validation split (1) and the test split (2).
 IMAGES_PER_GROUP = {"1": 40, "2": 150}
+
+SPECIES = 30
+IMAGES_PER_SPECIES = 20
+
+METRICS = ["balanced_accuracy", "external_balanced_accuracy", "worst_group_accuracy"]
+
+
+def write_by_class(name, draft, directory):
+    repository, pattern = BY_CLASS[name]
+    git = ["git", "-C", clone(repository, directory)]
+    for path in subprocess.check_output([*git, "ls-tree", "-r", "--name-only", "HEAD"], text=True).splitlines():
+        if match := re.fullmatch(pattern, path):
+            (draft / match[1]).mkdir(exist_ok=True)
+            (draft / match[1] / Path(path).name).write_bytes(subprocess.check_output([*git, "show", f"HEAD:{path}"]))
+
+
+def write_tomatoes(name, draft, directory):
+    both = nature.prepare("two diseases of tomatoes, each from a laboratory", directory)
+    shutil.copytree(both / ("truth" if name.endswith("-test") else "train"), draft, dirs_exist_ok=True)
+
+
+def write_species(name, draft, directory):
+    whole = prepare("waterbirds-95", directory)
+    by_species = {}
+    with open(whole / "metadata.csv", newline="") as file:
+        # Outside the training split, each species is in both places equally often.
+        for row in csv.DictReader(file):
+            if row["split"] != "0":
+                by_species.setdefault(Path(row["img_filename"]).parent.name, []).append(whole / row["img_filename"])
+    generator = random.Random(0)
+    for species in generator.sample(sorted(key for key, files in by_species.items() if len(files) >= IMAGES_PER_SPECIES), SPECIES):
+        (draft / species).mkdir()
+        for file in generator.sample(by_species[species], IMAGES_PER_SPECIES):
+            shutil.copy(file, draft / species)
 
 
 def write_published(name, draft, directory):
@@ -78,6 +129,17 @@ def write_part(name, draft, directory):
         (draft / "annotations.json").write_text(json.dumps(coco))
 
 
+WRITERS = {
+    **dict.fromkeys(BY_CLASS, write_by_class),
+    "tomatoes": write_tomatoes,
+    "tomatoes-test": write_tomatoes,
+    "species": write_species,
+    **dict.fromkeys(PUBLISHED, write_published),
+    **dict.fromkeys(PARTS, write_part),
+}
+FOLDERS = [name for name in WRITERS if not name.endswith("-test")]
+
+
 def prepare(name, directory):
     """Writes a folder, unless it exists."""
     folder = directory / name
@@ -85,37 +147,49 @@ def prepare(name, directory):
         draft = directory / f"{name}-draft"
         shutil.rmtree(draft, ignore_errors=True)
         draft.mkdir()
-        (write_published if name in PUBLISHED else write_part)(name, draft, directory)
+        WRITERS[name](name, draft, directory)
         draft.rename(folder)
     return folder
 
 
+def measure(program, name, directory):
+    """Runs the study that heatsweep writes for a folder, adds the arm without the loss, and tests the models."""
+    subprocess.run([program, "run", name], cwd=directory, check=True)
+    study = directory / f"{name}.yaml"
+    if "weight_0" not in study.read_text():
+        study.write_text(study.read_text() + "      - {name: weight_0, mitigation: {type: cam_variance, weight: 0}}\n")
+        subprocess.run([program, "run", name], cwd=directory, check=True)
+    if f"{name}-test" in WRITERS:
+        subprocess.run([program, "test", name, f"{name}-test"], cwd=directory, check=True)
+
+
 def table_rows(name, output):
-    """A row per arm, with the worst group of each model and their mean."""
+    """A row per arm, with the mean of its models for each metric."""
     with open(output / "results.csv", newline="") as file:
         results = list(csv.DictReader(file))
     for arm in dict.fromkeys(row["arm"] for row in results):
-        values = [100 * float(row["worst_group_accuracy"]) for row in results if row["arm"] == arm]
-        yield f"| {name} | {arm} | {statistics.mean(values):.1f} | {', '.join(f'{value:.1f}' for value in values)} |"
+        values = [[100 * float(row[metric]) for row in results if row["arm"] == arm and row.get(metric)] for metric in METRICS]
+        yield f"| {name} | {arm} | {' | '.join(f'{statistics.mean(column):.1f}' if column else '' for column in values)} |"
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--only", action="append", choices=[*PUBLISHED, *PARTS])
+    parser.add_argument("--only", action="append", choices=FOLDERS)
     parser.add_argument("--heatsweep", default="heatsweep", help="the program")
     parser.add_argument("--directory", type=Path, default=Path.home() / ".cache" / "heatsweep-datasets", help="for the datasets and results")
     parser.add_argument("--prepare", action="store_true")
     options = parser.parse_args()
     options.directory.mkdir(parents=True, exist_ok=True)
-    names = options.only or [*PUBLISHED, "waterbirds-part", "waterbirds-48-boxes"]
-    for name in names:
-        prepare(name, options.directory)
+    names = options.only or [name for name in FOLDERS if name != "waterbirds-boxes"]
+    for name in WRITERS:
+        if name.removesuffix("-test") in names:
+            prepare(name, options.directory)
     if options.prepare:
         return
     program = Path(shutil.which(options.heatsweep) or parser.error(f"{options.heatsweep}: no such program")).resolve()
-    lines = ["| folder | arm | worst group | of each model |", "|---|---|---|---|"]
+    lines = [f"| folder | arm | {' | '.join(METRICS)} |", "|---" * (2 + len(METRICS)) + "|"]
     for name in names:
-        subprocess.run([program, "run", name], cwd=options.directory, check=True)
+        measure(program, name, options.directory)
         lines += table_rows(name, options.directory / f"heatsweep-output-{name}")
     print("\n".join(lines))
 

@@ -1,0 +1,93 @@
+import Autodiff
+import Images
+import Kernels
+import Models
+import Networks
+import Randomness
+
+/// A heatmap loss for frozen networks that is solved instead of trained: the variance of the class activation map (CAM)
+/// outside the regions.
+///
+/// The head is that of `RegionPooling`. Cells on an object also see its surroundings, so that pooling alone leaves a
+/// part of a shortcut. The map of a class with the weights w is w · x at a cell x, and its variance over the background
+/// is wᵀ S w, where S is the covariance of these cells. That penalizes the directions in which backgrounds differ.
+struct CAMVariance: Mitigation {
+  /// The size of the sample from which the covariance is estimated.
+  private static let maxImageCount = 1000
+  private static let maxCellCount = 16_000
+
+  private let settings: MitigationSettings
+  private let pooling: RegionPooling
+
+  init(settings: MitigationSettings) {
+    self.settings = settings
+    pooling = RegionPooling(settings: settings)
+  }
+
+  var input: MitigationInput { .nothing }
+
+  var requirement: MitigationRequirement? { .masks }
+
+  func unsupportedLayer(of network: Network) -> String? {
+    pooling.unsupportedLayer(of: network)
+  }
+
+  func replacingHead(of network: Network, for format: ImageFormat) -> Network {
+    pooling.replacingHead(of: network, for: format)
+  }
+
+  func willBeginTraining(_ model: inout some UntrainedModel) throws {
+    try pooling.willBeginTraining(&model)
+    guard settings.weight > 0 else { return }
+    let locator = try pooling.locator(of: model)
+    guard let covariance = try backgroundCovariance(in: model.trainingImages, by: locator, seed: model.imageSeed) else {
+      return
+    }
+    // A sum over the classes would outgrow the cross-entropy with their number.
+    model.add(QuadraticPenalty(matrix: covariance * Float(settings.weight / Double(model.network.classCount))))
+  }
+
+  /// Returns the covariance of cells outside the predicted regions, channels x channels; `nil` if there are none.
+  private func backgroundCovariance(in input: BatchedImages, by network: FittedNetwork, seed: UInt64) throws -> Tensor?
+  {
+    guard let locator = RegionLocator(in: network), let layer = network.locatorInputIndex else {
+      preconditionFailure("\(network.network.name) has no locator")
+    }
+    var random = RandomGenerator(seed: RandomGenerator.derive(seed, "background"))
+    let chosen = random.permutation(of: input.images.count).prefix(Self.maxImageCount).sorted()
+    var covariance = RunningCovariance()
+    for range in ImageBatch.ranges(chosen.count) {
+      if input.isCancelled() { throw CancellationError() }
+      let batch = input.batch(Array(chosen[range]))
+      let output = try batch.output(of: layer, in: network)
+      let features = output.array
+      let channels = output.shape[3]
+      var rows: [Float] = []
+      for (image, map) in try locator.maps(in: batch).enumerated() {
+        let cells = map.backgroundCells
+        for index in random.permutation(of: cells.count).prefix(Self.maxCellCount / chosen.count) {
+          let first = (image * map.geometry.cellCount + cells[index]) * channels
+          rows += features[first..<first + channels]
+        }
+      }
+      if !rows.isEmpty { covariance.add(Tensor([rows.count / channels, channels], rows)) }
+    }
+    return covariance.value
+  }
+}
+
+extension MitigationKind {
+  package static let camVariance: MitigationKind = {
+    var kind = MitigationKind(
+      name: "cam_variance", title: "CAM variance loss",
+      definition: """
+        a linear head on the frozen network classifies the mean features of the predicted region, as in region \
+        pooling, and the loss is the variance of its class activation map over the cells outside the regions of the \
+        training images, averaged over the classes; it is quadratic in the weights, so that the head is solved
+        """
+    ) { CAMVariance(settings: $0) }
+    kind.predictsRegions = true
+    kind.penalizesHead = true
+    return kind
+  }()
+}
