@@ -100,16 +100,6 @@ struct ArchitectureTests {
       let expected = try #require(data["features"]).permuted([0, 2, 3, 1])
       let error = relativeError(features.array, expected.array.map(Double.init))
       #expect(error < 1e-4, "\(name): the features are off by \(error)")
-      guard let variant = Architecture(named: architecture)?.withAttentionWindow(2) else { return }
-      let windowed = try variant.network(
-        imageHeight: images.shape[1], imageWidth: images.shape[2], imageChannels: 3, classCount: 2)
-      let outputs = windowed(images, parameters, layers: [layer])
-      let cells = try #require(data["windowed_features"]).array.map(Double.init)
-      #expect(relativeError(outputs.activations(of: layer).array, cells) < 1e-4)
-      let file = try ONNXModel(windowed, parameters, classNames: ["a", "b"], preprocessing: "pixels").encoded()
-      let imported = try ImportedNetwork(onnx: file, name: name)
-      let logits = imported.network(images, Parameters(imported.weights.map { ($0.key, $0.value) })).logits
-      #expect(relativeError(logits.array, outputs.logits.array.map(Double.init)) < 1e-4)
     }
   }
 }

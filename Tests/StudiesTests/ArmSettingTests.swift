@@ -7,11 +7,11 @@ import Testing
 @Suite struct ArmSettingTests {
   /// For each setting, fields with which it has its default, and another value of it.
   private static let examples: [String: (context: String, value: String)] = [
-    "model": ("", "resnet18"), "attention_window": ("model: dinov2_small", "4"), "target_layers": ("", "conv4"),
+    "model": ("", "resnet18"), "target_layers": ("", "conv4"),
     "weights": ("epochs: 2\nbatch_size: 8\nlearning_rate: 0.1", "w.safetensors"), "preprocessing": ("", "unit"),
     "augmentation": ("", "{shift: 0.1}"), "classification_loss": ("", "mse"), "class_weights": ("", "balanced"),
     "label_smoothing": ("", "0.1"), "mitigation": ("", "paper"), "trainable_layers": ("", "head"),
-    "head": ("class_weights: none", "additive"), "last_layer_init": ("", "uniform"), "batch_norm": ("", "frozen"),
+    "last_layer_init": ("", "uniform"), "batch_norm": ("", "frozen"),
     "optimizer": ("weight_decay: 0", "sgd"), "weight_decay": ("", "0.5"),
     "learning_rate": ("optimizer: adamw\nlr_schedule: constant", "0.5"), "lr_multipliers": ("", "{head: 2}"),
     "lr_schedule": ("", "constant"), "max_grad_norm": ("", "1"), "ema": ("", "0.9"), "epochs": ("", "7"),
@@ -32,8 +32,7 @@ import Testing
   @Test func `each property of an arm is a setting, except those that describe its origin`() throws {
     let properties = Mirror(reflecting: try Self.trials("")[0].arm).children.compactMap(\.label)
     let settings = Set(properties).subtracting(["name", "sweep", "ranges", "recommendation"])
-    // `model` holds the settings `model` and `attention_window`.
-    #expect(Set(ArmSetting.all.map { $0.property as PartialKeyPath<Arm> }).count == settings.count + 1)
+    #expect(Set(ArmSetting.all.map { $0.property as PartialKeyPath<Arm> }).count == settings.count)
   }
 
   @Test(arguments: ArmSetting.all.map(\.name))

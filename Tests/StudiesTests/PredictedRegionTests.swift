@@ -61,10 +61,9 @@ import Training
     var arm = Arm(
       name: "arm", mitigations: types.map(MitigationSettings.init), trainableLayers: .head, optimizer: .adamw,
       learningRate: .grid([3e-2]), epochs: 30, batchSize: 8)
-    // As in a study, the loss waits until the head has learned the classes.
+    // The loss waits until the head has learned the classes.
     if types.first?.usesActivationMaps == true { arm.mitigations[0].startEpoch = 5 }
     arm.model = .described(Network.Description(try ObjectScenes.transformer().network))
-    arm.head = types.contains(where: \.predictsRegions) ? .linear : .additive
     var trial = TrainingSamples.trial(arm, weights: WeightsFile(path: "shared", digest: ""))
     trial.experiment.images = ImageCounts(training: 48, validation: 16, test: 32)
     trial.experiment.source = .custom(

@@ -36,9 +36,9 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     (
       "- name: b", "- name: b\n        trials_per_arm: 2",
       """
-      14: experiments[0].arms[1].trials_per_arm: unknown field; known are name, model, attention_window, \
+      14: experiments[0].arms[1].trials_per_arm: unknown field; known are name, model, \
       target_layers, weights, preprocessing, augmentation, classification_loss, class_weights, label_smoothing, \
-      mitigation, trainable_layers, head, last_layer_init, batch_norm, optimizer, weight_decay, learning_rate, \
+      mitigation, trainable_layers, last_layer_init, batch_norm, optimizer, weight_decay, learning_rate, \
       lr_multipliers, lr_schedule, max_grad_norm, ema, epochs, patience, keep, batch_size, refit
       """
     ),
@@ -217,9 +217,9 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     (
       "- name: a\n      - name: b", "- a\n      - name: b",
       """
-      12: experiments[0].arms[0]: expected a mapping with the fields name, model, attention_window, target_layers, \
+      12: experiments[0].arms[0]: expected a mapping with the fields name, model, target_layers, \
       weights, preprocessing, augmentation, classification_loss, class_weights, label_smoothing, mitigation, \
-      trainable_layers, head, last_layer_init, batch_norm, ..., found `a`; write `{name: a}`
+      trainable_layers, last_layer_init, batch_norm, optimizer, weight_decay, ..., found `a`; write `{name: a}`
       """
     ),
     (

@@ -35,13 +35,13 @@ extension EndToEndTests {
       experiments:
         - name: scans
           data: {table: scans/images.csv}
-          arms: [{name: additive, head: additive, epochs: 2}, {name: regions, mitigation: recommended}]
+          arms: [{name: pooled, mitigation: cam_variance}, {name: regions, mitigation: recommended}]
 
       """
 
     private let sandbox: StudySandbox
     private let results: StudyDirectory
-    private let additive: TrialRecord
+    private let pooled: TrialRecord
     private let regions: TrialRecord
 
     /// Four new images of two patients, as a folder with a table and as the models see them.
@@ -59,7 +59,7 @@ extension EndToEndTests {
       try sandbox.write(Self.study, to: "hostile.yaml")
       try sandbox.succeed("run", "hostile.yaml", "--output", "output", "--workers", "1", "--device", "cpu")
       results = try StudyDirectory(sandbox.output)
-      additive = try results.trainedTrial("scans-additive-00")
+      pooled = try results.trainedTrial("scans-pooled-00")
       regions = try results.trainedTrial("scans-regions-00")
       newFolder = sandbox.root.appending(path: "new").path
       newImages = try Self.images(in: newFolder, for: regions.trial.experiment.source.preprocessing)
@@ -113,7 +113,7 @@ extension EndToEndTests {
           _ = try eventFiles.write(record)
           try FileManager.default.removeItem(at: sandbox.file("tensorboard/\(stored.id)"))
           let studyReport = StudyReport(
-            study: results.study, studyText: "", records: [additive, record], images: [], examples: [],
+            study: results.study, studyText: "", records: [pooled, record], images: [], examples: [],
             datasets: datasets, versions: .current)
           _ = try studyReport.html()
           _ = try studyReport.write(to: sandbox.root, format: .json)
@@ -140,16 +140,16 @@ extension EndToEndTests {
 
     /// Accepted weights are applied to images, and exported together with honest ones.
     private func fuzzWeights() throws {
-      let honest = try results.pipeline(of: [additive])
+      let honest = try results.pipeline(of: [pooled])
       let file = sandbox.root.appending(path: TrialResult.weightsFileName)
-      var other = try Safetensors(contentsOf: results.weightsFile(of: additive.trial))
+      var other = try Safetensors(contentsOf: results.weightsFile(of: pooled.trial))
       other.metadata = other.metadata.mapValues { $0.replacing(#"{"relu":{}}"#, with: #"{"sigmoid":{}}"#) }
       try other.write(to: file)
-      #expect(additive.trial.rejectionReason(ofWeightsAt: file)?.contains("not a model of the trial") == true)
+      #expect(pooled.trial.rejectionReason(ofWeightsAt: file)?.contains("not a model of the trial") == true)
       var fuzzer = FieldFuzzer("the weights of a trial")
-      try fuzzer.fuzz(safetensors: Data(contentsOf: results.weightsFile(of: additive.trial)), of: honest) { data in
+      try fuzzer.fuzz(safetensors: Data(contentsOf: results.weightsFile(of: pooled.trial)), of: honest) { data in
         try data.write(to: file)
-        let model = try additive.trial.model(contentsOf: file)
+        let model = try pooled.trial.model(contentsOf: file)
         let pipeline = Pipeline(preprocessing: honest.preprocessing, models: [model] + honest.models)
         try predict(newImages, with: pipeline)
         _ = try pipeline.onnxModel(metadata: [:])?.encoded()
@@ -197,10 +197,6 @@ extension EndToEndTests {
       let adjusted = pipeline.withSensitivity(0.9) ?? pipeline
       _ = try adjusted.decisions(for: images) { batch, _, decisions in
         let masks = ImageMasks(try batch.images()[0], image: 0)
-        let contrasts = decisions.map { Evidence.Contrast($0.classIndex, in: $0) }
-        if let evidence = try pipeline.evidence(for: contrasts, in: batch)?.first {
-          _ = (evidence.pixels, masks.inside.map(evidence.sum))
-        }
         _ = try pipeline.regions(in: batch)?.map(\.area)
         let requests = [AttributionMethodKind.hirescam, .inputGradient].map {
           HeatmapRequest($0, classes: decisions.map(\.classIndex))

@@ -232,7 +232,7 @@ extension EndToEndTests {
     {
       try runStudy(
         GeneratedScans(contrast: 0), count: 90, data: "stamp: malignant\(split)",
-        arms: "\(Self.learner), {name: guided, mitigation: contrastive}")
+        arms: "\(Self.learner), {name: guided, mitigation: cam_variance}")
       #expect(try #require(try result("validation_accuracy")) > 0.8)
       #expect(try #require(try result("test_accuracy")) < 0.2)
       let report = try String(contentsOf: sandbox.file("report.html"), encoding: .utf8)
@@ -244,12 +244,7 @@ extension EndToEndTests {
         "predict", "output", "scans/images.csv", "--arm", "guided", "--heatmaps", "maps", "--output", "p.csv")
       #expect(run.errors.contains("trained with a letter planted on the images of malignant"), "\(run.errors)")
       for row in try sandbox.rows("p.csv") {
-        let numbers = ["probability", "evidence", "evidence_bias", "evidence_inside"].compactMap {
-          row[$0].flatMap(Double.init)
-        }
-        try #require(numbers.count == 4, "\(row)")
-        #expect(abs(1 / (1 + exp(-numbers[1] - numbers[2])) - numbers[0]) < 1e-4 && numbers[3] != numbers[1])
-        #expect(FileManager.default.fileExists(atPath: url(row["evidence_picture"] ?? "?").path))
+        #expect(FileManager.default.fileExists(atPath: url(row["region"] ?? "?").path))
       }
     }
 

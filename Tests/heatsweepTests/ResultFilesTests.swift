@@ -261,10 +261,8 @@ extension EndToEndTests {
       // Only the head is trained, and the other layers are those of the pretrained weights.
       for key in TinyStudy.keys {
         let weights = try Safetensors(contentsOf: sandbox.file("models/\(key)/weights.safetensors"))
-        // The arm with a heatmap loss has an additive head.
         let names = Set(weights.tensors.map(\.name))
-        let isAdditive = names.allSatisfy { $0.hasPrefix("cell_") || $0.hasPrefix("class_bias") } && names.count == 6
-        #expect(key.contains("heatmap") ? isAdditive : names == Set(Network.compact.headParameterNames), "\(names)")
+        #expect(names == Set(Network.compact.headParameterNames), "\(names)")
       }
     }
   }

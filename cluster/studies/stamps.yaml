@@ -18,7 +18,6 @@ arms:
   - {name: contrastive, mitigation: {type: contrastive}}
   # A cell of this layer sees 18 x 18 pixels instead of 78 x 78.
   - {name: contrastive-conv3, mitigation: {type: contrastive, target_layers: [conv3]}}
-  - {name: contrastive-additive, mitigation: contrastive, head: additive}
 
 experiments:
   - {name: corner, scenario: stamp}

@@ -19,10 +19,8 @@ experiments:
     data: {table: shenzhen/images.csv, size: [224, 224], split: {folds: 5}, stamp: tuberculosis}
     arms:
       - {name: baseline}
-      - {name: paper, mitigation: paper}
-      - {name: contrastive, mitigation: contrastive}
-      - {name: paper_windows, mitigation: paper, attention_window: 4}
-      - {name: contrastive_windows, mitigation: contrastive, attention_window: 4}
+      - {name: heatmap_loss, mitigation: cam_variance}
+      - {name: weight_0, mitigation: {type: cam_variance, weight: 0}}
       - {name: recommended, mitigation: recommended}
   # What a cure can reach.
   - name: clean

@@ -8,7 +8,7 @@ struct HeatmapWriter {
 
   /// Returns the paths of the two files.
   func write(
-    _ map: Overlay, of image: ImageDataset, name: String, suffix: String
+    _ map: [Float], of image: ImageDataset, name: String, suffix: String
   ) throws -> (overlay: String, array: String) {
     try directory.makeDirectory()
     let stem = directory.appending(path: "\(Self.fileName(name))-\(suffix)")
@@ -16,13 +16,13 @@ struct HeatmapWriter {
     let array = stem.appendingPathExtension("npy")
     try DurableFile.write(try Self.overlay(map, image, 0), to: overlay.path)
     let shape = [image.format.height, image.format.width]
-    try DurableFile.write(NumPyWriter.npy(shape: shape, floats: map.values), to: array.path)
+    try DurableFile.write(NumPyWriter.npy(shape: shape, floats: map), to: array.path)
     return (overlay.relativePath, array.relativePath)
   }
 
   /// The picture of an image with a heatmap, as PNG. Enlarged by the largest integer factor that keeps its shorter side
   /// within 256 pixels.
-  private static func overlay(_ map: Overlay, _ images: ImageDataset, _ index: Int) throws -> Data {
+  private static func overlay(_ map: [Float], _ images: ImageDataset, _ index: Int) throws -> Data {
     let format = images.format
     let maxScale = 8192 / max(format.height, format.width)
     let scale = max(1, min(256 / min(format.height, format.width), maxScale))

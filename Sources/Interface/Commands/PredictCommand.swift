@@ -164,7 +164,7 @@ struct PredictCommand: ParsableCommand {
   }
 
   private func usesMasks(_ pipeline: Pipeline) -> Bool {
-    heatmaps != nil || pipeline.preprocessing.needsMasks || pipeline.models.allSatisfy(\.hasAdditiveHead)
+    heatmaps != nil || pipeline.preprocessing.needsMasks
   }
 
   /// - Throws: `UnusableFiles` after all files have been read, unless they may be left out.

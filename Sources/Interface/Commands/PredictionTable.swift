@@ -25,9 +25,6 @@ struct PredictionTable {
 
     var heatmaps: [Heatmap] = []
 
-    /// The evidence for the explained class; `nil` without an additive head.
-    var evidence: Evidence?
-
     var patient: String?
 
     /// The fraction of the image that the predicted region covers, 0 if none was found; `nil` unless the model predicts
@@ -59,7 +56,7 @@ struct PredictionTable {
     }
 
     enum CodingKeys: String, CodingKey {
-      case file, predicted, probability, probabilities, disagreement, heatmaps, evidence, patient
+      case file, predicted, probability, probabilities, disagreement, heatmaps, patient
 
       case patientDisagreement = "patient_disagreement"
       case isUnfamiliar = "unfamiliar"
@@ -69,20 +66,6 @@ struct PredictionTable {
       case patientPredicted = "patient_predicted"
       case patientProbability = "patient_probability"
     }
-  }
-
-  /// The evidence of an additive head, in log-odds of the explained class against its strongest rival, which are
-  /// `total` plus `bias`.
-  struct Evidence: Encodable {
-    let total: Float
-
-    /// The part of `total` that comes from inside the mask; `nil` without a mask.
-    let inside: Float?
-
-    let bias: Float
-
-    /// The path of the picture of the evidence.
-    let picture: String?
   }
 
   struct Heatmap: Encodable {
@@ -131,8 +114,6 @@ struct PredictionTable {
       ("patient_disagreement", { $0.patientDisagreement.map { "\($0)" } }),
       ("heatmap", { $0.heatmaps.first?.overlay ?? "" }),
       ("region_area", { $0.regionArea.map { "\($0)" } }), ("region", \.regionPicture),
-      ("evidence", { $0.evidence.map { "\($0.total)" } }), ("evidence_inside", { $0.evidence?.inside.map { "\($0)" } }),
-      ("evidence_bias", { $0.evidence.map { "\($0.bias)" } }), ("evidence_picture", \.evidence?.picture),
     ]
     for (index, method) in (rows.first?.heatmaps ?? []).map(\.method).enumerated() {
       let metrics = Set(rows.flatMap { $0.heatmaps[index].metrics.keys }).sorted()
@@ -156,16 +137,8 @@ struct PredictionTable {
       ("probability", { rounded($0.probability) }), ("disagreement", { rounded($0.disagreement) }),
       ("unfamiliar", { $0.isUnfamiliar.map { $0 ? "yes" : "no" } }),
       ("region", { $0.regionArea.map(Self.text(ofArea:)) }),
-      (
-        "evidence inside the mask",
-        { row in
-          row.evidence.flatMap { evidence in
-            evidence.inside.map { String(format: "%+.2f of %+.2f", $0, evidence.total) }
-          }
-        }
-      ),
       ("heatmap inside the mask", { rounded($0.heatmaps.first?.metrics["inside"]) }),
-      ("heatmap", { $0.evidence?.picture ?? $0.heatmaps.first.map { $0.overlay ?? "empty" } }),
+      ("heatmap", { $0.heatmaps.first.map { $0.overlay ?? "empty" } }),
     ])
     let byPatient = Dictionary(grouping: rows, by: \.patient)
     let hasDisagreement = rows.contains { $0.patientDisagreement != nil }

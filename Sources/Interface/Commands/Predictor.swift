@@ -42,7 +42,6 @@ struct Predictor {
         return row
       }
       let predicted = decisions.map(\.classIndex)
-      try addEvidence(in: batch, for: decisions, to: &new)
       try addRegions(in: batch, to: &new)
       try addHeatmaps(
         of: batch, predicted: predicted, trueClasses: hasLabels ? Array(images.classIndices[range]) : nil, to: &new)
@@ -59,24 +58,11 @@ struct Predictor {
     return rows
   }
 
-  private func addEvidence(in batch: ImageBatch, for decisions: [Decision], to rows: inout [PredictionTable.Row]) throws
-  {
-    let contrasts = decisions.map { Evidence.Contrast(pictures?.classIndex ?? $0.classIndex, in: $0) }
-    for (row, evidence) in (try pipeline.evidence(for: contrasts, in: batch) ?? []).enumerated() {
-      let image = try batch.images()[row]
-      let files = try pictures?.writer.write(
-        .evidence(evidence.pixels), of: image, name: rows[row].file, suffix: "evidence")
-      let inside = ImageMasks(image, image: 0).inside.map(evidence.sum)
-      rows[row].evidence = PredictionTable.Evidence(
-        total: evidence.cells.reduce(0, +), inside: inside, bias: evidence.bias, picture: files?.overlay)
-    }
-  }
-
   private func addRegions(in batch: ImageBatch, to rows: inout [PredictionTable.Row]) throws {
     for (row, region) in (try pipeline.regions(in: batch) ?? []).enumerated() {
       rows[row].regionArea = region.area
       rows[row].regionPicture = try pictures?.writer.write(
-        .heatmap(region.probabilities), of: batch.images()[row], name: rows[row].file, suffix: "region"
+        region.probabilities, of: batch.images()[row], name: rows[row].file, suffix: "region"
       ).overlay
     }
   }
@@ -94,7 +80,7 @@ struct Predictor {
       for (row, map) in maps.enumerated() {
         let files = try map.map { map in
           try pictures.writer.write(
-            .heatmap(map.pixels), of: images[row], name: rows[row].file, suffix: request.method.rawValue)
+            map.pixels, of: images[row], name: rows[row].file, suffix: request.method.rawValue)
         }
         let metrics = map.map { MaskedHeatmap($0, ImageMasks(images[row], image: 0)).metrics() } ?? [:]
         rows[row].heatmaps.append(

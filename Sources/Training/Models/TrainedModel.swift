@@ -114,8 +114,6 @@ package struct TrainedModel: Codable, Sendable {
     branches.count == 1 && branches[0].steps.isEmpty ? branches[0].network : nil
   }
 
-  package var hasAdditiveHead: Bool { plainNetwork?.network.cellLayerIndex != nil }
-
   package var hasPatientClassifier: Bool { branches.contains { $0.patientClassifier != nil } }
 
   /// Whether decisions on patients take more than the mean logits of their images.

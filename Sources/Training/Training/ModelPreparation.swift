@@ -36,7 +36,6 @@ struct ModelPreparation {
       let fraction = mitigation.maskFraction
       trialImages.predictedRegions[fraction] = try predictedRegions(maskFraction: fraction)
     }
-    try standardizeCells()
   }
 
   /// Returns the regions of the images without a mask; `nil` if there are none, or if no locator can find them.
@@ -73,46 +72,6 @@ struct ModelPreparation {
       trialImages.sets.original.digest, "\(trial.imageSeed) \(maskFraction)",
     ]
     return parts.joined(separator: " ")
-  }
-
-  /// The standard deviation of the inputs of an additive head. With 1, its logits grow too slowly, since they are means
-  /// over many cells, most of which are to be silent.
-  private static let cellDeviation: Float = 8
-
-  /// The initial bias of the hidden units, with which each is active in about one cell of 25. A heatmap loss can then
-  /// silence the cells outside the masks. From a bias of 0, it rather adds a large constant inside them, which drowns
-  /// the classes.
-  private static let hiddenBias = -cellDeviation
-
-  /// Sets the constants of an additive head on frozen features to the statistics of some training images, makes its
-  /// hidden units sparse, and centers its last kernel.
-  private mutating func standardizeCells() throws {
-    let network = trial.trainedNetwork
-    let names = Network.cellStandardization
-    guard let layer = network.layers.first(where: { $0.parameterDeclarations.first?.name == names.mean }) else {
-      return
-    }
-    let fitted = FittedNetwork(
-      network, network.initialParameters(seed: trial.weightSeed, pretrained: weights),
-      lastFrozenLayer: network.featureLayerIndex)
-    let positions = Array(trialImages.sets.positions(of: .training).prefix(50))
-    let map = try features.batch(at: positions, of: trialImages.sets, after: steps).output(
-      of: layer.inputs[0], in: fitted)
-    let (mean, scale) = map.channelStandardization
-    let shape = layer.parameterDeclarations[0].shape
-    // What all classes have in common decides nothing, so that no loss would remove it from their maps.
-    let kernelName = "\(Network.cellLayer)/kernel"
-    let kernel = fitted.parameters[kernelName]
-    let centered = kernel.array.rows(ofLength: network.classCount).flatMap { row in
-      let mean = row.reduce(0, +) / Float(row.count)
-      return row.map { $0 - mean }
-    }
-    let biasName = "\(Network.hiddenCellLayer)/bias"
-    setInitialWeights([
-      biasName: Tensor(repeating: Self.hiddenBias, fitted.parameters[biasName].shape),
-      kernelName: Tensor(kernel.shape, centered), names.mean: mean.reshaped(shape),
-      names.scale: scale.reshaped(shape) * Self.cellDeviation,
-    ])
   }
 
   /// Returns what the network sees of some sets that were selected from the dataset.

@@ -114,20 +114,6 @@ def dinov2_weights(model):
     return {name: tensor.clone() for name, tensor in tensors.items()}
 
 
-def windowed_features(model, images, window):
-    """Returns images x rows x columns x channels of a transformer that takes each window as a sequence of its own."""
-    tokens = model._pos_embed(model.patch_embed(images))
-    side = images.shape[2] // 14
-    patches = tokens[:, 1:].unflatten(1, [side, side])
-    features = torch.empty_like(patches)
-    for top in range(0, side, window):
-        for left in range(0, side, window):
-            part = patches[:, top:top + window, left:left + window]
-            sequence = model.norm(model.blocks(torch.cat([tokens[:, :1], part.flatten(1, 2)], 1)))
-            features[:, top:top + window, left:left + window] = sequence[:, 1:].reshape(part.shape)
-    return features
-
-
 def main(directory, exporter, *names):
     if not names:
         # heatsweep has this architecture, whose images have too few patches for a heatmap loss.
@@ -141,7 +127,6 @@ def main(directory, exporter, *names):
                 tensors = {key: value for key, value in model.state_dict().items() if value.is_floating_point()}
                 if "dinov2" in name:
                     tensors = dinov2_weights(model)
-                    tensors["windowed_features"] = windowed_features(model, images, 2)
                 features = model.forward_features(images)
                 if features.ndim == 3:
                     # The tokens of the patches as an image.

@@ -4,12 +4,11 @@ import Networks
 import TestKit
 import Testing
 
-/// Variants of DINOv2. `ModelExchangeTests` compare its features with those of timm.
+/// DINOv2 in bfloat16. `ModelExchangeTests` compare its features with those of timm.
 @Suite struct TransformerTests {
   /// With 5 x 6 patches.
-  private static func network(window: Int? = nil) throws -> Network {
-    let architecture = try #require(Architecture(named: "dinov2_small"))
-    return try (window.flatMap(architecture.withAttentionWindow) ?? architecture)
+  private static func network() throws -> Network {
+    try #require(Architecture(named: "dinov2_small"))
       .network(imageHeight: 70, imageWidth: 84, imageChannels: 3, classCount: 2)
   }
 
@@ -17,22 +16,6 @@ import Testing
 
   private static func cells(_ network: Network, _ parameters: Parameters, _ images: Tensor) throws -> [Float] {
     network.output(of: try #require(network.index(ofLayer: "patches")), images, parameters).array
-  }
-
-  @Test func `cell depends only on the pixels of its window`() throws {
-    let network = try Self.network(window: 4)
-    let parameters = network.initialParameters(seed: 1)
-    let pixels = Array(Self.images.array.prefix(70 * 84 * 3))
-    // All but the upper left window.
-    let changed = pixels.enumerated().map { index, value in index / 3 / 84 < 56 && index / 3 % 84 < 56 ? value : -value
-    }
-    let maps = try [pixels, changed].map { try Self.cells(network, parameters, Tensor([1, 70, 84, 3], $0)) }
-    for cell in 0..<30 {
-      let range = 384 * cell..<384 * (cell + 1)
-      #expect((maps[0][range] == maps[1][range]) == (cell / 6 < 4 && cell % 6 < 4), "cell \(cell)")
-    }
-    #expect(network.mapGeometry(ofLayer: "patches")?.rows.receptiveField == 56)
-    #expect(try network.identity != Self.network().identity && network.attention == nil)
   }
 
   @Test func `features in bfloat16 are near those in Float32`() throws {

@@ -22,9 +22,6 @@ package struct Architecture: Sendable {
   /// The sides of images should be multiples of this number of pixels.
   package var sizeUnit = 32
 
-  /// The side of the windows to which attention is confined; see `withAttentionWindow(_:)`.
-  var attentionWindow: Int?
-
   let addLayers: @Sendable (_ network: inout Network, _ classCount: Int) throws -> Void
 
   /// The architectures that the program adds.
@@ -74,7 +71,6 @@ extension Architecture {
     let name: String
     let imageSizes: [Int]
     let classCount: Int
-    let attentionWindow: Int?
   }
 
   /// Trials ask for their network again and again, and a transformer has hundreds of layers.
@@ -82,7 +78,7 @@ extension Architecture {
 
   package func network(imageHeight: Int, imageWidth: Int, imageChannels: Int, classCount: Int) throws -> Network {
     let sizes = [imageHeight, imageWidth, requiredChannels ?? imageChannels]
-    let key = NetworkKey(name: name, imageSizes: sizes, classCount: classCount, attentionWindow: attentionWindow)
+    let key = NetworkKey(name: name, imageSizes: sizes, classCount: classCount)
     if let network = Self.networks.withLock({ $0[key] }) { return network }
     var network = Network(name: name, inputShape: Shape(sizes))
     try addLayers(&network, classCount)

@@ -4,28 +4,15 @@ import Kernels
 extension Architecture {
   /// Layers are named as in the library transformers. The classifier takes the class token and the mean of the patches.
   /// Remaining pixels at the border are cropped.
-  static let dinov2Small = dinov2Small(attentionWindow: nil)
-
-  /// Returns the architecture with attention that is confined to square windows; `nil` if it has no such variant.
-  ///
-  /// Each window is a sequence of its own, with a class token and the positions that its patches have in the image.
-  /// - Parameter side: the side of a window in patches.
-  package func withAttentionWindow(_ side: Int) -> Architecture? {
-    name == Self.dinov2Small.name ? Self.dinov2Small(attentionWindow: side) : nil
-  }
-
-  private static func dinov2Small(attentionWindow: Int?) -> Architecture {
-    Architecture(
-      name: "dinov2_small", summary: "the vision transformer ViT-S/14 of DINOv2 (Oquab et al., 2023)",
-      reference: "Oquab, M., Darcet, T., Moutakanni, T., Vo, H. V., Szafraniec, M., et al. (2023). DINOv2: Learning "
-        + "robust visual features without supervision. arXiv:2304.07193.", pretrainedWeights: "facebook/dinov2-small",
-      sizeUnit: 14, attentionWindow: attentionWindow,
-      addLayers: { try $0.addDINOv2Small(classCount: $1, attentionWindow: attentionWindow) })
-  }
+  static let dinov2Small = Architecture(
+    name: "dinov2_small", summary: "the vision transformer ViT-S/14 of DINOv2 (Oquab et al., 2023)",
+    reference: "Oquab, M., Darcet, T., Moutakanni, T., Vo, H. V., Szafraniec, M., et al. (2023). DINOv2: Learning "
+      + "robust visual features without supervision. arXiv:2304.07193.", pretrainedWeights: "facebook/dinov2-small",
+    sizeUnit: 14, addLayers: { try $0.addDINOv2Small(classCount: $1) })
 }
 
 extension Network {
-  fileprivate mutating func addDINOv2Small(classCount: Int, attentionWindow: Int?) throws {
+  fileprivate mutating func addDINOv2Small(classCount: Int) throws {
     let patchSize = 14
     let width = 384
     // The rows and columns of the position embedding, for images of 518 x 518 pixels.
@@ -33,9 +20,7 @@ extension Network {
     let rows = imageHeight / patchSize
     let columns = imageWidth / patchSize
     let heads = width / 64
-    let mask = attentionWindow.map { WindowMask(rows: rows, columns: columns, window: $0) }
-    let classTokens = mask?.windowCount ?? 1
-    let tokens = classTokens + rows * columns
+    let tokens = 1 + rows * columns
     let projection = Convolution(filters: width, window: Window(patchSize, stride: patchSize), hasBias: true)
     try add("embeddings.patch_embeddings.projection", projection)
     let patches = try add("embeddings.flatten", Reshaping([rows * columns, width]))
@@ -63,8 +48,7 @@ extension Network {
     let classPosition = try addSlice("embeddings.class_position", of: positions, from: 0, shape: [1, width])
     let classToken = try add(
       "embeddings.class", Arithmetic.add, [try addParameter("cls_token", count: 1), classPosition])
-    var x = try add(
-      "embeddings.tokens", Concatenation(axis: 0), Array(repeating: classToken, count: classTokens) + [patchTokens])
+    var x = try add("embeddings.tokens", Concatenation(axis: 0), [classToken, patchTokens])
 
     /// Adds the last layer's output to x, after a learned scale for each channel.
     func addResidual(_ scaleName: String) throws {
@@ -90,7 +74,6 @@ extension Network {
       // The factor is 1 / sqrt(64).
       let scores = MatrixMultiplication(transposesRight: true, scale: 1 / 8)
       try add("\(layer).attention.scores", scores, [query, key])
-      if let mask { try add("\(layer).attention.windows", mask) }
       let weights = try add("\(layer).attention.weights", Softmax())
       try add("\(layer).attention.means", MatrixMultiplication(), [weights, value])
       let view = StridedView(sizes: [tokens, heads, 64], strides: [64, tokens * 64, 1])
@@ -104,14 +87,10 @@ extension Network {
       try addResidual("\(layer).layer_scale2")
     }
     let output = try add("layernorm", LayerNormalization(epsilon: 1e-6), [x])
-    _ = try addSlice("patches", of: output, from: classTokens, shape: [rows, columns, width])
+    _ = try addSlice("patches", of: output, from: 1, shape: [rows, columns, width])
     try add("pooler", AveragePool.global)
     let mean = try add("mean", Reshaping([width]))
-    if classTokens > 1 {
-      _ = try addSlice("class_tokens", of: output, from: 0, shape: [classTokens, width])
-      try add("class_mean", Reduction(.mean, axes: [0]))
-    }
-    let summary = try addSlice("class_token", of: classTokens > 1 ? layers.count - 1 : output, from: 0, shape: [width])
+    let summary = try addSlice("class_token", of: output, from: 0, shape: [width])
     try add("features", Concatenation(), [summary, mean])
     try add("classifier", Dense(classCount, initializer: .nearZero))
   }

@@ -21,7 +21,7 @@ extension Network {
       let isSquare = sizes.count == 2 && sizes.first == sizes.last
       return layers[index].operation is Softmax && isSquare && layers[index].grid == nil
     }
-    guard attentionWindow == nil, let first = indices.first, let tokenCount = layers[first].shape.sizes.last,
+    guard let first = indices.first, let tokenCount = layers[first].shape.sizes.last,
       let tokens = layers[..<first].last(where: { $0.grid?.positionCount == tokenCount }),
       let grid = tokens.grid, let geometry = tokens.geometry,
       indices.allSatisfy({ layers[$0].shape.rank < 4 && layers[$0].shape.sizes.last == tokenCount })

@@ -71,7 +71,7 @@ package enum OperationRegistry {
     Convolution.self, Dense.self, MaxPool.self, AveragePool.self, BatchNormalization.self, GroupNormalization.self,
     LayerNormalization.self, Activation.self, ParametricRelu.self, Arithmetic.self, Concatenation.self, Reshaping.self,
     Dropout.self, Rearrangement.self, MatrixMultiplication.self, Softmax.self, Reduction.self, LearnedTensor.self,
-    Interpolation.self, Padding.self, WindowMask.self,
+    Interpolation.self, Padding.self,
   ]
 
   static let byName = Dictionary(uniqueKeysWithValues: all.map { (name(of: $0), $0) })

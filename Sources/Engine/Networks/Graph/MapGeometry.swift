@@ -57,17 +57,6 @@ extension MapGeometry {
       columns: columns.resized(to: columnCount, aligningCorners: aligningCorners))
   }
 
-  /// Returns the geometry of cells that see at most a square of some cells.
-  func limitingReceptiveField(to cellCount: Int) -> MapGeometry {
-    func limited(_ axis: Axis) -> Axis {
-      var axis = axis
-      axis.receptiveField = min(axis.receptiveField, Double(cellCount) * axis.stride)
-      return axis
-    }
-
-    return MapGeometry(rows: limited(rows), columns: limited(columns))
-  }
-
   /// Returns the geometry of a layer's output.
   /// - Parameters:
   ///   - inputs: the inputs that depend on the image, without a geometry if their positions are not cells.

@@ -5,7 +5,6 @@ import Kernels
 extension Network {
   /// The first layer of the head: the classifier, and the layers before it whose outputs have a single position.
   var headStartIndex: Int {
-    if let index = settings.headStartIndex { return index }
     let first = (layers.lastIndex { $0.shape.rank > 1 } ?? -1) + 1
     return min(first, classifiersAndFollowing.classifiers.first ?? first)
   }
@@ -56,9 +55,7 @@ extension Network {
     let first = layers[headStartIndex...].firstIndex {
       !$0.localParameterDeclarations.isEmpty || $0.operation is Dropout
     }
-    // A head on a feature map starts from the features that are stored for heatmaps anyway.
-    let limit = settings.headStartIndex == nil ? Int.max : settings.maxFeatureLayerIndex
-    return lastLayerWithSoleOutput(upTo: min((first ?? layers.count) - 1, limit))
+    return lastLayerWithSoleOutput(upTo: (first ?? layers.count) - 1)
   }
 
   /// The shape of the head's input for one image.

@@ -31,6 +31,6 @@ extension Network {
   /// A text that networks with equal layers and weights have in common if and only if they compute the same.
   package var identity: String {
     let normalization = inputNormalization.map { "\($0.mean) \($0.standardDeviation)" } ?? ""
-    return "\(name) \(normalization) \(settings.bfloat16LayerCount)" + (attentionWindow.map { " \($0)" } ?? "")
+    return "\(name) \(normalization) \(settings.bfloat16LayerCount)"
   }
 }

@@ -21,7 +21,6 @@ extension Network {
     let hasValidNormalization = inputNormalization?.isValid(channels: imageChannels) ?? true
     return [
       firstTrainedLayerIndex.flatMap { indices.error(for: $0, of: "firstTrainedLayerIndex") },
-      settings.headStartIndex.flatMap { indices.error(for: $0, of: "headStartIndex") },
       (Self.imagesIndex...Int.max).error(for: settings.maxFeatureLayerIndex, of: "maxFeatureLayerIndex"),
       (0...layers.count).error(for: bfloat16LayerCount, of: "bfloat16LayerCount"),
       hasValidNormalization ? nil : "inputNormalization: expected a mean and a standard deviation per channel",

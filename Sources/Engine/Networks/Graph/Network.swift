@@ -28,9 +28,6 @@ package struct Network: Sendable {
     /// Lets a network that was derived from another one share its stored features.
     var maxFeatureLayerIndex = Int.max
 
-    /// The first layer of a head that begins with a feature map; `nil` for a head whose input has a single position.
-    var headStartIndex: Int?
-
     var bfloat16LayerCount = 0
   }
 
@@ -67,9 +64,6 @@ package struct Network: Sendable {
 
     return 2 * cost(products) > cost(layers)
   }
-
-  /// The side of the windows to which attention is confined, in patches; `nil` if there is no `WindowMask`.
-  package private(set) var attentionWindow: Int?
 
   /// The indices of the layers that use each layer's output, ascending.
   private(set) var consumers: [[Int]] = []
@@ -132,8 +126,7 @@ package struct Network: Sendable {
         let geometries = variableInputs.map {
           $0 < 0 ? (imageGeometry, inputShape) : (layers[$0].geometry, layers[$0].shape)
         }
-        let geometry = MapGeometry.output(of: operation, grid: grid, inputs: geometries, image: imageGeometry)
-        return attentionWindow.map(geometry.limitingReceptiveField) ?? geometry
+        return MapGeometry.output(of: operation, grid: grid, inputs: geometries, image: imageGeometry)
       }
       guard geometry?.hasValidStrides ?? true else { throw NetworkError("the product of all strides is out of range") }
       layers.append(
@@ -144,7 +137,6 @@ package struct Network: Sendable {
     } catch let error as NetworkError {
       throw NetworkError("layer `\(name)` (\(operation.summary)) after \(sourceNames): \(error)")
     }
-    if let mask = operation as? WindowMask { attentionWindow = mask.window }
     for input in inputs where input >= 0 {
       consumers[input].append(layers.count - 1)
     }
@@ -220,7 +212,6 @@ extension Network {
     var network = Network(name: name, inputShape: inputShape)
     network.layers = Array(layers[...index])
     network.consumers = consumers[...index].map { $0.filter { $0 <= index } }
-    network.attentionWindow = attentionWindow
     return network
   }
 }

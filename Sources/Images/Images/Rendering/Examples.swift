@@ -40,9 +40,6 @@ package struct ExampleMap: Sendable, Equatable {
   /// The attribution map upsampled to height x width, with negative values set to 0.
   package var map: [Float]
 
-  /// The evidence of an additive head, from -1 to 1, which pictures show instead of `map`; `nil` for other heads.
-  package var evidence: [Float]?
-
   /// The rank of the heatmap among the model's heatmaps; `nil` for the example of a class, which is the same image for
   /// all arms.
   package var rank: Rank?
@@ -98,8 +95,4 @@ extension ExampleMap {
     }
     return total > 0 ? inside / total : nil
   }
-}
-
-extension ExampleMap {
-  package var overlay: Overlay { evidence.map(Overlay.evidence) ?? .heatmap(map) }
 }

@@ -7,22 +7,22 @@ package enum ImageRenderer {
       PNGWriter.encode(pixels, width: format.width, height: format.height, as: format.channels == 1 ? .gray : .rgb))
   }
 
-  package static func overlayDataURI(_ overlay: Overlay, on pixels: [UInt8], _ format: ImageFormat) throws -> String {
-    try dataURI(png(of: overlay, on: pixels, format))
+  package static func overlayDataURI(_ heatmap: [Float], on pixels: [UInt8], _ format: ImageFormat) throws -> String {
+    try dataURI(png(of: heatmap, on: pixels, format))
   }
 
-  /// Returns an image with an overlay as a PNG file.
+  /// Returns an image with a heatmap, which is normalized by its maximum, as a PNG file.
   /// - Parameters:
   ///   - scale: the side of the square that each pixel becomes.
   ///   - outline: the indices of pixels that become white.
   package static func png(
-    of overlay: Overlay, on pixels: [UInt8], _ format: ImageFormat, scale: Int = 1, outline: [Int] = []
+    of heatmap: [Float], on pixels: [UInt8], _ format: ImageFormat, scale: Int = 1, outline: [Int] = []
   ) throws -> Data {
-    guard overlay.values.count == format.pixelsPerImage else {
+    guard heatmap.count == format.pixelsPerImage else {
       throw ImageFileError(
-        file: "png", reason: "expected an overlay of \(format.pixelsPerImage) values, found \(overlay.values.count)")
+        file: "png", reason: "expected a heatmap of \(format.pixelsPerImage) values, found \(heatmap.count)")
     }
-    var colors = blended(overlay, on: pixels, channels: format.channels)
+    var colors = blended(heatmap, on: pixels, channels: format.channels)
     for index in outline {
       colors[index] = RGB(255, 255, 255)
     }
@@ -42,14 +42,17 @@ package enum ImageRenderer {
     return try PNGWriter.encode(samples, width: width, height: height, as: .rgb)
   }
 
-  /// Returns the color of each pixel with the overlay blended in.
-  private static func blended(_ overlay: Overlay, on pixels: [UInt8], channels: Int) -> [RGB] {
-    overlay.colors.enumerated().map { index, overlaid in
+  /// Returns the color of each pixel with the heatmap blended in, which leaves the image visible.
+  private static func blended(_ heatmap: [Float], on pixels: [UInt8], channels: Int) -> [RGB] {
+    let maximum = heatmap.lazy.filter(\.isFinite).max() ?? 0
+    return heatmap.enumerated().map { index, value in
+      let heat = maximum > 0 && value.isFinite ? max(value / maximum, 0) : 0
+
       func level(_ level: UInt8, channel: Int) -> UInt8 {
-        ColorMap.blend(pixels[index * channels + min(channel, channels - 1)], level, overlaid.opacity)
+        ColorMap.blend(pixels[index * channels + min(channel, channels - 1)], level, min(heat * 1.6, 0.85))
       }
 
-      let color = overlaid.color
+      let color = ColorMap.color(heat)
       return RGB(level(color.red, channel: 0), level(color.green, channel: 1), level(color.blue, channel: 2))
     }
   }

@@ -51,7 +51,7 @@ extension ExperimentAnalysis {
       let trialID = examples.first { $0.arm == arm }?.trialID
       let items = try examples.filter { $0.trialID == trialID }.map(\.example).map { example in
         try PictureGrid.Item(
-          example.pixels, format, mask: example.mask, map: .heatmap(example.heatmap), label: "image \(example.image)",
+          example.pixels, format, mask: example.mask, map: example.heatmap, label: "image \(example.image)",
           description: "the predicted region of image \(example.image)")
       }
       return PictureGrid(title: arm, format: format, items: items, pictureWidth: 168).panel

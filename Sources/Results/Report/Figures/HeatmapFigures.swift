@@ -63,7 +63,7 @@ struct HeatmapFigures {
       let items = try zip(maps, regions).map { example, region in
         try PictureGrid.Item(
           example.pixels, format, mask: RegionMap.likeliestRegion(in: region.heatmap).map { $0 ? 255 : 0 },
-          map: isRegion ? nil : example.overlay, label: isRegion ? className(of: example) : "",
+          map: isRegion ? nil : example.map, label: isRegion ? className(of: example) : "",
           description: "\(title), test image \(example.image), \(className(of: example))")
       }
       let width = Self.pictureWidth(panelCount: shown.count + 1)
@@ -76,7 +76,7 @@ struct HeatmapFigures {
         nobody drew the white outlines. They come from the attention of the network, and the training images have got \
         theirs in the same way. If they miss what decides the class, correct them with a few clicks: heatsweep masks \
         FOLDER --web 8080. Beside them are the HiResCAM heatmaps of one model per arm for the first test images; \
-        yellow is highest.\(Self.evidenceNote(examples))
+        yellow is highest.\(Self.poolingNote(shown.map(\.arm)))
         """,
       panels: try [panel("Regions", first, isRegion: true)] + shown.map { try panel($0.name, $1, isRegion: false) },
       data: Self.data(shown.flatMap(\.maps)))
@@ -126,7 +126,7 @@ struct HeatmapFigures {
       caption: """
         HiResCAM heatmaps for the predicted class, \(models); yellow is highest. All arms show the same images, \
         whatever the results: the first test images of \(classes)\(source.hasMasks ? " that have a mask" : "").\
-        \(Self.evidenceNote(examples))\(masks)
+        \(Self.poolingNote(shown.map(\.arm)))\(masks)
         """,
       panels: [panel("Image", images)] + heatmaps, data: Self.data(shown.flatMap(\.maps)))
   }
@@ -135,7 +135,7 @@ struct HeatmapFigures {
     guard let first = errorExamples.first else { return nil }
     let items = try errorExamples.map { example in
       try PictureGrid.Item(
-        example.pixels, example.format, map: example.overlay,
+        example.pixels, example.format, map: example.map,
         label: "\(className(of: example)), not \(example.error ?? "")",
         description: "\(className(of: example)), predicted: \(example.error ?? "")")
     }
@@ -144,7 +144,7 @@ struct HeatmapFigures {
       caption: """
         test images that are classified wrongly with the highest probability, with their class, and the predicted \
         class and its probability. Look for wrong labels among them. Yellow: the parts of the image that the \
-        prediction depends on most.\(Self.evidenceNote(errorExamples))
+        prediction depends on most.
         """,
       panels: [PictureGrid(title: "", format: first.format, items: items, columns: 4, pictureWidth: 170).panel],
       data: DataTable(
@@ -213,12 +213,10 @@ struct HeatmapFigures {
     }
   }
 
-  private static func evidenceNote(_ examples: [ExampleMap]) -> String {
-    guard examples.contains(where: { $0.evidence != nil }) else { return "" }
-    return """
-       An additive head shows its evidence instead, which sums to its decision: orange for the predicted class and \
-      blue against it, on one scale for all images.
-      """
+  /// Returns a sentence after a space about the arms whose heatmaps no loss has moved; empty if there are none.
+  private static func poolingNote(_ arms: [ArmAnalysis]) -> String {
+    let names = arms.filter(\.settings.classifiesRegions).map(\.quotedName).enumeration
+    return names.map { " Models of \($0) classify only the predicted region, which by itself keeps their maps in it." } ?? ""
   }
 
   /// A heatmap over its image, labeled with the fraction inside the mask if there are masks.
@@ -236,7 +234,7 @@ struct HeatmapFigures {
       label = " empty"
     }
     return try PictureGrid.Item(
-      example.pixels, example.format, mask: example.mask, map: example.overlay,
+      example.pixels, example.format, mask: example.mask, map: example.map,
       label: "\(className(of: example))\(label)",
       description: "\(example.trialID), \(className(of: example)): \(description)")
   }

@@ -110,7 +110,6 @@ extension TrialRecord {
         mask: example.mask, map: example.heatmap, rank: ExampleMap.Rank(rawValue: example.role.rawValue))
       map.image = example.image
       map.hasMask = example.hasMask
-      map.evidence = example.evidence
       if example.role == .error {
         let probabilities = result.logits?.probabilities(of: example.image) ?? []
         let probability = probabilities.dropFirst(result.predictions[example.image]).first.map { Double($0) }
@@ -163,7 +162,7 @@ extension ImageRenderer {
         if !neighbors.allSatisfy(isInsideMask) { outline.append(row * format.width + column) }
       }
     }
-    return try png(of: example.overlay, on: example.pixels, format, outline: outline)
+    return try png(of: example.map, on: example.pixels, format, outline: outline)
   }
 }
 

@@ -15,7 +15,7 @@ struct PictureGrid {
     ///   - mask: outlined in white.
     ///   - map: heatmap that is drawn over the image.
     init(
-      _ pixels: [UInt8], _ format: ImageFormat, mask: [UInt8]? = nil, map: Overlay? = nil, label: String,
+      _ pixels: [UInt8], _ format: ImageFormat, mask: [UInt8]? = nil, map: [Float]? = nil, label: String,
       description: String
     ) throws {
       if let map {

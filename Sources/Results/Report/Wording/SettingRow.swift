@@ -23,7 +23,7 @@ struct SettingRow: Sendable {
 
   private init(_ setting: ArmSetting) {
     title = setting.title
-    describesModel = ["model", "attention_window", "weights", "preprocessing", "augmentation"].contains(setting.name)
+    describesModel = ["model", "weights", "preprocessing", "augmentation"].contains(setting.name)
     text = { $0.text(of: setting) }
     areEqual = { $0.hasSame(setting, as: $1) }
   }

@@ -35,7 +35,6 @@ package struct Arm: Codable, Sendable, Equatable {
   package var inputNormalization: InputNormalization?
 
   package var trainableLayers: TrainableLayers
-  package var head = HeadKind.linear
   package var lastLayerInit = LastLayerInit.nearZero
   package var batchNorm = BatchNormMode.batch
 
@@ -116,6 +115,9 @@ extension Arm {
   package var isRecommended: Bool {
     !adjustsForGroups && (recommendation != nil || mitigations.map(\.type) == [.regionEnsemble])
   }
+
+  /// Whether the models pool or crop the region that they predict, so that their heatmaps lie in it without any loss.
+  package var classifiesRegions: Bool { mitigations.contains(where: \.type.predictsRegions) }
 
   /// Whether a mitigation uses the groups of the images.
   package var adjustsForGroups: Bool { mitigationsWithoutAdjustment.count < mitigations.count }

@@ -1,14 +1,5 @@
 // The settings of arms whose value is one of a few names.
 
-/// The layers that turn features into logits.
-package enum HeadKind: String, Codable, Sendable, CaseIterable {
-  /// The network's own: usually a dense layer on pooled features.
-  case linear
-
-  /// A head whose logits are the mean of its cells' logits; see `Network.withAdditiveHead(standardizes:)`.
-  case additive
-}
-
 /// The classification term of a loss.
 package enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
   case crossEntropy = "cross_entropy"

@@ -11,20 +11,12 @@ extension ArmSetting {
 
   private static let modelSettings: [ArmSetting] = [
     ArmSetting(
-      "model", \.model.withoutAttentionWindow,
+      "model", \.model,
       """
       A [network](networks.md): `compact` (default), `resnet18` and others by name, `{onnx: network.onnx}`, or \
       `{layers: [...]}`.
       """,
       columns: [.text("model") { $0.model.name }], checkedBy: { try ModelSetting($0) }),
-    ArmSetting(
-      "attention_window", \.model.attentionWindow,
-      """
-      For `dinov2_small`, the side in patches of the [windows](heatmap-losses.md#attention-windows) to which attention \
-      is confined, such as `4`, so that a cell sees 56 x 56 pixels; `none` by default.
-      """,
-      columns: [.text("attention_window") { $0.model.attentionWindow.map { "\($0)" } ?? "none" }],
-      checkedBy: { try $0.attentionWindow() }),
     ArmSetting(
       "target_layers", \.targetLayers,
       """
@@ -76,8 +68,8 @@ extension ArmSetting {
       "class_weights", \.classWeights,
       """
       The weights of the classes in the classification loss: `none`, `balanced` (inversely proportional to the number \
-      of training images), or a number per class, such as `[1, 3]`. The default is `balanced` with `lbfgs` and with an \
-      additive head, and otherwise `none`. As in PyTorch, the loss is the weighted mean over each batch. Validation \
+      of training images), or a number per class, such as `[1, 3]`. The default is `balanced` with `lbfgs`, and \
+      otherwise `none`. As in PyTorch, the loss is the weighted mean over each batch. Validation \
       and test losses are not weighted.
       """,
       columns: [.list("class_weights") { $0.classWeights.fieldValues }], parsedBy: { try ClassWeights($0) }),
@@ -104,13 +96,6 @@ extension ArmSetting {
       later ones. Other layers are frozen.
       """,
       columns: [.text("trainable_layers") { $0.trainableLayers.rawValue }], parsedBy: { try TrainableLayers($0) }),
-    .choice(
-      "head", \.head,
-      """
-      `linear`, the network's own, or [`additive`](heatmap-losses.md#the-additive-head), whose logits are the mean of \
-      those of its cells, and whose map is the target layer. That is the default for a loss on heatmaps with a frozen \
-      network, unless `target_layers` is set.
-      """),
     .choice(
       "last_layer_init", \.lastLayerInit,
       """
@@ -144,8 +129,7 @@ extension ArmSetting {
       """
       A number, or a search: `{sampler: random, low: 1e-4, high: 1e-2}` (log-uniform), `sobol` (evenly spaced) or \
       `bayesian` (learns from finished trials) with the same fields, or `{sampler: grid, values: [...]}`. The default \
-      is 1e-3 for random weights, 3e-4 for fine-tuning, and 2e-2 for the head of a pretrained network, or 3e-3 if it \
-      is additive.
+      is 1e-3 for random weights, 3e-4 for fine-tuning, and 2e-2 for the head of a pretrained network.
       """,
       columns: [.number("learning_rate") { $0.learningRate.constantValue }], parsedBy: { try LearningRateSampler($0) }
     ).requiringSteps(),

@@ -7,9 +7,6 @@ import Networks
 package enum ModelKind: Codable, Sendable, Equatable {
   case named(String)
 
-  /// An architecture whose attention is confined to windows of this side, in patches.
-  case windowed(String, window: Int)
-
   /// A network from an ONNX file, or from a list of layers in the study file.
   case described(Network.Description)
 
@@ -26,34 +23,18 @@ package enum ModelKind: Codable, Sendable, Equatable {
 
   package var name: String {
     switch self {
-    case .named(let name), .windowed(let name, _): name
+    case .named(let name): name
     case .described(let description): description.name
     case .file(let path): URL(filePath: path).deletingPathExtension().lastPathComponent
     }
   }
 
-  /// The name, with what distinguishes this variant.
-  package var label: String { name + windowText }
-
-  package var title: String { architecture.map { $0.summary + windowText } ?? "the network \(name)" }
-
-  var attentionWindow: Int? {
-    guard case .windowed(_, let window) = self else { return nil }
-    return window
-  }
-
-  /// The same model with attention over the whole image.
-  var withoutAttentionWindow: ModelKind {
-    guard case .windowed(let name, _) = self else { return self }
-    return .named(name)
-  }
-
-  private var windowText: String { attentionWindow.map { " with windows of \($0) x \($0) patches" } ?? "" }
+  package var title: String { architecture?.summary ?? "the network \(name)" }
 
   /// Whether this is the name of an architecture that the program does not have.
   package var isUnknown: Bool {
     switch self {
-    case .named, .windowed: architecture == nil
+    case .named: architecture == nil
     case .described, .file: false
     }
   }
@@ -62,15 +43,8 @@ package enum ModelKind: Codable, Sendable, Equatable {
   var architecture: Architecture? {
     switch self {
     case .named(let name): Architecture(named: name)
-    case .windowed(let name, let window):
-      (1...64).contains(window) ? Architecture(named: name)?.withAttentionWindow(window) : nil
     case .described, .file: nil
     }
-  }
-
-  /// Returns the same model with attention that is confined to windows; `nil` if it has no such variant.
-  func withAttentionWindow(_ side: Int) -> ModelKind? {
-    architecture?.withAttentionWindow(side).map { .windowed($0.name, window: side) }
   }
 
   /// The network for images of a format, with one logit per class.
@@ -80,7 +54,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
     let classCount = format.classes.count
     var network: Network
     switch self {
-    case .named, .windowed:
+    case .named:
       guard let architecture else { throw NetworkError("unknown model \(name)") }
       network = try architecture.network(
         imageHeight: format.height, imageWidth: format.width, imageChannels: format.channels, classCount: classCount)

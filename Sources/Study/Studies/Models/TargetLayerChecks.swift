@@ -12,11 +12,6 @@ extension MitigationSettings {
     }
   }
 
-  /// Whether the mitigation has a head of its own, or trains one.
-  var replacesHead: Bool {
-    (type.predictsRegions && !type.addsStep) || !type.branches.isEmpty || implementation.requirement == .counterexamples
-  }
-
   /// The layers whose maps the loss is computed from; empty if it uses no class activation map.
   func mapLayers(in network: Network) -> [String] {
     guard type.usesActivationMaps else { return [] }
@@ -75,25 +70,9 @@ extension Arm {
     return errors.compactMap(\.self).first.map { "with the head that pools by regions, \($0)" }
   }
 
-  /// Returns why an additive head does not fit the other settings, and how to fix it; `nil` if it does, or without one.
-  func additiveHeadError(in backbone: Network) -> String? {
-    guard head == .additive else { return nil }
-    if let other = mitigations.first(where: \.replacesHead) {
-      return "`\(other.type.name)` has a head of its own; set `head: linear` for this arm"
-    }
-    do {
-      let network = try backbone.withAdditiveHead(standardizes: false)
-      let names = mitigations.lazy.compactMap { network.layerNameError(in: $0.targetLayers)?.description }
-      return layerError(in: network) ?? names.first
-    } catch {
-      return "\(error); set `head: linear`"
-    }
-  }
-
   /// Returns why a mitigation cannot change the weights of a network, and how to fix it; `nil` if all can.
   func ineffectiveMitigationError(in network: Network) -> String? {
-    let network = withHead(network)
-    return mitigations.lazy.compactMap { error(ofIneffective: $0, in: network) }.first
+    mitigations.lazy.compactMap { error(ofIneffective: $0, in: network) }.first
   }
 
   private func error(ofIneffective mitigation: MitigationSettings, in network: Network) -> String? {
@@ -126,7 +105,7 @@ extension Experiment {
   package var targetLayerDescriptions: [String] {
     let hasSeveralModels = arms.contains { $0.model != arms[0].model }
     return arms.flatMap { arm in
-      layerDescriptions(of: arm).map { hasSeveralModels ? "\(arm.model.label): \($0)" : $0 }
+      layerDescriptions(of: arm).map { hasSeveralModels ? "\(arm.model.name): \($0)" : $0 }
     }.uniqued()
   }
 
@@ -157,15 +136,12 @@ extension Experiment {
   /// Returns a warning if each cell of an arm's heatmaps can see the whole image, and therefore any shortcut. A model
   /// can then satisfy the loss by reading the shortcut in the cells inside the mask.
   package func receptiveFieldWarning(for arm: Arm) -> String? {
-    // Attention windows are no remedy if the regions come from the attention.
-    guard !learnsRegionsFromAttention(arm), let network = try? arm.backbone(for: source.format) else { return nil }
+    guard let network = try? arm.backbone(for: source.format) else { return nil }
     let layers = arm.mitigations.flatMap { $0.mapLayers(in: network) }
     guard let layer = layers.first,
       layers.allSatisfy({ network.mapGeometry(ofLayer: $0)?.receptiveFieldCoversImage == true })
     else { return nil }
-    let remedy =
-      arm.model.withAttentionWindow(4) == nil
-      ? "`target_layers` to an earlier layer that is trained" : "`attention_window: 4`"
+    let remedy = arm.headPlan == nil ? "`target_layers` to an earlier layer that is trained" : "`mitigation: cam_variance`"
     return """
       arm \(arm.name): the cells of layer `\(layer)` can see the whole image, so that a heatmap loss may only move the \
       map while a shortcut still decides. Set \(remedy), or compare the arm with `mitigation: recommended`

@@ -42,10 +42,6 @@ package struct TrialExamples: Sendable, Equatable {
 
     /// The heatmap, height x width, from 0 to 1.
     package let heatmap: [Float]
-
-    /// The evidence of an additive head, height x width, from -1 (against the predicted class) to 1 (for it); `nil` for
-    /// other heads.
-    package var evidence: [Float]?
   }
 
   package private(set) var examples: [Example]
@@ -87,14 +83,6 @@ package struct TrialExamples: Sendable, Equatable {
     }
   }
 
-  /// - Parameter evidence: returns the evidence for each of the given test images, or `nil` if the model has no
-  ///   additive head.
-  package mutating func addEvidence(_ evidence: ([Int]) throws -> [[Float]]?) rethrows {
-    for (index, map) in (try evidence(examples.map(\.image)) ?? []).enumerated() {
-      examples[index].evidence = map
-    }
-  }
-
   package mutating func append(_ other: TrialExamples) {
     examples += other.examples
   }
@@ -129,14 +117,11 @@ extension TrialExamples {
 
     /// The square roots, since the many small values of a heatmap count in its sum.
     let heatmap: CompressedBytes
-
-    /// The evidence as bytes, in which 127 stands for 0.
-    let evidence: CompressedBytes?
   }
 
   /// The size in bytes that a file cannot exceed. Compression may add a little, and Base64 adds a third.
   package static func maxFileSize(for format: ImageFormat) -> Int {
-    maxCount * ((format.valuesPerImage + 3 * format.pixelsPerImage) * 3 / 2 + 500)
+    maxCount * ((format.valuesPerImage + 2 * format.pixelsPerImage) * 3 / 2 + 500)
   }
 
   /// Reads the examples of a trial, which may come from another machine.
@@ -163,8 +148,7 @@ extension TrialExamples {
       else { throw damaged }
       return Example(
         role: example.role, image: example.image, pixels: pixels, mask: mask, hasMask: example.hasMask,
-        heatmap: roots.squaredFractions,
-        evidence: example.evidence?.bytes(count: format.pixelsPerImage)?.map { min(Float($0) / 127 - 1, 1) })
+        heatmap: roots.squaredFractions)
     }
   }
 
@@ -178,10 +162,7 @@ extension TrialExamples {
       Stored(
         role: example.role, image: example.image, pixels: CompressedBytes(example.pixels, channels: format.channels),
         mask: CompressedBytes(example.mask), hasMask: example.hasMask,
-        heatmap: CompressedBytes(example.heatmap.squareRootBytes),
-        evidence: example.evidence.map { map in
-          CompressedBytes(map.map { abs($0) <= 1 ? UInt8((127 * ($0 + 1)).rounded()) : 127 })
-        })
+        heatmap: CompressedBytes(example.heatmap.squareRootBytes))
     }
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]

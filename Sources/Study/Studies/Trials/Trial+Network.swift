@@ -78,12 +78,6 @@ extension Arm {
 
   /// Returns a network with the head that the mitigations need.
   func network(from backbone: Network, for format: ImageFormat) -> Network {
-    mitigations.reduce(withHead(backbone)) { $1.implementation.replacingHead(of: $0, for: format) }
-  }
-
-  /// Returns a network with `head`, or unchanged if there is an `additiveHeadError(in:)`.
-  func withHead(_ backbone: Network) -> Network {
-    guard head == .additive else { return backbone }
-    return (try? backbone.withAdditiveHead(standardizes: trainableLayers == .head)) ?? backbone
+    mitigations.reduce(backbone) { $1.implementation.replacingHead(of: $0, for: format) }
   }
 }

@@ -64,7 +64,7 @@ extension Trial {
       if let normalization = arm.inputNormalization, !normalization.isValid(channels: network.imageChannels) {
         return "preprocessing: expected a mean and a standard deviation per channel"
       }
-      if let error = arm.layerError(in: network) ?? arm.additiveHeadError(in: network) { return error }
+      if let error = arm.layerError(in: network) { return error }
       for mitigation in arm.mitigations {
         if let error = network.layerNameError(in: mitigation.targetLayers) { return "target_layers: \(error)" }
         if let error = mitigation.unsupportedLayerError(in: network) { return "mitigation: \(error)" }

@@ -28,12 +28,8 @@ extension Pipeline {
   /// Returns the first network, followed by the layers in which the others differ from it, and by sums of the logits.
   private static func sum(of members: [FittedNetwork]) throws -> (network: Network, parameters: Parameters) {
     let first = members[0]
-    // Additive heads are summed cell by cell, so that the combined network's map is the map of their mean.
-    let cellIndex =
-      members.allSatisfy { $0.network.cellLayerIndex == first.network.cellLayerIndex }
-      ? first.network.cellLayerIndex : nil
-    var network = cellIndex.map(first.network.prefix) ?? first.network
-    // Without additive heads, the heatmaps come from the first network, whatever layers follow.
+    var network = first.network
+    // The heatmaps come from the first network, whatever layers follow.
     network.attributionLayers = first.network.attributionLayers
     var weights = first.namedWeights
     var sum = network.layers.count - 1
@@ -41,7 +37,7 @@ extension Pipeline {
       let prefix = "model\(number + 1)."
       let parameters = member.parameters
       var indices: [Int] = []
-      for (index, layer) in member.network.layers.enumerated() where index <= cellIndex ?? .max {
+      for (index, layer) in member.network.layers.enumerated() {
         guard !member.sharesOutput(of: index, with: first) else {
           indices.append(index)
           continue
@@ -50,13 +46,7 @@ extension Pipeline {
         indices.append(try network.add(prefix + layer.name, layer.operation, inputs))
         weights += layer.parameterDeclarations.map { (prefix + $0.name, parameters[$0.name]) }
       }
-      let name = cellIndex == nil ? prefix + "sum" : "\(Network.cellLayer).sum\(number + 1)"
-      sum = try network.add(name, Arithmetic.add, [sum, indices[indices.count - 1]])
-    }
-    if cellIndex != nil, let bias = first.network.layers.last?.parameterDeclarations.first?.name {
-      try network.addMeanOfCells()
-      weights.removeAll { $0.name == bias }
-      weights.append((bias, members.dropFirst().reduce(first.parameters[bias]) { $0 + $1.parameters[bias] }))
+      sum = try network.add(prefix + "sum", Arithmetic.add, [sum, indices[indices.count - 1]])
     }
     return (network, Parameters(weights))
   }
@@ -73,7 +63,7 @@ extension FittedNetwork {
     var network = network
     var weights = namedWeights
     let classCount = network.classCount
-    if (network.layers.last?.operation as? Dense)?.hasBias != true, network.cellLayerIndex == nil {
+    if (network.layers.last?.operation as? Dense)?.hasBias != true {
       try network.add("calibration", Dense(classCount))
       let identity = (0..<classCount * classCount).map { Float($0.isMultiple(of: classCount + 1) ? 1 : 0) }
       weights.append(("calibration/kernel", Tensor([classCount, classCount], identity)))

@@ -103,12 +103,6 @@ package struct Tester {
       let request = HeatmapRequest(.hirescam, classes: indices.map { result.predictions[$0] })
       return try model.heatmaps([request], for: input.batch(indices))[0].map { $0?.pixels }
     }
-    try examples.addEvidence { indices in
-      guard model.hasAdditiveHead else { return nil }
-      let batch = input.batch(indices)
-      let contrasts = try model.decisions(for: batch).map { Evidence.Contrast($0.classIndex, in: $0) }
-      return try model.evidence(for: contrasts, in: batch)?.map(\.pixels)
-    }
     let regions = try TrialExamples(regionsIn: input.images) { indices in
       let batch = input.batch(indices)
       return try model.regions(in: batch) ?? locator?.maps(in: batch)

@@ -36,9 +36,8 @@ extension Arm {
   init(_ armFields: ArmFields, model: ArmModel, in experiment: Experiment) throws {
     let fields = armFields.fields
     try self.init(name: armFields.name, trainedInStepsBy: fields, model: model, in: experiment)
-    if let network = model.network {
-      if let error = additiveHeadError(in: network) { throw fields.mapping.error("head: \(error)") }
-      if try solvesForHead(fields, in: experiment, backbone: network) { self = try solved(fields, model: model) }
+    if let network = model.network, try solvesForHead(fields, in: experiment, backbone: network) {
+      self = try solved(fields, model: model)
     }
     sweep = armFields.sweep
     try armFields.readRanges(into: &self)
@@ -47,7 +46,7 @@ extension Arm {
 
   /// Creates the arm as it is trained by gradient descent.
   private init(name: String, trainedInStepsBy fields: StudyFields, model: ArmModel, in experiment: Experiment) throws {
-    // The defaults of the other settings depend on the trained layers, the mitigations and the head.
+    // The defaults of the other settings depend on the trained layers and the mitigations.
     let isPretrained = model.weights != nil
     let layers = try fields["trainable_layers"].map { try TrainableLayers($0) } ?? .all
     let trainsPretrainedHead = isPretrained && layers == .head
@@ -55,11 +54,8 @@ extension Arm {
     let recommended = experiment.source.recommendedMitigation(
       for: isPretrained ? model.network : nil, isBackboneFrozen: trainsPretrainedHead)
     let mitigations = choices.map { $0.settings(recommending: recommended) }
-    let canBeAdditive = trainsPretrainedHead && model.targetLayers.isEmpty && fields["optimizer"]?.node.text != "lbfgs"
-    let defaultHead: HeadKind = canBeAdditive && mitigations.suitAdditiveHead ? .additive : .linear
-    let head = try fields["head"]?.choice(HeadKind.self) ?? defaultHead
     let defaults = TrainingDefaults(
-      isPretrained: isPretrained, trainableLayers: layers, head: head, imageCount: experiment.images.training)
+      isPretrained: isPretrained, trainableLayers: layers, imageCount: experiment.images.training)
 
     // A learning rate in the file is meant for Adam at a constant rate, unless the file says otherwise.
     let hasDefaultRate = fields["learning_rate"] == nil
@@ -67,21 +63,14 @@ extension Arm {
       name: name, mitigations: mitigations, optimizer: hasDefaultRate ? .adamw : .adam,
       learningRate: .grid([defaults.learningRate]), learningRateSchedule: hasDefaultRate ? .standard : .constant,
       epochs: defaults.epochs, batchSize: defaults.batchSize)
-    self.head = head
     if headPenalty != nil { optimizer = .lbfgs }
     if choices.contains(.recommended) { recommendation = recommended }
     if mitigations.contains(where: \.type.needsUniformLastLayer) { lastLayerInit = .uniform }
     try read(ArmSetting.all, from: fields, model: model)
 
-    // These defaults depend on settings that have just been read.
+    // This default depends on settings that have just been read.
     if fields["weight_decay"] == nil {
       weightDecay = hasDefaultRate && optimizer == .adamw ? defaults.weightDecay : optimizer.defaultWeightDecay
-    }
-    guard head == .additive else { return }
-    if fields["class_weights"] == nil, batchSize > 1 { classWeights = .balanced }
-    for (index, choice) in choices.enumerated() where mitigations[index].type.usesActivationMaps {
-      // Otherwise, the loss silences some heads before they have learned the classes.
-      if !choice.statesStartEpoch { self.mitigations[index].startEpoch = (epochs + 3) / 6 }
     }
   }
 
@@ -190,13 +179,5 @@ extension ImageSource {
   fileprivate func recommendedMitigation(for pretrained: Network?, isBackboneFrozen: Bool) -> MitigationKind {
     let marksObjects = mayHaveMasks ? !format.masksMarkIrrelevantRegion : pretrained?.attendsToLocatorCells == true
     return .recommended(masksMarkObjects: marksObjects, isBackboneFrozen: isBackboneFrozen)
-  }
-}
-
-extension [MitigationSettings] {
-  /// Whether there is a loss on the default heatmaps, and no mitigation with a head of its own.
-  fileprivate var suitAdditiveHead: Bool {
-    let losses = filter(\.type.usesActivationMaps)
-    return !losses.isEmpty && losses.allSatisfy(\.targetLayers.isEmpty) && !contains(where: \.replacesHead)
   }
 }

@@ -5,7 +5,7 @@ import Networks
 /// The settings of an arm that define its network and initial weights, resolved against the images and the files that
 /// they name. Arms with the same fields share one, since reading a model or its weights may take seconds.
 struct ArmModel {
-  static let fieldNames = ["model", "attention_window", "target_layers", "weights", "preprocessing"]
+  static let fieldNames = ["model", "target_layers", "weights", "preprocessing"]
 
   private(set) var kind = ModelKind.compact
   let targetLayers: [String]
@@ -32,12 +32,6 @@ struct ArmModel {
     let format = experiment.source.format
     do {
       if let field { (kind, weights) = try ModelSetting(field).model(for: format, directory: directory) }
-      if let field = fields["attention_window"], let side = try field.attentionWindow() {
-        guard let windowed = kind.withAttentionWindow(side) else {
-          throw field.error("applies to `model: dinov2_small`, found \(kind.name); remove it")
-        }
-        kind = windowed
-      }
       if case .file = kind { return }
       guard !format.classes.isEmpty else { return }
       network = try kind.network(for: format, layers: targetLayers)
@@ -70,11 +64,6 @@ struct ArmModel {
 }
 
 extension StudyField {
-  /// Reads the field `attention_window`; `nil` for `none`.
-  func attentionWindow() throws -> Int? {
-    try node.text == "none" ? nil : integer(in: 1...64)
-  }
-
   /// Reads the name of a layer, or a list of names.
   func layerNames() throws -> [String] {
     try itemOrItems(expected: "layer names").map { try $0.name() }

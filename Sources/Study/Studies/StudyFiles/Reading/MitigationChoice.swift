@@ -6,7 +6,7 @@ enum MitigationChoice: Equatable {
   /// The mitigation that suits the masks and the network, which are not known when the field is read.
   case recommended
 
-  case stated(MitigationSettings, statesStartEpoch: Bool)
+  case stated(MitigationSettings)
 
   /// Reads the field `mitigation`: one mitigation, a list, or `none`, which overrides an outer setting.
   static func list(_ field: StudyField) throws -> [MitigationChoice] {
@@ -30,16 +30,15 @@ enum MitigationChoice: Equatable {
   }
 
   private init(_ field: StudyField) throws {
-    if let entries = field.node.fields {
-      let statesStartEpoch = entries.contains { $0.name.text == "start_epoch" }
-      self = .stated(try MitigationSettings(field), statesStartEpoch: statesStartEpoch)
+    if field.node.fields != nil {
+      self = .stated(try MitigationSettings(field))
       return
     }
     let text = field.node.text ?? ""
     if text == "recommended" {
       self = .recommended
     } else if let type = MitigationKind(rawValue: text) {
-      self = .stated(MitigationSettings(type), statesStartEpoch: false)
+      self = .stated(MitigationSettings(type))
     } else {
       let names = ["recommended", "none"] + MitigationKind.allCases.map(\.name)
       throw field.error(
@@ -53,35 +52,28 @@ enum MitigationChoice: Equatable {
   func settings(recommending type: MitigationKind) -> MitigationSettings {
     switch self {
     case .recommended: MitigationSettings(type)
-    case .stated(let settings, _): settings
-    }
-  }
-
-  var statesStartEpoch: Bool {
-    switch self {
-    case .recommended: false
-    case .stated(_, let statesStartEpoch): statesStartEpoch
+    case .stated(let settings): settings
     }
   }
 
   var penalizesHead: Bool {
     switch self {
     case .recommended: false
-    case .stated(let settings, _): settings.type.penalizesHead
+    case .stated(let settings): settings.type.penalizesHead
     }
   }
 
   private var name: String {
     switch self {
     case .recommended: "recommended"
-    case .stated(let settings, _): settings.type.name
+    case .stated(let settings): settings.type.name
     }
   }
 
   private var searchesWeight: Bool {
     switch self {
     case .recommended: false
-    case .stated(let settings, _): settings.weightRange != nil
+    case .stated(let settings): settings.weightRange != nil
     }
   }
 }

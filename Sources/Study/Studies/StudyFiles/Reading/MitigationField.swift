@@ -42,7 +42,8 @@ extension MitigationSettings {
       "weight",
       """
       The factor of the loss or, for `background_exchange`, the fraction of the images. `{low: 1, high: 10}` or \
-      `{values: [...]}` searches it together with the learning rate.
+      `{values: [...]}` searches it together with the learning rate. With a `sampler`, such as `bayesian`, a range \
+      is searched on its own, as a solved head needs.
       """
     ) { try $0.readWeight($1) },
     Setting(
@@ -67,9 +68,7 @@ extension MitigationSettings {
       others get [predicted regions](how-mitigations-work.md#the-locator).
       """
     ) { $0.maskFraction = try $1.number(in: StudyLimits.fraction) },
-    Setting(
-      "start_epoch", "Epochs to train before the mitigation is enabled; by default 0, or a sixth with an additive head."
-    ) {
+    Setting("start_epoch", "Epochs to train before the mitigation is enabled; 0 by default.") {
       $0.startEpoch = try $1.integer(in: 0...StudyLimits.epochs.upperBound)
     },
   ]

@@ -8,7 +8,7 @@ struct TrainingDefaults {
   let weightDecay: Double
 
   /// - Parameter imageCount: the number of training images.
-  init(isPretrained: Bool, trainableLayers: TrainableLayers, head: HeadKind, imageCount: Int) {
+  init(isPretrained: Bool, trainableLayers: TrainableLayers, imageCount: Int) {
     /// Returns the number of epochs in which a model sees about `total` images.
     func epochCount(forImages total: Int, in range: ClosedRange<Int>) -> Int {
       min(max(total / max(imageCount, 1), range.lowerBound), range.upperBound)
@@ -16,12 +16,7 @@ struct TrainingDefaults {
 
     let trainsPretrainedHead = isPretrained && trainableLayers == .head
     let preferredBatchSize: Int
-    if trainsPretrainedHead, head == .additive {
-      // These values were chosen by the robust accuracy of validation images; see `heatmap-losses.md`.
-      learningRate = 3e-3
-      epochs = epochCount(forImages: 3_000, in: 4...12)
-      preferredBatchSize = 16
-    } else if trainsPretrainedHead {
+    if trainsPretrainedHead {
       // These values and the weight decay were chosen on the features of eight datasets, listed in `pretrained.md`.
       learningRate = 2e-2
       epochs = epochCount(forImages: 20_000, in: 20...60)

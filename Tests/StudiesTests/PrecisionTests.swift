@@ -1,0 +1,30 @@
+import Foundation
+import Studies
+import Testing
+
+/// The field `precision`.
+@Suite struct PrecisionTests {
+  private static let frozen = "model: dinov2_small, weights: facebook/dinov2-small, trainable_layers: head"
+
+  private static func study(_ arm: String, settings: String = "") throws -> Study {
+    let text = """
+      name: heads
+      images: {training: 40, validation: 8, test: 8}
+      \(settings)
+      experiments: [{name: size, scenario: size, arms: [{name: arm, \(arm)}]}]
+      """
+    return try StudyFile.parse(text: text, name: "study.yaml")
+  }
+
+  @Test(arguments: [true, false]) func `study keeps the precision with which it began`(usesBFloat16: Bool) throws {
+    let begun = try Self.study(Self.frozen, settings: "precision: \(usesBFloat16 ? "bfloat16" : "float32")")
+    let automatic = try Self.study(Self.frozen)
+    for study in [begun, automatic.keepingArithmetic(of: begun)] {
+      let trial = study.trials()[0]
+      #expect((trial.network.bfloat16LayerCount > 0) == usesBFloat16 && trial.identity == begun.trials()[0].identity)
+    }
+    #expect(
+      try Self.study("model: dinov2_small", settings: "precision: bfloat16").trials()[0].network.bfloat16LayerCount == 0
+    )
+  }
+}
