@@ -13,19 +13,6 @@ import Testing
     #expect(zip(found, expected).allSatisfy { abs($0 - $1) < 1e-3 }, "\(found.prefix(5))")
   }
 
-  @Test func `rule is transferred to a classifier whose logits are shifted and scaled`() {
-    let classes = (0..<30).map { $0 % 3 }
-    let logits = classes.enumerated().map { index, trueClass in
-      (0..<3).map { column -> Float in sin(Float(index * (column + 2))) + (column == trueClass ? 1 : 0) }
-    }
-    let others = logits.map { row in zip(row, [4, -1, 2] as [Float]).map { 0.1 * $0 + $1 } }
-    let rule = DecisionRule(logits: logits, classes: classes)
-    let transferred = rule.transferred(from: Array(logits.prefix(10)), to: Array(others.prefix(10)))
-    let expected = logits.flatMap { rule($0).probabilities }
-    let found = others.flatMap { transferred($0).probabilities }
-    #expect(zip(found, expected).allSatisfy { abs($0 - $1) < 1e-3 }, "\(found.prefix(6))")
-  }
-
   /// From SciPy's `minimize` for the same likelihood.
   @Test func `three classes get the slope and the intercepts of the highest likelihood`() {
     let classes = (0..<40).map { $0 % 3 }

@@ -1,22 +1,32 @@
+import Datasets
 import Foundation
+import Models
+import Statistics
+import Studies
+import StudyRuns
 import TestKit
 import Testing
 
 extension EndToEndTests {
   /// A head that is trained again before its test has no validation images of its own.
   @Suite struct RefitTests {
-    /// After one epoch, two heads differ by more than their logits spread.
-    @Test func `probabilities of a briefly trained head match the prevalence`() throws {
+    /// After one epoch, two heads differ by more than their logits spread, so that neither can calibrate the other.
+    @Test func `head that is trained in steps is calibrated on its own logits`() throws {
       let sandbox = try StudySandbox()
       try GeneratedScans(contrast: 4).write(0..<90, to: sandbox.root.appending(path: "scans"))
       try sandbox.runStudy(
-        data: "table: scans/images.csv, split: {folds: 3}", arms: "{name: none, refit: true}",
+        data: "table: scans/images.csv, split: {folds: 3}", arms: "{name: none}",
         settings: "weights: start.safetensors\ntrainable_layers: head\nepochs: 1\ntrials_per_arm: 3")
-      let byTrial = Dictionary(grouping: try sandbox.rows("output/images.csv")) { $0["trial_id", default: ""] }
-      #expect(byTrial.count == 3)
-      for (trial, rows) in byTrial {
-        let probabilities = rows.compactMap { $0["probability_malignant"].flatMap(Double.init) }
-        #expect(abs(probabilities.reduce(0, +) / Double(rows.count) - 0.5) < 0.2, "\(trial)")
+      let results = try StudyDirectory(sandbox.output)
+      let dataset = try #require(results.study.experiments[0].source.customDataset)
+      let sets = try dataset.load(from: DatasetStore(directory: nil)).sets
+      for (fold, record) in results.records.enumerated() {
+        let model = try results.model(of: record)
+        let images = sets.fold(fold, of: 3).validation
+        let logits = try BatchedImages(images).observations(by: model).map(\.logits)
+        let own = Calibration(logits: logits, classes: images.classIndices)
+        let errors = logits.map { abs(own.probabilities($0)[0] - model.rule.calibration.probabilities($0)[0]) }
+        #expect(errors.allSatisfy { $0 < 0.005 }, "\(errors)")
       }
     }
   }

@@ -22,11 +22,6 @@ package struct Calibration: Codable, Sendable, Equatable {
     intercepts = Array(repeating: 0, count: classCount)
   }
 
-  private init(slope: Double, intercepts: [Double]) {
-    self.slope = slope
-    self.intercepts = intercepts
-  }
-
   /// Finds the calibration with the highest likelihood of the true classes. The labels are smoothed as in Platt's
   /// method, so that a classifier without errors on a few observations stays uncertain.
   /// - Parameters:
@@ -70,19 +65,6 @@ package struct Calibration: Codable, Sendable, Equatable {
     let slope = (Self.minSlope + exp(Double(solution[0]))) / scale
     self.slope = slope
     intercepts = zip(solution.dropFirst(), means).map { Double($0) - slope * $1 }
-  }
-
-  /// Returns the calibration for another classifier, whose logits may be shifted and scaled. Its calibrated logits have
-  /// the mean and the spread of this classifier's.
-  /// - Parameters:
-  ///   - own: this classifier's logits, a row of finite numbers per observation. Without any, nothing changes.
-  ///   - other: the other's logits for the same observations. Both must have learned from them, or neither.
-  func transferred(from own: [[Float]], to other: [[Float]]) -> Calibration {
-    guard !own.isEmpty else { return self }
-    let (own, other) = (Self.standardized(own), Self.standardized(other))
-    let otherSlope = slope * own.scale / other.scale
-    let shifts = zip(own.means, other.means).map { slope * $0 - otherSlope * $1 }
-    return Calibration(slope: otherSlope, intercepts: zip(intercepts, shifts).map(+))
   }
 
   /// Returns the calibrated logit of each class.

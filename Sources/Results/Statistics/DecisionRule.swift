@@ -1,6 +1,6 @@
 /// The last steps of a classifier, from its logits to a decision: a calibration and an operating point.
 package struct DecisionRule: Codable, Sendable, Equatable {
-  package private(set) var calibration: Calibration
+  package let calibration: Calibration
   package private(set) var operatingPoint: OperatingPoint
 
   /// The calibrated probabilities of held-out observations of the second of two classes, in ascending order. They allow
@@ -44,13 +44,6 @@ package struct DecisionRule: Codable, Sendable, Equatable {
     guard !positives.isEmpty else { return nil }
     var rule = self
     rule.operatingPoint = OperatingPoint(sensitivity: sensitivity, positives: positives)
-    return rule
-  }
-
-  /// Returns the rule for another classifier; see `Calibration.transferred(from:to:)`.
-  package func transferred(from own: [[Float]], to other: [[Float]]) -> DecisionRule {
-    var rule = self
-    rule.calibration = calibration.transferred(from: own, to: other)
     return rule
   }
 

@@ -51,7 +51,8 @@ struct ModelFitting {
     var heldOut = Logits()
     try add(.validation, of: images.withWholeVolumes, by: model, to: &heldOut)
     let validationLogits = heldOut.images
-    if trial.arm.refit, trial.arm.isSolved {
+    if trial.arm.refit {
+      // The optimum of a convex problem hardly moves with a few more images, so that these heads stand for the last.
       heldOut = Logits()
       for sets in images.sets.innerFolds(maxCount: Self.maxInnerFoldCount) {
         try add(.validation, of: sets, by: try refitted(to: sets), to: &heldOut)
@@ -61,24 +62,9 @@ struct ModelFitting {
     model.patientRule = heldOut.patients.rule
     model = trial.experiment.evaluation.sensitivity.flatMap(model.withSensitivity) ?? model
     let validation = Validation(of: validationLogits, by: model.rule)
-    let tested = trial.arm.refit ? try withRules(of: model, refitted(to: images.sets.trainingWithValidation)) : model
+    var tested = model
+    if trial.arm.refit { tested.branches = try refitted(to: images.sets.trainingWithValidation).branches }
     return Fit(model: tested, validatedBranches: model.branches, validation: validation)
-  }
-
-  /// Returns a refitted model with the decision rules of the validated one.
-  private func withRules(of validated: TrainedModel, _ refitted: TrainedModel) throws -> TrainedModel {
-    var model = refitted
-    model.rule = validated.rule
-    model.patientRule = validated.patientRule
-    guard !trial.arm.isSolved else { return model }
-    // Two heads that are trained in steps can differ by more than their logits spread. With the calibration of the
-    // first, the second would then be sure of one class for all images.
-    var (first, second) = (Logits(), Logits())
-    try add(.training, of: images.sets, by: validated, to: &first)
-    try add(.training, of: images.sets, by: refitted, to: &second)
-    model.rule = model.rule.transferred(from: first.images.logits, to: second.images.logits)
-    model.patientRule = model.patientRule?.transferred(from: first.patients.logits, to: second.patients.logits)
-    return model
   }
 
   private func add(_ split: DatasetSplit, of sets: ImageSets, by model: TrainedModel, to all: inout Logits) throws {

@@ -202,7 +202,7 @@ extension ArmSetting {
       "refit", \.refit,
       """
       Whether the head is trained again before the test, on the training and validation images together. This needs a \
-      head on frozen features in a cross-validation, without `keep` and `patience`. It is the default if all arms meet \
+      head that is solved (`optimizer: lbfgs`), and a cross-validation. It is the default if all arms meet \
       these conditions, so that all arms learn from the same images.
       """
     ).titled("learns from validation images"),

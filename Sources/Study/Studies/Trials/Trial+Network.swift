@@ -69,10 +69,10 @@ extension Arm {
   func obstacleToRefitting(on source: ImageSource) -> String? {
     // Without classes, the images have not been read, and the folds are unknown.
     guard source.foldCount != nil || source.format.classes.isEmpty else { return "needs `split: {folds: N}`" }
-    guard let plan = headPlan, plan != .recomputed else {
-      return "needs a head on stored features: `weights`, `trainable_layers: head` and no `augmentation`"
+    // Another training in steps gives another function, which no held-out image is left to calibrate.
+    guard isSolved || (source.format.classes.isEmpty && headPlan != nil) else {
+      return "needs a head that is solved: `weights`, `trainable_layers: head` and `optimizer: lbfgs`"
     }
-    guard !comparesEpochs else { return "leaves no validation images for `keep` and `patience`" }
     return usesCounterexamples ? "does not apply to last-layer retraining" : nil
   }
 

@@ -53,8 +53,8 @@ package struct TrialWork {
     let arm = trial.arm
     let counts = trial.experiment.images
     let classCount = network.classCount
-    // A solved head is fitted again in each inner fold, and each head once more with the validation images.
-    let fitCount = arm.refit ? (arm.isSolved ? 2 + ModelFitting.maxInnerFoldCount : 2) : 1
+    // A solved head is fitted again in each inner fold, and once more with the validation images.
+    let fitCount = arm.refit ? 2 + ModelFitting.maxInnerFoldCount : 1
     trained = fitCount * (arm.isSolved ? Self.solverIterations : arm.epochs) * counts.training
     validated = (arm.isSolved ? 1 : arm.epochs) * counts.validation
     explained = min(counts.validation, Tester.thresholdImagesPerClass * classCount) + counts.test
