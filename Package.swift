@@ -135,7 +135,8 @@ let sweep = group(
     .target(
       name: "StudyRuns",
       dependencies: [
-        "Attribution", "COneDNN", "Cluster", "Coordination", "Dashboard", "Datasets", "Documents", "Files", "Images",
+        "Attribution", "COneDNN", "Cluster", "Conclusions", "Coordination", "Dashboard", "Datasets", "Documents",
+        "Files", "Images",
         "Kernels", "Models", "Networks", "Parallelism", "Processes", "PyTorch", "Report", "SQLite",
         "Statistics", "Studies", "Training", "ZeroMQ", logging,
       ]),
@@ -146,9 +147,12 @@ let results = group(
   [
     .target(name: "Statistics"),
     .target(
+      name: "Conclusions", dependencies: ["Attribution", "Datasets", "Documents", "Images", "Statistics", "Studies"]),
+    .target(
       name: "Report",
       dependencies: [
-        "Attribution", "Datasets", "Documents", "Files", "Images", "Mitigations", "Models", "Parallelism", "Statistics",
+        "Attribution", "Conclusions", "Datasets", "Documents", "Files", "Images", "Mitigations", "Models",
+        "Parallelism", "Statistics",
         "Studies",
       ]),
   ])
@@ -295,7 +299,8 @@ let tests: [Target] = [
       "Attribution", "Autodiff", "Images", "DatasetSources", "Datasets", "Documents", "Files", "Kernels",
       "ModelExchange", "Models", "Networks", "PyTorch", "Randomness", "Statistics", "Studies", "StudyTestKit",
       "TestKit", "Training", protobuf,
-    ]),
+    ],
+    resources: [.copy("Golden")]),
   .testTarget(
     name: "MaskingTests",
     dependencies: [
@@ -314,7 +319,8 @@ let tests: [Target] = [
   .testTarget(
     name: "ReportTests",
     dependencies: [
-      "Attribution", "Images", "DatasetSources", "Datasets", "Documents", "Files", "Models", "Networks", "Report",
+      "Attribution", "Conclusions", "Images", "DatasetSources", "Datasets", "Documents", "Files", "Models", "Networks",
+      "Report",
       "Statistics", "Studies", "StudyTestKit", "TestKit",
     ]),
   .testTarget(

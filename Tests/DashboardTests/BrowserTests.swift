@@ -229,8 +229,7 @@ struct BrowserTests {
     }
     var leaderboard = DashboardLeaderboard(
       experiment: "e", metric: "robust validation accuracy", values: values, configurations: configurations)
-    leaderboard.sentence = "t-7 wins."
-    leaderboard.command = "heatsweep export results --trial t-7"
+    leaderboard.title = "Configurations by accuracy:"
     server.open(DashboardStudy(name: "search", experiments: [experiment]), token: .test)
     server.publish(.trials(trials))
     server.publish(.leaderboards([leaderboard]))
@@ -268,7 +267,7 @@ struct BrowserTests {
     #expect(try firstTrial(sortedBy: "robust validation accuracy") == "t-7")
     #expect(try browser.evaluate("document.querySelector('tr[data-best] th').textContent") == "t-7")
     #expect(
-      try browser.evaluate("document.querySelector('.best code').textContent") == "heatsweep export results --trial t-7"
+      try browser.evaluate("document.querySelector('.best .sentence').textContent") == "Configurations by accuracy:"
     )
     #expect(try browser.lowContrastTexts() == [])
     #expect(try browser.evaluate("document.documentElement.scrollWidth") <= width, "the page is too wide")

@@ -41,7 +41,7 @@ struct BrowserTests {
   @Test func `best configuration of a search and the verdict fit on the first screen`() throws {
     let page = try BrowserPage(width: Medium.laptop.width)
     try page.load(html: SyntheticStudy(trials: [20], armNames: ["cce"]).report().html())
-    for id in ["best", "verdict"] {
+    for id in ["model", "verdict"] {
       #expect(try page.evaluate("document.getElementById('\(id)').getBoundingClientRect().bottom < 768"), "\(id)")
     }
   }

@@ -1,3 +1,4 @@
+import Conclusions
 import Datasets
 import Foundation
 import Images
@@ -85,19 +86,20 @@ import Testing
       "Models of “arm0” follow “Marks”: among images of the same class, Marks = Yes changes how often they predict",
       "Compared with “arm0”, “arm1” changes the accuracy balanced over classes and groups from",
       "These are associations", "heatsweep cannot know whether a column is a shortcut", "80 (40)",
-      "If “Marks” should not decide the class, use “arm1”",
+      "If “Marks” should count, keep “arm0”",
     ]
     for part in parts {
       #expect(page.contains(part), "\(part)")
     }
-    #expect(terminal(report).hasSuffix("heatsweep predict out IMAGES --arm arm1"))
+    #expect(report.conclusions[0].choice?.arm == "arm1")
+    #expect(report.conclusions[0].nextSteps == [.testExternally, .keep(arm: "arm0", target: .column(name: "Marks"))])
     #expect(page.contains("Experiment scans by Marks, per patient."))
   }
 
-  @Test func `adjusted arm changes neither the verdict nor the advice, unless it is compared`() throws {
+  @Test func `adjusted arm is not chosen if no model follows its column, unless it is compared`() throws {
     var shape = Self.shape()
     shape.skills = [0.5, 4]
-    shape.markEffects = [1, 0]
+    shape.markEffects = [0, 0]
     var study = PatientStudy(shape)
     shape.skills = [0.5]
     shape.hasAdjustedArm = false
@@ -105,7 +107,7 @@ import Testing
     #expect(try study.report().mainVerdict().arms.isEmpty)
 
     func advice() -> String? {
-      StudyReport.advisedArms(of: study.study, nil, records: study.records, datasets: study.datasets)["scans"]
+      study.report().conclusions[0].choice?.arm
     }
 
     #expect(advice() == "arm0")

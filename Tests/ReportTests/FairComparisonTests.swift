@@ -1,3 +1,4 @@
+import Conclusions
 import Foundation
 import Report
 import Studies
@@ -16,21 +17,22 @@ import Testing
       let followed: Bool
     }
 
-    struct Best: Decodable {
-      let settings: [String: Double]
-    }
-
     let verdicts: [VerdictFile.Verdict]
     let columns: [Column]
-    let best: [Best]
+    let conclusions: [Conclusion]
 
     init(of study: RandomStudy) throws {
-      self = try JSONDecoder().decode(Claims.self, from: study.report.summaryJSON())
+      let report = study.report
+      let decoder = JSONDecoder()
+      decoder.keyDecodingStrategy = .convertFromSnakeCase
+      self = try decoder.decode(Claims.self, from: report.summaryJSON())
+      #expect(conclusions == report.conclusions)
     }
 
     var betterArms: [String] { verdicts[0].arms.filter { $0.outcome == "better" }.map(\.arm) }
     var followedValues: [String] { columns.flatMap(\.effects).filter(\.followed).map(\.value) }
-    var bestRate: Double? { best.first?.settings["learning_rate"] }
+    var bestRate: Double? { conclusions[0].choice?.settings["learning_rate"]?.number }
+    var reliesOnSurroundings: Bool { conclusions[0].shortcuts.contains { $0.target == .surroundings } }
   }
 
   private typealias Outcome = (study: RandomStudy, claims: Claims)
@@ -59,6 +61,7 @@ import Testing
     let followed = rate(among: all) { !$0.claims.followedValues.isEmpty }
     #expect(better <= 0.07)
     #expect(followed <= 0.07)
+    #expect(rate(among: all) { $0.claims.reliesOnSurroundings } <= 0.07)
     for variation in [RandomStudy.Variation.list, .grid] {
       let searches = all.filter { $0.study.variation == variation }
       for learningRate in RandomStudy.rates {
@@ -68,11 +71,35 @@ import Testing
     }
   }
 
-  @Test(arguments: [RandomStudy.Effect.arm, .learningRate, .column])
+  @Test(arguments: RandomStudy.Effect.allCases)
+  func `every display names the model that predict loads`(effect: RandomStudy.Effect) throws {
+    for (study, claims) in try outcomes(of: effect, count: 20) {
+      let loaded = claims.conclusions[0].models(among: study.records).map(\.trial)
+      guard let first = loaded.first else { continue }
+      let report = study.report
+      let stored = Findings(claims.conclusions, of: study.study)
+      let models = loaded.count == 1 ? "trial \(first.id)" : "the mean of \(loaded.count) models"
+      let displays = [
+        report.unwrappedSummary(), stored.statusSentences(hasVerdict: true), [stored.headline] + stored.models,
+        [try report.html()],
+      ]
+      for text in displays.map({ $0.joined(separator: "\n") }) {
+        let advised = ["Use “", "Keep “", "export: “"].flatMap { start in
+          text.components(separatedBy: start).dropFirst().map { String($0.prefix { $0 != "”" }) }
+        }
+        #expect(Set(advised) == [first.arm.name] && text.contains(models), "seed \(study.study.seed)")
+      }
+    }
+  }
+
+  @Test(arguments: [RandomStudy.Effect.arm, .learningRate, .column, .surroundings])
   func `large effect is found in at least 80 percent`(effect: RandomStudy.Effect) throws {
     let found = rate(among: try outcomes(of: effect, count: 150)) { study, claims in
       switch effect {
       case .arm: return claims.betterArms.contains(study.study.experiments[0].arms.last?.name ?? "")
+      case .surroundings:
+        return claims.reliesOnSurroundings
+          && claims.conclusions[0].choice?.arm == study.study.experiments[0].arms.last?.name
       case .learningRate:
         // Rates that a sampler has chosen close to each other differ too little.
         let highest = study.records.filter(\.isIncluded).map(\.trial.learningRate).max() ?? 0

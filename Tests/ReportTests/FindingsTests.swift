@@ -39,7 +39,7 @@ import Testing
 
   /// Returns the sentence of the verdict.
   private func title(_ study: SyntheticStudy) -> String {
-    (study.report().findings.last ?? "").replacing("\u{A0}", with: " ")
+    (study.report().findings.sentences.last ?? "").replacing("\u{A0}", with: " ")
   }
 
   private func comparison(_ study: SyntheticStudy) throws -> [String: Any] {

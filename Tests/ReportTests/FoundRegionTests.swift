@@ -10,8 +10,8 @@ import Testing
 /// What the report says about regions that nobody has drawn.
 @Suite struct FoundRegionTests {
   /// Returns the report of a study without masks, whose second arm has learned from predicted regions.
-  private static func report(explainedVariance: Double) throws -> StudyReport {
-    var study = PatientStudy(PatientStudy.Shape(hasMasks: false))
+  private static func report() throws -> StudyReport {
+    let study = PatientStudy(PatientStudy.Shape(hasMasks: false))
     let format = study.study.experiments[0].source.format
     let models = FileManager.default.temporaryDirectory.appending(path: "regions-\(UUID().uuidString)")
     defer { try? FileManager.default.removeItem(at: models) }
@@ -20,14 +20,12 @@ import Testing
     let geometry = MapGeometry(height: format.height, width: format.width).resized(rows: 1, columns: 2)
     let region = RegionMap.all(in: Tensor([1, 1, 2, 2], [1, 0, 0, 1]), geometry: geometry)[0]
     let heatmap = [Float](repeating: 1, count: format.pixelsPerImage)
-    for (index, record) in study.records.enumerated() {
+    for record in study.records {
       var result = try #require(record.result)
       result.logits = nil
       var examples = TrialExamples(of: result, on: images) { $0.map { _ in heatmap } }
       if record.trial.arm.name == "arm1" {
         examples.append(TrialExamples(regionsIn: images) { $0.map { _ in region } })
-        study.records[index].result?.surroundings = Surroundings(
-          explainedVariance: explainedVariance, areInColor: true, hasManyMasks: true)
       }
       let folder = models.appending(path: record.trial.id)
       try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
@@ -40,22 +38,11 @@ import Testing
   }
 
   @Test func `regions stand beside the heatmaps of both arms, before the verdict`() throws {
-    let html = try Self.report(explainedVariance: 0).html()
+    let html = try Self.report().html()
     let start = try #require(html.firstRange(of: #"id="heatmaps""#)).upperBound
     let section = html[start..<(try #require(html[start...].firstRange(of: #"id="verdict""#)).lowerBound)]
     #expect(section.contains("nobody drew") && section.contains("heatsweep masks FOLDER --web"))
     #expect(["Regions", "arm0", "arm1"].allSatisfy { section.contains("\($0), test image 0") })
     #expect(section.ranges(of: #"class="outline""#).count == 12)
-  }
-
-  @Test(arguments: [0.02, 0.42])
-  func `arm is named only if the surroundings reveal the class`(explainedVariance: Double) throws {
-    let report = try Self.report(explainedVariance: explainedVariance)
-    let lines = report.unwrappedSummary(directory: "output")
-    let areRevealing = explainedVariance > 0.1
-    #expect(lines.count { $0.hasPrefix("caveat: Surroundings reveal the class") } == (areRevealing ? 1 : 0))
-    #expect(try report.html().contains("explain 42\u{A0}% of the variance") == areRevealing)
-    #expect(lines.contains { $0.hasPrefix("If the surroundings") && $0.hasSuffix("--arm arm1") } == areRevealing)
-    #expect(try report.html().contains("cannot be determined: no image has a mask") != areRevealing)
   }
 }

@@ -107,7 +107,8 @@ import Testing
   @Test(arguments: [1, 2, 3])
   func `few models per arm are underpowered`(count: Int) throws {
     let report = SyntheticStudy(trials: [count]).report()
-    #expect(report.findings.last?.hasPrefix("Undecided: “heatmap” leads “cce” by ") == true, "\(report.title)")
+    #expect(
+      report.findings.sentences.last?.hasPrefix("Undecided: “heatmap” leads “cce” by ") == true, "\(report.title)")
     #expect(try report.mainVerdict().arms.map(\.needs) == ["about 7 models per arm"])
   }
 
@@ -182,10 +183,10 @@ import Testing
       """
     let caveat =
       """
-      The excluded models have a higher test accuracy than the others, 78.0\u{A0}% against 41.0\u{A0}%. \(warning) The \
+      The excluded models have a higher test accuracy than the others, 78.0\u{A0}% against 41.0\u{A0}%. The \
       included models may rely on a shortcut that the validation images share.
       """
-    #expect(study.report().caveats.contains(caveat) && study.report().warnings == [])
+    #expect(study.report().caveats.contains(caveat) && study.report().warnings == [warning])
     #expect(try html(study).contains(caveat))
     // The excluded models also have the lower test accuracy.
     for index in study.records.indices {

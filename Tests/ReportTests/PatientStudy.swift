@@ -35,6 +35,9 @@ struct PatientStudy {
     /// Whether the last arm adjusts for the marks.
     var hasAdjustedArm = false
 
+    /// For each arm, the accuracies in the control and in the swap; empty without a swap test.
+    var swaps: [[Double]] = []
+
     /// The numbers of the trials that have failed.
     var failed: Set<Int> = []
 
@@ -169,6 +172,14 @@ struct PatientStudy {
       result.predictionMetrics = ClassifierPredictions(
         classCount: 2, trueClasses: classes, predictedClasses: predictions, logits: values
       ).map { PredictionMetrics($0, classes: Self.classes) }
+      if !shape.swaps.isEmpty {
+        let count = 80 / (shape.foldCount ?? 1)
+        let outcomes = shape.swaps[arm].map { accuracy in
+          let areCorrect = (0..<count).map { Double($0) < (accuracy * Double(count)).rounded() }
+          return ImageOutcomes(areCorrect, of: Array(0..<count), imageCount: classes.count)
+        }
+        result.swap = .tested(control: outcomes[0], swapped: outcomes[1])
+      }
       records.append(
         TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "local", attempts: 1))
     }

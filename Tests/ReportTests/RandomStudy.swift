@@ -2,6 +2,7 @@ import DatasetSources
 import Datasets
 import Foundation
 import Images
+import Randomness
 import Report
 import Statistics
 import Studies
@@ -17,6 +18,8 @@ struct RandomStudy {
     case learningRate
     /// One value of the column makes the models predict one class.
     case column
+    /// The models of all arms except the last rely on the surroundings.
+    case surroundings
   }
 
   /// The way in which the models differ.
@@ -71,7 +74,7 @@ struct RandomStudy {
     var random = SyntheticStudy.Noise(state: seed &* 0x9E37_79B9_7F4A_7C15)
     let variations: [Variation] =
       switch effect {
-      case .arm: [.namedArms, .list]
+      case .arm, .surroundings: [.namedArms, .list]
       case .learningRate: [.list, .grid, .random, .sobol, .bayesian]
       // Lists and grids have the claims of which there are most to check.
       case .nothing, .column: Variation.allCases + [.namedArms, .list, .grid, .grid]
@@ -204,7 +207,7 @@ struct RandomStudy {
       switch effect {
       case .arm: position == 1 ? 4.0 : 0
       case .learningRate: 2.5 * position
-      case .nothing, .column: 0.0
+      case .nothing, .column, .surroundings: 0.0
       }
     return Self.minSkill + ofFold + gain + 0.1 * random.normal()
   }
@@ -237,7 +240,21 @@ struct RandomStudy {
     result.predictionMetrics = ClassifierPredictions(
       classCount: 2, trueClasses: classes, predictedClasses: predictions, logits: logits
     )?.auroc.overall.map { PredictionMetrics(overall: [.auroc: $0]) }
+    result.swap = swap(of: trial, imageCount: classes.count)
     return result
+  }
+
+  /// All models of a fold get the same pasted images, some of which are hard for all of them.
+  private func swap(of trial: Trial, imageCount: Int) -> SwapResult {
+    var images = RandomGenerator(seed: RandomGenerator.derive(study.seed, "swap", "\(trial.fold ?? 0)"))
+    var model = RandomGenerator(seed: RandomGenerator.derive(study.seed, "swap", trial.id))
+    let objects = Array(0..<75 / (foldCount ?? 1))
+    let reliance = effect == .surroundings && trial.learningRate < Self.rates[2] ? 2.0 : 0
+    let outcomes = [0.7, 0.7 - reliance].map { margin in
+      let areCorrect = objects.map { _ in margin + images.normal() + 0.2 * model.normal() > 0 }
+      return ImageOutcomes(areCorrect, of: objects, imageCount: imageCount)
+    }
+    return .tested(control: outcomes[0], swapped: outcomes[1])
   }
 }
 

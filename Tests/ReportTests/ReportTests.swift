@@ -46,10 +46,11 @@ import Testing
     ] {
       #expect(page.text.contains(heading), "\(heading)")
     }
-    // The main finding; for both experiments heatmaps, gallery, distributions, Pareto front, learning rates, training,
-    // gradient norms and example images; and the marker interventions of the second.
-    #expect(page.elements.count { $0 == "figure" } == 18)
-    #expect(page.elements.count { $0 == "figcaption" } == 18)
+    // The main finding; for both experiments heatmaps, gallery, distributions, learning rates, training,
+    // gradient norms and example images; and the marker interventions of the second. Both arms are equally accurate,
+    // so that there is no trade-off.
+    #expect(page.elements.count { $0 == "figure" } == 16)
+    #expect(page.elements.count { $0 == "figcaption" } == 16)
     #expect(page.text.contains("10\u{A0}% warm-up, cosine decay"))
     #expect(page.text.contains("worker exited with signal 9"))
     #expect(page.text.contains("the loss is not finite in epoch 2, step 31"))

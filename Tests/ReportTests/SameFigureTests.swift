@@ -104,7 +104,7 @@ import Testing
     let reports = [SyntheticStudy(trials: [12, 12]).report(), PatientStudy(.init(foldCount: 5)).report()]
     for (report, metric) in zip(reports, [Metric.hirescamInside, Metric(.auroc)]) {
       let planned = try summary(report).comparisons.filter { $0.metric == metric.name }
-      let json = try JSONEncoder().encode(MetricComparisons(report, by: metric))
+      let json = try JSONEncoder().encode(MetricComparisons(report, by: [metric]))
       let compared = try JSONDecoder().decode([Entry].self, from: json)
       #expect(!planned.isEmpty && compared == planned)
     }
@@ -112,7 +112,7 @@ import Testing
 
   @Test func `unplanned metric gets the report's test, corrected for all comparisons`() throws {
     var study = SyntheticStudy(trials: [12])
-    let result = try #require(MetricComparisons(study.report(), by: .gradcamInside).results.first)
+    let result = try #require(MetricComparisons(study.report(), by: [.gradcamInside]).results.first)
     let p = try #require(result.p)
     // The study has three default comparisons.
     #expect(!result.isPlanned && result.adjustedP == min(4 * p, 1))
@@ -122,10 +122,10 @@ import Testing
   }
 
   @Test func `experiment without the metric is named`() {
-    let comparisons = MetricComparisons(SyntheticStudy(trials: [4, 4]).report(), by: Metric(.accuracyMarkerSwapped))
+    let comparisons = MetricComparisons(SyntheticStudy(trials: [4, 4]).report(), by: [Metric(.accuracyMarkerSwapped)])
     #expect(comparisons.results.map(\.experiment) == ["marker"])
     #expect(comparisons.warnings.contains { $0.hasPrefix("Experiment size: heatmap is not compared with cce. ") })
-    let single = MetricComparisons(SyntheticStudy(trials: [2], armNames: ["cce"]).report(), by: .testAccuracy)
+    let single = MetricComparisons(SyntheticStudy(trials: [2], armNames: ["cce"]).report(), by: [.testAccuracy])
     #expect(single.warnings == ["Experiment size is not compared: it has only one arm."])
   }
 }

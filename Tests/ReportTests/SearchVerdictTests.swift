@@ -1,3 +1,4 @@
+import Conclusions
 import Foundation
 import Report
 import Studies
@@ -43,7 +44,7 @@ struct SearchVerdictTests {
     #expect(try report(Self.range, others + [(0.5, 0.25)]).title.contains("not clearly better than guessing"))
   }
 
-  @Test(arguments: [(0.75, "Use “a-sgd”, the best bet: "), (0.25, "Keep “a-adamw”: ")])
+  @Test(arguments: [(0.75, "Use “a-sgd”, the best in validation: "), (0.25, "Keep “a-adamw”: ")])
   func `undecided list names the value that has won on validation images`(validation: Double, start: String) throws {
     let adamw = [0.75, 0.875, 0.625, 0.875].map { (validation: 0.5, test: $0) }
     let sgd = [0.875, 0.625, 0.75, 0.75].map { (validation: validation, test: $0) }
@@ -61,8 +62,8 @@ struct SearchVerdictTests {
 
   @Test func `arm that has lost most of its models is not advised`() {
     let study = PatientStudy(.init(foldCount: 5, failed: [0, 1, 2]))
-    let advice = StudyReport.advisedArms(of: study.study, nil, records: study.records, datasets: study.datasets)
-    #expect(advice["scans"] == "arm1" && study.report().title.hasPrefix("Use “arm1”, the best bet"))
+    let choice = study.report().conclusions[0].choice
+    #expect(choice?.arm == "arm1" && choice?.reason == .lostModels(arm: "arm0"))
   }
 
   /// The higher rate has won, although a fold has failed, and only its models follow the marks.
@@ -78,8 +79,8 @@ struct SearchVerdictTests {
     let report = study.report()
     let text = try report.html().replacing("\u{A0}", with: " ")
     #expect(
-      text.contains(/predict malignant by \+[7-9]\d\.\d points/) && text.contains("with 4 of 5 models"), "\(text)")
-    #expect(report.caveats.contains { $0.hasPrefix("The best configuration has models for only 4 of 5 folds") })
+      text.contains(/predict malignant by \+[7-9]\d\.\d points/) && text.contains("the mean of 4 models"), "\(text)")
+    #expect(report.conclusions[0].caveats.contains(.missingFolds(count: 4, total: 5)))
   }
 
   @Test func `ranking shows the tiny losses that break its ties`() throws {

@@ -1,3 +1,4 @@
+import Conclusions
 import Foundation
 import Report
 import Studies
@@ -39,19 +40,21 @@ struct SettingsSectionTests {
   }
 
   @Test func `best configuration is chosen by validation images, and shown with its test result`() throws {
-    let line = try #require(try report().unwrappedSummary().first { $0.hasPrefix("Best configuration") })
-    #expect(line.contains("(80.0 %, mean of 4 models): sgd-batch_size_16 (optimizer sgd, batch_size 16)."), "\(line)")
-    #expect(line.hasSuffix("Test accuracy 62.5 %."), "\(line)")
+    let conclusion = try report().conclusions[0]
+    #expect(conclusion.choice?.arm == "sgd-batch_size_16")
+    let summary = try report().unwrappedSummary().joined(separator: " ")
+    #expect(summary.contains("4 models (optimizer sgd, batch_size 16), with a validation accuracy of 80.0 %."))
+    #expect(summary.contains("On the test images: test accuracy 62.5 %."), "\(summary)")
   }
 
-  @Test func `search is shown before the verdict, with the command that exports its winner`() throws {
+  @Test func `search is shown before the verdict, with the model that is exported`() throws {
     let html = try report().html()
-    let best = try #require(html.range(of: #"id="best""#)).upperBound
+    let best = try #require(html.range(of: #"id="model""#)).upperBound
     let verdict = try #require(html.range(of: #"id="verdict""#)).lowerBound
     try #require(best < verdict)
-    #expect(html[best..<verdict].contains("<code>heatsweep export DIRECTORY --arm sgd-batch_size_16</code>"))
+    #expect(html[best..<verdict].contains("Model for predict and export: “sgd-batch_size_16”"))
     #expect(html.contains(#"id="e-settings""#))
-    #expect(try !SyntheticStudy(trials: [3]).report().html().contains(#"id="best""#))
+    #expect(try !SyntheticStudy(trials: [3]).report().html().contains(#"id="settings""#))
   }
 
   @Test func `effect of a setting is the difference of means over the other settings`() throws {

@@ -74,7 +74,7 @@ import Testing
 
   /// Returns the sentence of the verdict.
   private func title(_ study: SyntheticStudy) -> String {
-    (study.report().findings.last ?? "").replacing("\u{A0}", with: " ")
+    (study.report().findings.sentences.last ?? "").replacing("\u{A0}", with: " ")
   }
 
   @Test func `decoy benchmark is compared with validation accuracy`() throws {
@@ -243,7 +243,7 @@ import Testing
       study.records[index].state = .diverged
       study.records[index].result = nil
     }
-    let rows = study.report().unwrappedSummary()[3...7].map { $0.split(separator: #/ {2,}/#).map(String.init) }
+    let rows = study.report().unwrappedSummary()[4...8].map { $0.split(separator: #/ {2,}/#).map(String.init) }
     #expect(rows[0] == ["Accuracy with a misleading shortcut (10 seeds):"])
     #expect(rows[1] == ["arm", "mean", "difference (95 % CI)", "verdict"])
     #expect(rows[2] == ["plain", "2.2 %", "reference"])

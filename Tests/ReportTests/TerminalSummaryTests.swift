@@ -40,7 +40,7 @@ import Testing
     let report = PatientStudy(Self.shape).report()
     let paragraphs = report.summary(directory: "out").split(separator: "").map(Array.init)
     try #require(paragraphs.count == 3, "\(paragraphs)")
-    #expect(paragraphs[0].joined(separator: " ").replacing(/\s+/, with: " ") == report.title)
+    #expect(paragraphs[0].joined(separator: " ").replacing(/\s+/, with: " ").hasPrefix(report.title))
 
     // The figures of the sentence and the table are those of the cells in summary.json.
     let json = try #require(try JSONSerialization.jsonObject(with: report.summaryJSON()) as? [String: Any])
@@ -56,14 +56,14 @@ import Testing
     let shown = paragraphs[1].dropFirst(2).map { $0.split(separator: /\s{2,}/).map(String.init) }
     #expect(shown.map(\.first) == ["arm0", "arm1", "arm2"])
     #expect(shown.map(\.last) == worst.map { NumberText.percent($0).replacing("\u{A0}", with: " ") })
-    #expect(paragraphs[2].last?.hasSuffix("heatsweep predict out IMAGES --arm arm2") == true)
+    #expect(paragraphs[2].last?.hasSuffix("heatsweep predict out IMAGES --arm arm0") == true)
   }
 
   @Test func `region that the reference relies on comes before the verdict`() throws {
-    let findings = SyntheticStudy.evidence(trials: 6).report().findings
+    let findings = SyntheticStudy.evidence(trials: 6).report().findings.sentences
     try #require(findings.count == 2, "\(findings)")
     #expect(findings[0].contains(/^Models of “\w+” (partly )?rely on .*: accuracy falls/), "\(findings)")
-    #expect(PatientStudy(.init(skills: [2], markEffects: [0])).report().findings.count == 1)
+    #expect(PatientStudy(.init(skills: [2], markEffects: [0])).report().findings.sentences.count == 1)
   }
 
   @Test func `generated images with a misleading marker show the shortcut without exchanged regions`() throws {
@@ -96,12 +96,12 @@ import Testing
     study.datasets.append(DatasetRecord(experiment: "clean", folds: study.datasets[0].folds))
     let report = study.report()
     #expect(report.title.hasPrefix("Experiment “scans”: Models of “arm0” follow “Marks”"), "\(report.title)")
-    #expect(report.findings.last?.hasPrefix("Experiment “clean”: AUROC is ") == true, "\(report.title)")
+    #expect(report.findings.sentences.last?.hasPrefix("Experiment “clean”: AUROC is ") == true, "\(report.title)")
   }
 
   @Test func `adjusted arm that makes the groups worse is not recommended`() {
     let report = PatientStudy(.init(skills: [3, 0], markEffects: [1.5, 0], hasAdjustedArm: true)).report()
-    #expect(report.title.contains("follow “Marks”") && !report.summary().contains { $0.contains("--arm arm1") })
+    #expect(report.title.contains("follow “Marks”") && report.conclusions[0].choice?.arm == "arm0")
   }
 
   @Test func `long names keep their ends`() {
@@ -129,7 +129,7 @@ import Testing
 
   @Test func `first screen of the page has the colored groups, and names the worst`() throws {
     let html = try PatientStudy(Self.shape).report().html()
-    let start = try #require(html.firstRange(of: #"<main><section id="groups""#)).upperBound
+    let start = try #require(html.firstRange(of: #"<section id="groups""#)).upperBound
     let section = html[start..<(try #require(html[start...].firstRange(of: "</section>")).lowerBound)]
     // The rows are benign without and with marks, malignant without and with marks, and the worst groups.
     let shades = section.split(separator: "<tr>").compactMap { $0.firstMatch(of: /shade-(\d)/)?.1 }

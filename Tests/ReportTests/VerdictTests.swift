@@ -1,3 +1,4 @@
+import Conclusions
 import Documents
 import Foundation
 import Report
@@ -12,7 +13,7 @@ import Testing
   }
 
   @Test func `external test set decides, and harm is named`() throws {
-    let shape = PatientStudy.Shape(skills: [1.5, 1.5, 3], externalSkills: [[1, 1, 0.4]], foldCount: 5)
+    let shape = PatientStudy.Shape(skills: [1, 1, 1], externalSkills: [[1, 1, 0.4]], foldCount: 5)
     let report = PatientStudy(shape).report()
     #expect(try report.mainVerdict().metric == "external_auroc")
     #expect(try outcomes(report) == ["equivalent", "worse"])
@@ -20,7 +21,7 @@ import Testing
     #expect(report.title.wholeMatch(of: sentence) != nil, "\(report.title)")
     #expect(
       report.unwrappedSummary(directory: "out").last
-        == "Next, classify new images: heatsweep predict out IMAGES --arm arm0")
+        == "Next, classify new images: heatsweep predict out IMAGES")
   }
 
   @Test func `many images decide a large difference with few models`() throws {
@@ -47,22 +48,6 @@ import Testing
   @Test func `one model per arm decides nothing`() throws {
     let verdict = try PatientStudy(.init(skills: [0.8, 3], trials: 1)).report().mainVerdict()
     #expect(verdict.arms.map(\.needs) == ["about 5 models per arm"])
-  }
-
-  @Test func `harm on one of two external test sets is a caveat`() throws {
-    let report = PatientStudy(.init(externalSkills: [[1, 3], [1, 0.5]])).report()
-    #expect(try outcomes(report) == ["better"])
-    #expect(report.caveats.contains { $0.hasPrefix("On hospital1 alone, “arm1” is ") }, "\(report.caveats)")
-    // External images do not change the model that `predict` uses.
-    let advice = "`heatsweep predict` uses “arm0”, which is worse on the external images, unless you add `--arm arm1`."
-    #expect(report.caveats.first == advice)
-  }
-
-  @Test(arguments: [(0.8, true), (3, false)])
-  func `loss on the external test set is a caveat`(externalSkill: Double, isLost: Bool) {
-    let report = PatientStudy(.init(skills: [3, 3], externalSkills: [[externalSkill, externalSkill]])).report()
-    let hasCaveat = report.caveats.contains { $0.hasPrefix("On the external images, models of “arm0” are far worse") }
-    #expect(hasCaveat == isLost, "\(report.caveats)")
   }
 
   @Test func `models at chance are called so`() {
@@ -118,11 +103,12 @@ import Testing
     try checkFigures(
       try String(contentsOf: directory.appending(path: "report.html"), encoding: .utf8), shape, directory)
     #expect(report.caveats.count <= 3)
-    #expect(report.unwrappedSummary().first == report.title)
+    #expect(report.unwrappedSummary().joined(separator: " ").hasPrefix(report.title))
   }
 
   private func checkVerdict(_ report: StudyReport, _ shape: PatientStudy.Shape, _ directory: URL) throws {
-    let title = report.title
+    let title = report.findings.sentences[0].replacing("\u{A0}", with: " ")
+    let conclusion = report.conclusions[0]
     let verdict = try report.mainVerdict()
     #expect(title.split(separator: " ").count <= 25, "\(title)")
     #expect(verdict.arms.map(\.arm) == shape.skills.indices.dropFirst().map { "arm\($0)" })
@@ -133,7 +119,7 @@ import Testing
     let images = try Table(directory, "images.csv")
     let values = [verdict.referenceValue] + verdict.arms.map(\.value)
     for (arm, value) in values.enumerated() {
-      let expected = images.value(ofArm: "arm\(arm)", shape)
+      let expected = images.value(ofArm: "arm\(arm)", on: conclusion.testSet, shape)
       #expect(abs((value ?? -1) - (expected ?? -1)) < 1e-6, "arm\(arm)")
     }
     for row in verdict.arms {
@@ -147,18 +133,20 @@ import Testing
       }
     }
     let better = verdict.arms.filter { $0.outcome == "better" }
-    let worse = verdict.arms.filter { $0.outcome == "worse" }
-    if let best = better.max(by: { $0.difference ?? 0 < $1.difference ?? 0 }) {
-      #expect(title.hasPrefix("Use “\(best.arm)”"), "\(title)")
-    } else {
-      // Another arm is the best bet if many trials of the reference have failed.
-      let lostCount = shape.failed.count { $0 < shape.trials }
-      let isBet = title.contains("the best bet") && 4 * lostCount >= shape.trials
-      #expect(!title.hasPrefix("Use") || isBet, "\(title)")
+    let chosen = conclusion.choice?.arm
+    let worse = verdict.arms.filter { $0.outcome == "worse" && $0.arm != chosen }
+    if let advised = title.firstMatch(of: /^(?:Use|Keep) “(\w+)”/) { #expect(String(advised.1) == chosen, "\(title)") }
+    if case .contradicted(let difference) = conclusion.answer {
+      #expect(difference.reference == chosen && title.hasSuffix("`--arm \(difference.arm)`."), "\(title)")
+      return
+    }
+    // Another arm takes the place of the reference if many of its trials have failed.
+    if shape.externalSkills.isEmpty, 4 * shape.failed.count(where: { $0 < shape.trials }) < shape.trials {
+      #expect(chosen == better.max { $0.difference ?? 0 < $1.difference ?? 0 }?.arm ?? "arm0", "\(title)")
     }
     #expect(title.contains(/(is [\d.]+ points?|is|are) worse/) == !worse.isEmpty, "\(title)")
     if worse.count > 1 { #expect(title.contains("\(worse.count) arms are worse"), "\(title)") }
-    let amount = /“(\w+)”(?:, the best bet: it)? (?:is|by|(?:leads|trails) “arm0” by) ([\d.]+) point/
+    let amount = /“(\w+)”(?:, [^:]*: it)? (?:is|by|(?:leads|trails) “arm0” by) ([\d.]+) point/
     if let match = title.firstMatch(of: amount) {
       let difference = try #require(verdict.arms.first { $0.arm == match.1 }?.difference)
       #expect(abs(abs(difference) * 100 - (Double(match.2) ?? 0)) <= 0.5, "\(title)")
@@ -229,11 +217,10 @@ private struct Table {
   }
 
   /// The deciding metric of an arm, computed from the rows of `images.csv`.
-  func value(ofArm arm: String, _ shape: PatientStudy.Shape) -> Double? {
-    let isExternal = !shape.externalSkills.isEmpty
+  func value(ofArm arm: String, on testSet: String?, _ shape: PatientStudy.Shape) -> Double? {
     let own = rows.filter {
       $0["trial_id"]?.hasPrefix("scans-\(arm)-") == true && $0["trial"] != ""
-        && ($0["test_set"] != "internal") == isExternal
+        && $0["test_set"] == testSet ?? "internal"
     }
     let models = Dictionary(grouping: own) { $0["trial_id"] }.map { id, rows -> (String?, Double) in
       let bySet = Dictionary(grouping: rows) { $0["test_set"] }.values.map { rows -> Double in

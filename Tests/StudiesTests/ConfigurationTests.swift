@@ -63,9 +63,9 @@ import Testing
   @Test func `learning rates that only vary the replicates differ between the folds of one configuration`() throws {
     let settings = "learning_rate: {low: 1e-3, high: 2e-3}"
     let board = try leaderboard(settings, arms: "{name: a}, {name: b, optimizer: sgd}", of: [0.5, 0.5, 0.5, 1.0])
-    let best = try #require(board.best)
+    let best = try #require(board.ranking.configurations.first)
     #expect(Set(best.members.map(\.trial.learningRate)).count == 4 && best.value == 0.625)
-    #expect(board.name(of: best) == "a" && board.values(of: best).isEmpty && board.optionsOfBest == ["--arm", "a"])
+    #expect(board.name(of: best) == "a" && board.values(of: best).isEmpty)
   }
 
   @Test func `excluded model counts with its value, and a failed one as chance`() throws {
@@ -84,13 +84,13 @@ import Testing
   func `cancelled fold counts neither for nor against`(accuracy: Double, winner: Double) throws {
     let own = Outcome.accuracy(accuracy)
     let board = try leaderboard(of: [own, own, own, .state(.cancelled), 0.75, 0.75, 0.75, 0.125])
-    #expect(board.best?.members[0].trial.learningRate == winner)
+    #expect(board.ranking.configurations.first?.members[0].trial.learningRate == winner)
   }
 
   @Test(arguments: [TrialRecord.State.pending, .cancelled])
   func `configuration that lacks most folds does not lead`(state: TrialRecord.State) throws {
     let board = try leaderboard(of: [0.75, 0.75, 0.75, 0.75, 1.0, .state(state), .state(state), .state(state)])
-    #expect(board.best?.value == 0.75 && board.finalValues == ["noise-a-00": 0.75])
+    #expect(board.ranking.configurations.first?.value == 0.75 && board.finalValues == ["noise-a-00": 0.75])
   }
 
   /// The first fold prefers low rates, but the mean of all folds has its maximum at 1e-3.
@@ -125,6 +125,6 @@ import Testing
     withExtendedLifetime((folder, later)) {}
     #expect(external.evidence == Array(30..<40))
     let reason = /are taken for the same people.* They are P010,/
-    #expect(external.omissions.contains { $0.contains(reason) })
+    #expect(external.omissions.contains { $0.text.contains(reason) })
   }
 }

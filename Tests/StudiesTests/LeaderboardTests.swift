@@ -70,9 +70,8 @@ struct LeaderboardTests {
     let records = zip(grid.trials(), [1, 0.75, 0.25, 0.75]).map { record($0, accuracy: $1) }
     let leaderboard = grid.leaderboards(of: records)[0]
     #expect(leaderboard.ranking.configurations.map(\.value) == [0.75, 0.625])
-    #expect(leaderboard.best?.members.map(\.trial.id) == ["e-a-01", "e-a-03"])
-    #expect(leaderboard.best?.members == leaderboard.ranking.best { $0.name == "a" }?.members)
-    #expect(leaderboard.optionsOfBest == ["--arm", "a"] && leaderboard.isFinal)
+    #expect(leaderboard.ranking.configurations.first?.members.map(\.trial.id) == ["e-a-01", "e-a-03"])
+    #expect(leaderboard.ranking.configurations.first?.members == leaderboard.ranking.best { $0.name == "a" }?.members)
   }
 
   @Test func `loss breaks ties, and unfinished trials do not count`() throws {
@@ -82,8 +81,8 @@ struct LeaderboardTests {
       record(trials[0], accuracy: 0.5, loss: 2), record(trials[1], accuracy: 0.5), record(trials[2], accuracy: nil),
     ]
     let leaderboard = search.leaderboards(of: records)[0]
-    #expect(leaderboard.optionsOfBest == ["--trial", "e-a-01"] && !leaderboard.isFinal)
-    #expect(search.leaderboards(of: [])[0].best == nil)
+    #expect(leaderboard.ranking.configurations.first?.members.map(\.trial.id) == ["e-a-01"])
+    #expect(search.leaderboards(of: [])[0].ranking.configurations.first == nil)
   }
 
   @Test func `robust accuracy ranks only if all models have it`() throws {
@@ -91,9 +90,9 @@ struct LeaderboardTests {
     let trials = search.trials()
     let robust = [record(trials[0], accuracy: 1, robust: 0.25), record(trials[1], accuracy: 0.75, robust: 0.5)]
     let first = search.leaderboards(of: robust)[0]
-    #expect(first.ranking.metric == .robustAccuracy && first.best?.value == 0.5)
+    #expect(first.ranking.metric == .robustAccuracy && first.ranking.configurations.first?.value == 0.5)
     let second = search.leaderboards(of: robust + [record(trials[2], accuracy: 0.5)])[0]
-    #expect(second.ranking.metric == .accuracy && second.best?.value == 1)
+    #expect(second.ranking.metric == .accuracy && second.ranking.configurations.first?.value == 1)
   }
 
   @Test func `curves have a row per trial and epoch`() throws {

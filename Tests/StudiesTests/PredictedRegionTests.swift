@@ -1,8 +1,10 @@
 import Attribution
+import Autodiff
 import DatasetSources
 import Datasets
 import Foundation
 import Images
+import Kernels
 import Mitigations
 import Models
 import Networks
@@ -57,13 +59,44 @@ import Training
     #expect(positions { $0 == 1 || $0 == 3 ? .outline : .none }.count == 46)
   }
 
+  /// Returns the transformer with a detector for each class's object in place of the color red. A linear head on all
+  /// cells could not tell the red of the object from that of the background.
+  private static func transformerWithDetectors() throws -> (network: Network, parameters: Parameters) {
+    let (plain, parameters) = try ObjectScenes.transformer()
+    var network = Network(name: plain.name, inputShape: plain.inputShape)
+    for layer in plain.layers.prefix(while: { $0.name != "pooled" }) {
+      try network.add(layer.name, layer.operation, layer.inputs)
+    }
+    try network.add("detectors", Convolution(filters: 4, window: Window(1), hasBias: true))
+    try network.add("detections", Activation.relu)
+    try network.add("pooled", AveragePool.global)
+    try network.add("features", Reshaping([4]))
+    try network.add("classifier", Dense(2, initializer: .nearZero))
+    var weights = [
+      "detectors/kernel": Tensor([1, 1, 3, 4], [-4, 4, 0, 0, 4, 4, 1, 0, 0, 0, 0, 1]),
+      "detectors/bias": Tensor([4], [-1.2, -5.2, 0, 0]),
+    ]
+    for name in ["colors/kernel", "query/kernel", "query/bias", "key/kernel", "output/kernel"] {
+      weights[name] = parameters[name]
+    }
+    return (network, network.initialParameters(seed: 1).replacing(weights))
+  }
+
+  private static func transformer(for arm: Arm) throws -> (network: Network, parameters: Parameters) {
+    try arm.classifiesRegions ? ObjectScenes.transformer() : transformerWithDetectors()
+  }
+
   private static func trial(_ types: [MitigationKind], on sets: ImageSets) throws -> Trial {
     var arm = Arm(
       name: "arm", mitigations: types.map(MitigationSettings.init), trainableLayers: .head, optimizer: .adamw,
       learningRate: .grid([3e-2]), epochs: 30, batchSize: 8)
     // The loss waits until the head has learned the classes.
     if types.first?.usesActivationMaps == true { arm.mitigations[0].startEpoch = 5 }
-    arm.model = .described(Network.Description(try ObjectScenes.transformer().network))
+    if types.contains(.camVariance) {
+      arm.optimizer = .lbfgs
+      arm.epochs = 1
+    }
+    arm.model = .described(Network.Description(try transformer(for: arm).network))
     var trial = TrainingSamples.trial(arm, weights: WeightsFile(path: "shared", digest: ""))
     trial.experiment.images = ImageCounts(training: 48, validation: 16, test: 32)
     trial.experiment.source = .custom(
@@ -75,7 +108,7 @@ import Training
 
   private static func train(_ trial: Trial, on sets: ImageSets) throws -> (result: TrialResult, examples: TrialExamples)
   {
-    let (network, parameters) = try ObjectScenes.transformer()
+    let (network, parameters) = try transformer(for: trial.arm)
     let weights = try PretrainedWeights(of: network, data: parameters.safetensors().encoded(), name: "shared")
     let directory = try TrialDirectory()
     let trainer = TrialTrainer(trial: trial, images: TrialImages(sets), pretrained: weights, directory: directory.url)
@@ -87,23 +120,37 @@ import Training
     let sets = ObjectScenes.sets()
     let (result, examples) = try Self.train(Self.trial([], on: sets), on: sets)
     #expect(try #require(result.test).accuracy < 0.3)
-    #expect(result.surroundings == nil && !examples.examples.contains { $0.role == .region })
+    #expect(!examples.examples.contains { $0.role == .region })
   }
 
-  @Test(arguments: ["contrastive", "region_pooling"], [0, 6])
+  @Test(arguments: ["contrastive", "region_pooling", "cam_variance"], [0, 6])
   func `background is cured without masks, and with a few boxes`(name: String, boxCount: Int) throws {
     let sets = ObjectScenes.sets { $0 < boxCount ? .box : .none }
     let trial = try Self.trial([try #require(MitigationKind(rawValue: name))], on: sets)
     let (result, examples) = try Self.train(trial, on: sets)
     #expect(try #require(result.test).accuracy > 0.8, "\(result.predictions)")
     #expect(result.rejectionReason(for: trial, files: TrialResult.fileNames) == nil)
-    #expect((result.surroundings?.revealClass == true) == (boxCount == 0 && name == "contrastive"))
     let regions = examples.examples.filter { $0.role == .region }
     #expect(regions.count == 4)
     for region in regions {
       let found = RegionMap.likeliestRegion(in: region.heatmap)
       #expect(ObjectScenes.overlap(found, ObjectScenes.object(of: 64 + region.image)) > 0.5)
     }
+  }
+
+  @Test func `swap test shows which head reads the background, on the same objects for both`() throws {
+    // These test images have the shortcut too.
+    let all = ObjectScenes.sets()
+    let sets = ImageSets(training: all.training, validation: all.validation, test: all.training.subset(0..<32))
+    let (plain, examples) = try Self.train(Self.trial([], on: sets), on: sets)
+    let cured = try Self.train(Self.trial([.camVariance], on: sets), on: sets).result
+    let accuracies = try [plain, cured].map { result in
+      try [Metric.swapControlAccuracy, .swapAccuracy].map { try #require($0.value(of: result)) }
+    }
+    #expect(accuracies[0][0] > 0.9 && accuracies[0][1] < 0.3 && accuracies[1].allSatisfy { $0 > 0.8 }, "\(accuracies)")
+    #expect(plain.swap?[.swapAccuracy]?.testedImages == cured.swap?[.swapAccuracy]?.testedImages)
+    let labels = examples.examples.compactMap(\.swap)
+    #expect(labels.map { $0.predictedClass == $0.trueClass } == [true, true, false, true, true, false])
   }
 
   @Test func `predicted regions are flipped with their images`() throws {

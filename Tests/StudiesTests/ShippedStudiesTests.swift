@@ -189,7 +189,8 @@ import Testing
   }
 
   @Test func `losses have their default weights`() throws {
-    for kind in MitigationKind.allCases where kind.addsLossTerm {
+    // The sample trains all layers, which a solved loss does not.
+    for kind in MitigationKind.allCases where kind.addsLossTerm && kind != .camVariance {
       let text = StudySamples.valid(replacing: "type: energy, weight: 0.5", by: "type: \(kind.rawValue)")
       let arm = try StudyFile.parse(text: text, name: "study.yaml").experiments[0].arms[1]
       #expect(arm.mitigation?.weight == kind.defaultWeight)

@@ -82,7 +82,6 @@ import Testing
       learningRateSchedule: LearningRateSchedule(warmupRatio: 0, decay: .cosine), epochs: 1, batchSize: 4)
     shared.model = .vgg16
     shared.weights = WeightsFile(path: "first.safetensors", digest: "")
-    shared.classWeights = .balanced
     #expect(inherits.arms == [shared])
     let overrides = study.experiments[1]
     #expect(overrides.arms[0].model == .compact)

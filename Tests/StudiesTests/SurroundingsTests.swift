@@ -31,25 +31,16 @@ import Training
   }
 
   /// The classes of two normal distributions at the distance d share d² / (d² + 4) of their variance with the values.
-  @Test(arguments: [(0.0, false, false), (1.3, false, true), (4, true, true)], [false, true])
-  func `surroundings in color need to explain less than gray ones`(
-    expected: (distance: Double, ifGray: Bool, ifColor: Bool), isColor: Bool
-  ) throws {
-    let images = Self.images(distance: expected.distance, redness: isColor ? 20 : 0)
-    let surroundings = try #require(RelatedObjects(images).surroundings)
-    let squared = expected.distance * expected.distance
-    #expect(abs(surroundings.explainedVariance - squared / (squared + 4)) < 0.12)
-    #expect(surroundings.areInColor == isColor)
-    #expect(surroundings.revealClass == (isColor ? expected.ifColor : expected.ifGray))
-  }
-
-  @Test(arguments: [(1.3, false), (4, true)])
-  func `surroundings of few masks must explain much`(distance: Double, revealClass: Bool) throws {
-    let images = Self.images(distance: distance, redness: 20).subset(Array(0..<120))
-    #expect(try #require(RelatedObjects(images).surroundings).revealClass == revealClass)
+  @Test(arguments: [0.0, 1.3, 4], [0.0, 20])
+  func `explained variance is that of the distributions`(distance: Double, redness: Double) throws {
+    let images = Self.images(distance: distance, redness: redness)
+    let explained = try #require(RelatedObjects(images).varianceExplainedBySurroundings)
+    let squared = distance * distance
+    #expect(abs(explained - squared / (squared + 4)) < 0.12)
   }
 
   @Test func `too few masks cannot tell`() {
-    #expect(RelatedObjects(Self.images(distance: 4, redness: 0).subset(Array(0..<4))).surroundings == nil)
+    #expect(
+      RelatedObjects(Self.images(distance: 4, redness: 0).subset(Array(0..<4))).varianceExplainedBySurroundings == nil)
   }
 }

@@ -147,8 +147,8 @@ import Training
 
   @Test func `each heatmap loss gives different weights`() throws {
     var seen: Set<[UInt8]> = []
-    // These images have no groups.
-    for loss in MitigationKind.allCases where loss != .groupAdjustment {
+    // These images have no groups, and a solved loss needs pretrained weights.
+    for loss in MitigationKind.allCases where ![.groupAdjustment, .camVariance].contains(loss) {
       var term = MitigationSettings(type: loss, method: .hirescam, targetClass: .trueClass, weight: 0.5)
       if loss == .backgroundExchange { term.fill = .noise }
       let (weights, epoch) = try weights(term, of: TrainingSamples.arm(epochs: 1))

@@ -96,6 +96,8 @@ struct TrialResultTests {
     record.result?.robustness = Robustness(
       .measured(0.06), accuracyRegionRemoved: 0.07, accuracyRegionAdded: 0.11,
       accuracyByGroup: ["NOR with marker": 0.08])
+    record.result?.swap = .tested(
+      control: ImageOutcomes(rawValue: "11111110"), swapped: ImageOutcomes(rawValue: "10000000"))
     record.result?.testByClass = ["NOR": Evaluation(imageCount: 8, accuracy: 0.09, loss: 0.2, mapMetrics: [:])]
     let quantities = Metric.Quantity.predictionQuantities.filter { $0 != .testAccuracy }
     record.result?.predictionMetrics = PredictionMetrics(
@@ -154,7 +156,8 @@ struct TrialResultTests {
     #expect(!Metric.hirescamOnMarker.isDefined(for: .synthetic(.size, shortcutStrength: nil)))
     #expect(!Metric.gradcamOnMarker.isDefined(for: .synthetic(.size, shortcutStrength: nil)))
     #expect(!Metric(.accuracyMarkerSwapped).isDefined(for: .synthetic(.size, shortcutStrength: nil)))
-    for metric in Metric.all where ![.sensitivity, .specificity].contains(metric.quantity) {
+    for metric in Metric.all
+    where ![.sensitivity, .specificity, .swapAccuracy, .swapControlAccuracy].contains(metric.quantity) {
       #expect(metric.isDefined(for: .synthetic(.marker, shortcutStrength: nil)))
     }
     #expect(Metric.gradcamInside.isDefined(for: .synthetic(.size, shortcutStrength: nil)))

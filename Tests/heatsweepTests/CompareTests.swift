@@ -107,6 +107,15 @@ import Testing
     #expect(others.a == "size" && others.statistics.countA == 2 && others.statistics.test == .mannWhitney)
   }
 
+  @Test func `every value is compared, and the JSON has Holm's correction for all`() throws {
+    let table = "arm,x,y\na,1,1\na,2,2\na,3,4\nb,4,3\nb,5,5\nb,6,6\n"
+    let outcome = try compare(table, "--value", "x", "--value", "y", "--json")
+    #expect(try comparisons(outcome).map(\.metric) == ["x", "y"])
+    // The exact p-values are 0.1 and 0.2.
+    let adjusted = outcome.output.matches(of: /"p_holm" ?: ?([0-9.]+)/).compactMap { Double($0.1) }
+    #expect(adjusted.count == 2 && adjusted.allSatisfy { abs($0 - 0.2) < 1e-9 })
+  }
+
   @Test func `experiment that cannot be compared is named with the reason`() throws {
     let outcome = try compare(Self.results + "lost,cce,false,r0,0.5,1\n", "--value", "y", "--json")
     #expect(try outcome.status == 0 && comparisons(outcome).map(\.experiment) == ["size"])
@@ -195,7 +204,8 @@ import Testing
       ),
     ]
     for (text, arguments, message) in cases {
-      let outcome = try run(text, ["--value", "x", "--group", "g"] + arguments)
+      let outcome = try run(
+        text, (arguments.contains("--value") ? [] : ["--value", "x"]) + ["--group", "g"] + arguments)
       #expect(outcome.status != 0)
       #expect(outcome.output.isEmpty)
       #expect(outcome.errors == "Error: \(message)\n")

@@ -230,7 +230,7 @@ extension EndToEndTests {
       #expect(!first.errors.contains("Fatal error"))
 
       let done = try sandbox.run("status", "output", "--json")
-      #expect(done.output.contains(/"done" : [1-7],/), "\(done.output)")
+      #expect(done.output.contains(/"done" : [1-7],/), "\(done.output)\(done.errors)")
       disk.free()
       let second = try sandbox.startStudy()
       #expect(try second.waitForExit() == 0, "\(second.errors)")

@@ -32,7 +32,7 @@ extension EndToEndTests {
         data: "split: {folds: 3}, group: view",
         mitigations: [
           "none", "region_pooling", "second_pass", "region_ensemble", "energy", "background_exchange",
-          "group_adjustment",
+          "group_adjustment", "cam_variance",
         ]),
       Design(
         testDescription: "frozen, folds, volumes", scans: GeneratedScans(sliceCount: 4, contrast: 12),

@@ -19,7 +19,7 @@ extension EndToEndTests {
         settings: "weights: start.safetensors\ntrainable_layers: head\nepochs: 1\ntrials_per_arm: 3")
       let results = try StudyDirectory(sandbox.output)
       let dataset = try #require(results.study.experiments[0].source.customDataset)
-      let sets = try dataset.load(from: DatasetStore(directory: nil)).sets
+      let sets = try dataset.load(from: DatasetStore(cache: nil)).sets
       for (fold, record) in results.records.enumerated() {
         let model = try results.model(of: record)
         let images = sets.fold(fold, of: 3).validation

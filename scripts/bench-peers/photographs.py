@@ -17,7 +17,8 @@ Downloads the datasets from GitHub, and writes these folders; --prepare does not
     waterbirds-48-boxes  the same part, with the boxes of 48 training images
     waterbirds-boxes     the same part with all boxes, for cluster/studies/waterbirds.yaml; only on request
 
-Each study gets the further arm `weight_0`, which shows what the loss adds to the pooling.
+Each study gets the further arm `weight_0`, which shows what the loss adds to the pooling. The seconds are the median time of an
+arm's trials in the log, which includes features that are not yet cached: for the time of a model alone, delete the results and run again.
 
 The results are in cluster/evidence.md. The datasets serve for measurements, under the terms of their authors.
 """
@@ -60,7 +61,7 @@ IMAGES_PER_GROUP = {"1": 40, "2": 150}
 SPECIES = 30
 IMAGES_PER_SPECIES = 20
 
-METRICS = ["balanced_accuracy", "external_balanced_accuracy", "worst_group_accuracy"]
+METRICS = ["balanced_accuracy", "external_balanced_accuracy", "worst_group_accuracy", "swap_control_accuracy", "swap_accuracy"]
 
 
 def write_by_class(name, draft, directory):
@@ -167,9 +168,12 @@ def table_rows(name, output):
     """A row per arm, with the mean of its models for each metric."""
     with open(output / "results.csv", newline="") as file:
         results = list(csv.DictReader(file))
+    log = (output / "logs/study.log").read_text()
     for arm in dict.fromkeys(row["arm"] for row in results):
+        seconds = [float(text) for text in re.findall(rf"-{arm}-\d+ done in ([\d.]+) s", log)]
+        time = f"{statistics.median(seconds):.1f}" if seconds else ""
         values = [[100 * float(row[metric]) for row in results if row["arm"] == arm and row.get(metric)] for metric in METRICS]
-        yield f"| {name} | {arm} | {' | '.join(f'{statistics.mean(column):.1f}' if column else '' for column in values)} |"
+        yield f"| {name} | {arm} | {' | '.join(f'{statistics.mean(column):.1f}' if column else '' for column in values)} | {time} |"
 
 
 def main():
@@ -187,7 +191,7 @@ def main():
     if options.prepare:
         return
     program = Path(shutil.which(options.heatsweep) or parser.error(f"{options.heatsweep}: no such program")).resolve()
-    lines = [f"| folder | arm | {' | '.join(METRICS)} |", "|---" * (2 + len(METRICS)) + "|"]
+    lines = [f"| folder | arm | {' | '.join(METRICS)} | seconds |", "|---" * (3 + len(METRICS)) + "|"]
     for name in names:
         measure(program, name, options.directory)
         lines += table_rows(name, options.directory / f"heatsweep-output-{name}")

@@ -132,9 +132,14 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
 }
 
 /// A problem with a dataset that does not prevent training.
-package struct DatasetWarning: Codable, Sendable, Equatable {
-  /// The warning, in one or two sentences.
-  package var text: String
+package struct DatasetWarning: Codable, Sendable, Hashable {
+  /// The problem. If it can overturn a conclusion, a terminal shows it without the details.
+  package let problem: String
+
+  /// The sentences that follow, such as the fix; `nil` for none.
+  package let details: String?
+
+  package var text: String { details.map { "\(problem) \($0)" } ?? problem }
 
   /// Whether the problem can invalidate a study's conclusion, such as test images among the training images.
   package var canOverturnConclusion: Bool
@@ -148,8 +153,11 @@ package struct DatasetWarning: Codable, Sendable, Equatable {
   /// The name of the column that the warning is about, which disappears if that is dismissed; `nil` for none.
   package var column: String?
 
-  package init(_ text: String, canOverturnConclusion: Bool = false, testSetBias: String? = nil) {
-    self.text = text
+  package init(
+    _ problem: String, details: String? = nil, canOverturnConclusion: Bool = false, testSetBias: String? = nil
+  ) {
+    self.problem = problem
+    self.details = details
     self.canOverturnConclusion = canOverturnConclusion
     self.testSetBias = testSetBias
   }

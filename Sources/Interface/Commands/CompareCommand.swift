@@ -20,9 +20,9 @@ struct CompareCommand: ParsableCommand {
 
       For a CSV file, prints a row for each pair of groups, where A is the group that appears first in the file: the \
       medians, the Hodges-Lehmann shift with its interval, the p-value of a rank test (Wilcoxon signed-rank for \
-      matched rows, otherwise Mann-Whitney U), and the p-value after Holm's correction for all pairs. Rows with empty \
-      cells are skipped. In a study's results.csv, arms are compared only within an experiment, without excluded \
-      models, and with matching trials as pairs.
+      matched rows, otherwise Mann-Whitney U), and the p-value after Holm's correction for all pairs and values. Rows \
+      with empty cells are skipped. In a study's results.csv, arms are compared only within an experiment, without \
+      excluded models, and with matching trials as pairs.
 
       Examples: heatsweep compare results --value test_accuracy
                 heatsweep compare table.csv --value weight --group diet
@@ -34,7 +34,10 @@ struct CompareCommand: ParsableCommand {
 
   @Argument(help: .value("file", "Output directory of a study, or CSV file with a header row.")) var file: String
 
-  @Option(help: .value("column", "Metric of the study, or column with the values to compare.")) var value: String
+  @Option(
+    name: .customLong("value"),
+    help: .value("column", "Metric of the study, or column with the values to compare; repeatable."))
+  var values: [String]
 
   @Option(help: .value("column", "Column with the group of each row.")) var group = "arm"
 
@@ -69,26 +72,31 @@ struct CompareCommand: ParsableCommand {
     guard group == "arm", pair == nil, conditions.isEmpty else {
       throw HeatsweepError("\(file): --group, --pair and --where need a CSV file, such as \(table)")
     }
-    guard let metric = Metric(name: value) else {
-      let suggestion = SpellingSuggestion.text(for: value, among: (Metric.all + Metric.scoped).map(\.name))
-      let fix = suggestion.isEmpty ? "; for other columns, compare \(table)" : suggestion
-      throw HeatsweepError("\(file): --value: expected a metric, such as test_accuracy, found '\(value)'\(fix)")
+    let metrics = try values.uniqued().map { value in
+      guard let metric = Metric(name: value) else {
+        let suggestion = SpellingSuggestion.text(for: value, among: (Metric.all + Metric.scoped).map(\.name))
+        let fix = suggestion.isEmpty ? "; for other columns, compare \(table)" : suggestion
+        throw HeatsweepError("\(file): --value: expected a metric, such as test_accuracy, found '\(value)'\(fix)")
+      }
+      return metric
     }
-    let comparisons = MetricComparisons(try StudyDirectory(url).report(examples: nil), by: metric)
+    let comparisons = MetricComparisons(try StudyDirectory(url).report(examples: nil), by: metrics)
     for warning in comparisons.warnings {
       Logger.console.warning("\(warning)")
     }
     let results = comparisons.results
-    guard !results.isEmpty else { throw HeatsweepError("\(file): no arms can be compared by \(value)") }
+    if let value = values.first(where: { !results.map(\.metric).contains($0) }) {
+      throw HeatsweepError("\(file): no arms can be compared by \(value)")
+    }
     if json {
-      try printJSON(comparisons)
+      try printJSON(comparisons, keys: .convertToSnakeCase)
       return
     }
     let header = [
       "experiment", "a", "b", "mean_a", "mean_b", "shift", "shift_lower", "shift_upper", "p", "p_holm", "is_planned",
       "sample",
     ]
-    printTable(header, results.map { cells(of: $0) })
+    printTable(header, results.map { cells(of: $0) }, metrics: results.map(\.metric), testSets: results.map(\.testSet))
   }
 
   // Foundation has a type of the same name.
@@ -111,24 +119,27 @@ struct CompareCommand: ParsableCommand {
       throw HeatsweepError("\(file): has no column `arm`; name the column that contains the groups with --group")
     }
     // The rows of a round repeat one value, which would make any difference significant.
-    if value == Metric(.worstGroupAccuracy).name, Set(["trial_id", "fold"]).isSubset(of: table.columns) {
+    let pooled = Metric(.worstGroupAccuracy).name
+    if values.contains(pooled), Set(["trial_id", "fold"]).isSubset(of: table.columns) {
       throw HeatsweepError(
-        "\(file): \(value) is pooled over the folds, whose rows are no separate results; compare the study's directory")
+        "\(file): \(pooled) is pooled over the folds, whose rows are no separate results; compare the study's directory"
+      )
     }
-    let experiments = try compareExperiments(in: table)
+    let all = try values.uniqued().flatMap { try compareExperiments(in: table, by: $0) }
+    let corrected = try all.map(\.experiment).uniqued().flatMap { experiment in
+      let family = all.filter { $0.experiment == experiment }
+      return zip(family, try holm(family.map { $0.statistics.p })).map(CorrectedComparison.init)
+    }
     if json {
-      try printJSON(experiments.flatMap(\.self))
+      try printJSON(corrected)
       return
     }
     let header = [
       "experiment", "a", "b", "n_a", "n_b", "pairs", "median_a", "median_b", "shift", "shift_lower", "shift_upper", "p",
       "p_holm",
     ]
-    let rows: [[String]] = try experiments.flatMap { comparisons in
-      let adjusted = try holm(comparisons.map { $0.statistics.p })
-      return zip(comparisons, adjusted).map { cells(of: $0, adjustedP: $1) }
-    }
-    printTable(header, rows)
+    let rows = corrected.map { cells(of: $0.comparison, adjustedP: $0.adjustedP) }
+    printTable(header, rows, metrics: corrected.map(\.comparison.metric))
   }
 
   private func cells(of comparison: Comparison, adjustedP: Double?) -> [String] {
@@ -145,7 +156,7 @@ struct CompareCommand: ParsableCommand {
 
   /// The comparisons within each experiment: arms of different experiments are not comparable, even if they have the
   /// same name.
-  private func compareExperiments(in table: CSVTable) throws -> [[Comparison]] {
+  private func compareExperiments(in table: CSVTable, by value: String) throws -> [Comparison] {
     let isStudy = Set(["experiment", "included"]).isSubset(of: table.columns)
 
     /// Options override the rules for studies.
@@ -156,14 +167,14 @@ struct CompareCommand: ParsableCommand {
     var rowConditions = conditions
     if isStudy, isUnused("included") { rowConditions.append(RowCondition(column: "included", value: "true")) }
     guard isStudy, isUnused("experiment") else {
-      let column = try groupedColumn(of: table, where: rowConditions)
-      if let error = obstacle(to: column) { throw error }
-      return [try comparePairs(of: column, experiment: nil)]
+      let column = try groupedColumn(value, of: table, where: rowConditions)
+      if let error = obstacle(to: column, value) { throw error }
+      return try comparePairs(of: column, value, experiment: nil)
     }
     let index = try table.index(ofColumn: "experiment")
     let selected = try GroupedColumn(table: table, value: value, group: "experiment", where: rowConditions).groups
     // Some metrics are undefined for some datasets, which must not keep the other experiments from being compared.
-    var experiments: [[Comparison]] = []
+    var comparisons: [Comparison] = []
     for name in table.rows.map({ $0.cells[index] }).uniqued() {
       guard selected.contains(where: { $0.name == name }) else {
         let filter = rowConditions.map(\.description).joined(separator: ", ")
@@ -171,25 +182,27 @@ struct CompareCommand: ParsableCommand {
         continue
       }
       let isInExperiment = RowCondition(column: "experiment", value: name)
-      let column = try groupedColumn(of: table, where: rowConditions + [isInExperiment])
-      if let error = obstacle(to: column) {
+      let column = try groupedColumn(value, of: table, where: rowConditions + [isInExperiment])
+      if let error = obstacle(to: column, value) {
         Logger.console.warning("experiment \(name) is not compared: \(error.description)")
       } else {
-        experiments.append(try comparePairs(of: column, experiment: name))
+        comparisons += try comparePairs(of: column, value, experiment: name)
       }
     }
-    guard !experiments.isEmpty else { throw HeatsweepError("\(file): no experiment can be compared by \(value)") }
-    return experiments
+    guard !comparisons.isEmpty else { throw HeatsweepError("\(file): no experiment can be compared by \(value)") }
+    return comparisons
   }
 
-  private func groupedColumn(of table: CSVTable, where conditions: [RowCondition]) throws -> GroupedColumn {
+  private func groupedColumn(_ value: String, of table: CSVTable, where conditions: [RowCondition]) throws
+    -> GroupedColumn
+  {
     // In the results of a study, matched trials have the same `match_id`.
     let matchID = pair ?? table.columns.first { $0 == "match_id" }
     return try GroupedColumn(table: table, value: value, group: group, matchID: matchID, where: conditions)
   }
 
   /// Returns the reason why the groups cannot be compared; `nil` if they can.
-  private func obstacle(to column: GroupedColumn) -> CSVError? {
+  private func obstacle(to column: GroupedColumn, _ value: String) -> CSVError? {
     let groups = column.groups
     guard groups.count >= 2 else {
       let found = groups.first.map { "only \(CSVError.quoted($0.name))" } ?? "none"
@@ -202,7 +215,7 @@ struct CompareCommand: ParsableCommand {
   }
 
   /// Compares all pairs of groups, in the order of the table.
-  private func comparePairs(of column: GroupedColumn, experiment: String?) throws -> [Comparison] {
+  private func comparePairs(of column: GroupedColumn, _ value: String, experiment: String?) throws -> [Comparison] {
     let groups = column.groups
     if column.skippedRowCount > 0 {
       let scope = experiment.map { " of experiment \($0)" } ?? ""
@@ -227,14 +240,34 @@ struct CompareCommand: ParsableCommand {
     }
   }
 
-  private func printTable(_ header: [String], _ rows: [[String]]) {
+  /// The metric and the test set of each row get a column if there are several.
+  private func printTable(_ titles: [String], _ cells: [[String]], metrics: [String], testSets: [String?] = []) {
+    let keys = [("metric", metrics), ("test_set", testSets.map { $0 ?? "internal" })].filter { Set($0.1).count > 1 }
+    let header = keys.map(\.0) + titles
+    let rows = cells.enumerated().map { index, row in keys.map { $0.1[index] } + row }
     switch format {
     case .text:
       // Without its title, an empty column is omitted.
       let titles = header.indices.map { column in rows.contains { !$0[column].isEmpty } ? header[column] : "" }
-      print(TextTable([titles] + rows, textColumns: 3))
+      print(TextTable([titles] + rows, textColumns: keys.count + 3))
     case .csv: print(([header] + rows).map(CSVWriter.line).joined(), terminator: "")
     }
+  }
+}
+
+/// A comparison with the further field `p_holm`.
+private struct CorrectedComparison: Encodable {
+  let comparison: Comparison
+  let adjustedP: Double?
+
+  private enum CodingKeys: String, CodingKey {
+    case adjustedP = "p_holm"
+  }
+
+  func encode(to encoder: any Encoder) throws {
+    try comparison.encode(to: encoder)
+    var container = encoder.container(keyedBy: CodingKeys.self)
+    try container.encode(adjustedP, forKey: .adjustedP)
   }
 }
 

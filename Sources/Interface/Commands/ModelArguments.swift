@@ -12,7 +12,7 @@ import StudyRuns
 struct ModelChoice: ParsableArguments {
   @Option(help: .value("id", "Use the model of one trial: its ID or number, as in results.csv.")) var trial: String?
 
-  @Option(help: .value("name", "Use the mean of this arm's models (default: the arm that the report advises)."))
+  @Option(help: .value("name", "Use the mean of this arm's models (default: the arm that the conclusion names)."))
   var arm: String?
 
   @Option(help: .value("name", "The experiment, if the study has several.")) var experiment: String?
@@ -82,6 +82,13 @@ struct ModelArgument: ParsableArguments {
   func read(defaultClasses: @autoclosure () throws -> [String]? = nil) throws -> Source {
     let url = URL(filePath: path)
     guard url.pathExtension.lowercased() == "onnx" else {
+      if ["pth", "pt", "ckpt"].contains(url.pathExtension.lowercased()), !StudyDirectory.containsStudy(url) {
+        throw HeatsweepError(
+          """
+          \(path): this is a file of PyTorch; load the model there, run `torch.onnx.export(model.eval(), \
+          (torch.rand(1, 3, 224, 224),), "model.onnx")`, and use that file. See “Test your own model” in the manual
+          """)
+      }
       guard classes == nil, preprocessing == nil else {
         throw ValidationError("\(classes == nil ? "--preprocessing" : "--classes"): applies only to ONNX files")
       }

@@ -36,10 +36,11 @@ extension StudyReport.Format: ExpressibleByArgument {}
 
 struct StatusCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "status", abstract: "Show the progress of a study, and what wins.",
+    commandName: "status", abstract: "Show the progress of a study, and its conclusion.",
     discussion: """
-      Shows trials by state, workers, remaining time, retries, failures and the jobs in Slurm's queue; the best \
-      configuration by validation images; the address of the dashboard; and at the end the verdict and the report.
+      Shows trials by state, workers, remaining time, retries, failures and the jobs in Slurm's queue; the model that \
+      predict uses; the ranking of a search; the address of the dashboard; and at the end the verdict, its caveats \
+      and the report.
 
       Examples: heatsweep status results --watch
                 heatsweep status results --web

@@ -70,8 +70,10 @@ extension ArgumentHelp {
   }
 }
 
-func printJSON(_ value: some Encodable) throws {
-  print(String(decoding: try JSONEncoder.pretty.encode(value), as: UTF8.self))
+func printJSON(_ value: some Encodable, keys: JSONEncoder.KeyEncodingStrategy = .useDefaultKeys) throws {
+  let encoder = JSONEncoder.pretty
+  encoder.keyEncodingStrategy = keys
+  print(String(decoding: try encoder.encode(value), as: UTF8.self))
 }
 
 /// `heatsweep bench`: replaces this process with the program `heatsweep-bench`.

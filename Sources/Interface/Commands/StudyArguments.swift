@@ -208,10 +208,14 @@ struct StudyArgument: ParsableArguments {
   }
 
   private func surroundings(in images: PreparedDataset?) -> StudyDraft.Surroundings {
-    guard let images, let surroundings = RelatedObjects(images.sets.all).surroundings else { return .harmless }
-    let percent = Int(100 * max(surroundings.explainedVariance, 0))
+    // In photographs, the swap test measures what this can only guess.
+    guard let sets = images?.sets, sets.training.seemsToShowBody,
+      let explained = RelatedObjects(sets.all).varianceExplainedBySurroundings
+    else { return .harmless }
+    let percent = Int(100 * max(explained, 0))
     Logger.console.info("the surroundings of the masks explain \(percent) % of the variance of the class")
-    return surroundings.revealClass ? .revealing : .harmless
+    // The patient's anatomy explains up to 22 % in public datasets, where exchanging it has not helped.
+    return explained > 0.5 ? .revealing : .harmless
   }
 }
 

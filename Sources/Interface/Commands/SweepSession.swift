@@ -270,9 +270,7 @@ struct SweepSession {
       Logger.console.info("\(line)")
     }
     Logger.console.info("report: \(file.path)")
-    let conclusion = DashboardConclusion(
-      finding: report.finding, caveats: report.caveats, report: try String(contentsOf: file, encoding: .utf8))
-    return (report, conclusion)
+    return (report, try DashboardConclusion(report.findings, report: file))
   }
 
   /// Tests the models where they were trained.

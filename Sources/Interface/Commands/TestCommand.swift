@@ -4,13 +4,17 @@ import Datasets
 import Documents
 import Files
 import Foundation
+import Images
 import Kernels
 import Logging
+import Masking
 import Models
 import Processes
+import Report
 import Statistics
 import Studies
 import StudyRuns
+import Training
 
 struct TestCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -19,7 +23,8 @@ struct TestCommand: ParsableCommand {
       Test images that were split from the same collection contain the same shortcuts. Images from another hospital, \
       camera or year show how good models are. They need the same classes: a folder per class, or a table.
       The report's verdict is then based on these images, except for those that the models have learned from. For a \
-      model's file, which may be an ONNX network of another program, the metrics are printed.
+      model's file, which may be an ONNX network of another program, the metrics are printed, and for photographs \
+      whether the model relies on the surroundings of the objects. Masks are used for that if there are any.
       With --hosts, workers on these hosts divide the images among them, as in 'heatsweep run'. Ctrl-C stops the \
       test, and the same command resumes it.
       Examples: heatsweep test photos new-photos
@@ -30,6 +35,10 @@ struct TestCommand: ParsableCommand {
   @OptionGroup var model: ModelArgument
   @Argument(help: .value("folder", "Folder of new images, or a table."), completion: .directory) var folder: String
   @OptionGroup var patterns: PatternOptions
+
+  @Option(help: .value("when", "For a model's file: auto swaps the surroundings in photographs, but not in scans."))
+  var swapTest = EvaluationPlan.SwapPolicy.auto
+
   @OptionGroup var mismatch: MismatchOption
   @OptionGroup var skip: SkipOption
   @OptionGroup var hosts: HostOptions
@@ -54,8 +63,14 @@ struct TestCommand: ParsableCommand {
       guard hosts.path == nil else {
         throw HeatsweepError("\(model.path): --hosts is for the models of a study; name its directory")
       }
-      try printMetrics(of: pipeline)
+      let images = try images(for: pipeline)
+      try printMetrics(of: pipeline, on: images)
+      try printSwapTest(of: pipeline, on: images)
     case .study(let results):
+      guard swapTest == .auto else {
+        throw HeatsweepError(
+          "\(model.path): --swap-test is for a model's file; a study has `swap_test` in `evaluation`")
+      }
       results.announce("all models that it compares")
       try test(results)
       let (report, file, _) = try results.writeReport()
@@ -80,15 +95,39 @@ struct TestCommand: ParsableCommand {
     }
   }
 
-  private func printMetrics(of pipeline: Pipeline) throws {
+  private func images(for pipeline: Pipeline) throws -> ImageDataset {
     let external = try ExternalImages(
       dataset, preprocessing: pipeline.preprocessing, progress: { _ in }, warn: { Logger.console.warning("\($0)") })
     let omissions =
-      external.omissions.map { "\(folder): \($0)" } + external.unusableFiles.lines.map { "left out \($0)" }
+      external.omissions.map { "\(folder): \($0.text)" } + external.unusableFiles.lines.map { "left out \($0)" }
     for line in pipeline.warnings + omissions {
       Logger.console.warning("\(line)")
     }
-    let images = external.images.subset(external.evidence)
+    return external.images.subset(external.evidence)
+  }
+
+  private func printSwapTest(of pipeline: Pipeline, on images: ImageDataset) throws {
+    guard swapTest != .never, !images.format.masksMarkIrrelevantRegion else { return }
+    guard swapTest == .always || !images.seemsToShowBody else {
+      Logger.console.info("\(SwapResult.skipped(because: .body).sentences[0]) To test it, add: --swap-test always")
+      return
+    }
+    let progress = ProgressLine()
+    defer { progress.update(nil) }
+    let locate: SwapTest.Locator = { indices in
+      try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
+      return try images.objectProbabilities(in: indices) { progress.update("Finding the objects: \($0)") }
+    }
+    let test = try SwapTest(
+      on: images, objectCount: SwapTest.objectCount(forImages: images.count), seed: 1,
+      locate: locate)
+    progress.update("Swapping the surroundings")
+    let sentences = try test.result(of: pipeline).sentences
+    progress.update(nil)
+    print(([""] + StudyReport.lines(sentences)).joined(separator: "\n"))
+  }
+
+  private func printMetrics(of pipeline: Pipeline, on images: ImageDataset) throws {
     let all = try pipeline.decisions(for: images)
     let patients = images.imagesByPatient
     let isPerPatient = images.hasPatients && patients.allSatisfy { Set($0.map { images.classIndices[$0] }).count == 1 }
@@ -122,3 +161,5 @@ struct TestCommand: ParsableCommand {
     }
   }
 }
+
+extension EvaluationPlan.SwapPolicy: ExpressibleByArgument {}

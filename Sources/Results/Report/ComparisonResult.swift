@@ -1,3 +1,4 @@
+import Conclusions
 import Statistics
 import Studies
 
@@ -7,6 +8,9 @@ package struct ComparisonResult: Sendable {
   package let metric: String
   package let arm: String
   package let reference: String
+
+  /// The name of an external test set; `nil` for the study's own test images.
+  package let testSet: String?
 
   /// The means of all included models; `nil` if the arm has no value.
   package let armMean: Double?
@@ -33,6 +37,7 @@ package struct ComparisonResult: Sendable {
     metric = comparison.metric.name
     arm = comparison.arm.name
     reference = comparison.reference.name
+    testSet = comparison.testSet
     armMean = comparison.armMean
     referenceMean = comparison.referenceMean
     difference = comparison.effect?.difference

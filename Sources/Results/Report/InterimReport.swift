@@ -1,3 +1,4 @@
+import Conclusions
 import Documents
 import Studies
 
@@ -10,6 +11,6 @@ extension StudyReport {
     let methods = [designSection, analysis.exclusionSection].compactMap(\.self)
     return Document(
       title: finding, overline: overline, subtitle: "The arms are compared when all trials are finished.",
-      sections: [bestSection, settingsSection].compactMap(\.self) + expanded + methods)
+      sections: [modelSection, settingsSection].compactMap(\.self) + expanded + methods)
   }
 }

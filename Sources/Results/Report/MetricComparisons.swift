@@ -1,6 +1,7 @@
+import Conclusions
 import Studies
 
-/// The comparisons of a study's arms by one metric, for `heatsweep compare`. Encodes as a list like `comparisons` in
+/// The comparisons of a study's arms by some metrics, for `heatsweep compare`. Encodes as a list like `comparisons` in
 /// `summary.json`.
 package struct MetricComparisons: Encodable {
   private let compared: [ArmComparison]
@@ -12,9 +13,9 @@ package struct MetricComparisons: Encodable {
 
   /// Takes the comparisons that the report has. Each other arm is compared with its experiment's reference in the same
   /// way, and corrected like the unplanned rows of a verdict, so that asking for it changes no figure of the report.
-  package init(_ report: StudyReport, by metric: Metric) {
+  package init(_ report: StudyReport, by metrics: [Metric]) {
     let experiments = report.analysis.experiments
-    var all = experiments.flatMap { $0.allComparisons(by: metric) }
+    var all = metrics.flatMap { metric in experiments.flatMap { $0.allComparisons(by: metric) } }
     let added = all.indices.filter { all[$0].correction == nil && all[$0].test != nil }
     for index in added {
       all[index].applyBonferroniCorrection(comparisonCount: report.analysis.totalComparisonCount + added.count)
@@ -41,9 +42,13 @@ extension ExperimentAnalysis {
   /// Returns the report's comparisons by a metric, and then, without a correction, those of the arms that it omits.
   fileprivate func allComparisons(by metric: Metric) -> [ArmComparison] {
     let reported = (comparisons + unplannedComparisons).filter { $0.metric == metric }
-    let names = Set(reported.map(\.arm.name) + [mainReference.name])
-    let others = arms.filter { !names.contains($0.name) }.map { arm in
-      ArmComparison(experiment: settings, metric: metric, arm: arm, reference: mainReference, role: .unplanned)
+    let tests = metric.scope.contains(.external) ? mainReference.testSets.externalTests(of: name) : []
+    let others = (tests.isEmpty ? [arms] : tests.map(arms(on:))).flatMap { arms in
+      let reference = arms[named: mainReference.name] ?? mainReference
+      let names = Set(reported.filter { $0.testSet == reference.testSet }.map(\.arm.name) + [reference.name])
+      return arms.filter { !names.contains($0.name) }.map { arm in
+        ArmComparison(experiment: settings, metric: metric, arm: arm, reference: reference, role: .unplanned)
+      }
     }
     return reported + others
   }

@@ -1,3 +1,4 @@
+import Conclusions
 import Documents
 import Studies
 
@@ -15,12 +16,14 @@ extension StudyReport {
     let maps = analysis.experiments.map {
       HeatmapFigures($0, images: pictures == .none ? [] : images, examples: examples, regions: regions)
     }
+    let swap = try swapSection(showsPictures: pictures != .none)
+    let isSwapFirst = main?.isAboutSurroundings == true
     let conclusions: [Section?] = [
-      bestSection, groupSection, try heatmapSection(maps), verdictSection, nextStepSection,
-      list("caveats", "Caveats", style: .warning, caveats), columnFindingSection, settingsSection,
-      try findingSection(maps), otherVerdictsSection, replicationSection,
+      modelSection, tradeOffSection, isSwapFirst ? swap : nil, groupSection, try heatmapSection(maps), verdictSection,
+      nextStepSection, list("caveats", "Caveats", style: .warning, caveats), isSwapFirst ? nil : swap,
+      columnFindingSection, settingsSection, try findingSection(maps), otherVerdictsSection, replicationSection,
     ]
-    let limitations = furtherCaveats + texts(.warning, .note) + pictureNotes(pictures)
+    let limitations = findings.furtherCaveats + texts(.warning, .note) + pictureNotes(pictures)
     let evidence: [Section?] = [
       try regionSection(showsPictures: pictures != .none), columnSection, predictionSection, shortcutSection,
       evidenceSection,
@@ -32,13 +35,14 @@ extension StudyReport {
     if isInterim { return interimDocument(overline: overline, figures: figures.compactMap(\.self)) }
     let methods: [Section?] = [designSection, analysis.exclusionSection, methodsSection, reproducibilitySection]
     return Document(
-      title: findings[0], lead: findings.dropFirst().joined(), overline: overline, subtitle: subtitle,
+      title: findings.sentences[0], lead: findings.sentences.dropFirst().joined(separator: " "), overline: overline,
+      subtitle: subtitle,
       sections: (conclusions + evidence + figures + methods).compactMap(\.self))
   }
 
   /// The question that the title answers.
   private var subtitle: String {
-    let experiment = analysis.experiments.count > 1 ? verdict.map { "Experiment \($0.experiment.name)." } : nil
+    let experiment = analysis.experiments.count > 1 ? main.map { "Experiment \($0.experiment.name)." } : nil
     return [study.question.map { "Question: \($0)" }, experiment].compactMap(\.self).joined(separator: " ")
   }
 

@@ -1,3 +1,4 @@
+import Conclusions
 import Files
 import Foundation
 import Images
@@ -30,11 +31,7 @@ package struct StudyReport: Sendable {
 
   let analysis: Analysis
 
-  /// The columns that are associated with the class, and the groups, in the order of the verdicts.
-  let columns: [ColumnAnalysis]
-
-  /// A leaderboard for each of `analysis.experiments`.
-  let leaderboards: [Leaderboard]
+  package let findings: Findings
 
   /// Example images of each class and experiment.
   let images: [ExampleImage]
@@ -43,6 +40,7 @@ package struct StudyReport: Sendable {
   let examples: [ExampleMap]
 
   let regions: [RegionExample]
+  let swaps: [SwapExample]
 
   let dataWarnings: [DataWarning]
   let testSets: TestSets
@@ -52,31 +50,21 @@ package struct StudyReport: Sendable {
 
   let versions: SoftwareVersions
 
-  /// The verdict of the experiment that answers the study's question; `nil` without experiments.
-  var verdict: Verdict? { analysis.verdicts.first }
+  /// Identifies the results that the report was made from, so that `summary.json` can be known to be current.
+  package var resultsDigest = ""
 
-  /// The shortcut that is found in the verdict's experiment.
-  var shortcut: Shortcut? { verdict.flatMap(shortcut(of:)) }
+  /// The conclusion of each experiment, beginning with the one that answers the study's question.
+  package var conclusions: [Conclusion] { analysis.conclusions }
 
-  func shortcut(of verdict: Verdict) -> Shortcut? {
-    Shortcut(verdict, columns: columns(of: verdict.experiment))
-  }
+  /// The assessment of that experiment; `nil` without experiments.
+  var main: Assessment? { analysis.assessments.first }
 
-  /// What the study has found: a sentence about the first shortcut if there is one, and the verdict in one sentence.
-  package var findings: [String] {
-    guard let verdict else { return ["The study has no trials."] }
-    let sentence = verdict.sentence(counts: analysis.counts)
-    // A shortcut that is known needs no guess at the causes of bad results.
-    if let shortcut { return [shortcut.sentence, sentence.replacing(" \(Verdict.usualCauses)", with: "")] }
-    for other in analysis.verdicts.dropFirst() {
-      guard let shortcut = shortcut(of: other) else { continue }
-      return [other.experiment.introducing(shortcut.sentence), verdict.experiment.introducing(sentence)]
-    }
-    return [sentence]
-  }
+  /// The columns that are associated with the class, and the groups, in the order of the conclusions.
+  var columns: [ColumnAnalysis] { analysis.assessments.flatMap(\.columns) }
 
-  /// The `findings` as one text: `finding` in `summary.json`, and the headline of `status` and of the dashboard.
-  package var finding: String { findings.joined(separator: " ") }
+  package var finding: String { findings.headline }
+
+  package var caveats: [String] { findings.caveats }
 
   private(set) var remarks: [Remark] = []
 
@@ -85,32 +73,30 @@ package struct StudyReport: Sendable {
 
   /// - Parameters:
   ///   - records: one per trial, in any order; trials without a record count as pending.
-  ///   - caveats: sentences about results that could not be read.
+  ///   - caveats: those about results that could not be read.
   package init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
-    images: [ExampleImage], examples: [ExampleMap], regions: [RegionExample] = [], datasets: [DatasetRecord] = [],
-    externalTests: [ExternalTest] = [], caveats: [String] = [],
+    images: [ExampleImage], examples: [ExampleMap], regions: [RegionExample] = [], swaps: [SwapExample] = [],
+    datasets: [DatasetRecord] = [],
+    externalTests: [ExternalTest] = [], caveats: [Caveat] = [],
     versions: SoftwareVersions, isContinuing: Bool = false
   ) {
     self.study = study
     self.studyText = studyText
     self.analysisPlan = analysisPlan
     testSets = TestSets(datasets: datasets, external: externalTests)
-    analysis = Analysis(study: study, plan: analysisPlan, records: records, testSets: testSets)
-    columns = analysis.verdicts.flatMap(ColumnAnalysis.all(for:))
-    leaderboards = study.leaderboards(of: analysis.records)
+    analysis = Analysis(
+      study: study, plan: analysisPlan, records: records, testSets: testSets, caveats: caveats, titles: ArmLabel.titles)
+    findings = Findings(analysis.conclusions, of: study)
     self.images = images
     self.examples = examples
     self.regions = regions
+    self.swaps = swaps
     dataWarnings = datasets.warnings
     unusableFiles = (datasets.flatMap(\.unusableFiles.lines) + externalTests.flatMap(\.unusableFiles)).uniqued()
     self.versions = versions
     isInterim = isContinuing && analysis.counts.pending > 0
-    remarks = caveats.map { Remark(kind: .caveat, text: $0) } + makeRemarks()
-  }
-
-  func columns(of experiment: ExperimentAnalysis) -> [ColumnAnalysis] {
-    columns.filter { $0.experiment.name == experiment.name }
+    remarks = makeRemarks()
   }
 
   /// Writes `results.csv`, `images.csv` (if there are metrics per image), `summary.json`, the report and its figures

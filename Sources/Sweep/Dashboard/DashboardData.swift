@@ -202,13 +202,8 @@ package struct DashboardLeaderboard: Codable, Sendable, Equatable {
   /// The best configurations, beginning with the winner.
   package var configurations: [Configuration]
 
-  /// The sentence about the winner; `nil` if there is none yet.
-  package var sentence: String?
-
-  package var caveat: String?
-
-  /// The command that exports the winner of a search.
-  package var command: String?
+  /// The line above the ranking; `nil` unless a search has a model.
+  package var title: String?
 
   package init(experiment: String, metric: String, values: [String: Double], configurations: [Configuration]) {
     self.experiment = experiment
@@ -252,13 +247,17 @@ package struct DashboardConclusion: Codable, Sendable {
   /// The finding, in one to three sentences.
   package var finding: String
 
+  /// A sentence about the chosen model of each experiment.
+  package var models: [String]
+
   package var caveats: [String]
 
   /// The report as an HTML document.
   package var report: String
 
-  package init(finding: String, caveats: [String] = [], report: String) {
+  package init(finding: String, models: [String] = [], caveats: [String] = [], report: String) {
     self.finding = finding
+    self.models = models
     self.caveats = caveats
     self.report = report
   }

@@ -1,29 +1,25 @@
-// What wins in an experiment: the best configurations, and the validation metric by trial and by each swept setting.
+// The ranking of a search: the best configurations, and the validation metric by trial and by each swept setting.
 "use strict";
 
 // See `DashboardLeaderboard` in Swift; `undefined` until the server has sent it.
 const leaderboardOf = (experimentName) => dashboard.leaderboards.find((leaderboard) => leaderboard.experiment === experimentName);
 
-// The sentence about the winner and, for a search, the best configurations and the command that exports the winner.
+// The best configurations of a search on validation images. The conclusion says which model is used.
 class BestPanel {
   constructor(experiment) {
-    Object.assign(this, { experiment, element: createElement("div", experiment.is_search ? "best search" : "best") });
+    Object.assign(this, { experiment, element: createElement("div", "best") });
     this.element.hidden = true;
   }
 
   draw(leaderboard) {
-    setHidden(this.element, !leaderboard?.sentence);
-    // Unchanged elements stay, so that a selected command stays selected.
-    const text = JSON.stringify([leaderboard?.sentence, leaderboard?.caveat, leaderboard?.configurations, leaderboard?.command]);
+    setHidden(this.element, !leaderboard?.title);
+    // Unchanged elements stay, so that selected text stays selected.
+    const text = JSON.stringify([leaderboard?.title, leaderboard?.configurations]);
     if (this.element.hidden || text === this.text) return;
     this.text = text;
-    this.element.replaceChildren(createElement("p", "sentence", leaderboard.sentence));
-    if (leaderboard.caveat) this.element.append(createElement("p", "secondary", leaderboard.caveat));
-    if (this.experiment.is_search && leaderboard.configurations.length > 1) this.element.append(this.makeTable(leaderboard));
-    if (!leaderboard.command) return;
-    const line = createElement("p", "secondary", "To export it: ");
-    line.append(createElement("code", "", leaderboard.command), " · ", Object.assign(createElement("a", "", "All trials"), { href: "#trials" }));
-    this.element.append(line);
+    const link = createElement("p", "secondary");
+    link.append(Object.assign(createElement("a", "", "All trials"), { href: "#trials" }));
+    this.element.replaceChildren(createElement("p", "sentence", leaderboard.title), this.makeTable(leaderboard), link);
   }
 
   makeTable({ metric, configurations }) {

@@ -14,7 +14,7 @@ extension StudyDirectory {
     FieldDefinition(
       "images.csv",
       "A row per model and test image, internal or external, with its prediction and the metrics of its heatmaps."),
-    FieldDefinition("summary.json", "The verdicts, the best configurations and all statistics."),
+    FieldDefinition("summary.json", "The conclusions, the verdicts and all statistics."),
     FieldDefinition("figures", "The figures of the report as SVG, each with its data as CSV."),
     FieldDefinition(
       "models",

@@ -1,7 +1,7 @@
+import Conclusions
 import Documents
 import Files
 import Models
-import Report
 import Studies
 
 /// The trained models of a study.
@@ -9,7 +9,7 @@ extension StudyDirectory {
   /// Returns the trials whose mean is the model of an arm: those of its best `Configuration`.
   /// - Parameters:
   ///   - experiment: `nil` if the study has only one, or only one with this arm.
-  ///   - arm: also the name of an arm with lists of values; `nil` for the one that the report advises.
+  ///   - arm: also the name of an arm with lists of values; `nil` for the conclusion's choice.
   package func members(experiment: String?, arm: String?) throws -> [TrialRecord] {
     func check(_ option: String, _ name: String?, among names: [String]) throws {
       guard let name, !names.contains(name) else { return }
@@ -31,9 +31,7 @@ extension StudyDirectory {
           + experiments.map(\.name).joined(separator: ", "))
     }
     let own = records.filter { $0.trial.experiment.name == experiments[0].name }
-    let name = try arm ?? advisedArms()[experiments[0].name]
-    let isExact = experiments[0].arms.contains { $0.name == name }
-    let members = Ranking(own, in: experiments[0]).best { (isExact ? $0.name : $0.baseName) == name }?.members ?? []
+    let members = try arm.map { bestModels(of: $0, in: experiments[0]) } ?? chosenModels(of: experiments[0])
     guard !members.isEmpty else {
       guard own.contains(where: { $0.state == .done }) else {
         throw HeatsweepError("\(url.path): has no trained model yet; see: heatsweep status \(url.path.shellWord)")
@@ -43,9 +41,15 @@ extension StudyDirectory {
     return members
   }
 
-  /// Returns the name of the arm that the report advises, by experiment.
-  private func advisedArms() throws -> [String: String] {
-    StudyReport.advisedArms(of: study, analysisPlan, records: records, datasets: try storedDatasets())
+  private func bestModels(of arm: String, in experiment: Experiment) -> [TrialRecord] {
+    let isExact = experiment.arms.contains { $0.name == arm }
+    return Ranking(records, in: experiment).best { (isExact ? $0.name : $0.baseName) == arm }?.members ?? []
+  }
+
+  /// - Throws: `HeatsweepError` if the patients are unknown, without which another arm might be chosen.
+  private func chosenModels(of experiment: Experiment) throws -> [TrialRecord] {
+    _ = try storedDatasets()
+    return conclusions().first { $0.experiment == experiment.name }?.models(among: records) ?? []
   }
 
   /// Returns the mean of some trained models of an experiment, with the preparation of its images.

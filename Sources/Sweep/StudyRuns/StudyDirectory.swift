@@ -1,4 +1,5 @@
 import Cluster
+import Conclusions
 import Coordination
 import Documents
 import Files
@@ -153,18 +154,22 @@ package struct StudyDirectory: Sendable {
   /// - Parameter examples: `nil` for a report without pictures.
   package func report(examples: ModelExamples?) -> StudyReport {
     var datasets: [DatasetRecord] = []
-    var caveats = [externalFileProblem].compactMap(\.self)
+    // The digest is taken first, so that a test that ends meanwhile makes the report outdated.
+    let digest = resultsDigest
+    var caveats: [Caveat] = hasDamagedExternalTests ? [.unreadableExternalTests(file: Self.externalFileName)] : []
     do {
       datasets = try storedDatasets()
     } catch {
-      caveats.append("The patients of the test images and the warnings about the images are unknown (\(error)).")
+      caveats.append(.unreadableDatasets(error: "\(error)"))
     }
-    return StudyReport(
+    var report = StudyReport(
       study: study, studyText: stored.sweep.studyText,
       analysisPlan: analysisPlan, records: records,
       images: examples?.images ?? [], examples: examples?.maps ?? [], regions: examples?.regions ?? [],
-      datasets: datasets, externalTests: externalTests, caveats: caveats,
+      swaps: examples?.swaps ?? [], datasets: datasets, externalTests: externalTests, caveats: caveats,
       versions: .current, isContinuing: stored.isRunning || stored.trials.contains { $0.state == .otherShard })
+    report.resultsDigest = digest
+    return report
   }
 
   static let datasetsFileName = "datasets.json"

@@ -126,7 +126,9 @@ package struct StudyMerge {
       }
       return test
     }
-    var lines = parts.compactMap { part in part.externalFileProblem.map { "\(part.url.path): \($0)" } }
+    var lines = parts.filter(\.hasDamagedExternalTests).map { part in
+      "\(part.url.path): \(StudyDirectory.externalFileName) cannot be read, so that its test sets are left out"
+    }
     let omitted = Set(all.joined().map(\.name)).subtracting(merged.map(\.name))
     for name in omitted.sorted() {
       lines.append("the test set '\(name)' is left out, since not all directories have it; run `heatsweep test` again")

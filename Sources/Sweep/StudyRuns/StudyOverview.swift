@@ -1,4 +1,5 @@
 import Cluster
+import Conclusions
 import Coordination
 import Documents
 import Files
@@ -6,7 +7,7 @@ import Foundation
 import Report
 import Studies
 
-/// What `heatsweep status` shows: the progress of a study, what wins, its verdict, its report and its dashboard.
+/// What `heatsweep status` shows: the progress of a study, its conclusions, its report and its dashboard.
 package struct StudyOverview: WatchedStatus {
   /// Completes the statuses of a study. Results take long to read, and are read again only if they have changed.
   package struct Reader {
@@ -31,10 +32,7 @@ package struct StudyOverview: WatchedStatus {
       if let last, status.isRunning, last.status.trials == status.trials || start < last.nextStart {
         return last.results
       }
-      let results = Result {
-        let stored = try StudyDirectory(directory)
-        return Results(leaderboards: stored.study.leaderboards(of: stored.records), report: StoredReport(of: stored))
-      }
+      let results = Result { Results(try StudyDirectory(directory)) }
       last = (status, results, .now + (.now - start) * Self.pauseFactor)
       return results
     }
@@ -42,11 +40,26 @@ package struct StudyOverview: WatchedStatus {
 
   fileprivate struct Results {
     let leaderboards: [Leaderboard]
-    let report: StoredReport
+    let conclusions: [Conclusion]
+    let findings: Findings
+
+    /// The report; `nil` if there is none.
+    let report: URL?
+
+    let isReportCurrent: Bool
+
+    init(_ directory: StudyDirectory) {
+      let stored = directory.storedConclusions
+      leaderboards = directory.study.leaderboards(of: directory.records)
+      conclusions = stored ?? directory.conclusions()
+      findings = Findings(conclusions, of: directory.study)
+      report = FileManager.default.fileExists(atPath: directory.reportFile.path) ? directory.reportFile : nil
+      isReportCurrent = (stored ?? directory.storedConclusions) != nil
+    }
   }
 
   private enum CodingKeys: CodingKey {
-    case best, verdict, report, dashboard
+    case conclusions, verdict, report, dashboard
   }
 
   package let status: StudyStatus
@@ -63,17 +76,14 @@ package struct StudyOverview: WatchedStatus {
     "to see the dashboard, run: heatsweep status \(directory.shellWord) --web"
   }
 
-  private var leaderboards: [Leaderboard] { (try? results.get().leaderboards) ?? [] }
-
-  private var report: StoredReport? { try? results.get().report }
-
-  private var verdict: String? { status.hasVerdict ? report?.summary?.finding : nil }
+  private var known: Results? { try? results.get() }
 
   package var resultLines: [String] {
     var lines = [link.map { "dashboard: \($0.outputText)" } ?? Self.dashboardAdvice(directory: directory)]
-    if let verdict { lines += StudyReport.lines(["verdict: \(verdict)"]) }
-    lines += leaderboards.flatMap { $0.lines(directory: directory) }
-    lines += leaderboards.compactMap(\.rankingCaveat).uniqued()
+    if let known {
+      lines += StudyReport.lines(known.findings.statusSentences(hasVerdict: status.hasVerdict))
+      lines += known.leaderboards.flatMap(\.lines)
+    }
     if case .failure(let error) = results { lines.append("no results are shown: \(error)") }
     if let reportLine { lines.append(reportLine) }
     // The directory may come from someone else.
@@ -81,11 +91,11 @@ package struct StudyOverview: WatchedStatus {
   }
 
   private var reportLine: String? {
-    guard let report else { return nil }
-    if status.isRunning { return report.exists ? "report so far: \(report.file.path)" : nil }
-    if report.summary != nil { return "report: \(report.file.path)" }
+    guard let known else { return nil }
+    if status.isRunning { return known.report.map { "report so far: \($0.path)" } }
+    if let report = known.report, known.isReportCurrent { return "report: \(report.path)" }
     guard status.trials.finished > 0 else { return nil }
-    let problem = report.exists ? "the report is out of date" : "there is no report"
+    let problem = known.report != nil ? "the report is out of date" : "there is no report"
     return "\(problem); to write it, run: heatsweep report \(directory.shellWord)"
   }
 
@@ -93,9 +103,9 @@ package struct StudyOverview: WatchedStatus {
   package func encode(to encoder: any Encoder) throws {
     try status.encode(to: encoder)
     var container = encoder.container(keyedBy: CodingKeys.self)
-    try container.encode(BestConfiguration.all(of: leaderboards), forKey: .best)
-    try container.encodeIfPresent(verdict, forKey: .verdict)
-    try container.encodeIfPresent(report?.exists == true ? report?.file.path : nil, forKey: .report)
+    try container.encode(known?.conclusions ?? [], forKey: .conclusions)
+    try container.encodeIfPresent(status.hasVerdict ? known?.findings.headline : nil, forKey: .verdict)
+    try container.encodeIfPresent(known?.report?.path, forKey: .report)
     try container.encodeIfPresent(link?.outputURL, forKey: .dashboard)
   }
 }

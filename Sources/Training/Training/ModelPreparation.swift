@@ -53,17 +53,6 @@ struct ModelPreparation {
   /// The predicted regions of one of the mitigations; `nil` if they all use the masks as they are.
   var predictedRegions: PredictedRegions? { trialImages.predictedRegions.max { $0.key < $1.key }?.value }
 
-  /// What the surroundings of the predicted regions say about the classes; `nil` if the dataset has masks, or without
-  /// such regions.
-  var surroundings: Surroundings? {
-    guard let regions = predictedRegions, trialImages.training.format.segments.isEmpty else { return nil }
-    let sets = trial.fold == nil ? trialImages.sets : trialImages.original.trainingWithAll
-    let masks = MitigationMasks(
-      .inside, of: sets.training, predicted: (regions, sets.positions(of: .training)), seed: trial.imageSeed,
-      cache: MitigationMasks.Cache())
-    return RelatedObjects(masks).surroundings
-  }
-
   /// Returns a text that identifies a locator on pretrained layers.
   private func locatorKey(maskFraction: Double) -> String {
     let backbone = trial.backbone

@@ -5,6 +5,7 @@ import Images
 import Kernels
 import Models
 import Networks
+import Randomness
 import Statistics
 import Studies
 
@@ -139,7 +140,7 @@ package struct TrialTrainer {
     var model = TrainedModel(branches: branches)
     model.rule = validation.rule
     let test = try RobustnessTest(
-      EditedImageClassifier(model: model, isCancelled: isCancelled, shared: shared),
+      EditedImageClassifier(models: [model], isCancelled: isCancelled, shared: shared),
       on: features.batches(.validation, of: images.sets), decisions: validation.decisions, seed: trial.imageSeed)
     return try test?.withMisleadingRegions().accuracy
   }
@@ -158,9 +159,15 @@ package struct TrialTrainer {
     if result.robustness?.robustAccuracy != nil, let reason = RelatedObjects.unreliability(in: images.sets) {
       result.robustness?.limitToUpperBound(because: reason)
     }
-    // The result is the same for all models of an arm.
-    if trial.replicate == 0 { result.surroundings = preparation.surroundings }
-    let examples = try tester.examples(of: result, test, locator: preparation.predictedRegions?.locator)
+    var examples = try tester.examples(of: result, test, locator: preparation.predictedRegions?.locator)
+    if trial.swappedObjectCount > 0 {
+      if trial.experiment.evaluation.swapTest == .auto, images.original.training.seemsToShowBody {
+        result.swap = .skipped(because: .body)
+      } else {
+        tester.willEvaluate("test images with swapped surroundings")
+        try swapTest(on: test, preparation).run(tester.classifier, into: &result, &examples)
+      }
+    }
     // Errors of the device are checked first, since the results of a failed device would look like a divergence.
     try DefaultDevice.current?.throwPendingError()
     guard result.hasFiniteLosses else { throw Divergence(reason: "the loss on the test images is not finite") }
@@ -169,6 +176,22 @@ package struct TrialTrainer {
     try DurableFile.write(file, to: artifactDirectory.appending(path: TrialResult.weightsFileName).path)
     try examples.write(to: artifactDirectory.appending(path: TrialExamples.fileName), format: images.test.format)
     return result
+  }
+
+  /// Returns the swap test on the regions that all arms with the same pretrained network have.
+  private func swapTest(on test: BatchedImages, _ preparation: ModelPreparation) throws -> SwapTest {
+    let format = test.images.format
+    let hasExamples = format.segments.isEmpty || images.training.hasMask.contains(true)
+    let locate: SwapTest.Locator = { indices in
+      let locator = try preparation.withoutSteps(of: images).locator(maskFraction: 1)
+      let maps = try ImageBatch.ranges(indices.count).flatMap { try locator.maps(in: test.batch(Array(indices[$0]))) }
+      // Attention finds something in every image, whereas masks say that there are objects.
+      return maps.map { $0.showsObject || !format.segments.isEmpty ? $0.probabilities : nil }
+    }
+    return try SwapTest(
+      on: test.images, objectCount: trial.swappedObjectCount,
+      seed: RandomGenerator.derive(trial.imageSeed, "fold", "\(trial.fold ?? 0)"),
+      locate: hasExamples && trial.arm.canLocate(with: trial.backbone, in: format) ? locate : nil)
   }
 }
 

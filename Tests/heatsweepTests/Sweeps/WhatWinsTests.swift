@@ -1,3 +1,4 @@
+import Conclusions
 import Dashboard
 import Documents
 import Foundation
@@ -18,21 +19,17 @@ extension FinishedStudy {
 extension EndToEndTests {
   /// The best configuration in `status`, and the page that belongs to a study's directory.
   @Suite struct WhatWinsTests {
-    private struct Best: Decodable, Equatable {
-      let trials: [String]
-      let metric: String
-      let value: Double
-    }
-
     /// The fields that `status --json` and `summary.json` have.
     private struct Findings: Decodable {
-      let best: [Best]
+      let conclusions: [Conclusion]
       let finding: String?
       let verdict: String?
       let report: String?
 
       init(_ json: String) throws {
-        self = try JSONDecoder().decode(Self.self, from: Data(json.utf8))
+        let decoder = JSONDecoder()
+        decoder.keyDecodingStrategy = .convertFromSnakeCase
+        self = try decoder.decode(Self.self, from: Data(json.utf8))
       }
     }
 
@@ -54,29 +51,42 @@ extension EndToEndTests {
       let sandbox = try FinishedStudy.search.get().sandbox()
       let findings = try Findings(sandbox.succeed(["status", "output", "--json"]).output)
       let summary = try Findings(sandbox.text("output/summary.json"))
-      #expect(findings.best == summary.best && findings.verdict == summary.finding)
-      let best = try #require(findings.best.first)
-      let values = try sandbox.rows("output/curves.csv").compactMap { $0[best.metric].flatMap(Double.init) }
+      #expect(findings.conclusions == summary.conclusions && findings.verdict == summary.finding)
+      let best = try #require(findings.conclusions.first?.choice)
+      let values = try sandbox.rows("output/curves.csv").compactMap { $0[best.metric.rawValue].flatMap(Double.init) }
       #expect(values.count == 4 && values.max() == best.value)
 
       let status = try sandbox.succeed(["status", "output"]).output
       let winner = "\(best.trials[0]) (optimizer "
-      #expect(status.contains("\nBest configuration by ") && status.contains(winner), "\(status)")
+      #expect(status.contains("\nModel for predict and export: ") && status.contains(winner), "\(status)")
       #expect(status.contains(/\n +configuration +optimizer +learning_rate +weight_decay +models/), "\(status)")
       #expect(status.contains("\nverdict: ") && status.hasSuffix("\nreport: \(findings.report ?? "?")\n"), "\(status)")
       #expect(findings.report?.hasSuffix("/output/report.html") == true)
       #expect(sandbox.text("output/report.html").contains(winner))
-      let command = try #require(status.firstMatch(of: /to export it: heatsweep (.*)/)).1
-      let export = try sandbox.succeed(command.split(separator: " ").map(String.init))
+      let export = try sandbox.succeed(["export", "output"])
       #expect(export.errors.contains("the model \(best.trials[0]) "), "\(export.errors)")
     }
 
-    @Test func `status gives no verdict from a report of other results`() throws {
+    @Test(arguments: ["outdated", "damaged", "missing"])
+    func `directory without a current conclusion gets one`(state: String) throws {
       let sandbox = try FinishedStudy.search.get().sandbox()
       let summary = sandbox.text("output/summary.json")
-      try sandbox.write(summary.replacing(#""done" : 4"#, with: #""done" : 3"#), to: "output/summary.json")
-      let status = try sandbox.succeed(["status", "output"]).output
-      #expect(!status.contains("verdict: ") && status.contains("run: heatsweep report output\n"), "\(status)")
+      let outdated = summary.replacing(#""results_digest" : ""#, with: #""results_digest" : "0"#)
+      try sandbox.write(
+        state == "outdated" ? outdated.replacing("size-a-", with: "old-") : "{", to: "output/summary.json")
+      if state == "missing" { try FileManager.default.removeItem(at: sandbox.file("summary.json")) }
+      let status = try Findings(sandbox.succeed(["status", "output", "--json"]).output)
+      #expect(try status.conclusions == Findings(summary).conclusions)
+      #expect(sandbox.text("output/summary.json") == summary)
+    }
+
+    @Test func `export takes the choice that is stored`() throws {
+      let sandbox = try FinishedStudy.search.get().sandbox()
+      let summary = sandbox.text("output/summary.json")
+      let chosen = try #require(try Findings(summary).conclusions[0].choice).trials[0]
+      let other = try #require(try sandbox.results().keys.sorted().first { $0 != chosen })
+      try sandbox.write(summary.replacing(chosen, with: other), to: "output/summary.json")
+      #expect(try sandbox.succeed(["export", "output"]).errors.contains("the model \(other) "))
     }
 
     @Test func `page of an ended study is served again under the same link`() throws {
@@ -94,7 +104,7 @@ extension EndToEndTests {
       let state = try state(of: link) { $0.runState == .complete && !$0.leaderboards.isEmpty }
       let summary = try Findings(sandbox.text("output/summary.json"))
       #expect(state.conclusion?.finding == summary.finding)
-      #expect(state.leaderboards[0].configurations.first?.trials == summary.best.first?.trials)
+      #expect(state.leaderboards[0].configurations.first?.trials == summary.conclusions.first?.choice?.trials)
       let results = try sandbox.results()
       #expect(state.trials.count == 4)
       for trial in state.trials {
@@ -118,7 +128,9 @@ extension EndToEndTests {
       try status.waitForExit()
       let link = try PrintedLink(of: status)
       #expect(status.output.contains("\ndashboard: \(link.url)\n"), "\(status.output)")
-      #expect(status.output.contains(/Best configuration so far by .*: size-a-00 \(weight_decay/), "\(status.output)")
+      #expect(
+        status.output.contains(/Model so far for predict and export: “a”, trial size-a-00 \(weight_decay/),
+        "\(status.output)")
       #expect(!status.output.contains("verdict: "))
       // The search has chosen the settings of the running trial, too.
       _ = try state(of: link) { $0.trials.count { $0.settings["weight_decay"] != nil } == 2 }
@@ -163,7 +175,7 @@ extension EndToEndTests {
       let link = try PrintedLink(of: sandbox.start(["status", "output", "--web", "0"]))
       let browser = try BrowserPage(width: 1280)
       try browser.open(link.url)
-      try browser.waitUntil("document.querySelector('#report:not([hidden])') && document.querySelector('.best code')")
+      try browser.waitUntil("document.querySelector('#report:not([hidden])') && document.querySelector('.best table')")
       for name in ["optimizer", "learning_rate (log)", "weight_decay (log)"] {
         try browser.waitUntil("document.querySelector('canvas[aria-label^=\"By \(name):\"]')?.dataset.marks === '4'")
       }

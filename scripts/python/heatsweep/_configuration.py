@@ -1,4 +1,4 @@
-"""The best configuration of an experiment."""
+"""The chosen model of an experiment."""
 
 import dataclasses
 import os
@@ -10,8 +10,9 @@ from ._program import command
 
 @dataclasses.dataclass(frozen=True)
 class Configuration:
-    """The settings that did best on validation images, as `heatsweep status` shows them.
+    """The model that `heatsweep predict` uses: the chosen arm, with the settings that did best on validation images.
 
+    reason    why the arm is chosen: "reference", "recommended", "validation", "lost_models", "better" or "cure"
     settings  the values of the swept settings, by their names in the study file
     metric    the name of the validation metric, a column of `Study.curves`
     value     the mean of that metric over the models
@@ -22,6 +23,7 @@ class Configuration:
 
     experiment: str
     arm: str
+    reason: str
     settings: dict
     metric: str
     value: float
@@ -29,6 +31,14 @@ class Configuration:
     trials: list
     options: list = dataclasses.field(repr=False)
     directory: pathlib.Path = dataclasses.field(repr=False)
+
+    @classmethod
+    def chosen_by(cls, conclusion, directory):
+        experiment, choice = conclusion["experiment"], conclusion["choice"]
+        trials = choice["trials"]
+        options = ["--trial", trials[0]] if len(trials) == 1 else ["--experiment", experiment, "--arm", choice["arm"]]
+        fields = {name: choice.get(name) for name in ["arm", "settings", "metric", "value", "loss", "trials"]}
+        return cls(experiment=experiment, reason=next(iter(choice["reason"])), options=options, directory=directory, **fields)
 
     def export(self, path):
         """Writes the model to a .onnx, .heatsweep or .safetensors file, and returns its path."""

@@ -1,6 +1,5 @@
 """The results in an output directory."""
 
-import dataclasses
 import functools
 import json
 import pathlib
@@ -19,8 +18,8 @@ class Study:
 
     directory  the output directory
     state      as in `heatsweep status`, such as "complete" or "incomplete"
-    best       the best `Configuration` so far, by validation images
-    summary    summary.json as a dictionary: the verdicts, and the comparisons with their statistics
+    best       the `Configuration` that the conclusion chooses, which `heatsweep predict` and `export` use
+    summary    summary.json as a dictionary: the conclusions, and the comparisons with their statistics
     results    results.csv as a data frame: a row per model
     curves     curves.csv as a data frame: a row per model and epoch
     classes    classes.csv as a data frame: a row per model and class
@@ -38,7 +37,7 @@ class Study:
 
     @property
     def best(self):
-        """The best configuration of the first experiment that has searched, or else of the first one with a model.
+        """The chosen model of the experiment that the verdict is about.
 
         `None` if there is no model yet.
         """
@@ -46,19 +45,20 @@ class Study:
 
     @property
     def best_by_experiment(self):
-        """The best configuration of each experiment that has a model. Those of different experiments are not comparable."""
-        fields = [field.name for field in dataclasses.fields(Configuration) if field.name != "directory"]
+        """The chosen model of each experiment that has a model. Those of different experiments are not comparable."""
         return {
-            best["experiment"]: Configuration(directory=self.directory, **{name: best.get(name) for name in fields})
-            for best in status(self.directory)["best"]}
+            conclusion["experiment"]: Configuration.chosen_by(conclusion, self.directory)
+            for conclusion in status(self.directory)["conclusions"] if "choice" in conclusion}
 
     @functools.cached_property
     def summary(self):
+        # `status` writes the file again if it is missing or outdated.
+        status(self.directory)
         return json.loads((self.directory / "summary.json").read_text(encoding="utf-8"))
 
     @property
     def verdict(self):
-        """The first sentence of the report."""
+        """The first sentences of the report."""
         return self.summary["finding"]
 
     @functools.cached_property

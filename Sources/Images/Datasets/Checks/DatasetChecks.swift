@@ -43,8 +43,8 @@ final class DatasetChecks {
   }
 
   /// - Parameter isSerious: see `DatasetWarning.canOverturnConclusion`.
-  func warn(isSerious: Bool = false, _ text: String, testSetBias: String? = nil) {
-    warn(DatasetWarning(text, canOverturnConclusion: isSerious, testSetBias: testSetBias))
+  func warn(isSerious: Bool = false, _ text: String, details: String? = nil, testSetBias: String? = nil) {
+    warn(DatasetWarning(text, details: details, canOverturnConclusion: isSerious, testSetBias: testSetBias))
   }
 
   func warn(_ warning: DatasetWarning) {
@@ -52,8 +52,10 @@ final class DatasetChecks {
   }
 
   /// Warns of a number of images or files, unless it is 0.
-  func warn(isSerious: Bool = false, _ count: Int, _ singular: String, _ plural: String, _ text: String) {
-    if count > 0 { warn(isSerious: isSerious, "\(count) \(count == 1 ? singular : plural) \(text)") }
+  func warn(
+    isSerious: Bool = false, _ count: Int, _ singular: String, _ plural: String, _ text: String, details: String? = nil
+  ) {
+    if count > 0 { warn(isSerious: isSerious, "\(count) \(count == 1 ? singular : plural) \(text)", details: details) }
   }
 }
 
@@ -62,8 +64,8 @@ extension DatasetChecks {
     let files = images.files.filter(\.stack.isVolume)
     warn(
       isSerious: true, images.files.count { !$0.stack.hasConsistentMaskPosition }, "volume has", "volumes have",
-      "a position in space while the mask has none, or vice versa: their voxels are matched in file order. Check the "
-        + "pictures in the report.")
+      "a position in space while the mask has none, or vice versa: their voxels are matched in file order.",
+      details: "Check the pictures in the report.")
     if settings.slices == .masked {
       let withRegion = Set(
         samples.filter { $0.maskPosition != nil || $0.maskLoss != nil }.map { ObjectIdentifier($0.file) })
@@ -94,7 +96,7 @@ extension DatasetChecks {
       warn(
         isSerious: true, count, "image has", "images have",
         "8 bits and \(total - count) a different type, whose black and white depend on each image: the difference may "
-          + "reveal the class. Set `intensities`, such as `{percentiles: [0.5, 99.5]}`.")
+          + "reveal the class.", details: "Set `intensities`, such as `{percentiles: [0.5, 99.5]}`.")
     }
     let uniformCount = images.files.count { $0.minIntensity == $0.maxIntensity }
     warn(uniformCount, "image or volume has", "images or volumes have", "a constant intensity.")

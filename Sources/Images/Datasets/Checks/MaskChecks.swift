@@ -21,8 +21,8 @@ extension DatasetChecks {
   }
 
   func checkMaskLosses() {
-    for text in settings.maskLosses(samples) {
-      warn(isSerious: areManyMasksLost, "\(text.prefix(1).uppercased())\(text.dropFirst()).")
+    for (text, advice) in settings.maskLosses(samples) {
+      warn(isSerious: areManyMasksLost, "\(text.prefix(1).uppercased())\(text.dropFirst()).", details: "\(advice).")
     }
   }
 
@@ -48,7 +48,8 @@ extension DatasetChecks {
     let example = settings.annotations == nil ? "values, such as `irrelevant: [1]`" : "categories"
     warn(
       isSerious: true,
-      "Masks cover \(String(format: "%.1f", 100 * mean)) % of the images. If they mark what models should ignore, such "
+      "Masks cover \(String(format: "%.1f", 100 * mean)) % of the images.",
+      details: "If they mark what models should ignore, such "
         + "as a ruler, set `irrelevant` to their \(example); otherwise, heatmap losses make models look only there.")
   }
 
@@ -71,7 +72,7 @@ extension DatasetChecks {
       "no relevant region", ": treated as images without a mask")
     warn(
       isSerious: true, unchanged.filter { $0.maskContent == .unmappedValues }, "has", "have",
-      "only values that belong to no region", ": treated as images without a mask. Check `relevant`")
+      "only values that belong to no region", ": treated as images without a mask; check `relevant`")
     checkMasks(ofUnmarkedClasses: unmarked)
   }
 
@@ -87,7 +88,7 @@ extension DatasetChecks {
       The accuracy with exchanged surroundings cannot be measured.
       """
     let missing = names { $0.allSatisfy { $0.maskContent == .missing } }
-    if !missing.isEmpty { warn(isSerious: true, "No image of \(list(missing)) has a mask. \(consequence)") }
+    if !missing.isEmpty { warn(isSerious: true, "No image of \(list(missing)) has a mask.", details: consequence) }
     // Other warnings name the masks that the settings have emptied.
     let empty = names { $0.contains { $0.maskContent == .nothing && $0.maskLoss == nil } }
     if !empty.isEmpty {
@@ -148,7 +149,9 @@ extension DatasetSettings {
         source.path, "no image has a mask. Set `masks` or `annotations`, or remove `\(field)` from the study file")
     }
     let marksAnything = images.samples.contains { (maskValues.markedFraction(of: $0) ?? 0) > 0 }
-    if !marksAnything, let loss = maskLosses(images.samples).first { throw DatasetError(source.path, loss) }
+    if !marksAnything, let loss = maskLosses(images.samples).first {
+      throw DatasetError(source.path, "\(loss.problem). \(loss.advice)")
+    }
     try rejectMissingValues(images.masks)
     guard !marksAnything else { return }
     if !ignoredBoxes.isEmpty, images.masks.presentValues.contains(where: { $0 != 0 }) {
@@ -166,16 +169,17 @@ extension DatasetSettings {
   }
 
   /// A text for each step of the preparation that empties masks, with their number and the fix.
-  fileprivate func maskLosses(_ samples: [Sample]) -> [String] {
+  fileprivate func maskLosses(_ samples: [Sample]) -> [(problem: String, advice: String)] {
     MaskLoss.allCases.compactMap { loss in
       let lost = samples.filter { $0.maskLoss == loss }
       guard let first = lost.first else { return nil }
       let consequence =
         maskValues.marksIrrelevantRegion ? "these images count as unmarked" : "treated as images without a mask"
-      return """
+      let problem = """
         \(loss.step(self)) empties \(lost.count) of \(markingMaskCount(samples).counted("mask")), such as that of \
-        \(first.name): \(consequence). \(loss.advice(self))
+        \(first.name): \(consequence)
         """
+      return (problem, loss.advice(self))
     }
   }
 
@@ -230,18 +234,20 @@ extension DatasetChecks {
     warn(
       count(.placed), "mask has", "masks have",
       "a different voxel grid than the image (cropped, shifted or resampled): placed by world coordinates.")
-    warn(isSerious: true, count(.placedOutside), "mask reaches", "masks reach", "beyond the image in space. \(advice)")
+    warn(
+      isSerious: true, count(.placedOutside), "mask reaches", "masks reach", "beyond the image in space.",
+      details: advice)
     if count(.exchangedSides) > 0 {
       warn(
         isSerious: true,
         "Annotations state height and width of \(count(.exchangedSides).counted("image")) in reverse order, as if "
-          + "photographs were not rotated for display (EXIF). \(advice)")
+          + "photographs were not rotated for display (EXIF).", details: advice)
     }
     if count(.exceedsImage) > 0 {
       warn(
         isSerious: true,
         "Annotated objects extend far beyond \(count(.exceedsImage).counted("image")): the coordinates probably refer "
-          + "to another size. \(advice)")
+          + "to another size.", details: advice)
     }
     let colors = images.masks.otherColorNames(settings.maskValues)
     if settings.maskValues.assignedValues.isEmpty, colors.count > 1 {
@@ -260,7 +266,7 @@ extension DatasetChecks {
     if images.masks.resemblesPhotographs {
       warn(
         isSerious: true,
-        "\(values), of which none is frequent, like photographs. Check whether they are the right files.")
+        "\(values), of which none is frequent, like photographs.", details: "Check whether they are the right files.")
     }
     switch images.maskEncoding {
     case .weights:
@@ -271,15 +277,18 @@ extension DatasetChecks {
         """)
     case .noisyBinary: warn("\(noise): values from \(MaskHistogram.threshold) count as 255, others as 0.")
     case .labels where images.masks.isBinaryWithNoise:
-      warn(isSerious: true, "\(noise), but only the values in the study file count. Save the masks with two values.")
+      warn(
+        isSerious: true, "\(noise), but only the values in the study file count.",
+        details: "Save the masks with two values.")
     case .labels where settings.maskValues.mayBeSoft && settings.annotations == nil && valueCount > Self.maxUsualLabels:
       // Labels rarely go up to 255, unlike weights.
       warn(
         isSerious: images.masks.counts[255] > 0,
-        """
-        \(values), and all except 0 count as relevant. If they are weights, as in eye-gaze maps, set \
-        `soft_masks: true`; if they are labels, `soft_masks: false`, or list those that count in `relevant`.
-        """)
+        "\(values), and all except 0 count as relevant.",
+        details: """
+          If they are weights, as in eye-gaze maps, set \
+          `soft_masks: true`; if they are labels, `soft_masks: false`, or list those that count in `relevant`.
+          """)
     case .labels: break
     }
   }

@@ -70,18 +70,14 @@ extension DatasetChecks {
     if values == [1, 2, 3] {
       warn(
         isSerious: true,
-        """
-        Masks have the values 1, 2 and 3, and all count as relevant. In trimaps, 2 is the background and 3 the border: \
-        then set \(relevant(without: 2)).
-        """)
+        "Masks have the values 1, 2 and 3, and all count as relevant.",
+        details: "In trimaps, 2 is the background and 3 the border: then set \(relevant(without: 2)).")
     } else if values[0] != 0 || 3 * counts[Int(commonest)] > 2 * counts.reduce(0, +), commonest != 0 {
       let line = values[0] == 0 ? "`irrelevant: [\(commonest)]`" : relevant(without: commonest)
       warn(
         isSerious: true,
-        """
-        The mask value \(commonest) covers the largest area, and counts as relevant. Such a value is commonly the \
-        background, as in inverted masks: then set \(line).
-        """)
+        "The mask value \(commonest) covers the largest area, and counts as relevant.",
+        details: "Such a value is commonly the background, as in inverted masks: then set \(line).")
     } else if values.count > 2, values.last == 255, values.dropLast().allSatisfy({ $0 < 64 }) {
       warn(
         """

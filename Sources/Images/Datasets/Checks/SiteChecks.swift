@@ -10,10 +10,11 @@ extension DatasetChecks {
     guard let first = named.first(where: { sites[$0.patient, default: []].count > 1 }) else { return }
     warn(
       isSerious: true, sites.values.count { $0.count > 1 }, "name of a patient occurs", "names of patients occur",
-      """
-      at several sites, such as \(quoted(first.patient.name ?? "")). Each name is taken for one person. If the sites \
-      number their own patients, put the site before each name, in the table or in the paths.
-      """)
+      "at several sites, such as \(quoted(first.patient.name ?? "")).",
+      details: """
+        Each name is taken for one person. If the sites number their own patients, put the site before each name, \
+        in the table or in the paths.
+        """)
   }
 
   /// Warns of what the screening has found about the site. Unlike other columns, a site is never a sign of the disease.
@@ -23,7 +24,7 @@ extension DatasetChecks {
       let advice =
         summary.areFoldsSites ? "" : " To test each site by models that have not seen it, set `split: {folds: site}`."
       var warning = DatasetWarning(
-        "The site is associated with the class. Models can learn the site instead.\(advice)",
+        "The site is associated with the class.", details: "Models can learn the site instead.\(advice)",
         canOverturnConclusion: true, testSetBias: summary.areFoldsSites ? nil : "the site alone reveals the class")
       warning.column = sites.name
       warn(warning)

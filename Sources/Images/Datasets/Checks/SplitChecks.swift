@@ -78,8 +78,9 @@ extension DatasetChecks {
     if let column = manifest.suspectedPatientColumn {
       warn(
         isSerious: true, samples.count { !$0.patient.isNamed }, "image has", "images have",
-        "no patient: each file counts as a separate patient, so images of one person may be in several splits. Is the "
-          + "column \(quoted(column)) the patient? Then set `columns: {patient: \(YAMLText.scalar(column))}`.")
+        "no patient: each file counts as a separate patient, so images of one person may be in several splits.",
+        details: "Is the column \(quoted(column)) the patient? "
+          + "Then set `columns: {patient: \(YAMLText.scalar(column))}`.")
     }
     // Images of a patient resemble each other, so that many images of few patients say little about others.
     let test = isDivided ? samples.filter { $0.split == .test } : samples

@@ -1,3 +1,4 @@
+import Conclusions
 import Datasets
 import Images
 import Statistics
@@ -10,7 +11,9 @@ extension StudyReport {
       experiment.screening.columns.flatMap { column -> [Block] in
         // The classes cannot be told apart within such a value, but the results of a site matter all the same.
         guard column.variesWithinClass || column.kind == .site else { return [] }
-        let cells = columns(of: experiment).first { $0.column == column }.map { CellTable($0, maxRowCount: 200).table }
+        let cells = columns.filter { $0.experiment.name == experiment.name }.first { $0.column == column }.map {
+          CellTable($0, maxRowCount: 200).table
+        }
         return [experiment.predictions(by: column), cells].compactMap(\.self).map(Block.table)
       }
     }

@@ -1,3 +1,4 @@
+import Conclusions
 import Documents
 import Statistics
 import Studies
@@ -34,10 +35,13 @@ extension StudyReport {
     let others: [(role: ArmComparison.Role, subject: String)] = [
       (.exploratory, "Comparisons that were added when their results were known"), (.secondary, "Secondary metrics"),
     ]
-    let notes = others.compactMap { role, subject in
+    var notes = others.compactMap { role, subject in
       analysis.comparisons.first { $0.role == role }.map {
         " \(subject) are corrected for \($0.familySize) comparisons."
       }
+    }
+    if analysis.comparisons.contains(where: { $0.testSet != nil }) {
+      notes.append(" Comparisons on external test sets are corrected among themselves.")
     }
     return Table(
       caption: """
@@ -134,7 +138,7 @@ extension ExperimentAnalysis {
         + [.number("models", isHiddenOnPhones: true), .number("seconds", isHiddenOnPhones: true)],
       rows: arms.map { arm in
         let seconds = arm.included.mean { $0.result?.trainingSeconds }
-        return [RichText(arm.label.title).noting(arm.label.title == arm.name ? nil : arm.name)]
+        return [RichText(arm.legend.title).noting(arm.legend.title == arm.name ? nil : arm.name)]
           + metrics.map { Self.meanText(arm, $0) }
           + [RichText("\(arm.included.count)"), RichText(seconds.map { NumberText.short($0.rounded()) } ?? "–")]
       })

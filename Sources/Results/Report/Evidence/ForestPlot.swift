@@ -1,3 +1,4 @@
+import Conclusions
 import Documents
 import Studies
 
@@ -17,7 +18,9 @@ extension ExperimentAnalysis {
       let names = [comparison.metric.name, comparison.arm.name, comparison.reference.name]
       let pValues = [effect?.p, comparison.adjustedP].map(DataTable.number)
       let sampleSize = comparison.statistics?.sampleSize ?? comparison.pooled?.unitCount ?? 0
-      return names + DataTable.numbers(effect?.difference) + pValues + ["\(sampleSize)"]
+      return names + DataTable.numbers(effect?.difference) + pValues + [
+        "\(sampleSize)", comparison.testSet ?? "internal",
+      ]
     }
     return figure(
       "forest-plot", title: "Effects",
@@ -26,14 +29,20 @@ extension ExperimentAnalysis {
         """,
       panels: metrics.map { metric in panel(metric, compared.filter { $0.metric == metric }) },
       data: DataTable(
-        columns: ["metric", "arm", "reference", "shift", "lower", "upper", "p", "p_holm", "n"], rows: rows))
+        columns: ["metric", "arm", "reference", "shift", "lower", "upper", "p", "p_holm", "n", "test_set"], rows: rows))
   }
 
   private func panel(_ metric: Metric, _ comparisons: [ArmComparison]) -> Panel {
     let rowHeight = 30.0
-    // An arm with several references has a row for each, with a note that names the reference.
-    let notes = comparisons.map { row in
-      comparisons.count { $0.arm.name == row.arm.name } > 1 ? "vs. \(row.reference.label.title)" : nil
+    // An arm with several references or test sets has a row for each, with a note that names it.
+    let notes = comparisons.map { row -> String? in
+      let own = comparisons.filter { $0.arm.name == row.arm.name }
+      var parts: [String] = []
+      if own.contains(where: { $0.reference.name != row.reference.name }) {
+        parts.append("vs. \(row.reference.legend.title)")
+      }
+      if let name = row.testSet, own.contains(where: { $0.testSet != name }) { parts.append("on \(name)") }
+      return parts.isEmpty ? nil : parts.joined(separator: " ")
     }
     let noteWidth = notes.compactMap { $0.map { Plot.textWidth($0, size: 10.5) } }.max() ?? 0
     let plot = Plot(
@@ -44,7 +53,7 @@ extension ExperimentAnalysis {
       comparisons.flatMap(\.effects) + [0], within: metric.quantity == .lift ? nil : -1...1, unit: metric.quantity.unit,
       on: plot.xRange)
     let zero = scale.position(0)
-    let texts = comparisons.map { "\($0.arm.label.title): \($0.difference.text)" }
+    let texts = comparisons.map { "\($0.arm.legend.title): \($0.difference.text)" }
     return plot.panel(title: metric.title(in: source), description: texts.joined(separator: "; ") + ".") {
       plot.verticalGrid(scale)
       plot.xAxis(scale, title: "difference from reference")

@@ -1,3 +1,4 @@
+import Conclusions
 import Images
 import Studies
 

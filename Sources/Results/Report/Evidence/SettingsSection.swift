@@ -1,3 +1,4 @@
+import Conclusions
 import Documents
 import Statistics
 import Studies
@@ -6,34 +7,26 @@ import Studies
 extension StudyReport {
   /// The experiments that have searched and have a model, beginning with that of the verdict.
   private var searches: [SweepAnalysis] {
-    let all = zip(analysis.experiments, leaderboards).compactMap { SweepAnalysis($0, $1, isInterim: isInterim) }
-    let main = verdict?.experiment.name
-    return all.filter { $0.experiment.name == main } + all.filter { $0.experiment.name != main }
-  }
-
-  /// The best configuration, for the first screen; `nil` without a search.
-  var bestSection: Section? {
-    searches.first.map { Section(id: "best", title: "Best configuration", style: .finding, blocks: [$0.bestParagraph]) }
+    analysis.assessments.compactMap { SweepAnalysis($0.experiment, isInterim: isInterim) }
   }
 
   /// The section about the swept settings; `nil` without a search.
   var settingsSection: Section? {
-    let blocks = searches.enumerated().flatMap { index, sweep -> [Block] in
+    let blocks = searches.flatMap { sweep -> [Block] in
       var blocks: [Block] = analysis.experiments.count > 1 ? [.heading("Experiment \(sweep.experiment.name)")] : []
-      if index > 0 { blocks.append(sweep.bestParagraph) }
       if let figure = sweep.experiment.settingsFigure(sweep.leaderboard) { blocks.append(.figure(figure)) }
       return blocks + [.table(sweep.ranking), .table(sweep.effects)]
     }
     return blocks.isEmpty ? nil : Section(id: "settings", title: "Effects of the settings", blocks: blocks)
   }
 
-  /// The leaderboard of the verdict's experiment; `nil` unless it is a search that has a model.
-  var search: Leaderboard? { ownSearch?.leaderboard }
-
-  /// The best configuration of that search, with its results on the test images.
-  var bestText: String? { ownSearch?.bestText }
-
-  private var ownSearch: SweepAnalysis? { searches.first { $0.experiment.name == verdict?.experiment.name } }
+  /// A sentence with the results of the chosen model on the test images; `nil` unless a search has found it.
+  var chosenTestResults: String? {
+    guard let main, main.choice != nil, let search = SweepAnalysis(main.experiment, isInterim: isInterim) else {
+      return nil
+    }
+    return search.testResults(of: main.experiment.members(of: main.chosenArm))
+  }
 }
 
 /// The trials of an experiment by the values of their settings.
@@ -58,22 +51,20 @@ private struct SweepAnalysis {
   private static let maxRankedCount = 10
 
   let experiment: ExperimentAnalysis
-  let leaderboard: Leaderboard
-  private let best: Configuration
   private let records: [TrialRecord]
 
   /// Whether trials are pending. Test results are then left out, so that they cannot decide when it ends.
   private let isInterim: Bool
 
   /// Fails if the experiment is no search, or has no model.
-  init?(_ experiment: ExperimentAnalysis, _ leaderboard: Leaderboard, isInterim: Bool) {
-    guard experiment.settings.isSearch, let best = leaderboard.best else { return nil }
+  init?(_ experiment: ExperimentAnalysis, isInterim: Bool) {
+    guard experiment.settings.isSearch, !experiment.leaderboard.ranking.configurations.isEmpty else { return nil }
     self.experiment = experiment
-    self.leaderboard = leaderboard
-    self.best = best
     self.isInterim = isInterim
     records = experiment.arms.flatMap(\.records).filter(\.hasKnownOutcome)
   }
+
+  var leaderboard: Leaderboard { experiment.leaderboard }
 
   private var metric: SelectionMetric { leaderboard.ranking.metric }
 
@@ -81,35 +72,15 @@ private struct SweepAnalysis {
     isInterim ? [] : [experiment.source.accuracyMetric] + (metric == .robustAccuracy ? [.robustAccuracy] : [])
   }
 
-  // MARK: The best configuration
+  // MARK: Configurations
 
-  private var bestSentence: String { leaderboard.bestSentence ?? "" }
-
-  /// The means of the best configuration's models on the test images, such as `test accuracy 62.5 %`.
-  private var results: [String] {
-    testMetrics.map { metric in
-      let mean = best.members.mean(of: metric.value)
-      return "\(metric.title(in: experiment.source).lowercasedStart) \(NumberText.percent(mean))"
+  /// Returns a sentence with the means of some models on the test images; `nil` while trials are pending.
+  func testResults(of models: [TrialRecord]) -> String? {
+    let results = testMetrics.map { metric in
+      "\(metric.title(in: experiment.source).lowercasedStart) \(NumberText.percent(models.mean(of: metric.value)))"
     }
-  }
-
-  var bestText: String {
-    [bestSentence, results.enumeration.map { "\($0.capitalizedStart)." }, leaderboard.rankingCaveat].compactMap(\.self)
-      .joined(separator: " ")
-  }
-
-  /// The sentences that follow `bestSentence` on the page, each after a space.
-  private var bestDetails: String {
-    let images =
-      experiment.source.foldCount == nil
-      ? "test images, which had no part in the choice" : "test folds, whose images have also validated other models"
-    let test = " On the \(images): \(results.joined(separator: ", "))."
-    return (results.isEmpty ? "" : test) + (leaderboard.rankingCaveat.map { " \($0)" } ?? "")
-  }
-
-  var bestParagraph: Block {
-    let command = RichText.code(leaderboard.exportCommand(directory: nil) ?? "")
-    return .paragraph(.strong(bestSentence) + RichText("\(bestDetails) To export it: ") + command)
+    let images = experiment.source.foldCount == nil ? "images" : "folds, which have also validated other models"
+    return results.enumeration.map { "On the test \(images): \($0)." }
   }
 
   var ranking: Table {

@@ -1,3 +1,4 @@
+import Conclusions
 import Images
 import Statistics
 import Studies
@@ -46,7 +47,7 @@ extension ExperimentAnalysis {
       width: 200 + width * Double(rows[0].count) + 6, height: 62 + height * Double(rows.count) + 6, left: 200, top: 62)
     let methods = rows[0].compactMap(\.metric.method?.title)
     let descriptions = rows.map { row in
-      "\(row[0].arm.label.title): " + row.map { NumberText.percent($0.mean?.value) }.joined(separator: ", ")
+      "\(row[0].arm.legend.title): " + row.map { NumberText.percent($0.mean?.value) }.joined(separator: ", ")
     }
     return plot.panel(
       title: "Heatmap \(source.targetLocation)",

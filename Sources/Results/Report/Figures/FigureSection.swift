@@ -1,15 +1,17 @@
+import Conclusions
 import Studies
 
 extension StudyReport {
   func figureSection(id: String, _ maps: HeatmapFigures) throws -> Section {
     let experiment = maps.experiment
     // The first figures of the main experiment stand below the verdict.
-    let isMain = experiment.name == verdict?.experiment.name
+    let isMain = experiment.name == main?.experiment.name
     var figures: [Figure?] = []
     if !isMain { figures = [experiment.rocCurves, try maps.foundRegions() ?? maps.overlays(), try maps.errors()] }
     let otherFigures: [Figure?] = [
       try maps.gallery(), experiment.distributions, experiment.crossAttribution, experiment.variantEffects,
-      experiment.paretoFront, experiment.mitigationWeights, experiment.learningRates, experiment.trainingCurves,
+      isMain && experiment.sweepsWeight && !isInterim ? nil : experiment.paretoFront, experiment.mitigationWeights,
+      experiment.learningRates, experiment.trainingCurves,
       experiment.gradientNorms, try maps.samples(),
     ]
     figures += otherFigures

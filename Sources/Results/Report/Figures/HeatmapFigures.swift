@@ -1,3 +1,4 @@
+import Conclusions
 import Images
 import Models
 import Studies
@@ -207,7 +208,7 @@ struct HeatmapFigures {
       let examples = examples.filter { $0.arm == arm.name }
       guard let first = examples.first else { return nil }
       return PictureGrid(
-        title: arm.label.title.capitalizedStart, format: first.format, items: try examples.map(item), columns: columns,
+        title: arm.legend.title.capitalizedStart, format: first.format, items: try examples.map(item), columns: columns,
         pictureWidth: pictureWidth
       ).panel
     }
@@ -215,8 +216,8 @@ struct HeatmapFigures {
 
   /// Returns a sentence after a space about the arms whose heatmaps no loss has moved; empty if there are none.
   private static func poolingNote(_ arms: [ArmAnalysis]) -> String {
-    let names = arms.filter(\.settings.classifiesRegions).map(\.quotedName).enumeration
-    return names.map { " Models of \($0) classify only the predicted region, which by itself keeps their maps in it." } ?? ""
+    let names = arms.filter(\.settings.classifiesRegions).map(\.name)
+    return names.isEmpty ? "" : " \(ConclusionText.poolingSentence(names))"
   }
 
   /// A heatmap over its image, labeled with the fraction inside the mask if there are masks.

@@ -1,3 +1,4 @@
+import Conclusions
 import Studies
 
 /// Metrics by hyperparameter, with a point per trial.

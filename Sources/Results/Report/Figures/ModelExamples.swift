@@ -11,6 +11,9 @@ package struct ModelExamples: Sendable {
   /// The regions that a model of each arm predicts, for the arms that do.
   package private(set) var regions: [RegionExample] = []
 
+  /// The pictures of the swap test of a model of each arm.
+  package private(set) var swaps: [SwapExample] = []
+
   /// Warnings about files that couldn't be read, one line each; their pictures are missing.
   package private(set) var warnings: [String] = []
 
@@ -31,7 +34,12 @@ package struct ModelExamples: Sendable {
       let shown = chosen.map { read($0, in: models).filter { $0.error == nil } }
       images += (shown.first ?? []).filter { $0.rank == nil }.map(ExampleImage.init)
       maps += shown.joined()
-      regions += chosen.flatMap { $0.regionExamples(in: models) }
+      for record in chosen {
+        // `read` has reported a file that cannot be read.
+        let examples = try? TrialExamples(contentsOf: record.examplesFile(in: models), of: record.trial)
+        regions += RegionExample.all(in: examples, of: record.trial, testSet: nil)
+        swaps += SwapExample.all(in: examples, of: record.trial)
+      }
       if experiment.arms.count(where: { !experiment.isOptional($0) }) == 1 {
         maps += errors(of: arms[0].modelsByFold, in: models)
       }
@@ -85,12 +93,6 @@ extension TrialRecord {
     models.appending(path: trial.id).appending(path: TrialExamples.fileName)
   }
 
-  /// Returns the saved examples of predicted regions; empty if the file cannot be read, which `examples(in:)` reports.
-  fileprivate func regionExamples(in models: URL) -> [RegionExample] {
-    let saved = try? TrialExamples(contentsOf: examplesFile(in: models), of: trial)
-    return RegionExample.all(in: saved, of: trial, testSet: nil)
-  }
-
   fileprivate func regionExamples(on test: ExternalTest) throws -> [RegionExample] {
     guard let data = test.regionExamples[trial.id] else { return [] }
     let saved = try TrialExamples(
@@ -103,7 +105,8 @@ extension TrialRecord {
     let source = trial.experiment.source
     let format = source.format
     let saved = try TrialExamples(contentsOf: examplesFile(in: models), of: trial)
-    return saved.examples.filter { $0.role != .region && $0.image < result.trueClasses.count }.map { example in
+    let heatmaps = saved.examples.filter { ![.region, .swap].contains($0.role) && $0.image < result.trueClasses.count }
+    return heatmaps.map { example in
       var map = ExampleMap(
         experiment: trial.experiment.name, arm: trial.arm.name, trialID: trial.id,
         className: format.classes[result.trueClasses[example.image]], format: format, pixels: example.pixels,

@@ -1,88 +1,146 @@
+import Conclusions
 import Documents
+import Files
+import Statistics
 import Studies
 
-extension ExperimentAnalysis {
-  /// Scatter plot of accuracy and localization, the fraction of the heatmap inside the mask, with the Pareto front:
-  /// models that no other one exceeds in both. `nil` if all models have about the same accuracy, so that there is no
-  /// trade-off.
-  var paretoFront: Figure? {
-    let models = arms.flatMap { arm in
-      arm.included.compactMap { record -> Model? in
-        guard let accuracy = Metric.testAccuracy.value(of: record), accuracy.isFinite,
-          let fraction = Metric.hirescamInside.value(of: record), fraction.isFinite
-        else { return nil }
-        return Model(record: record, arm: arm, accuracy: accuracy, fractionInside: fraction)
-      }
+extension StudyReport {
+  /// The figure with which the report of a sweep over the weight of a loss begins; `nil` for other studies.
+  var tradeOffSection: Section? {
+    guard let experiment = main?.experiment, experiment.sweepsWeight, let figure = experiment.paretoFront else {
+      return nil
     }
-    let accuracies = models.map(\.accuracy)
-    guard let lowest = accuracies.min(), let highest = accuracies.max(), highest - lowest > 0.01 else { return nil }
-    var bestAccuracy = -Double.infinity
-    // Models are ranked by decreasing localization.
-    let scores = models.map { ($0.fractionInside, $0.accuracy) }
-    let ranked = models.indices.sorted { scores[$0] > scores[$1] }.map { models[$0] }
-    var front: [Model] = []
-    for model in ranked where model.accuracy > bestAccuracy {
-      front.append(model)
-      bestAccuracy = model.accuracy
-    }
-    let frontTrialNumbers = Set(front.map(\.record.trial.number))
-    return figure(
-      "pareto", title: "Accuracy and localization",
-      caption: """
-        test accuracy by the fraction of the HiResCAM heatmap \(source.targetLocation), one point per included model. \
-        Dashed: Pareto front.
-        """,
-      legend: arms, panels: [panel(models, front)],
-      data: DataTable(
-        columns: [
-          "trial_id", "arm", "mitigation_weight", "learning_rate", "test_accuracy", "hirescam_inside", "on_front",
-        ],
-        rows: models.map { model in
-          let trial = model.record.trial
-          return [
-            trial.id, model.arm.name, DataTable.number(trial.arm.mitigationWeight), "\(trial.learningRate)",
-            "\(model.accuracy)", "\(model.fractionInside)", "\(frontTrialNumbers.contains(trial.number))",
-          ]
-        }))
-  }
-
-  private func panel(_ models: [Model], _ front: [Model]) -> Panel {
-    let plot = Plot(width: 540, height: 340)
-    let xScale = Scale.linear([0, 1], within: 0...1, unit: .fraction, on: plot.xRange)
-    let yScale = Scale.linear(models.map(\.accuracy) + [1], within: 0...1, unit: .fraction, on: plot.yRange)
-    // The front is a step line: no model reaches a combination of accuracy and localization beyond it.
-    var line: [(Double, Double)] = []
-    var accuracy = plot.yRange.start
-    for model in front {
-      line.append((xScale.position(model.fractionInside), accuracy))
-      accuracy = yScale.position(model.accuracy)
-      line.append((xScale.position(model.fractionInside), accuracy))
-    }
-    line.append((plot.xRange.start, accuracy))
-    let texts = front.map {
-      "\($0.record.trial.id) (\(NumberText.percent($0.fractionInside)), \(NumberText.percent($0.accuracy)))"
-    }
-    return plot.panel(
-      title: "Accuracy and localization",
-      description: "\(models.count.counted("model")); Pareto front: \(texts.joined(separator: ", "))."
-    ) {
-      plot.yAxis(yScale, title: "test accuracy")
-      plot.verticalGrid(xScale)
-      Plot.path(line, style: "pareto-front")
-      for model in models {
-        model.arm.style.mark(
-          x: xScale.position(model.fractionInside), y: yScale.position(model.accuracy), radius: 4,
-          title: "\(model.record.trial.id): accuracy \(NumberText.percent(model.accuracy)), "
-            + "\(NumberText.percent(model.fractionInside)) inside the mask")
-      }
-      plot.xAxis(xScale, title: "HiResCAM heatmap \(source.targetLocation)")
-    }
+    return Section(id: "trade-off", title: "Trade-off", style: .finding, blocks: [.figure(figure)])
   }
 }
 
-private struct Model {
-  let record: TrialRecord
-  let arm: ArmAnalysis
-  let accuracy: Double
-  let fractionInside: Double
+/// The models of one configuration: what the mitigation costs them, and what it gains.
+private struct TradeOff {
+  let label: String
+  let models: ArmAnalysis
+  let accuracy: Estimate
+  let benefit: Estimate
+  var isOnFront = false
+
+  func dominates(_ other: TradeOff) -> Bool {
+    let margins = [accuracy.value - other.accuracy.value, benefit.value - other.benefit.value]
+    return margins.allSatisfy { $0 > -1e-9 } && margins.contains { $0 > 1e-9 }
+  }
+}
+
+extension ExperimentAnalysis {
+  /// Of more configurations, only those on the front have a label and intervals.
+  private static let maxLabeledCount = 14
+
+  /// Whether a mitigation is trained with several weights.
+  var sweepsWeight: Bool {
+    let mitigations = arms.flatMap(\.included).flatMap(\.trial.arm.mitigations)
+    return Dictionary(grouping: mitigations, by: \.type).values.contains { Set($0.map(\.weight)).count > 1 }
+  }
+
+  /// What a mitigation is meant to raise.
+  private var benefitMetric: Metric { hasValues(.swapAccuracy) ? .swapAccuracy : .hirescamInside }
+
+  /// The means of the configurations in accuracy and in `benefitMetric`, with the Pareto front: those that no other one
+  /// exceeds in both. It is `nil` if there is no trade-off, since all are about as accurate, unless weights are swept.
+  var paretoFront: Figure? {
+    let points = tradeOffs
+    let accuracies = points.map(\.accuracy.value)
+    guard points.count > 1, let lowest = accuracies.min(), let highest = accuracies.max(),
+      highest - lowest > 0.01 || sweepsWeight
+    else { return nil }
+    let labeled = points.filter { $0.isOnFront || points.count <= Self.maxLabeledCount }
+    let units = source.countsPatients(in: source.accuracyMetric) ? "test \(unitNoun)s" : "models"
+    let hasIntervals = labeled.contains { $0.accuracy.interval != nil || $0.benefit.interval != nil }
+    let intervals = hasIntervals ? " Bars: 95\u{A0}% confidence intervals over the \(units)." : ""
+    let columns = [source.accuracyMetric.name, benefitMetric.name].flatMap { [$0, "\($0)_lower", "\($0)_upper"] }
+    let rows = points.map { point -> [String] in
+      [point.label, point.models.name, "\(point.models.included.count)", "\(point.isOnFront)"]
+        + DataTable.numbers(point.accuracy) + DataTable.numbers(point.benefit)
+    }
+    return figure(
+      "pareto", title: "Trade-off",
+      caption: """
+        \(source.accuracyMetric.phrase(in: source)) against \(benefitMetric.phrase(in: source)). Each point is the \
+        mean of the models of one configuration.\(intervals) Filled and joined: the Pareto front of the means.
+        """,
+      panels: [panel(points, labeled: labeled)],
+      data: DataTable(columns: ["configuration", "arm", "models", "on_front"] + columns, rows: rows))
+  }
+
+  private var tradeOffs: [TradeOff] {
+    let sweptNames = Set(arms.map(\.settings).filter { $0.sweep != nil || settings.searches($0) }.map(\.baseName))
+    let byArm = Dictionary(grouping: leaderboard.ranking.configurations, by: \.arm.name)
+    let all = arms.flatMap { arm -> [TradeOff] in
+      let isSearched = settings.searches(arm.settings)
+      return byArm[arm.name, default: []].prefix(isSearched ? .max : 1).compactMap { configuration in
+        let records = isSearched ? configuration.trials : arm.records
+        let models = ArmAnalysis(
+          arm.settings, legend: arm.legend, in: settings, records: records, testSets: arm.testSets)
+        guard let accuracy = models.estimate(of: source.accuracyMetric),
+          let benefit = models.estimate(of: benefitMetric)
+        else { return nil }
+        let listed = arm.settings.sweep?.values.map(\.setting) ?? []
+        let values = leaderboard.values(of: configuration).filter { isSearched || listed.contains($0.name) }.map {
+          "\($0.name.split(separator: ".").last ?? "") \($0.value.shortText)"
+        }
+        let name = values.isEmpty || sweptNames.count > 1 ? [arm.settings.baseName] : []
+        return TradeOff(
+          label: (name + values).joined(separator: ", "), models: models, accuracy: accuracy, benefit: benefit)
+      }
+    }
+    return all.map { point in
+      var point = point
+      point.isOnFront = !all.contains { $0.dominates(point) }
+      return point
+    }
+  }
+
+  private func panel(_ points: [TradeOff], labeled: [TradeOff]) -> Panel {
+    func scale(_ axis: KeyPath<TradeOff, Estimate>, on range: (start: Double, end: Double)) -> Scale {
+      let ends = labeled.compactMap { $0[keyPath: axis].interval }.flatMap { [$0.lower, $0.upper] }
+      return Scale.linear(points.map { $0[keyPath: axis].value } + ends, within: 0...1, unit: .fraction, on: range)
+    }
+
+    let plot = Plot(width: 640, height: 380)
+    let xScale = scale(\.benefit, on: plot.xRange)
+    let yScale = scale(\.accuracy, on: plot.yRange)
+
+    func position(_ point: TradeOff) -> (x: Double, y: Double) {
+      (xScale.position(point.benefit.value), yScale.position(point.accuracy.value))
+    }
+
+    func title(_ point: TradeOff) -> String {
+      "\(point.label) (\(NumberText.percent(point.benefit.value)), \(NumberText.percent(point.accuracy.value)))"
+    }
+
+    let front = points.filter(\.isOnFront).sorted { $0.benefit.value < $1.benefit.value }
+    var layout = LabelLayout(in: plot, avoiding: points.map(position))
+    let labels = labeled.map { layout.place($0.label, near: position($0)) }
+    return plot.panel(
+      title: "Trade-off",
+      description:
+        "\(points.count.counted("configuration")); Pareto front: \(front.map(title).joined(separator: "; "))."
+    ) {
+      plot.yAxis(yScale, title: source.accuracyMetric.title(in: source))
+      plot.verticalGrid(xScale)
+      for point in labeled {
+        let (x, y) = position(point)
+        let style = "interval faint \(point.models.style.stroke)"
+        if let bar = point.benefit.interval {
+          Plot.line(from: (xScale.position(bar.lower), y), to: (xScale.position(bar.upper), y), style: style)
+        }
+        if let bar = point.accuracy.interval {
+          Plot.line(from: (x, yScale.position(bar.lower)), to: (x, yScale.position(bar.upper)), style: style)
+        }
+      }
+      Plot.path(front.map(position), style: "pareto-front")
+      labels
+      for point in points {
+        let (x, y) = position(point)
+        point.models.style.mark(x: x, y: y, radius: 4.5, filled: point.isOnFront, title: title(point))
+      }
+      plot.xAxis(xScale, title: benefitMetric.title(in: source))
+    }
+  }
 }

@@ -1,3 +1,4 @@
+import Conclusions
 import Statistics
 import Studies
 
@@ -15,7 +16,7 @@ extension ExperimentAnalysis {
 
   /// The mean curve of each arm on each test set; `nil` for demo datasets without an external test set.
   var rocCurves: Figure? {
-    let perPatient = decidingMetric.scope.intersection(.patients)
+    let perPatient: Metric.Scope = testSets.contains { $0.metric.scope.contains(.patients) } ? .patients : []
     let byScope = [Metric.Scope.external, []].map { scope -> (curves: [Curve], isPerPatient: Bool) in
       let preferred = curves(in: scope.union(perPatient))
       // Only one of the test sets may have several images per patient.

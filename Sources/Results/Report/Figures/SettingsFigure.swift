@@ -1,3 +1,4 @@
+import Conclusions
 import Documents
 import Studies
 
@@ -51,7 +52,7 @@ extension ExperimentAnalysis {
     // The crosses get a row of their own below the lowest value.
     let yScale = Scale.linear(
       all.compactMap(\.value), within: 0...1, unit: .fraction, on: (plot.yRange.start - 12, plot.yRange.end))
-    let best = Set(leaderboard.best?.members.map(\.trial.id) ?? [])
+    let best = Set(leaderboard.ranking.configurations.first?.members.map(\.trial.id) ?? [])
     let unit = leaderboard.plotsConfigurations ? "configuration" : "finished trial"
     return plot.panel(title: setting.name, description: "The \(metric.title), with one point per \(unit).") {
       plot.yAxis(yScale, title: metric.title)

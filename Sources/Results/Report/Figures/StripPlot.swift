@@ -1,3 +1,4 @@
+import Conclusions
 import Documents
 import Statistics
 import Studies
@@ -90,11 +91,11 @@ struct StripPlot {
 
   private var description: String {
     let texts = arms.map { arm -> String in
-      guard let mean = arm.estimate(of: metric) else { return "\(arm.label.title): no value" }
+      guard let mean = arm.estimate(of: metric) else { return "\(arm.legend.title): no value" }
       let unit = metric.quantity.unit
       let models = arm.values(of: metric).count.counted("model")
       let interval = unit.text(mean.interval).map { " (\($0))" } ?? ""
-      return "\(arm.label.title): \(models), mean \(unit.text(mean.value))\(interval)"
+      return "\(arm.legend.title): \(models), mean \(unit.text(mean.value))\(interval)"
     }
     return texts.joined(separator: "; ") + "."
   }

@@ -1,3 +1,4 @@
+import Conclusions
 import Documents
 import Statistics
 import Studies
@@ -39,7 +40,7 @@ extension ExperimentAnalysis {
     let yScale = Scale.linear(accuracies + [threshold, 1], within: 0...1, unit: .fraction, on: plot.yRange)
     let modelCount = arm.records.count { $0.result != nil }
     return plot.panel(
-      title: arm.label.title.capitalizedStart,
+      title: arm.legend.title.capitalizedStart,
       description: "Validation accuracy of \(modelCount.counted("model")) by epoch; \(arm.included.count) included."
     ) {
       plot.yAxis(yScale, title: "validation accuracy")
@@ -95,7 +96,7 @@ extension ExperimentAnalysis {
     let texts = zip(arms, medians).map { arm, medians in
       let first = medians.first?.ratio ?? 0
       let last = medians.last?.ratio ?? 0
-      return "\(arm.label.title): median from \(NumberText.significant(first)) to \(NumberText.significant(last))"
+      return "\(arm.legend.title): median from \(NumberText.significant(first)) to \(NumberText.significant(last))"
     }
     return plot.panel(title: "Heatmap loss / classification loss", description: texts.joined(separator: "; ") + ".") {
       plot.yAxis(yScale, title: "ratio of gradient norms")
@@ -107,7 +108,7 @@ extension ExperimentAnalysis {
         }
       }
       for (arm, medians) in zip(arms, medians) {
-        line(medians, arm, "\(arm.label.title), median", "curve main")
+        line(medians, arm, "\(arm.legend.title), median", "curve main")
       }
     }
   }

@@ -1,4 +1,5 @@
 import Attribution
+import Conclusions
 import Documents
 import Mitigations
 import Statistics
@@ -189,7 +190,7 @@ extension StudyReport {
   }
 
   /// The noun for the independent units among the test images.
-  private var unit: String { verdict?.experiment.unitNoun ?? "image" }
+  private var unit: String { main?.experiment.unitNoun ?? "image" }
 
   /// The description of the screening and of the test within classes; `nil` unless a column was tested or adjusted for.
   private var columnTests: String? {

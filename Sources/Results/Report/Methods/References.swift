@@ -1,4 +1,5 @@
 import Attribution
+import Conclusions
 import Foundation
 import Mitigations
 import Studies

@@ -1,3 +1,4 @@
+import Conclusions
 import Documents
 import Foundation
 import Statistics
@@ -109,7 +110,7 @@ extension RichText: ExpressibleByStringInterpolation {
 
   /// An arm's plot marker, its name in the study file and, in small print, its label.
   static func arm(_ arm: ArmAnalysis) -> RichText {
-    let label = arm.label.title
+    let label = arm.legend.title
     let name = arm.name
     let markup = element("span", ["class": "key"]) {
       element("svg", ["width": "14", "height": "14", "viewBox": "0 0 14 14", "aria-hidden": "true"]) {

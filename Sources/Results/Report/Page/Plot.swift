@@ -1,3 +1,4 @@
+import Conclusions
 import Statistics
 
 /// Chart layout: size, margins and axes. All lengths are in pixels.
@@ -123,7 +124,7 @@ struct Plot {
       arm.style.mark(x: 9, y: middle, radius: 4, title: arm.name)
       element("text", ["x": "18", "y": NumberText.short(middle + 4), "class": "row-label"]) {
         Plot.truncated(arm.name, toWidth: left - 24, size: 12)
-        element("title") { "\(arm.name) (\(arm.label.title))" }
+        element("title") { "\(arm.name) (\(arm.legend.title))" }
       }
       if let note {
         element("text", ["x": "18", "y": NumberText.short(y + 10), "class": "small tick"]) {

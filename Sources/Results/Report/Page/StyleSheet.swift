@@ -26,6 +26,7 @@ enum FigureStyle {
       .curve { fill: none; stroke-width: 1.3; stroke-opacity: 0.6; }
       .curve.excluded { stroke-dasharray: 2 3; stroke-opacity: 0.9; }
       .curve.main { stroke-width: 2.4; stroke-opacity: 1; }
+      .interval.faint { stroke-width: 1.2; opacity: 0.45; }
       .pareto-front { fill: none; stroke: \(muted); stroke-width: 1.4; stroke-dasharray: 6 3; }
       .frame { fill: none; stroke: \(text); stroke-width: 2.5; }
       .picture { fill: none; stroke: \(muted); stroke-width: 1; }

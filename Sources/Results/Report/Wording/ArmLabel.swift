@@ -2,20 +2,18 @@ import Documents
 import Mitigations
 import Studies
 
-/// A readable label of an arm, distinct within its experiment.
-struct ArmLabel: Sendable, Equatable {
-  /// The title as a noun phrase, such as "heatmap loss" or "cross-entropy".
-  let title: String
-
-  /// Returns labels that are based on the losses, or on the names if the losses don't distinguish the arms.
-  static func labels(for arms: [Arm]) -> [ArmLabel] {
+/// Readable labels of arms, distinct within their experiment.
+enum ArmLabel {
+  /// Returns noun phrases that are based on the losses, such as "heatmap loss" or "cross-entropy", or on the names if
+  /// the losses don't distinguish the arms.
+  static func titles(of arms: [Arm]) -> [String] {
     let terms = arms.flatMap(\.mitigations)
     let hasOneBaseline = arms.count(where: \.mitigations.isEmpty) == 1 && !terms.isEmpty
     let titles = arms.map { arm in
       guard !arm.mitigations.isEmpty else { return hasOneBaseline ? "no mitigation" : arm.classificationLoss.title }
       return arm.mitigations.map { title($0, among: terms) }.joined(separator: " + ")
     }
-    return zip(arms, titles).map { arm, title in ArmLabel(title: titles.count { $0 == title } == 1 ? title : arm.name) }
+    return zip(arms, titles).map { arm, title in titles.count { $0 == title } == 1 ? title : arm.name }
   }
 
   /// Returns the title of a loss, such as "energy loss (Grad-CAM, weight 0.3)". It has the details that aren't the

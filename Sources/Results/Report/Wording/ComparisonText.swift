@@ -1,3 +1,4 @@
+import Conclusions
 import Documents
 import Statistics
 import Studies
@@ -5,31 +6,14 @@ import Studies
 /// Parts of sentences and tables about a comparison.
 extension ArmComparison {
   /// The title of the metric, such as "Test accuracy" or "HiResCAM heatmap in the heart".
-  var title: String { metric.title(in: experiment.source) }
+  var title: String { metric.title(in: experiment.source) + (testSet.map { " on \($0.inQuotes)" } ?? "") }
 
   var difference: NumberText.Difference {
     NumberText.difference(effect?.difference.value, effect?.difference.interval, metric.quantity.unit)
   }
 
-  /// The size of the difference without its sign: "12 points", "0.4 points".
-  var amount: String {
-    guard metric.quantity.unit == .fraction else { return NumberText.significant(abs(gain)) }
-    let points = NumberText.significant(abs(gain) * 100)
-    return "\(points)\u{A0}\(points == "1" ? "point" : "points")"
-  }
-
   /// The reason why the comparison has no result, as a sentence; `nil` if it has one.
-  var skipReason: String? {
-    guard test == nil else { return nil }
-    if let empty = [arm, reference].first(where: \.included.isEmpty) {
-      return "\(empty.quotedName) has no models to compare: \(empty.counts.outcomeSummary)."
-    }
-    if let unreliability { return "\(title) cannot be determined: \(unreliability)." }
-    guard let undefined = [arm, reference].first(where: { $0.values(of: metric).isEmpty }) else {
-      return "\(arm.quotedName) and \(reference.quotedName) have no matched models."
-    }
-    return "\(title) is undefined for \(undefined.quotedName)."
-  }
+  var skipReason: String? { obstacle.map { "\($0.clause(metric: title))." } }
 
   /// The sample sizes as text, such as "30 matched pairs", "12 and 10 models" or "252 patients, 5 folds".
   var sampleSizes: String { sampleSizes(pair: "matched pair") }
@@ -60,7 +44,9 @@ extension [ArmComparison] {
 }
 
 extension ArmAnalysis {
-  var quotedName: String { "“\(name)”" }
+  var quotedName: String { name.inQuotes }
+
+  var style: ArmStyle { ArmStyle(index: legend.styleIndex) }
 
   /// Returns the noun for the independent units in the test set of a metric: "patient", "image", or "case" if
   /// related images count as one.
@@ -72,11 +58,6 @@ extension ArmAnalysis {
 }
 
 extension ExperimentAnalysis {
-  /// Returns a sentence after the name of the experiment.
-  func introducing(_ sentence: String) -> String {
-    "Experiment “\(name)”: \(sentence)"
-  }
-
   /// The noun for the independent units among the study's own test images; see `ArmAnalysis.testedNoun`.
   var unitNoun: String { (arms.first { !$0.included.isEmpty } ?? mainReference).testedNoun(.testAccuracy) }
 }
@@ -123,39 +104,43 @@ extension Verdict.Row {
   }
 }
 
-extension ShortcutReliance {
-  /// A few words for a table.
-  var summary: String {
-    switch conclusion {
-    case .strong: "relies on it"
-    case .partial: isUpperBound ? "relies on it" : "partly relies on it"
-    case .notDetected: "no reliance found"
-    case .learnedTooLittle(let chance): "unknown: has learned too little (chance: \(NumberText.shortPercent(chance)))"
-    case .undetermined: "unknown"
+extension ArmComparison.Obstacle {
+  /// - Parameter metric: the name of the metric, with which the clause may begin.
+  func clause(metric: String) -> String {
+    switch self {
+    case .noModels(let arm, let trials): "\(arm.inQuotes) has no models to compare: \(trials.outcomeSummary)"
+    case .unreliable(let reason): "\(metric) cannot be determined: \(reason.text)"
+    case .noValues(let arm): "\(metric) is undefined for \(arm.inQuotes)"
+    case .noMatchedModels(let arm, let reference): "\(arm.inQuotes) and \(reference.inQuotes) have no matched models"
     }
   }
+}
 
-  /// - Parameter subject: the subject of the sentence in the plural, such as "Models".
-  func sentence(about subject: String, shortcut: String) -> String {
-    let (usual, misled) = MetricUnit.fraction.texts(accuracy, accuracyWhenMisled ?? accuracy)
-    let verb = conclusion == .strong || isUpperBound ? "rely" : "partly rely"
-    let unit = arm.values(of: Metric(.testAccuracy, scope: .patients)).isEmpty ? "" : " per image"
-    let limit = isUpperBound ? " or less" : ""
-    return switch conclusion {
-    case .strong, .partial:
-      """
-      \(subject) \(verb) on \(shortcut): accuracy falls from \(usual) to \(misled)\(limit) if it indicates a wrong \
-      class.
-      """
-    case .notDetected:
-      "\(subject) show no clear reliance on \(shortcut): accuracy is \(usual), and \(misled) if it misleads."
-    case .learnedTooLittle(let chance):
-      """
-      Whether \(subject.lowercasedStart) rely on \(shortcut) is unknown: their accuracy\(unit) is only \(usual) \
-      (chance: \(NumberText.shortPercent(chance))).
-      """
-    case .undetermined(let reason): "Whether \(subject.lowercasedStart) rely on \(shortcut) is unknown: \(reason)."
-    }
+extension MetricUnit {
+  /// Returns the size of a difference without its sign: "12 points", "0.4 points".
+  func amount(_ difference: Double) -> String {
+    guard self == .fraction else { return NumberText.significant(abs(difference)) }
+    let points = NumberText.significant(abs(difference) * 100)
+    return "\(points)\u{A0}\(points == "1" ? "point" : "points")"
+  }
+}
+
+extension TrialCounts {
+  /// The exclusions as text, such as "3 below the accuracy threshold, 1 diverged".
+  var exclusionSummary: String { Self.list(exclusions) }
+
+  var outcomeSummary: String { Self.list(exclusions + [(pending, "pending"), (unreadable ?? 0, "unreadable")]) }
+
+  private var exclusions: [(count: Int, reason: String)] {
+    [
+      (belowThreshold, "below the accuracy threshold"), (diverged, "diverged"), (failed, "failed"),
+      (cancelled ?? 0, "cancelled"),
+    ]
+  }
+
+  private static func list(_ outcomes: [(count: Int, reason: String)]) -> String {
+    let named = outcomes.filter { $0.count > 0 }.map { "\($0.count) \($0.reason)" }
+    return named.isEmpty ? "none excluded" : named.joined(separator: ", ")
   }
 }
 

@@ -3,43 +3,22 @@ import Files
 import Foundation
 import Studies
 
-/// The words for what wins, which `status`, the live page, the terminal and the report share.
+/// The words for the ranking of a search, which `status`, the live page, the terminal and the report share.
 extension Leaderboard {
   /// The number of configurations that `status` and the live page list.
   package static let maxListedCount = 5
 
-  /// A sentence about the best configuration; `nil` if there is none.
-  package var bestSentence: String? {
-    guard let best else { return nil }
-    let scope = (hasOtherExperiments ? " of \(experiment.name)" : "") + (isFinal ? "" : " so far")
-    let models = best.modelCountText
-    let mean =
-      models == "1" ? "" : models == "\(best.members.count)" ? ", mean of \(models) models" : ", with \(models) models"
-    let result = "\(ranking.metric.title) (\(NumberText.percent(best.value))\(mean))"
-    return "Best configuration\(scope) by \(result): \(description(of: best))."
+  /// The line above the ranking; `nil` unless a search has a model.
+  package var title: String? {
+    guard experiment.isSearch, !ranking.configurations.isEmpty else { return nil }
+    return "Configurations\(hasOtherExperiments ? " of \(experiment.name)" : "") by \(ranking.metric.title):"
   }
 
-  /// A warning that the ranking cannot choose between arms that a study compares; `nil` if it has only one.
-  package var rankingCaveat: String? {
-    guard best != nil, ranking.metric != .robustAccuracy, Set(experiment.arms.map(\.baseName)).count > 1 else {
-      return nil
-    }
-    return "Validation images have the shortcuts of the training images; the verdict says which arm to use."
-  }
-
-  /// Returns the command that exports the best configuration; `nil` unless a search has one.
-  /// - Parameter directory: the output directory; `nil` for a placeholder.
-  package func exportCommand(directory: String?) -> String? {
-    guard experiment.isSearch, best != nil else { return nil }
-    return (["heatsweep", "export", directory ?? "DIRECTORY"] + optionsOfBest).map(\.shellWord).joined(separator: " ")
-  }
-
-  /// Returns lines for a terminal: the best configuration and, after a search, the runners-up and how to export it.
-  package func lines(directory: String) -> [String] {
-    guard let bestSentence else { return [] }
-    var details = listedRows.isEmpty ? [] : TextTable(listedRows, textColumns: 1 + settings.count).lines
-    if let command = exportCommand(directory: directory) { details.append("to export it: \(command)") }
-    return ([bestSentence] + details.map { "  \($0)" }).map { $0.replacing("\u{A0}", with: " ") }
+  /// The ranking for `status`; empty unless a search has several configurations.
+  package var lines: [String] {
+    guard let title, !listedRows.isEmpty else { return [] }
+    let table = TextTable(listedRows, textColumns: 1 + settings.count).lines
+    return ([title] + table.map { "  \($0)" }).map { $0.replacing("\u{A0}", with: " ") }
   }
 
   /// The titles and a row for each of the best configurations; empty unless a search has several.
@@ -54,7 +33,7 @@ extension Leaderboard {
     return [titles] + rows
   }
 
-  /// The best configurations of a search. Settings that have no room are in `bestSentence` for the winner.
+  /// The best configurations of a search. Settings that have no room are left out.
   var terminalTable: TerminalTable? {
     guard !listedRows.isEmpty else { return nil }
     let all = ranking.configurations.count
@@ -65,12 +44,6 @@ extension Leaderboard {
         rows: listedRows.map { $0.prefix(1 + count) + $0.suffix(3) }, textColumns: 1 + count)
     }
     return tables.first(where: \.fits) ?? tables.last
-  }
-
-  /// Returns the name of a configuration with its settings, such as `size-a-07 (learning_rate 0.001234)`.
-  private func description(of configuration: Configuration) -> String {
-    let texts = values(of: configuration).map { "\($0.name) \($0.value.shortText)" }
-    return name(of: configuration) + (texts.isEmpty ? "" : " (\(texts.joined(separator: ", ")))")
   }
 }
 

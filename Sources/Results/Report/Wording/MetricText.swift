@@ -37,6 +37,8 @@ extension String {
 
   var capitalizedStart: String { prefix(1).uppercased() + dropFirst() }
 
+  var inQuotes: String { "“\(self)”" }
+
   /// Whether the text is a number, which says nothing without the name of its column.
   var isNumeral: Bool { Double(self)?.isFinite == true }
 
@@ -44,14 +46,9 @@ extension String {
   func written(withColumn column: String) -> String {
     "\(column)\u{A0}=\u{A0}\(self)"
   }
-
-  /// The text up to the end of its first sentence.
-  var firstSentence: String { firstRange(of: /\. (?=[A-Z0-9“`])/).map { String(self[...$0.lowerBound]) } ?? self }
 }
 
 extension ImageSource {
-  var hasMasks: Bool { !format.segments.isEmpty }
-
   var shortcut: String { description.shortcut }
 
   var targetLocation: String { description.targetLocation }

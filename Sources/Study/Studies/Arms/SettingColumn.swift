@@ -88,3 +88,17 @@ extension [ResultsColumn] {
     return self[..<position] + added + self[position...]
   }
 }
+
+/// A value is a number or a string in JSON.
+extension SettingColumn.Value: Codable {
+  package init(from decoder: any Decoder) throws {
+    self = try (try? Double(from: decoder)).map(Self.number) ?? .text(String(from: decoder))
+  }
+
+  package func encode(to encoder: any Encoder) throws {
+    switch self {
+    case .number(let number): try number.encode(to: encoder)
+    case .text(let text): try text.encode(to: encoder)
+    }
+  }
+}

@@ -75,7 +75,12 @@ extension Experiment {
 
   /// Whether the experiment looks for good settings.
   package var isSearch: Bool {
-    arms.contains { !isOptional($0) && ($0.sweep != nil || !searchedSamplings(of: $0).isEmpty) }
+    arms.contains { !isOptional($0) && ($0.sweep != nil || searches($0)) }
+  }
+
+  /// Returns whether the trials of an arm have settings to choose from.
+  package func searches(_ arm: Arm) -> Bool {
+    !searchedSamplings(of: arm).isEmpty
   }
 
   /// Returns the sampled settings of an arm, without learning rates that only vary its replicates.

@@ -16,6 +16,16 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   /// Whether to skip the tests on the variants of a scenario's test images, such as with the marker removed.
   package var skipsVariants = false
 
+  /// The images on which the surroundings of the objects are swapped.
+  package enum SwapPolicy: String, Codable, Sendable, CaseIterable {
+    /// Photographs, unless they seem to show a patient's body.
+    case auto
+
+    case always, never
+  }
+
+  package var swapTest = SwapPolicy.auto
+
   /// The sensitivity for which the threshold is chosen; `nil` for the best balanced accuracy.
   package var sensitivity: Double?
 
@@ -34,7 +44,9 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   }
 
   package init(_ field: StudyField) throws {
-    let fields = try field.fields(known: ["methods", "slow_method_images", "robustness", "variants", "sensitivity"])
+    let fields = try field.fields(known: [
+      "methods", "slow_method_images", "robustness", "swap_test", "variants", "sensitivity",
+    ])
     let list = fields["methods"] ?? field
     if fields["methods"] == nil {
       methods = Self.activationMaps.methods
@@ -52,6 +64,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
     }
     slowMethodImages = try fields["slow_method_images"]?.integer(in: 0...ImageCounts.maxCount) ?? 0
     skipsRobustness = try fields["robustness"]?.bool() == false
+    swapTest = try fields["swap_test"]?.choice(SwapPolicy.self) ?? .auto
     skipsVariants = try fields["variants"]?.bool() == false
     sensitivity = try fields["sensitivity"]?.number(in: 0.01...1)
     if let slow = methods.first(where: \.isSlow), slowMethodImages == 0 {

@@ -153,6 +153,11 @@ extension Experiment {
     guard metric.isDefined(for: source) else { return false }
     guard let method = metric.method else {
       if evaluation.skipsVariants, metric.quantity.variant != nil { return false }
+      if metric.quantity.isOfSwapTest {
+        // Without classes, the images have not been read.
+        let mayBeInColor = source.format.channels == 3 || source.format.classes.isEmpty
+        return evaluation.swapTest == .always || (evaluation.swapTest == .auto && mayBeInColor)
+      }
       return !evaluation.skipsRobustness || !metric.quantity.changesMaskedRegions
     }
     let isSlow = method.isSlow || metric.quantity.isSlow

@@ -141,7 +141,8 @@ extension Experiment {
     guard let layer = layers.first,
       layers.allSatisfy({ network.mapGeometry(ofLayer: $0)?.receptiveFieldCoversImage == true })
     else { return nil }
-    let remedy = arm.headPlan == nil ? "`target_layers` to an earlier layer that is trained" : "`mitigation: cam_variance`"
+    let remedy =
+      arm.headPlan == nil ? "`target_layers` to an earlier layer that is trained" : "`mitigation: cam_variance`"
     return """
       arm \(arm.name): the cells of layer `\(layer)` can see the whole image, so that a heatmap loss may only move the \
       map while a shortcut still decides. Set \(remedy), or compare the arm with `mitigation: recommended`

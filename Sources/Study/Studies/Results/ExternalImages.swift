@@ -7,8 +7,8 @@ import Images
 package struct ExternalImages {
   package let images: ImageDataset
 
-  /// A sentence for each reason for which images were left out or are no evidence.
-  package private(set) var omissions: [String]
+  /// A warning for each reason for which images were left out or are no evidence.
+  package private(set) var omissions: [DatasetWarning]
 
   /// The files that were left out, which one of the `omissions` counts.
   package let unusableFiles: UnusableFiles
@@ -24,7 +24,8 @@ package struct ExternalImages {
     try self.init(dataset, preprocessing: experiment.source.preprocessing, progress: datasets.report, warn: warn)
     guard let own = experiment.source.customDataset else { return }
     guard let prepared = try? own.load(from: datasets) else {
-      omissions.append("The study’s own images are not available, so that copies of them cannot be recognized.")
+      omissions.append(
+        DatasetWarning("The study’s own images are not available, so that copies of them cannot be recognized."))
       return
     }
     excludeImages(of: prepared)
@@ -47,7 +48,9 @@ package struct ExternalImages {
     unusableFiles = new.unusableFiles
     // The report has to say that the results include such files.
     let mismatches = new.remarks.filter(\.isMismatch).lines.map { "Tested despite a mismatch: \($0)." }
-    omissions = list.omissions + [new.unusableFiles.summary].compactMap(\.self) + mismatches
+    omissions = (list.omissions + [new.unusableFiles.summary].compactMap(\.self) + mismatches).map {
+      DatasetWarning($0)
+    }
     fingerprints = (0..<images.count).map { images.isBlank($0) ? 0 : images.fingerprint(of: $0) }
     var seen: Set<UInt64> = [0]
     let repeated = fingerprints.indices.filter { !seen.insert(fingerprints[$0]).inserted && fingerprints[$0] != 0 }
@@ -86,7 +89,8 @@ package struct ExternalImages {
     let testedCount = evidence.count { originals[$0] != nil }
     if testedCount > 0 {
       omissions.append(
-        "\(testedCount) of the images are the study’s own test images, and say nothing about other sources.")
+        DatasetWarning(
+          "\(testedCount) of the images are the study’s own test images, and say nothing about other sources."))
     }
   }
 
@@ -99,6 +103,8 @@ package struct ExternalImages {
         ? images.names[image] : images.patientNames[image]
     }.uniqued()
     let examples = names.prefix(5).joined(separator: ", ") + (names.count > 5 ? " and \(names.count - 5) more" : "")
-    omissions.append("\(new.count) of \(images.count.counted("image")) do not count: \(reason). They are \(examples).")
+    omissions.append(
+      DatasetWarning(
+        "\(new.count) of \(images.count.counted("image")) do not count: \(reason).", details: "They are \(examples)."))
   }
 }

@@ -30,9 +30,9 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   /// The `TrialResult.modelDigest` of each model that was tested, by trial ID.
   package var modelDigests: [String: String] = [:]
 
-  /// A sentence for each reason for which images were left out or are no evidence, or for which their results may
+  /// A warning for each reason for which images were left out or are no evidence, or for which their results may
   /// mislead.
-  package var omissions: [String] = []
+  package var omissions: [DatasetWarning] = []
 
   /// A line for each file that `--skip-damaged` has left out, with its problem.
   package var unusableFiles: [String] = []

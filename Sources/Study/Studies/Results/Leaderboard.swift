@@ -1,17 +1,12 @@
-/// What wins in an experiment: its swept settings, and its configurations by their results on validation images.
+/// The swept settings of an experiment, and its configurations by their results on validation images. It chooses no
+/// model, since validation images have the shortcuts of the training images.
 package struct Leaderboard: Sendable {
   package let experiment: Experiment
   package let settings: [SweptSetting]
   package let ranking: Ranking
 
-  /// Whether no trial of the experiment is left to run.
-  package let isFinal: Bool
-
-  /// Whether commands need `--experiment`, since the study has others.
+  /// Whether the study has other experiments.
   package let hasOtherExperiments: Bool
-
-  /// The best configuration; `nil` until a model is included.
-  package var best: Configuration? { ranking.configurations.first }
 
   /// Returns a configuration's value of a swept setting; `nil` if it has none, or if its models differ in it.
   package func value(of setting: SweptSetting, in configuration: Configuration) -> SettingColumn.Value? {
@@ -39,13 +34,6 @@ package struct Leaderboard: Sendable {
     let finished = ranking.configurations.filter(\.isRepresentative)
     return Dictionary(uniqueKeysWithValues: finished.map { ($0.members[0].trial.id, $0.value) })
   }
-
-  /// The options with which `export` and `predict` use the best configuration; empty if there is none.
-  package var optionsOfBest: [String] {
-    guard let members = best?.members else { return [] }
-    guard members.count > 1 else { return ["--trial", members[0].trial.id] }
-    return (hasOtherExperiments ? ["--experiment", experiment.name] : []) + ["--arm", members[0].trial.arm.name]
-  }
 }
 
 extension Study {
@@ -57,7 +45,6 @@ extension Study {
       let own = byExperiment[experiment.name] ?? []
       return Leaderboard(
         experiment: experiment, settings: experiment.sweptSettings, ranking: Ranking(own, in: experiment),
-        isFinal: own.count { $0.state != .pending } >= experiment.arms.count * experiment.trialsPerArm,
         hasOtherExperiments: experiments.count > 1)
     }
   }

@@ -46,6 +46,8 @@ package struct Metric: Sendable, Hashable {
   package static let gradcamInside = Metric(.gradcam, .inside)
   package static let testAccuracy = Metric(.testAccuracy)
   package static let robustAccuracy = Metric(.robustAccuracy)
+  package static let swapAccuracy = Metric(.swapAccuracy)
+  package static let swapControlAccuracy = Metric(.swapControlAccuracy)
 
   /// The metrics of patients and of external test sets.
   package static let scoped: [Metric] = [Scope.patients, .external, [.external, .patients]].flatMap { scope in
@@ -108,6 +110,7 @@ package struct Metric: Sendable, Hashable {
     case .robustAccuracy: robustness?.robustAccuracy
     case .accuracyRegionRemoved: robustness?.accuracyRegionRemoved
     case .accuracyRegionAdded: robustness?.accuracyRegionAdded
+    case .swapAccuracy, .swapControlAccuracy: result.swap?[quantity]?.accuracy?.value
     case .worstClassAccuracy: result.testByClass.values.map(\.accuracy).min()
     case .worstGroupAccuracy: robustness?.accuracyByGroup.values.min()
     default: result.predictionMetrics?.overall[quantity]?.value
@@ -122,6 +125,7 @@ package struct Metric: Sendable, Hashable {
     // No classes are known if the study file was parsed without reading files. The metrics then count as defined.
     case .sensitivity, .specificity: source.format.classes.count <= 2
     case .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded: source.mayHaveIrrelevantRegions
+    case .swapAccuracy, .swapControlAccuracy: source.customDataset != nil && !source.format.masksMarkIrrelevantRegion
     default: !quantity.needsMask || source.mayHaveMasks
     }
   }

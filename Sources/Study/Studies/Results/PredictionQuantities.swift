@@ -16,7 +16,8 @@ extension Quantity {
 
   /// Accuracies after changes to the test images, and the lowest ones.
   private static let interventionQuantities: [Quantity] = [
-    .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded, .worstClassAccuracy, .worstGroupAccuracy,
+    .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded, .swapAccuracy, .swapControlAccuracy,
+    .worstClassAccuracy, .worstGroupAccuracy,
   ]
 
   private static let variantQuantities = ofVariants(ImageSource.allVariants)
@@ -43,6 +44,8 @@ extension Quantity {
   package var changesMaskedRegions: Bool {
     self == .robustAccuracy || self == .accuracyRegionRemoved || self == .accuracyRegionAdded
   }
+
+  package var isOfSwapTest: Bool { self == .swapAccuracy || self == .swapControlAccuracy }
 
   private static let classNote =
     "for the second of two classes or, with more classes, the mean over all classes, each against the others"
@@ -82,6 +85,17 @@ extension Quantity {
   package static let robustAccuracy = Quantity(
     "robust_accuracy", title: "Accuracy with a misleading shortcut",
     definition: "accuracy after replacing the irrelevant region with that of an image from the most misleading class")
+
+  package static let swapAccuracy = Quantity(
+    "swap_accuracy", title: "Accuracy in swapped surroundings",
+    definition: """
+      accuracy on a sample of the test images whose objects are pasted into the surroundings of a test image of \
+      another class, from which its own object is removed
+      """)
+
+  package static let swapControlAccuracy = Quantity(
+    "swap_control_accuracy", title: "Accuracy in the control of the swap",
+    definition: "accuracy on the objects of the swap test in the surroundings of another test image of their own class")
 
   package static let accuracyRegionRemoved = Quantity(
     "accuracy_region_removed", title: "Accuracy with the shortcut removed",

@@ -1,7 +1,4 @@
 /// The configurations of an experiment, ranked by validation images alone.
-///
-/// Whatever names a best configuration takes it from here: `status`, the live page, the report, Python, and the
-/// commands that choose a model.
 package struct Ranking: Sendable {
   package let metric: SelectionMetric
 
@@ -20,8 +17,8 @@ package struct Ranking: Sendable {
       .sorted { $0.key < $1.key }.map(\.configuration)
   }
 
-  /// Returns the best configuration of some arms; `nil` if they have no included model. Its members are the model that
-  /// a user takes away. Without a search, an arm has one configuration.
+  /// Returns the best configuration of some arms; `nil` if they have no included model. The mean of its members is the
+  /// model of these arms. Without a search, an arm has one configuration.
   package func best(where isCandidate: (Arm) -> Bool) -> Configuration? {
     configurations.first { isCandidate($0.arm) }
   }

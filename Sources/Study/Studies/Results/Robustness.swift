@@ -14,6 +14,9 @@ package struct Robustness: Codable, Sendable, Equatable {
     /// The study skips the test; see `EvaluationPlan.skipsRobustness`.
     case notTested
 
+    /// The test images have no irrelevant regions in several classes.
+    case noRegions
+
     /// The reason as a clause for reports.
     package var text: String {
       switch self {
@@ -31,6 +34,7 @@ package struct Robustness: Codable, Sendable, Equatable {
         "fewer than \(Robustness.minMasksPerClass) images of a class have a mask, too few to check that objects do not "
           + "depend on their surroundings"
       case .notTested: "the study sets `robustness: false`"
+      case .noRegions: "these test images allow no test with a misleading shortcut"
       }
     }
   }

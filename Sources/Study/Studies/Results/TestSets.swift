@@ -207,7 +207,8 @@ extension TestSets {
       let bySet = sets.compactMap { Self.linearized(metric, of: record, on: $0)?.clustered(by: $0.patients) }
       let mean = bySet.count == sets.count ? LinearizedMetric.mean(bySet) : nil
       scores.byReplicate[record.trial.replicate] = LinearizedMetric(value: value, influences: mean?.influences ?? [])
-      Self.addPatients(of: sets, to: &classes)
+      let sample = metric.quantity.isOfSwapTest ? record.result?.swap?[metric.quantity]?.testedImages : nil
+      Self.addPatients(of: sample.map { sample in sets.compactMap { $0.subset(sample) } } ?? sets, to: &classes)
     }
     scores.describe(metric, patientsByClass: classes)
     guard metric.quantity == .worstGroupAccuracy else { return scores }
@@ -269,6 +270,7 @@ extension TestSets {
     return switch metric.quantity {
     case .worstClassAccuracy: worstAccuracy()
     case .worstGroupAccuracy: nil
+    case let quantity where quantity.isOfSwapTest: record.result?.swap?[quantity]?.accuracy
     case let quantity where quantity.changesMaskedRegions:
       meanOverClasses(record.result?.robustness?.outcomes?[quantity]?.values)
     case let quantity: set.predictions.linearized(quantity)
@@ -297,6 +299,8 @@ extension Trial {
     let source = experiment.source
     // If each fold is a site, the scatter of the folds is that of the sites, which must count.
     guard arm.isDeterministic, case .random = source.customDataset?.settings.folds else { return false }
+    // The swap test is about these very models, and a fold's few objects scatter far more than they do.
+    if metric.quantity.isOfSwapTest { return true }
     let hasThreshold = source.format.classes.count == 2
     return metric.quantity == .auroc || (!hasThreshold && metric.quantity == source.accuracyMetric.quantity)
   }
@@ -316,7 +320,7 @@ extension ModelScores {
       case .sensitivity: counts[1]
       case .specificity: counts[0]
       case .worstClassAccuracy, .worstGroupAccuracy: smallest
-      case .testAccuracy, .calibrationError, .brierScore: nil
+      case .testAccuracy, .calibrationError, .brierScore, .swapAccuracy, .swapControlAccuracy: nil
       // A mean over classes, or a ranking of one against the others, is as uncertain as the smallest class makes it.
       default: min(smallest * max(counts.count, 2), patientCount)
       }

@@ -23,6 +23,27 @@ package struct TrialExamples: Sendable, Equatable {
     /// One of the common images. Its heatmap is the probability of the predicted region, and its mask is 255 in the
     /// relevant region and 0 elsewhere.
     case region
+
+    /// An image of the swap test, which has neither mask nor heatmap.
+    case swap
+  }
+
+  /// The indices of the classes that an image of the swap test shows, and of the predicted one.
+  package struct SwapLabel: Codable, Sendable, Equatable {
+    package let trueClass: Int
+
+    /// The class of the image that has given its surroundings; `nil` for the unchanged image.
+    package let surroundingsClass: Int?
+
+    package let predictedClass: Int
+
+    package init(trueClass: Int, surroundingsClass: Int?, predictedClass: Int) {
+      self.trueClass = trueClass
+      self.surroundingsClass = surroundingsClass
+      self.predictedClass = predictedClass
+    }
+
+    fileprivate var classes: [Int] { [trueClass, surroundingsClass, predictedClass].compactMap(\.self) }
   }
 
   package struct Example: Sendable, Equatable {
@@ -30,6 +51,9 @@ package struct TrialExamples: Sendable, Equatable {
 
     /// The index among the test images.
     package let image: Int
+
+    /// The label; `nil` unless the role is `swap`.
+    package var swap: SwapLabel?
 
     /// The image in 8 bits, height x width x channels.
     package let pixels: [UInt8]
@@ -54,7 +78,10 @@ package struct TrialExamples: Sendable, Equatable {
 
   package static let maxErrorCount = 8
 
-  private static let maxCount = maxCommonCount + 3 + maxErrorCount + minCommonCount
+  /// The number of objects of the swap test that are shown, each in three surroundings.
+  package static let swappedObjectCount = 2
+
+  private static let maxCount = maxCommonCount + 3 + maxErrorCount + minCommonCount + 3 * swappedObjectCount
 
   /// Chooses the examples of a tested model.
   /// - Parameter heatmaps: returns the map of each of some test images; `nil` for maps without a positive value.
@@ -87,6 +114,15 @@ package struct TrialExamples: Sendable, Equatable {
     examples += other.examples
   }
 
+  /// - Parameter picture: a dataset of one image, which was made from the test image at `image`.
+  package mutating func append(_ picture: ImageDataset, of image: Int, _ label: SwapLabel) {
+    let count = picture.format.pixelsPerImage
+    examples.append(
+      Example(
+        role: .swap, image: image, swap: label, pixels: picture.bytes(of: 0), mask: Array(repeating: 0, count: count),
+        hasMask: false, heatmap: Array(repeating: 0, count: count)))
+  }
+
   /// The first images of each class, preferably those with a mask. The choice does not depend on the model.
   private static func commonImages(_ images: ImageDataset) -> [Int] {
     let classes = images.format.classes.indices.prefix(maxCommonCount)
@@ -111,6 +147,7 @@ extension TrialExamples {
   private struct Stored: Codable {
     let role: Role
     let image: Int
+    let swap: SwapLabel?
     let pixels: CompressedBytes
     let mask: CompressedBytes
     let hasMask: Bool
@@ -142,12 +179,14 @@ extension TrialExamples {
     }
     examples = try stored.map { example in
       guard (0..<imageCount).contains(example.image),
+        example.swap?.classes.allSatisfy(format.classes.indices.contains) != false,
         let pixels = example.pixels.bytes(count: format.valuesPerImage, channels: format.channels),
         let mask = example.mask.bytes(count: format.pixelsPerImage),
         let roots = example.heatmap.bytes(count: format.pixelsPerImage)
       else { throw damaged }
       return Example(
-        role: example.role, image: example.image, pixels: pixels, mask: mask, hasMask: example.hasMask,
+        role: example.role, image: example.image, swap: example.swap, pixels: pixels, mask: mask,
+        hasMask: example.hasMask,
         heatmap: roots.squaredFractions)
     }
   }
@@ -160,7 +199,8 @@ extension TrialExamples {
   package func encoded(format: ImageFormat) throws -> Data {
     let stored = examples.map { example in
       Stored(
-        role: example.role, image: example.image, pixels: CompressedBytes(example.pixels, channels: format.channels),
+        role: example.role, image: example.image, swap: example.swap,
+        pixels: CompressedBytes(example.pixels, channels: format.channels),
         mask: CompressedBytes(example.mask), hasMask: example.hasMask,
         heatmap: CompressedBytes(example.heatmap.squareRootBytes))
     }

@@ -53,9 +53,8 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The overlap of predicted regions and masks; `nil` unless the model predicts regions.
   package var regionOverlap: RegionOverlap?
 
-  /// What the surroundings of the regions that attention has found say about the classes; `nil` without such regions,
-  /// if they are too few, and in all replicates except the first.
-  package var surroundings: Surroundings?
+  /// The swap test; `nil` unless the images are the user's own and in color, and masks or a locator give regions.
+  package var swap: SwapResult?
 
   /// The results on the variants of the test images; `nil` if the dataset has none.
   package var variantResults: VariantResults?

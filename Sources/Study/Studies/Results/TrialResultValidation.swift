@@ -44,7 +44,7 @@ extension TrialResult {
   private var hasNoTestResults: Bool {
     testByClass.isEmpty && iouThresholds.isEmpty && imageMetrics.isEmpty && trueClasses.isEmpty && predictions.isEmpty
       && predictionMetrics == nil && logits == nil && variantResults == nil && robustness == nil
-      && patientDecisions == nil && regionOverlap == nil && operatingPoint == nil && surroundings == nil
+      && patientDecisions == nil && regionOverlap == nil && operatingPoint == nil && swap == nil
   }
 
   private func rejectionReason(in test: Evaluation, of experiment: Experiment) -> String? {
@@ -72,6 +72,9 @@ extension TrialResult {
     }
     guard robustness?.outcomes?.values.allSatisfy({ $0.rawValue.utf8.count == trueClasses.count }) != false else {
       return "robustness.outcomes: expected one per test image"
+    }
+    guard swap?.isValid(imageCount: trueClasses.count) != false else {
+      return "swap: expected two outcomes for some of the test images"
     }
     let pixelCount = Double(experiment.source.format.height * experiment.source.format.width)
     for metrics in imageMetrics.values {
@@ -105,8 +108,6 @@ extension TrialResult {
     }
     fractions += predictionMetrics?.fractions ?? []
     fractions += [regionOverlap?.dice, regionOverlap?.missingFraction].compactMap(\.self)
-    // A cross-validated fraction of the variance is negative if nothing is explained.
-    if let surroundings { fractions.append(max(surroundings.explainedVariance, 0)) }
     for outcome in variantResults?.outcomes.values.map(\.self) ?? [] {
       fractions += [outcome.accuracy, outcome.flipRate].compactMap(\.self)
     }

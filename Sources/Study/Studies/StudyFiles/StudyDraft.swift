@@ -239,7 +239,7 @@ extension StudyDraft {
     let mitigation: YAMLValue = hasMasks ? ["recommended", "group_adjustment"] : "group_adjustment"
     return [
       .comment(
-        "The cure if the group is a shortcut. It takes no part in the verdict, since the group may be a true sign:"),
+        "The cure if the group is a shortcut. It is chosen only if models follow the group, and it clearly helps:"),
       .item(["name": "adjusted", "mitigation": mitigation]),
     ]
   }
@@ -301,7 +301,7 @@ extension StudyDraft {
     }
     return .field(
       "evaluation", ["methods": ["hirescam"], "robustness": .boolean(false)],
-      comment: "`true` also tests with changed surroundings")
+      comment: "`true` adds `robust_accuracy`")
   }
 
   private func path(_ path: String) -> YAMLValue {
@@ -383,10 +383,11 @@ extension StudyDraft {
       .field("masks", "masks", comment: "a folder with a mask per image, such as masks/cat/1.png for cat/1.jpg"),
       .field("annotations", "annotations.json", comment: "objects in a file or folder of \(AnnotationFiles.formats)"),
     ]
+    let replacement = "To use your own regions instead of the network’s, remove the `#` before one of these lines:"
     let explanation = """
       Without masks, the study cannot measure whether models rely on a region, such as the background. To measure
       it, and to train against it, remove the `#` before the arm `recommended` and before one of these lines:
       """
-    return [.comment(explanation)] + examples.map(YAMLEntry.disabled)
+    return [.comment(canFindObjects && survey.isInColor ? replacement : explanation)] + examples.map(YAMLEntry.disabled)
   }
 }

@@ -22,11 +22,7 @@ extension StudyDirectory {
     }
   }
 
-  /// A sentence if the results cannot be read; otherwise `nil`.
-  var externalFileProblem: String? {
-    guard (try? storedExternalTests()) == nil else { return nil }
-    return "\(Self.externalFileName) cannot be read, so that no external test set counts. Run `heatsweep test` again."
-  }
+  var hasDamagedExternalTests: Bool { (try? storedExternalTests()) == nil }
 
   private func storedExternalTests() throws -> [ExternalTest] {
     guard FileManager.default.fileExists(atPath: externalFile.path) else { return [] }
@@ -65,7 +61,7 @@ extension StudyDirectory {
       try test.add(chunks, of: work)
     }
     for omission in test.omissions {
-      warn("\(dataset.path): \(omission)")
+      warn("\(dataset.path): \(omission.text)")
     }
     for line in test.unusableFiles {
       warn("left out \(line)")
@@ -76,7 +72,7 @@ extension StudyDirectory {
   /// Adds the results on a test set under a lock, so that the results of a test that runs at the same time are kept.
   private func store(_ test: ExternalTest, warn: (String) -> Void) throws {
     try FileLock.withLock(url.appending(path: ".external.lock").path) {
-      if externalFileProblem != nil {
+      if hasDamagedExternalTests {
         let aside = "\(externalFile.path).damaged-\(Int(Date().timeIntervalSince1970))"
         try DurableFile.rename(externalFile.path, to: aside)
         warn("\(externalFile.path): the file is damaged, and is kept as \(aside); repeat the tests on other test sets")
@@ -129,8 +125,7 @@ extension ExternalTest {
     }
     add(stored, of: work.experiment, records: work.records)
     let warnings = [work.models.viewWarning(for: images), stored.isUnfamiliarSet ? SetFamiliarity.testSetWarning : nil]
-    let sentences = work.external.omissions + warnings.compactMap(\.self)
-    omissions = (omissions + sentences).uniqued()
+    omissions = (omissions + work.external.omissions + warnings.compactMap(\.self).map { DatasetWarning($0) }).uniqued()
     unusableFiles = (unusableFiles + work.external.unusableFiles.lines).uniqued()
   }
 }

@@ -50,7 +50,7 @@ extension DashboardStudy.Setting {
 }
 
 extension DashboardLeaderboard {
-  init(_ leaderboard: Leaderboard, records: [TrialRecord], directory: String) {
+  init(_ leaderboard: Leaderboard, records: [TrialRecord]) {
     let metric = leaderboard.ranking.metric
     var values: [String: Double] = [:]
     for record in records where record.trial.experiment.name == leaderboard.experiment.name {
@@ -65,9 +65,7 @@ extension DashboardLeaderboard {
     self.init(
       experiment: leaderboard.experiment.name, metric: metric.title, values: values, configurations: configurations)
     means = leaderboard.plotsConfigurations ? leaderboard.finalValues : nil
-    sentence = leaderboard.bestSentence
-    caveat = leaderboard.rankingCaveat
-    command = leaderboard.exportCommand(directory: directory)
+    title = leaderboard.title
   }
 }
 

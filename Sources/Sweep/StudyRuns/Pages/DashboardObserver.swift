@@ -62,10 +62,11 @@ package final class DashboardObserver: StudyObserver {
         status = nil
       }
       // `heatsweep report` and `heatsweep test` write the report of a study that has ended.
-      let reportDate = StoredReport.modificationDate(in: directory)
+      let report = directory.appending(path: StudyDirectory.reportFileName)
+      let reportDate = try? FileManager.default.attributesOfItem(atPath: report.path)[.modificationDate] as? Date
       let hasChanged = current.state != status?.state || current.trials != status?.trials
       if current.isRunning || hasChanged || reportDate != shownReportDate {
-        let conclusion = try current.hasVerdict ? StoredReport(of: StudyDirectory(directory)).conclusion() : nil
+        let conclusion = try current.hasVerdict ? StudyDirectory(directory).dashboardConclusion() : nil
         server.publish(.conclusion(conclusion))
         server.publish(.status(current, current.state))
       }

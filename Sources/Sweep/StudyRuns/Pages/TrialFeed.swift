@@ -41,9 +41,7 @@ struct TrialFeed {
     }
     guard hasNewResults else { return [.trials(trials)] }
     hasSentLeaderboards = true
-    let leaderboards = results.study.leaderboards(of: records).map {
-      DashboardLeaderboard($0, records: records, directory: results.url.relativePath)
-    }
+    let leaderboards = results.study.leaderboards(of: records).map { DashboardLeaderboard($0, records: records) }
     return [.trials(trials), .leaderboards(leaderboards)]
   }
 }

@@ -58,6 +58,25 @@ package struct RegionMap: Sendable {
     return probabilities.map { $0 >= minProbability }
   }
 
+  /// Whether the likeliest region looks like an object: it hangs together, and keeps away from the border. Both
+  /// ratios are 1 for random cells. In photographs of objects, their medians were at most 0.4, and in textures and
+  /// aerial photographs at least 0.69.
+  package var showsObject: Bool {
+    let isInside = Self.likeliestRegion(in: cells)
+    let columns = geometry.columns.cellCount
+
+    func fraction(of indices: some Collection<Int>, where holds: (Int) -> Bool) -> Double {
+      Double(indices.count(where: holds)) / Double(max(indices.count, 1))
+    }
+
+    let area = fraction(of: cells.indices) { isInside[$0] }
+    let inner = cells.indices.dropFirst(columns).filter { $0 % columns > 0 }
+    let changes = [1, columns].map { step in fraction(of: inner) { isInside[$0] != isInside[$0 - step] } }
+    let border = cells.indices.filter { $0 < columns || $0 >= cells.count - columns || ($0 + 1) % columns < 2 }
+    let scatter = (changes[0] + changes[1]) / (4 * area * (1 - area))
+    return scatter < 0.65 && fraction(of: border) { isInside[$0] } / area < 1
+  }
+
   /// The fraction of the image that `region` covers; 0 if no region was found.
   package var area: Double {
     let region = region

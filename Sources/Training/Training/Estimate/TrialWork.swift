@@ -103,7 +103,8 @@ package struct TrialWork {
     let validation = source.mayHaveIrrelevantRegions ? validationCount * counts.validation : 0
     let test = testsRobustness ? counts.test : 0
     let variants = experiment.evaluation.skipsVariants ? 0 : source.variants.count * counts.test
-    let others = variants + (source.format.masksMarkIrrelevantRegion ? Self.artefactPasses * test : 0)
+    let swaps = 2 * min(trial.swappedObjectCount, counts.test)
+    let others = variants + swaps + (source.format.masksMarkIrrelevantRegion ? Self.artefactPasses * test : 0)
     // With more than two classes, a second exchange follows, with the most misleading class.
     let secondExchanges = classCount > 2 ? 1 : 0
     guard trial.sharesEvaluation else {

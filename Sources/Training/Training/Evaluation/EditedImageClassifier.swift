@@ -4,7 +4,9 @@ import Statistics
 
 /// Classifies images that an evaluation makes from validation or test images, such as by exchanging their regions.
 struct EditedImageClassifier {
-  let model: TrainedModel
+  /// The models whose mean decides; in a trial, only one.
+  let models: [TrainedModel]
+
   let isCancelled: () -> Bool
 
   /// What the model shares with the other heads on its frozen layers; `nil` if it runs all layers itself.
@@ -15,24 +17,24 @@ struct EditedImageClassifier {
   private static let chunkSize = 320
 
   /// Returns the model's decision on each image after its edit.
-  /// - Parameter edit: receives the index of an image and the image, as a dataset of its own, and returns the edited
-  ///   one. Called once per image, in their order.
+  /// - Parameter edit: returns the edited image at an index, as a dataset of its own. Called once per index, in
+  ///   their order.
   /// - Throws: `CancellationError`.
   func decisions(
-    on indices: [Int], of images: ImageDataset, edit: (Int, ImageDataset) -> ImageDataset
+    on indices: [Int], of images: ImageDataset, edit: (Int) -> ImageDataset
   ) throws -> [Decision] {
     let chunkSize = shared == nil ? ImageBatch.size : Self.chunkSize
     var decisions: [Decision] = []
     for first in stride(from: 0, to: indices.count, by: chunkSize) {
       let chunk = indices[first...].prefix(chunkSize)
       let originals = chunk.map { images.subset([$0]) }
-      let edited = zip(chunk, originals).map { edit($0, $1) }
+      let edited = chunk.map(edit)
       let features = shared?.features(of: edited, originals: originals, position: (first, indices.count))
       for range in ImageBatch.ranges(edited.count) {
         if !decisions.isEmpty, isCancelled() { throw CancellationError() }
         let stored = features?.outputs(of: range)
         let batch = ImageBatch(Array(edited[range]), originals: Array(originals[range]), stored: stored)
-        decisions += try model.decisions(for: batch)
+        decisions += Decision.means(of: try models.map { try $0.decisions(for: batch) })
       }
     }
     return decisions

@@ -30,12 +30,15 @@ struct RegionInterventions {
   /// - Parameter changes: called once per image, in their order.
   /// - Throws: `CancellationError`.
   func decisions(on indices: [Int], after changes: (_ image: Int) -> [Change]) throws -> [Decision] {
-    try classifier.decisions(on: indices, of: images) { image, original in
-      let changes = changes(image)
-      guard !changes.isEmpty else { return original }
-      let pixels = changes.reduce(into: pixels(of: image)) { apply($1, to: &$0) }
-      return original.replacingImage(pixels: pixels, mask: original.mask(of: 0))
-    }
+    try classifier.decisions(on: indices, of: images) { image($0, after: changes($0)) }
+  }
+
+  /// Returns a changed image, as a dataset of its own.
+  func image(_ index: Int, after changes: [Change]) -> ImageDataset {
+    let original = images.subset([index])
+    guard !changes.isEmpty else { return original }
+    let pixels = changes.reduce(into: pixels(of: index)) { apply($1, to: &$0) }
+    return original.replacingImage(pixels: pixels, mask: original.mask(of: 0))
   }
 
   private func apply(_ change: Change, to changed: inout [Float]) {

@@ -2,7 +2,6 @@ import DatasetSources
 import Foundation
 import Images
 import Kernels
-import Mitigations
 import Statistics
 import Studies
 import Synchronization
@@ -20,26 +19,10 @@ package struct RelatedObjects {
   private static let imageCounts = Robustness.minMasksPerClass...300
   private static let imageCountsForSurroundings = 20...Robustness.minMasksPerClass
 
-  /// The difference between the means of two channels above which a region has a color: 1 % of the range of pixels.
-  private static let minChroma = 0.02
-
   private let images: ImageDataset
-  private let hasMask: [Bool]
-
-  /// Returns whether each pixel of an image is irrelevant.
-  private let irrelevantPixels: (_ image: Int) -> [Bool]
 
   package init(_ images: ImageDataset) {
     self.images = images
-    hasMask = images.hasMask
-    irrelevantPixels = images.irrelevantPixels
-  }
-
-  /// Takes the masks that mitigations use, which may be predicted.
-  init(_ masks: MitigationMasks) {
-    images = masks.images
-    hasMask = masks.isUsed
-    irrelevantPixels = masks.irrelevantPixels
   }
 
   /// The results for the datasets of this process. They are the same for all models.
@@ -73,27 +56,20 @@ package struct RelatedObjects {
     return isRelated ? .relatedObjects : nil
   }
 
-  /// What the surroundings say about the classes; `nil` if the masks are too few to tell.
-  package var surroundings: Surroundings? {
+  /// The fraction of the variance of a class that the brightness and contrast of the surroundings explain, for the
+  /// class in which it is largest; `nil` if the masks are too few to tell. It serves for scans, which have no swap test.
+  package var varianceExplainedBySurroundings: Double? {
     let channels = images.format.channels
     let samples = sample(perClass: Self.imageCountsForSurroundings) { image in
       let pixels = images.pixels(of: image, channels: channels)
-      return properties(of: pixels, ignoring: irrelevantPixels(image).map { !$0 })
+      return properties(of: pixels, ignoring: images.irrelevantPixels(of: image).map { !$0 })
     }
-    guard let samples else { return nil }
-    let coloredCount = samples.count { sample in
-      let color = sample.value.prefix(channels)
-      return (color.max() ?? 0) - (color.min() ?? 0) > Self.minChroma
-    }
-    return Surroundings(
-      explainedVariance: explainedClass(of: samples.map(\.classIndex), by: samples.map(\.value)),
-      areInColor: 2 * coloredCount > samples.count,
-      hasManyMasks: images.format.classes.indices.allSatisfy { masked(in: $0).count >= Robustness.minMasksPerClass })
+    return samples.map { explainedClass(of: $0.map(\.classIndex), by: $0.map(\.value)) }
   }
 
   /// Returns the images of a class that have a mask.
   private func masked(in classIndex: Int) -> [Int] {
-    images.classIndices.indices.filter { images.classIndices[$0] == classIndex && hasMask[$0] }
+    images.classIndices.indices.filter { images.classIndices[$0] == classIndex && images.hasMask[$0] }
   }
 
   /// Measures some images of each class that have a mask; `nil` if a class has too few that can be measured.
@@ -132,7 +108,7 @@ package struct RelatedObjects {
 
   /// The properties of an object and of its surroundings; `nil` if one of them is tiny.
   private func appearances(of image: Int) -> (object: [Double], rest: [Double])? {
-    let isIrrelevant = irrelevantPixels(image)
+    let isIrrelevant = images.irrelevantPixels(of: image)
     let pixels = images.pixels(of: image, channels: images.format.channels)
     guard let object = properties(of: pixels, ignoring: isIrrelevant),
       let rest = properties(of: pixels, ignoring: isIrrelevant.map { !$0 })

@@ -160,7 +160,7 @@ extension RobustnessTest {
 
 extension [Bool] {
   /// The set pixels, and all pixels at most `margin` rows and columns away from one.
-  fileprivate func enlarged(by margin: Int, width: Int) -> [Bool] {
+  func enlarged(by margin: Int, width: Int) -> [Bool] {
     guard margin > 0, width > 0 else { return self }
 
     /// Enlarges the region along lines of `length` pixels, from the elements `starts`, that are `step` elements apart.

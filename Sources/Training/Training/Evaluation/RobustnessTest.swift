@@ -30,7 +30,7 @@ package struct RobustnessTest {
   /// - Parameter decisions: the decisions of the model on the unchanged images.
   /// - Returns: `nil` unless there are irrelevant regions, and known ones in images of several classes.
   package init?(_ model: TrainedModel, on images: ImageDataset, decisions: [Decision], seed: UInt64) throws {
-    let classifier = EditedImageClassifier(model: model, isCancelled: { false })
+    let classifier = EditedImageClassifier(models: [model], isCancelled: { false })
     try self.init(classifier, on: BatchedImages(images), decisions: decisions, seed: seed)
   }
 

@@ -31,8 +31,8 @@ package struct Tester {
     self.isCancelled = isCancelled
   }
 
-  private var classifier: EditedImageClassifier {
-    EditedImageClassifier(model: model, isCancelled: isCancelled, shared: shared)
+  var classifier: EditedImageClassifier {
+    EditedImageClassifier(models: [model], isCancelled: isCancelled, shared: shared)
   }
 
   /// Images per class for tuning the thresholds of `Metric.Quantity.iou`.
@@ -197,7 +197,7 @@ package struct Tester {
     for variant in variants.all {
       guard let changedImages = images.applying(variant) else { continue }
       willEvaluate("test images \(variant.title)")
-      let decisions = try classifier.decisions(on: Array(0..<images.count), of: images) { image, _ in
+      let decisions = try classifier.decisions(on: Array(0..<images.count), of: images) { image in
         changedImages.subset([image])
       }
       let newPredictions = decisions.map(\.classIndex)

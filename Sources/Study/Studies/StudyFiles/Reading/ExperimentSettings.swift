@@ -47,7 +47,8 @@ extension Experiment {
       `occlusion`, deletion and insertion. `robustness: false` skips the tests with changed regions; a search then \
       maximizes the plain accuracy. `variants: false` skips the tests with a scenario's marker removed, added or \
       swapped. For two classes, `sensitivity: 0.9` sets the [threshold](testing.md#probabilities-and-the-threshold) \
-      for this sensitivity instead of the best balanced accuracy.
+      for this sensitivity instead of the best balanced accuracy. `swap_test` is `auto`, which runs the \
+      [swap test](swap-test.md) on photographs, `always` or `never`.
       """
     ) { $0.evaluation = try EvaluationPlan($1) },
     Setting("arms", "The groups of models to compare: a list, each with a `name` and its own settings.") {

@@ -1,0 +1,174 @@
+import Attribution
+import Statistics
+import Studies
+
+/// The trials of an arm, and the values of its included models.
+package struct ArmAnalysis: Sendable {
+  package let settings: Arm
+  package let legend: Legend
+  package let records: [TrialRecord]
+
+  /// The name of the external test set that external metrics refer to; `nil` for the mean over all of them.
+  package let testSet: String?
+
+  /// What tells an arm from the others in figures. No decision depends on it.
+  package struct Legend: Sendable {
+    package let title: String
+
+    /// The number of the color and the marker, which arms of the same name have in all experiments.
+    package let styleIndex: Int
+  }
+
+  /// The trials whose models are compared.
+  package let included: [TrialRecord]
+
+  package let counts: TrialCounts
+  package let testSets: TestSets
+  private let source: ImageSource
+
+  /// The results of `values(of:)` for the reported metrics, which every table and figure asks for.
+  private var reportedValues: [Metric: [Double]] = [:]
+
+  package init(
+    _ arm: Arm, legend: Legend, in experiment: Experiment, records: [TrialRecord], metrics: [Metric] = [],
+    testSets: TestSets, testSet: String? = nil
+  ) {
+    self.testSets = testSets
+    source = experiment.source
+    settings = arm
+    self.legend = legend
+    self.testSet = testSet
+    self.records = records
+    included = records.filter(\.isIncluded)
+    counts = TrialCounts(records, planned: experiment.trialsPerArm)
+    for metric in metrics {
+      reportedValues[metric] = values(of: metric)
+    }
+  }
+
+  package var name: String { settings.name }
+
+  /// Values of the included models; empty if `unreliability(of:)` returns a reason.
+  package func values(of metric: Metric) -> [Double] {
+    if let values = reportedValues[metric] { return values }
+    return unreliability(of: metric) == nil ? included.compactMap { metric.value(of: $0) }.filter(\.isFinite) : []
+  }
+
+  /// Returns the number of included models without a value for the metric.
+  package func undefinedCount(of metric: Metric) -> Int {
+    included.count - values(of: metric).count
+  }
+
+  /// The reason why the robust accuracy of most models is unreliable. A reason that only a few models have is ignored,
+  /// since all were tested on the same masks.
+  var commonUnreliability: Robustness.Unreliability? {
+    let reasons = included.compactMap { $0.result?.robustness?.unreliability }.sorted { $0.rawValue < $1.rawValue }
+    return reasons.count * 2 > included.count ? reasons[reasons.count / 2] : nil
+  }
+
+  /// Returns the reason why the metric cannot be determined from the masks; `nil` if it can.
+  func unreliability(of metric: Metric) -> Robustness.Unreliability? {
+    guard metric.quantity.changesMaskedRegions else { return nil }
+    if let commonUnreliability { return commonUnreliability }
+    let isUndefined = !included.isEmpty && included.allSatisfy { metric.value(of: $0) == nil }
+    return metric == .robustAccuracy && isUndefined ? .noRegions : nil
+  }
+
+  /// The included models by a metric, with the influence of each patient.
+  package func scores(of metric: Metric) -> ModelScores {
+    testSets.scores(of: unreliability(of: metric) == nil ? included : [], by: metric)
+  }
+
+  /// Returns the arm's value of a metric, which all sentences, tables and figures show: the mean of all its included
+  /// models. It is `nil` if `values(of:)` is empty.
+  package func mean(of metric: Metric) -> Double? {
+    values(of: metric).isEmpty ? nil : included.mean { metric.value(of: $0) }
+  }
+
+  /// Returns `mean(of:)` with its 95 % interval: over the patients if they count as evidence, else over the models.
+  package func estimate(of metric: Metric) -> Estimate? {
+    mean(of: metric).map { Estimate(value: $0, interval: interval(of: metric)) }
+  }
+
+  private func interval(of metric: Metric) -> ConfidenceInterval? {
+    guard source.countsPatients(in: metric) else {
+      return included.estimate(within: metric.quantity.range) { metric.value(of: $0) }?.interval
+    }
+    if let interval = scores(of: metric).mean()?.interval { return interval }
+    // If the patients are unknown, a single model still has its interval over the images.
+    guard included.count == 1, metric.scope.isEmpty else { return nil }
+    return included[0].result?.predictionMetrics?.overall[metric.quantity]?.interval
+  }
+
+  /// The fraction of empty heatmaps above which the arm's metrics of heatmaps say little. A few empty heatmaps, such as
+  /// for misclassified images, are normal.
+  static let maxEmptyMapFraction = 0.1
+
+  /// Whether the included models may not be representative.
+  package var hasManyExclusions: Bool { counts.excluded * 10 > counts.planned }
+
+  /// Whether at least a quarter of the models is excluded, and fewer of another arm. Cancelled trials do not count.
+  func hasLostManyMoreModels(than other: ArmAnalysis) -> Bool {
+    counts.lost > other.counts.lost && counts.lost * 4 >= counts.lost + counts.included
+  }
+
+  /// The classes of which the models recognize at most 5 %, with that fraction. A high accuracy can hide them.
+  package var neglectedClasses: [Caveat.NeglectedClass] {
+    // In demo datasets, the shortcut may mislead in the test images.
+    guard source.customDataset != nil else { return [] }
+    return source.format.classes.compactMap { name in
+      let evaluations = included.compactMap { $0.result?.testByClass[name] }
+      guard let first = evaluations.first, first.imageCount >= 5,
+        let sensitivity = included.mean(of: { $0.result?.testByClass[name]?.accuracy }), sensitivity <= 0.05
+      else { return nil }
+      return Caveat.NeglectedClass(name: name, sensitivity: sensitivity)
+    }
+  }
+
+  /// Values by replicate number, which matching trials share. `nil` for excluded trials and undefined values;
+  /// unfinished and unreadable trials are left out.
+  package func outcomes(_ value: (TrialRecord) -> Double?) -> [Int: Double?] {
+    let pairs = records.filter(\.hasKnownOutcome).map { record -> (Int, Double?) in
+      guard record.isIncluded, let outcome = value(record), outcome.isFinite else {
+        return (record.trial.replicate, nil)
+      }
+      return (record.trial.replicate, outcome)
+    }
+    return Dictionary(pairs, uniquingKeysWith: { first, _ in first })
+  }
+
+  /// Returns the fraction of heatmaps without positive values.
+  package func emptyMapFraction(_ method: AttributionMethodKind) -> Double? {
+    let maps = included.compactMap { $0.result?.test?[method] }
+    let images = maps.reduce(0) { $0 + $1.imageCount }
+    return images > 0 ? Double(maps.reduce(0) { $0 + $1.emptyCount }) / Double(images) : nil
+  }
+}
+
+extension ImageSource {
+  package var hasMasks: Bool { !format.segments.isEmpty }
+
+  /// Whether the uncertainty of a metric includes that from the test images. Demo datasets can have any number of
+  /// these, and are compared over models, as in the paper (see `README.md`).
+  package func countsPatients(in metric: Metric) -> Bool {
+    customDataset != nil || !metric.scope.isEmpty
+  }
+}
+
+extension TrialCounts {
+  init(_ records: [TrialRecord], planned: Int) {
+    self.init(records)
+    let absent = max(0, planned - self.planned)
+    self.planned += absent
+    pending += absent
+  }
+
+  package var belowThreshold: Int { done - included }
+
+  package var finished: Int { planned - pending - (unreadable ?? 0) }
+
+  package var excluded: Int { finished - included }
+
+  /// The number of excluded trials that speak against their arm.
+  package var lost: Int { belowThreshold + diverged + failed }
+}

@@ -1,0 +1,286 @@
+import Statistics
+import Studies
+
+/// A comparison of the included models of two arms, those that reach the experiment's minimum accuracies. All
+/// differences are the arm's value minus the reference's.
+package struct ArmComparison: Sendable {
+  /// The purpose of a comparison, which decides how its p-value is corrected.
+  package enum Role: Sendable {
+    /// A planned comparison, which is corrected together with the other planned ones.
+    case planned
+
+    /// A comparison by another metric than the one that decides. It is corrected for all comparisons.
+    case secondary
+
+    /// A comparison that was added to the study when its result was known. It is corrected for all comparisons.
+    case exploratory
+
+    /// A comparison that is only a row in the table of the verdict, which has all arms. It is corrected for all
+    /// comparisons and all such rows.
+    case unplanned
+  }
+
+  /// The result of the test. The values of the arms themselves are `armMean` and `referenceMean`.
+  package struct Effect: Sendable {
+    /// The difference of the means of the models that are compared. It has no interval if there are too few models.
+    package let difference: Estimate
+
+    package let p: Double
+  }
+
+  /// The test of the means. Its interval is the one that reports show, so that the two agree.
+  package enum Test: Sendable {
+    /// A test over the models alone. The rank test, whose group `a` is the reference, only describes the two groups.
+    case models(PooledDifference, ranks: GroupComparison)
+
+    /// A test over patients and models.
+    case pooled(PooledDifference)
+  }
+
+  /// The result of a correction for multiple comparisons.
+  package struct Correction: Sendable {
+    /// The number of comparisons that the p-values are corrected for.
+    package let comparisonCount: Int
+
+    package let p: Double?
+    var worstRankP: Double?
+  }
+
+  /// The reason why two arms cannot be compared.
+  package enum Obstacle: Codable, Sendable, Equatable {
+    case noModels(arm: String, trials: TrialCounts)
+    case unreliable(reason: Robustness.Unreliability)
+    case noValues(arm: String)
+    case noMatchedModels(arm: String, reference: String)
+  }
+
+  package let experiment: Experiment
+  package let metric: Metric
+  package let arm: ArmAnalysis
+  package let reference: ArmAnalysis
+  package let role: Role
+
+  /// Whether this is the first comparison of the two arms.
+  package var isFirstOfPair = false
+
+  /// Whether the trials are compared in matched pairs. Matched pairs of trials have the same replicate number, and
+  /// differ only in the arms' settings.
+  package let isMatched: Bool
+
+  /// The statistical test; `nil` if the arms couldn't be compared.
+  package let test: Test?
+
+  /// The reason why the metric can't be determined from the masks; `nil` if it can.
+  private let unreliability: Robustness.Unreliability?
+
+  /// The test without empty heatmaps, which have no positive value and otherwise count as 0. `nil` if no heatmap is
+  /// empty. Only defined for the fractions of the heatmap on regions.
+  package private(set) var excludingEmptyMaps: Test?
+
+  /// A rank test of all finished trials, with excluded trials ranked worst. Shows whether an arm only seems better
+  /// because its bad models were excluded. `nil` if the test is pooled, if the metric is unreliable, if no model has a
+  /// value, or without finished trials.
+  ///
+  /// Unlike in `statistics`, group `a` is the arm, and matched arms are compared as independent groups: the signed-rank
+  /// test would need the size of the difference between a value and a failure.
+  package private(set) var worstRank: WorstRankComparison?
+
+  /// The correction of the p-values; `nil` until it is known with which others the comparison is corrected.
+  package var correction: Correction?
+
+  package var adjustedP: Double? { correction?.p }
+
+  package var adjustedWorstRankP: Double? { correction?.worstRankP }
+
+  /// The number of comparisons that are corrected together, this one included.
+  package var familySize: Int { max(correction?.comparisonCount ?? 1, 1) }
+
+  package init(experiment: Experiment, metric: Metric, arm: ArmAnalysis, reference: ArmAnalysis, role: Role) {
+    self.experiment = experiment
+    self.metric = metric
+    self.arm = arm
+    self.reference = reference
+    self.role = role
+    isMatched = experiment.areMatched(arm.settings, reference.settings)
+    unreliability = arm.unreliability(of: metric) ?? reference.unreliability(of: metric)
+    guard unreliability == nil else {
+      test = nil
+      return
+    }
+    guard !experiment.source.countsPatients(in: metric) else {
+      let difference = PooledDifference(
+        arm.scores(of: metric), minus: reference.scores(of: metric), isMatched: isMatched)
+      test = difference.map(Test.pooled)
+      return
+    }
+    test = Self.testOverModels(experiment, arm, reference, range: metric.quantity.range) { metric.value(of: $0) }
+    let outcomes = [arm, reference].map { group in
+      group.outcomes { metric.value(of: $0) }.sorted { $0.key < $1.key }.map(\.value)
+    }
+    if outcomes.joined().contains(where: { $0 != nil }) {
+      worstRank = try? worstRankComparison(outcomes[0], outcomes[1], higherIsBetter: metric.quantity.higherIsBetter)
+    }
+    if let method = metric.method, [arm, reference].contains(where: { ($0.emptyMapFraction(method) ?? 0) > 0 }) {
+      excludingEmptyMaps = Self.testOverModels(experiment, arm, reference, range: metric.quantity.range) { record in
+        record.result?.test?[method]?.meansExcludingEmpty[metric.quantity]
+      }
+    }
+  }
+
+  /// Creates a comparison that the study has not planned, with Bonferroni's correction for some of its kind.
+  init(_ arm: ArmAnalysis, with reference: ArmAnalysis, by metric: Metric, in experiment: Experiment, among count: Int)
+  {
+    self.init(experiment: experiment, metric: metric, arm: arm, reference: reference, role: .unplanned)
+    applyBonferroniCorrection(comparisonCount: max(count, 1))
+  }
+
+  /// Applies Bonferroni's correction, which does not depend on the p-values of the other comparisons.
+  package mutating func applyBonferroniCorrection(comparisonCount count: Int) {
+    func corrected(_ p: Double) -> Double {
+      min(p * Double(count), 1)
+    }
+
+    correction = Correction(
+      comparisonCount: count, p: effect.map { corrected($0.p) },
+      worstRankP: worstRank.map { corrected($0.mannWhitney.p) })
+  }
+
+  /// Compares the means over the models alone, as matched pairs if there are any; `nil` if an arm has no values.
+  private static func testOverModels(
+    _ experiment: Experiment, _ arm: ArmAnalysis, _ reference: ArmAnalysis, range: ClosedRange<Double>,
+    by value: (TrialRecord) -> Double?
+  ) -> Test? {
+    let scores = [arm, reference].map { group in
+      let values = group.outcomes(value).compactMapValues(\.self)
+      var scores = ModelScores(values: values, foldCount: nil)
+      scores.range = range
+      return scores
+    }
+    let isMatched = experiment.areMatched(arm.settings, reference.settings)
+    let means =
+      PooledDifference(scores[0], minus: scores[1], isMatched: isMatched)
+      ?? PooledDifference(scores[0], minus: scores[1], isMatched: false)
+    guard let means, let ranks = rankTest(experiment, arm, reference, by: value) else { return nil }
+    return .models(means, ranks: ranks)
+  }
+
+  /// Compares two arms by ranks, as matched pairs if possible. Returns `nil` if one of the arms has no values.
+  private static func rankTest(
+    _ experiment: Experiment, _ arm: ArmAnalysis, _ reference: ArmAnalysis, by value: (TrialRecord) -> Double?
+  ) -> GroupComparison? {
+    let armOutcomes = arm.outcomes(value)
+    let referenceOutcomes = reference.outcomes(value)
+    let replicates = experiment.areMatched(arm.settings, reference.settings) ? armOutcomes.keys.sorted() : []
+    let pairs = replicates.compactMap { replicate -> (Double, Double)? in
+      guard let a = referenceOutcomes[replicate] ?? nil, let b = armOutcomes[replicate] ?? nil else { return nil }
+      return (a, b)
+    }
+
+    func values(_ outcomes: [Int: Double?]) -> [Double] {
+      outcomes.sorted { $0.key < $1.key }.compactMap(\.value)
+    }
+
+    // All values are finite, so this only fails for an empty group.
+    return try? compareGroups(values(referenceOutcomes), values(armOutcomes), pairs: pairs)
+  }
+
+  /// The statistics of the rank test; `nil` unless the test is over the models alone.
+  package var statistics: GroupComparison? { test?.ranks }
+
+  /// The difference of the means; `nil` unless the test is over patients and models.
+  package var pooled: PooledDifference? {
+    guard case .pooled(let difference) = test else { return nil }
+    return difference
+  }
+
+  /// The reason why there is no `test`; `nil` if there is one.
+  package var obstacle: Obstacle? {
+    guard test == nil else { return nil }
+    if let empty = [arm, reference].first(where: \.included.isEmpty) {
+      return .noModels(arm: empty.name, trials: empty.counts)
+    }
+    if let unreliability { return .unreliable(reason: unreliability) }
+    let undefined = [arm, reference].first { $0.values(of: metric).isEmpty }
+    return undefined.map { .noValues(arm: $0.name) } ?? .noMatchedModels(arm: arm.name, reference: reference.name)
+  }
+
+  /// The name of an external test set; `nil` for the study's own test images.
+  package var testSet: String? { arm.testSet }
+
+  package var effect: Effect? { test.map(Self.effect) }
+
+  private static func effect(of test: Test) -> Effect {
+    func effect(_ means: PooledDifference, interval: ConfidenceInterval?, p: Double) -> Effect {
+      Effect(difference: Estimate(value: means.arm - means.reference, interval: interval), p: p)
+    }
+
+    switch test {
+    case .models(let means, let ranks):
+      // A few models can agree exactly by chance, and a t test would then be certain. They are no more evidence than
+      // the most extreme ranking of the same number of models.
+      let minP = ranks.smallestPossibleP ?? 0
+      let hasInterval = minP < GroupComparison.significanceLevel
+      return effect(means, interval: hasInterval ? means.interval : nil, p: max(means.p, minP))
+    case .pooled(let means): return effect(means, interval: means.interval, p: means.p)
+    }
+  }
+
+  package var armMean: Double? { arm.mean(of: metric) }
+
+  package var referenceMean: Double? { reference.mean(of: metric) }
+
+  /// Whether the difference is not `armMean` minus `referenceMean`, since the test leaves out models without a partner.
+  package var omitsUnmatchedModels: Bool {
+    guard let effect, let armMean, let referenceMean else { return false }
+    return abs(armMean - referenceMean - effect.difference.value) > 1e-9
+  }
+
+  /// Whether the study had this comparison before its result was known.
+  package var isPlanned: Bool { role == .planned || role == .secondary }
+
+  package var isExploratory: Bool { role == .exploratory }
+
+  /// Whether the test is about the arms. Single models say nothing about their arms.
+  var describesArms: Bool { pooled.map { $0.modelVariance != nil } ?? (test != nil) }
+
+  /// Whether the difference is significant after the correction for multiple comparisons.
+  package var isSignificant: Bool { describesArms && (adjustedP ?? 1) < GroupComparison.significanceLevel }
+
+  /// Whether the interval excludes 0, but the difference is not significant after the correction.
+  package var isLostToCorrection: Bool {
+    describesArms && !isSignificant && (effect?.p ?? 1) < GroupComparison.significanceLevel
+  }
+
+  /// The mean of the arm minus the mean of the reference; 0 if the arms couldn't be compared.
+  package var direction: Double { effect?.difference.value ?? 0 }
+
+  /// The improvement of the mean over the reference's mean, in the metric's unit; negative if the arm is worse.
+  package var gain: Double { metric.quantity.higherIsBetter ? direction : -direction }
+
+  /// Whether the arm has the better values.
+  var isAhead: Bool { gain > 0 }
+
+  /// Whether a significant difference may be due to the exclusion of trials.
+  var dependsOnExclusions: Bool {
+    guard isSignificant else { return false }
+    guard let worstRank else {
+      return isAhead ? arm.hasLostManyMoreModels(than: reference) : reference.hasLostManyMoreModels(than: arm)
+    }
+    guard worstRank.failuresA.count + worstRank.failuresB.count > 0 else { return false }
+    return (adjustedWorstRankP ?? 1) >= GroupComparison.significanceLevel || worstRank.rankBiserial * direction <= 0
+  }
+
+  /// Whether the difference is due to the number of empty heatmaps: without them, it disappears or reverses.
+  var dependsOnEmptyMaps: Bool {
+    guard isSignificant, let effect = excludingEmptyMaps.map(Self.effect) else { return false }
+    return effect.p >= GroupComparison.significanceLevel || effect.difference.value * direction <= 0
+  }
+}
+
+extension ArmComparison.Test {
+  /// The statistics of the rank test; `nil` unless the test is over the models alone.
+  package var ranks: GroupComparison? {
+    guard case .models(_, let ranks) = self else { return nil }
+    return ranks
+  }
+}

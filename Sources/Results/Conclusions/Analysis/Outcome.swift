@@ -1,0 +1,116 @@
+import Foundation
+import Statistics
+import Studies
+
+/// The conclusion of a comparison about an arm.
+package enum Outcome: Codable, Sendable, Equatable {
+  /// The arm is significantly better or worse, after the correction for multiple comparisons.
+  case better, worse
+
+  /// The whole confidence interval is within the study's margin.
+  case equivalent
+
+  case undecided(need: Need)
+
+  var isDecided: Bool { if case .undecided = self { false } else { true } }
+
+  /// The additional data that would decide a comparison. Numbers are estimates for a power of 80 %.
+  package enum Need: Codable, Sendable, Equatable {
+    /// The arms have no values that can be compared.
+    case values
+
+    case remainingTrials
+    case plannedComparison
+    case fewerExclusions
+    case fewerEmptyHeatmaps
+    case modelsPerArm(count: Int)
+
+    /// A model for each of this many folds.
+    case allFolds(count: Int)
+
+    case testPatients(count: Int)
+
+    /// This many times the data, for training and for testing.
+    case moreData(factor: Int)
+  }
+}
+
+extension ArmComparison {
+  /// - Parameter margin: see `Study.equivalenceMargin`.
+  package func outcome(margin: Double) -> Outcome {
+    guard let test else { return .undecided(need: .values) }
+    guard arm.counts.pending + reference.counts.pending == 0 else { return .undecided(need: .remainingTrials) }
+    if isSignificant {
+      // Harm counts even if exclusions may have caused it.
+      if dependsOnEmptyMaps { return .undecided(need: .fewerEmptyHeatmaps) }
+      guard isAhead else { return .worse }
+      return dependsOnExclusions ? .undecided(need: .fewerExclusions) : .better
+    }
+    if let interval = effect?.difference.interval, describesArms, -margin < interval.lower, interval.upper < margin {
+      // The models that are left say nothing about those that were lost.
+      return arm.hasLostManyMoreModels(than: reference) ? .undecided(need: .fewerExclusions) : .equivalent
+    }
+    guard role != .unplanned else { return .undecided(need: .plannedComparison) }
+    return switch test {
+    case .models(let means, let ranks): .undecided(need: need(means, modelCount: ranks.sampleSize, margin: margin))
+    case .pooled(let difference): .undecided(need: need(difference, margin: margin))
+    }
+  }
+
+  private static let z = -NormalDistribution.quantile(GroupComparison.significanceLevel / 2)
+  private static let zOfPower = NormalDistribution.quantile(0.8)
+
+  /// The number of models that each arm needs. With fewer models, the scatter of an arm is too uncertain.
+  private static let minModelCount = 5
+
+  /// The variance at which the difference, if it is true, would be significant or be within the margin.
+  private func decisiveVariance(margin: Double) -> Double {
+    let size = abs(gain)
+    let correctedZ = -NormalDistribution.quantile(GroupComparison.significanceLevel / 2 / Double(familySize))
+    let standardError = max(size / (correctedZ + Self.zOfPower), (margin - size) / (Self.z + Self.zOfPower))
+    return standardError * standardError
+  }
+
+  private func need(_ means: PooledDifference, modelCount count: Int, margin: Double) -> Outcome.Need {
+    // With fewer models, even the most extreme result is not significant. 50 are always enough.
+    let minCount =
+      (1...50).first { count in
+        let p = smallestPossibleP((count, count), isMatched: isMatched) ?? 0
+        return p * Double(familySize) < GroupComparison.significanceLevel
+      } ?? 50
+    let estimate = Double(count) * means.variance / decisiveVariance(margin: margin)
+    return .modelsPerArm(count: max(roundedUp(estimate), minCount, count + 1))
+  }
+
+  private func need(_ difference: PooledDifference, margin: Double) -> Outcome.Need {
+    let foldCount = experiment.source.foldCount
+    let count = difference.unitCount
+    if let foldCount, count < foldCount { return .allFolds(count: foldCount) }
+    // A single unit has a variance only if further models would be identical.
+    guard let modelVariance = difference.modelVariance, foldCount != nil || count == 1 || count >= Self.minModelCount
+    else {
+      return .modelsPerArm(count: Self.minModelCount)
+    }
+    let patientVariance = difference.patientVariance
+    // The result was not decisive, so a smaller variance is needed in any case.
+    let target = min(decisiveVariance(margin: margin), 0.8 * difference.variance)
+    // More of one kind suffices only if the other leaves enough room.
+    let room = 0.7 * target
+    if foldCount == nil, count > 1, patientVariance < room {
+      return .modelsPerArm(count: roundedUp(Double(count) * modelVariance / (target - patientVariance)))
+    }
+    if foldCount == nil || metric.scope.contains(.external), modelVariance < room {
+      return .testPatients(
+        count: roundedUp(Double(difference.patientCount) * patientVariance / (target - modelVariance)))
+    }
+    return .moreData(factor: roundedUp(difference.variance / target))
+  }
+}
+
+/// Rounds up to an integer with two significant digits, of at most a million.
+private func roundedUp(_ value: Double) -> Int {
+  guard value > 1 else { return 1 }
+  let limited = min(value, 1e6)
+  let unit = pow(10, max(log10(limited).rounded(.down) - 1, 0))
+  return Int((limited / unit).rounded(.up) * unit)
+}

@@ -1,0 +1,62 @@
+import Statistics
+import Studies
+
+/// Whether models rely on the surroundings of the objects: their accuracy on objects in the surroundings of another
+/// class, against that on the same objects in other surroundings of their own class. Both images have the same seams.
+package struct SurroundingsReliance: Codable, Sendable, Equatable {
+  package enum Finding: String, Codable, Sendable {
+    case relies
+
+    /// The accuracy falls far enough, but that may be chance.
+    case undecided
+
+    case notDetected = "not_detected"
+  }
+
+  package let controlAccuracy: Double
+  package let swapAccuracy: Double
+
+  /// The 95 % interval of the paired difference; `nil` if it is unknown.
+  package let interval: ConfidenceInterval?
+
+  package let objectCount: Int
+  package let finding: Finding
+
+  /// Fails without models.
+  private init?(control: ModelScores, swapped: ModelScores, objectCount: Int) {
+    guard let test = PooledDifference(control, minus: swapped, isMatched: true) else { return nil }
+    controlAccuracy = test.arm
+    swapAccuracy = test.reference
+    interval = test.interval
+    self.objectCount = objectCount
+    // Imperfect regions leave parts of the other object, which cost a few points without any shortcut.
+    finding =
+      if test.arm - test.reference < ShortcutReliance.minDrop {
+        .notDetected
+      } else {
+        test.p < GroupComparison.significanceLevel ? .relies : .undecided
+      }
+  }
+
+  /// Fails unless most models of the arm were tested.
+  init?(_ arm: ArmAnalysis) {
+    guard 2 * arm.values(of: .swapAccuracy).count > arm.included.count else { return nil }
+    let swapped = arm.scores(of: .swapAccuracy)
+    self.init(control: arm.scores(of: .swapControlAccuracy), swapped: swapped, objectCount: arm.swappedClasses.count)
+  }
+
+  /// Creates the reliance of a single model; `nil` if it was not tested.
+  package init?(_ result: SwapResult) {
+    guard case .tested(let control, let swapped) = result else { return nil }
+    self.init(control: control.scores, swapped: swapped.scores, objectCount: swapped.testedImages.count)
+  }
+}
+
+extension ArmAnalysis {
+  /// The class of each object in the swap test, over all folds.
+  var swappedClasses: [Int] {
+    Dictionary(grouping: included, by: \.trial.fold).values.compactMap { $0[0].result }.flatMap { result in
+      result.swap?[.swapAccuracy]?.testedImages.map { result.trueClasses[$0] } ?? []
+    }
+  }
+}

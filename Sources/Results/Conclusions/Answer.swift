@@ -1,0 +1,141 @@
+import Statistics
+import Studies
+
+/// The answer to an experiment's question. It follows the `Choice`, and never makes one.
+package enum Answer: Codable, Sendable, Equatable {
+  case unfinished(trials: TrialCounts)
+  case allExcluded(trials: TrialCounts)
+
+  /// No model has a value of the metric.
+  case noValues
+
+  /// No arm can be compared with the reference.
+  case notCompared(obstacle: ArmComparison.Obstacle)
+
+  /// No arm is clearly better than chance. The value belongs to the best arm.
+  case guessing(metric: Metric, value: Double, chance: Double)
+
+  /// All arms are clearly worse than chance. The value belongs to the best arm.
+  case worseThanGuessing(metric: Metric, value: Double)
+
+  /// The result of an experiment with one arm.
+  case accuracy(estimate: Estimate)
+
+  /// The result of a search with one arm. The mean of its models would include the settings that it has rejected.
+  case bestConfiguration(estimate: Estimate)
+
+  /// The result of an experiment with one arm, whose masks allow a conclusion.
+  case reliance(reliance: ShortcutReliance)
+
+  /// The chosen arm cures a shortcut.
+  case cure(cure: Cure)
+
+  /// The reference relies on the surroundings, and no arm clearly helps. This other arm does best in the swap test.
+  case noCure(arm: String, accuracy: Double)
+
+  /// On an external test set, an arm is better than the chosen one, which is the reference of the difference.
+  case contradicted(difference: Difference)
+
+  /// An arm is better than the reference. `cost` is a comparison by another metric in which it is worse.
+  case improvement(difference: Difference, cost: Difference?)
+
+  /// The chosen arm is not the reference, and is not shown to be better.
+  case unproven(difference: Difference)
+
+  /// No arm is better, but this one is ahead by more than the margin.
+  case possibleImprovement(difference: Difference)
+
+  /// The reference is chosen, and no arm is an improvement. `isCertain` is `true` if no arm is undecided.
+  case noImprovement(isCertain: Bool)
+
+  init(_ assessment: Assessment) {
+    guard assessment.isFinished else {
+      self = .unfinished(trials: assessment.counts)
+      return
+    }
+    guard assessment.choice != nil else {
+      let own = TrialCounts(assessment.experiment.arms.flatMap(\.records))
+      let counts = assessment.counts.included == 0 ? assessment.counts : own
+      self = own.included > 0 ? .noValues : .allExcluded(trials: counts)
+      return
+    }
+    self =
+      assessment.contradiction.map(Answer.contradicted) ?? assessment.answerAboutShortcut ?? assessment.improvement
+      ?? assessment.guessing ?? assessment.answerWithoutImprovement
+  }
+}
+
+extension Assessment {
+  /// The study's own test images share the shortcut, so that their verdict is beside the point.
+  fileprivate var answerAboutShortcut: Answer? {
+    guard !verdict.isExternal else { return nil }
+    if let cure = choice?.cure { return .cure(cure: cure) }
+    guard isDecidedBySwap, study.comparisons.isEmpty else { return nil }
+    let best = swapTests.dropFirst().max { $0.reliance.swapAccuracy < $1.reliance.swapAccuracy }
+    return best.map { .noCure(arm: $0.arm.name, accuracy: $0.reliance.swapAccuracy) }
+  }
+
+  /// The chosen arm against the reference; `nil` if it is the reference.
+  private var chosenDifference: Difference? {
+    chosenArm.name == verdict.reference.name ? nil : verdict.difference(of: chosenArm, from: verdict.reference)
+  }
+
+  fileprivate var improvement: Answer? {
+    let harms = otherHarms
+
+    /// Only harm on the same test set counts: without its shortcut, a model is often less accurate on the study's own.
+    func cost(of gain: Difference) -> Difference? {
+      harms.first { $0.testSet == gain.testSet && $0.arm == gain.arm && $0.reference == gain.reference }
+    }
+
+    let better = verdict.improvements(over: verdict.reference)
+    let chosen = chosenDifference.flatMap { $0.outcome == .better ? $0 : nil }
+    let best = chosen ?? better.first { cost(of: $0) == nil } ?? better.first
+    return best.map { .improvement(difference: $0, cost: cost(of: $0)) }
+  }
+
+  /// The answer that all arms are guessing, or worse; `nil` if an arm is better than chance, or than another one.
+  fileprivate var guessing: Answer? {
+    let verdict = verdict
+    guard verdict.comparisons(.worse).isEmpty, let (measure, chance) = verdict.chanceLevel else { return nil }
+    let arms = verdict.judgedArms + [verdict.results(of: chosenArm)]
+    let estimates = arms.compactMap { $0.estimate(of: measure) }
+    // A search has succeeded if its winner has learned, however many other settings have not.
+    let winners = arms.compactMap { experiment.bestConfiguration(of: $0)?.estimate(of: measure) }
+    let isAtChance = (estimates + winners).allSatisfy { estimate in
+      // An interval over models does not say how far an accuracy can be from chance on few images.
+      let lower = experiment.source.countsPatients(in: measure) ? estimate.interval?.lower : nil
+      let lowerBound = lower ?? (estimate.value / 1.1)
+      return lowerBound <= chance
+    }
+    guard isAtChance, let best = estimates.map(\.value).max() else { return nil }
+    return (estimates + winners).allSatisfy(verdict.isWorseThanGuessing)
+      ? .worseThanGuessing(metric: measure, value: best) : .guessing(metric: measure, value: best, chance: chance)
+  }
+
+  fileprivate var answerWithoutImprovement: Answer {
+    let rows = verdict.rows
+    let obstacles = rows.compactMap(\.comparison.obstacle)
+    if let first = obstacles.first, obstacles.count == rows.count { return .notCompared(obstacle: first) }
+    if let chosenDifference { return .unproven(difference: chosenDifference) }
+    guard !rows.isEmpty else { return answerForOneArm }
+    let undecided = rows.filter { !$0.outcome.isDecided }.map(Difference.init)
+    if let ahead = undecided.max(by: { $0.gain < $1.gain }), ahead.gain > verdict.margin {
+      return .possibleImprovement(difference: ahead)
+    }
+    return .noImprovement(isCertain: undecided.isEmpty)
+  }
+
+  private var answerForOneArm: Answer {
+    let arm = verdict.reference
+    if !verdict.isExternal, swapTests.isEmpty, let reliance = ShortcutReliance(arm, in: experiment.source),
+      reliance.isDetected || reliance.degree == .notDetected
+    {
+      return .reliance(reliance: reliance)
+    }
+    if let best = experiment.bestConfiguration(of: arm)?.estimate(of: verdict.metric) {
+      return .bestConfiguration(estimate: best)
+    }
+    return arm.estimate(of: verdict.metric).map(Answer.accuracy) ?? .noValues
+  }
+}

@@ -1,0 +1,102 @@
+import Studies
+
+/// All evidence about an experiment, and the one choice of a model that follows from it. Its `Conclusion` is what can
+/// be said without tables and figures.
+package struct Assessment: Sendable {
+  package let study: Study
+  package let experiment: ExperimentAnalysis
+
+  /// The numbers of trials in the whole study.
+  package let counts: TrialCounts
+
+  /// A verdict for each of `experiment.testSets`.
+  package let verdicts: [Verdict]
+
+  /// The columns that are associated with the class, and the group; empty while trials are pending.
+  package let columns: [ColumnAnalysis]
+
+  /// The swap test of the reference, and then of the other arms, each for the models of its best configuration; empty
+  /// if the reference has none, and while trials are pending.
+  package let swapTests: [(arm: ArmAnalysis, reliance: SurroundingsReliance)]
+
+  /// The choice; `nil` if no arm has a model.
+  package private(set) var choice: Choice?
+
+  /// The arm that beats the chosen one, on the latest external test set on which any does.
+  private(set) var contradiction: Difference?
+
+  init(_ experiment: ExperimentAnalysis, in study: Study, counts: TrialCounts) {
+    let isFinished = counts.pending == 0
+    self.study = study
+    self.experiment = experiment
+    self.counts = counts
+    verdicts = experiment.testSets.map {
+      Verdict(experiment, on: $0, margin: study.equivalenceMargin, isFinished: isFinished)
+    }
+    choice = Choice(by: verdicts[0], isFinished: isFinished)
+    let defaultArm = choice.flatMap { experiment.arms[named: $0.arm] }
+    columns = isFinished ? ColumnAnalysis.all(in: experiment, defaultArm: defaultArm) : []
+    swapTests = isFinished ? Self.swapTests(in: experiment) : []
+    guard isFinished else { return }
+    if let cure { choice = Choice(cure.arm, because: .cure(cure: cure), from: experiment.leaderboard) }
+    contradiction = verdicts.dropFirst().compactMap { $0.improvements(over: chosenArm).first }.last
+  }
+
+  private static func swapTests(in experiment: ExperimentAnalysis) -> [(ArmAnalysis, SurroundingsReliance)] {
+    let reference = experiment.mainReference
+    guard SurroundingsReliance(experiment.bestConfiguration(of: reference) ?? reference) != nil else { return [] }
+    return ([reference] + experiment.arms.filter { $0.name != reference.name }).compactMap { arm in
+      let best = experiment.bestConfiguration(of: arm) ?? arm
+      return SurroundingsReliance(best).map { (best, $0) }
+    }
+  }
+
+  /// Real images in which the shortcut misleads count more than pasted ones, and the study's own criterion counts most.
+  private var cure: Cure? {
+    let hasWon = verdicts[0].comparisons(.better).contains { $0.arm.name == choice?.arm && $0.metric.method == nil }
+    guard study.comparisons.isEmpty || (choice?.reason != .better && !hasWon) else { return nil }
+    // The shortcut of an arm that would not be used anyway decides nothing.
+    let candidates = [experiment.mainReference.name, chosenArm.name]
+    if let cure = columns.compactMap(Cure.init(of:)).first(where: { candidates.contains($0.reference) }) { return cure }
+    return isDecidedBySwap ? Cure(ofSurroundingsAmong: swapTests.map(\.arm), in: experiment.settings) : nil
+  }
+
+  /// Whether the reference relies on the surroundings, and no counterexamples show better which arm helps.
+  var isDecidedBySwap: Bool {
+    swapTests.first?.reliance.finding == .relies
+      && experiment.source.customDataset?.settings.counterexampleFolder == nil
+  }
+
+  package var isFinished: Bool { counts.pending == 0 }
+
+  /// The arm of the choice or, without any model, the reference.
+  package var chosenArm: ArmAnalysis { choice.flatMap { experiment.arms[named: $0.arm] } ?? experiment.mainReference }
+
+  /// The verdict that the answer is about: that of the `contradiction`, or else that of the latest test set.
+  package var verdict: Verdict {
+    verdicts.first { $0.isExternal && $0.testSet.name == contradiction?.testSet } ?? verdicts[verdicts.count - 1]
+  }
+
+  /// The reason why the reference has no swap test; `nil` if it has one, or if none was tried.
+  package var swapObstacle: SwapResult.Obstacle? {
+    swapTests.isEmpty ? experiment.mainReference.included.lazy.compactMap(\.result?.swap?.obstacle).first : nil
+  }
+
+  /// Whether the most important shortcut is in the surroundings.
+  package var isAboutSurroundings: Bool { Shortcut.all(in: self).first?.target == .surroundings }
+
+  /// The strongest column that models follow.
+  package var followedColumn: ColumnAnalysis? { columns.first(where: \.isFollowed) }
+
+  /// The comparisons of predictions in which an arm is worse, except the rows of `verdict`.
+  var otherHarms: [Difference] {
+    guard isFinished else { return [] }
+    let verdict = verdict
+    let others = (experiment.comparisons + experiment.unplannedComparisons).filter { comparison in
+      comparison.metric != verdict.metric || comparison.testSet != verdict.testSet.name
+        || comparison.reference.name != experiment.mainReference.name
+    }
+    return others.filter { $0.metric.method == nil && $0.outcome(margin: verdict.margin) == .worse }
+      .map { Difference($0, margin: verdict.margin) }
+  }
+}

@@ -1,0 +1,82 @@
+import Attribution
+import Datasets
+import Studies
+
+/// Something that may invalidate the answer of an experiment.
+package enum Caveat: Codable, Sendable, Equatable {
+  package struct NeglectedClass: Codable, Sendable, Equatable {
+    package let name: String
+    package let sensitivity: Double
+  }
+
+  package struct EmptyMaps: Codable, Sendable, Equatable {
+    package let arm: String
+    package let method: AttributionMethodKind
+    package let fraction: Double
+  }
+
+  case unreadableDatasets(error: String)
+  case unreadableExternalTests(file: String)
+
+  /// A letter was planted on the training images of a class.
+  case plantedLetter(className: String)
+
+  /// The test images were cropped around their masks.
+  case needsMasks
+
+  /// An arm can be better than another one, and still be worse than guessing.
+  case worseThanGuessing(arm: String, metric: Metric, value: Double)
+
+  /// Folds differ in their difficulty, so that the test result of only some of them may be far off.
+  case missingFolds(count: Int, total: Int)
+
+  /// Images of an external test set were left out or are no evidence.
+  case externalImages(testSet: String, warning: DatasetWarning)
+
+  /// Arms that are significantly worse than one reference, by one metric on one test set.
+  case harm(differences: [Difference])
+
+  /// Models that were trained, or trained again, after an external test have no results there.
+  case untestedModels(count: Int, total: Int, testSet: String)
+
+  /// The results of some trials differ between hosts. The first is named, with the coordinator's record of it.
+  case hostsDisagree(count: Int, trial: String, difference: String)
+
+  /// The main comparison was added when its result was known.
+  case exploratory
+
+  case neglectedClasses(arm: String, classes: [NeglectedClass])
+
+  /// The chosen arm is far worse on an external test set than on the study's own test images.
+  case externalLoss(arm: String, testSet: String, metric: Metric, own: Double, external: Double)
+
+  case unknownPatients
+
+  /// The swap test has chosen the model, but does not say how good it is elsewhere.
+  case swapIsNoEstimate
+
+  /// The images are photographs, but the swap test has found nothing to paste.
+  case noObjects
+
+  /// The swap test is undecided about the reference.
+  case possibleReliance(arm: String, reliance: SurroundingsReliance)
+
+  /// Models follow a column, and the arm that is adjusted for it is not clearly better.
+  case unprovenAdjustment(column: String, arm: String)
+
+  case dataset(warning: DatasetWarning)
+
+  /// The chosen arm relies on the irrelevant region, or may.
+  case reliance(reliance: ShortcutReliance)
+
+  case emptyMaps(arms: [EmptyMaps])
+
+  /// Heatmaps decide, but these arms classify only the predicted region, so that theirs lie in it without any loss.
+  case pooledHeatmaps(arms: [String])
+
+  /// Models that are compared in pairs were trained on different kinds of devices.
+  case mixedDevices(replicateCount: Int)
+
+  /// The threshold on validation images, which share the shortcuts of the training, has excluded the better models.
+  case betterModelsExcluded(excludedAccuracy: Double, includedAccuracy: Double)
+}

@@ -1,0 +1,92 @@
+import Studies
+
+/// What an experiment has found, which model to use, and what to do next, as a value without prose.
+///
+/// It is decided here and nowhere else, and stored in `summary.json`. Every display words it, and every command that
+/// needs a model takes its `choice`.
+package struct Conclusion: Codable, Sendable, Equatable {
+  /// The mean of an arm's models on an external test set.
+  package struct ExternalResult: Codable, Sendable, Equatable {
+    package let testSet: String
+    package let metric: Metric
+    package let value: Double
+  }
+
+  package let experiment: String
+
+  /// The shortcuts that models rely on, the most important first.
+  package let shortcuts: [Shortcut]
+
+  package let answer: Answer
+
+  /// The name of the external test set that the answer is about; `nil` for the study's own test images.
+  package let testSet: String?
+
+  package let metric: Metric
+  package let reference: String
+
+  /// Each other judged arm against the reference, by `metric` on `testSet`.
+  package let differences: [Difference]
+
+  /// The undecided arm that is furthest behind the reference, if by more than the margin.
+  package let possibleHarm: Difference?
+
+  /// The choice; `nil` if no arm has a model.
+  package let choice: Choice?
+
+  /// The results of the chosen arm on each external test set.
+  package let externalResults: [ExternalResult]
+
+  /// The caveats, the most important first.
+  package let caveats: [Caveat]
+
+  package let nextSteps: [NextStep]
+
+  init(_ assessment: Assessment, furtherCaveats: [Caveat]) {
+    let verdict = assessment.verdict
+    experiment = assessment.experiment.name
+    answer = Answer(assessment)
+    shortcuts = Shortcut.all(in: assessment)
+    testSet = verdict.testSet.name
+    metric = verdict.metric
+    reference = verdict.reference.name
+    differences = verdict.rows.map(Difference.init)
+    possibleHarm = differences.filter { !$0.outcome.isDecided && $0.gain < -verdict.margin }.min { $0.gain < $1.gain }
+    choice = assessment.choice
+    externalResults = assessment.verdicts.compactMap { verdict in
+      guard let name = verdict.testSet.name, let value = verdict.mean(ofBest: assessment.chosenArm) else { return nil }
+      return ExternalResult(testSet: name, metric: verdict.metric, value: value)
+    }
+    caveats = furtherCaveats + assessment.caveats(for: answer)
+    nextSteps = assessment.nextSteps(after: answer)
+  }
+}
+
+extension Conclusion {
+  /// Returns the trials whose mean `predict` and `export` load.
+  package func models(among records: [TrialRecord]) -> [TrialRecord] {
+    let chosen = Set(choice?.trials ?? [])
+    return records.filter { chosen.contains($0.trial.id) && $0.trial.experiment.name == experiment && $0.isIncluded }
+  }
+
+  /// The caveats that matter even if another experiment answers the study's question: harm, and doubtful results.
+  package var caveatsForStudy: [Caveat] {
+    let worse = differences.filter { $0.outcome == .worse && $0.metric.method == nil }
+    let doubts = caveats.filter { caveat in
+      switch caveat {
+      case .harm, .hostsDisagree, .dataset, .emptyMaps, .mixedDevices, .betterModelsExcluded: true
+      default: false
+      }
+    }
+    return (worse.isEmpty ? [] : [.harm(differences: worse)]) + doubts
+  }
+}
+
+extension Verdict {
+  /// Returns the mean of the models of an arm's best configuration.
+  /// - Parameter other: `nil` for the verdict's metric.
+  package func mean(ofBest arm: ArmAnalysis, by other: Metric? = nil) -> Double? {
+    let arm = results(of: arm)
+    return (experiment.bestConfiguration(of: arm) ?? arm).mean(of: other ?? metric)
+  }
+}

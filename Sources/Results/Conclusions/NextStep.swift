@@ -1,0 +1,99 @@
+import Studies
+
+/// An action that a conclusion recommends.
+package enum NextStep: Codable, Sendable, Equatable {
+  case resume
+  case retry
+  case trainMoreModels(perArm: Int)
+  case runFullStudy
+  case testExternally
+  case checkImages
+  case useOwnImages
+
+  /// The use of the chosen model.
+  case predict, export
+
+  /// The use of the arm that is better on an external test set.
+  case predictInstead(arm: String)
+
+  /// The use of the arm that relies on something, for readers who know that it is a true sign of the class.
+  case keep(arm: String, target: Cure.Target)
+
+  /// The training of an arm that is adjusted for a column.
+  case adjust(column: String, isGroup: Bool)
+
+  /// The training of an arm against the surroundings.
+  case addMitigation
+
+  /// A look at the regions, which may miss the objects.
+  case correctRegions
+
+  /// Training with images in which the shortcut misleads.
+  case addCounterexamples
+
+  /// Training with images like those of an external test set, on which the model fails.
+  case trainOnExternalImages
+}
+
+extension Assessment {
+  /// Returns the main step, and at most one about a shortcut or the winner of a search.
+  package func nextSteps(after answer: Answer) -> [NextStep] {
+    let main = mainStep(after: answer)
+    switch (main, stepAboutShortcut(after: answer)) {
+    // The column explains the errors, so that the labels need no check.
+    case (.checkImages, let step?) where followedColumn != nil: return [step]
+    case (_, let step?): return [main, step]
+    case (.checkImages, _), (.resume, _), (.trainOnExternalImages, _), (.predictInstead, _): return [main]
+    case _ where !experiment.settings.isSearch || choice == nil: return [main]
+    case (.retry, _): return [main, .export]
+    default: return Set(experiment.arms.map(\.settings.baseName)).count > 1 ? [main, .export] : [.export, main]
+    }
+  }
+
+  private func mainStep(after answer: Answer) -> NextStep {
+    let modelCounts = verdict.rows.compactMap { row -> Int? in
+      switch row.outcome {
+      case .undecided(.modelsPerArm(let count)), .undecided(.allFolds(let count)): row.comparison.isAhead ? count : nil
+      default: nil
+      }
+    }
+    let neededModelCount = modelCounts.min() ?? 0
+    let needsMoreModels = neededModelCount > experiment.settings.trialsPerArm
+    let bestArm = contradiction.flatMap { experiment.arms[named: $0.arm] } ?? chosenArm
+    return switch answer {
+    case .unfinished: .resume
+    case _ where counts.failed > 0: .retry
+    case _ where !externalLosses(of: bestArm).isEmpty: .trainOnExternalImages
+    case .allExcluded, .noValues, .guessing, .worseThanGuessing: .checkImages
+    case .notCompared where verdict.reference.included.isEmpty: .checkImages
+    case _ where verdict.isExternal && !isAboveChance(bestArm): .checkImages
+    case .contradicted(let better): .predictInstead(arm: better.arm)
+    case .noCure where hasMitigation: experiment.source.hasMasks ? .addCounterexamples : .correctRegions
+    case .possibleImprovement where needsMoreModels, .unproven where needsMoreModels:
+      study.subset?.trialsPerArm == nil ? .trainMoreModels(perArm: neededModelCount) : .runFullStudy
+    case _ where experiment.source.customDataset == nil: .useOwnImages
+    default: verdict.isExternal ? .predict : .testExternally
+    }
+  }
+
+  private var hasMitigation: Bool { experiment.arms.contains { !$0.settings.mitigationsWithoutAdjustment.isEmpty } }
+
+  private func isAboveChance(_ arm: ArmAnalysis) -> Bool {
+    guard let (measure, chance) = verdict.chanceLevel else { return true }
+    return verdict.mean(ofBest: arm, by: measure) ?? 1 > chance
+  }
+
+  private func stepAboutShortcut(after answer: Answer) -> NextStep? {
+    // An external test set shows by itself whether the cure was right.
+    if let cure = choice?.cure { return verdict.isExternal ? nil : .keep(arm: cure.reference, target: cure.target) }
+    if let followed = columns.first(where: { $0.isFollowed && $0.column.canBeAdjustedFor }),
+      !experiment.arms.contains(where: \.settings.adjustsForGroups),
+      experiment.source.customDataset?.settings.counterexampleFolder == nil
+    {
+      return .adjust(column: followed.column.name, isGroup: experiment.screening.group == followed.column.name)
+    }
+    if isDecidedBySwap, !hasMitigation { return .addMitigation }
+    guard case .noCure = answer, !experiment.source.hasMasks else { return nil }
+    return .addCounterexamples
+  }
+}

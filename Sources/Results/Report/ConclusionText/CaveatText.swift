@@ -1,0 +1,131 @@
+import Conclusions
+import Documents
+import Files
+import Statistics
+import Studies
+
+/// The words for a `Caveat`.
+struct CaveatText {
+  /// One sentence, which a terminal shows alone.
+  let point: String
+
+  /// The sentences that follow it on a page; `nil` for none.
+  let explanation: String?
+
+  init(_ point: String, _ explanation: String? = nil) {
+    self.point = point
+    self.explanation = explanation
+  }
+
+  var text: String { [point, explanation].compactMap(\.self).joined(separator: " ") }
+}
+
+extension ConclusionText {
+  func text(of caveat: Caveat) -> CaveatText {
+    switch caveat {
+    case .unreadableDatasets(let error):
+      return CaveatText("The patients of the test images and the warnings about the images are unknown (\(error)).")
+    case .unreadableExternalTests(let file):
+      return CaveatText("\(file) cannot be read, so that no external test set counts.", "Run `heatsweep test` again.")
+    case .plantedLetter(let name):
+      return CaveatText(
+        "Do not use these models on real images: a letter was planted as a shortcut.",
+        """
+        It is on the training images of \(name.inQuotes), and on the test images of the other classes, where models \
+        that read it are wrong.
+        """)
+    case .needsMasks:
+      return CaveatText(
+        "These results hold only for new images that come with masks.",
+        "All images were cropped around their masks, also the test images.")
+    case .worseThanGuessing(let arm, let metric, let value):
+      let result = "\(metric.phrase(in: source)) is \(NumberText.percent(value))"
+      return CaveatText("Models of \(arm.inQuotes) are worse than guessing: \(result).", usualCauses)
+    case .missingFolds(let count, let total):
+      return CaveatText(
+        "The best configuration has models for only \(count) of \(total) folds.",
+        "Its test result leaves out the images of the others, which may be harder.")
+    case .externalImages(let testSet, let warning):
+      return CaveatText("External test set \(testSet.inQuotes): \(warning.problem)", warning.details)
+    case .harm(let differences): return text(ofHarm: differences)
+    case .untestedModels(let count, let total, let testSet):
+      return CaveatText(
+        "The verdict leaves out \(count) of \(total.counted("model")), which have no results on \(testSet.inQuotes).",
+        "Run `heatsweep test` again.")
+    case .hostsDisagree(let count, let trial, let difference):
+      return CaveatText(
+        "Hosts disagree on the results of \(count.counted("trial")).",
+        """
+        One of the hosts may be faulty. Unless it is known which one, its other results may be wrong, too. \(trial): \
+        \(difference).
+        """)
+    case .exploratory:
+      return CaveatText(
+        "The main comparison was added when its result was known.",
+        "Such a result can be due to chance: confirm it with a new study that has another seed.")
+    case .neglectedClasses(let arm, let classes):
+      let parts = classes.map { "\(NumberText.percent($0.sensitivity)) of the class \(source.className($0.name))" }
+      return CaveatText("Models of \(arm.inQuotes) recognize only \(parts.enumeration ?? "").")
+    case .externalLoss(let arm, let testSet, let metric, let own, let external):
+      let (before, after) = metric.quantity.unit.texts(own, external)
+      let loss = "\(metric.phrase(in: source)) falls from \(before) to \(after)"
+      return CaveatText("On \(testSet.inQuotes), models of \(arm.inQuotes) are far worse: \(loss).")
+    case .unknownPatients:
+      return CaveatText(
+        "The intervals leave out the uncertainty from the test set.",
+        "The results have no value for each image, or do not say which images belong together.")
+    case .swapIsNoEstimate:
+      return CaveatText(
+        "Accuracy on real images from other places may be far lower than in the swap test.",
+        "Objects carry a part of a shortcut with them, such as their light or their pose.")
+    case .noObjects:
+      return CaveatText(
+        "Reliance on the surroundings is not tested, since no clear objects were found.",
+        "If the images have small ones, mark them: heatsweep masks FOLDER --size 448 --web 8080")
+    case .pooledHeatmaps(let arms): return CaveatText(ConclusionText.poolingSentence(arms))
+    case .possibleReliance(let arm, let reliance):
+      return CaveatText(
+        "Models of \(arm.inQuotes) may rely on the surroundings; the swap test is undecided.",
+        "Their \(reliance.figures), which may be chance with \(reliance.objectCount.counted("object")).")
+    case .unprovenAdjustment(let column, let arm):
+      return CaveatText("\(arm.inQuotes) is trained against \(column.inQuotes), but is not shown to help.")
+    case .dataset(let warning):
+      guard let bias = warning.testSetBias else { return CaveatText(warning.problem, warning.details) }
+      return CaveatText("Accuracy on images from elsewhere may be far lower: \(bias).")
+    case .reliance(let reliance):
+      return CaveatText(reliance.sentence(about: "Models of \(reliance.arm.inQuotes)", shortcut: source.shortcut))
+    case .emptyMaps(let arms):
+      let parts = arms.map { "\(NumberText.percent($0.fraction)) in arm \($0.arm) (\($0.method.title))" }
+      return CaveatText(
+        "Many heatmaps are empty: \(parts.enumeration ?? "").",
+        """
+        An empty heatmap has nothing outside the mask, and so gets the best wrong-reasons score; judge such an arm by \
+        its accuracy.
+        """)
+    case .mixedDevices(let count):
+      return CaveatText(
+        "The models of \(count.counted("replicate")) were trained partly on GPUs and partly on CPUs.",
+        "Differences between arms may be due to rounding.")
+    case .betterModelsExcluded(let excluded, let included):
+      return CaveatText(
+        """
+        The excluded models have a higher test accuracy than the others, \(NumberText.percent(excluded)) against \
+        \(NumberText.percent(included)).
+        """, "The included models may rely on a shortcut that the validation images share.")
+    }
+  }
+
+  static func poolingSentence(_ arms: [String]) -> String {
+    let names = arms.map(\.inQuotes).enumeration ?? ""
+    return "Models of \(names) classify only the predicted region, which by itself keeps their maps in it."
+  }
+
+  private func text(ofHarm differences: [Difference]) -> CaveatText {
+    let heading = differences.first.map { first in
+      let scope = conclusion.testSet != nil && first.testSet == nil ? "internal " : ""
+      return " than \(first.reference.inQuotes) in \(scope)\(first.metric.phrase(in: source))\(location(first.testSet))"
+    }
+    let arms = differences.map { "\($0.arm.inQuotes) by \($0.amount)" }
+    return CaveatText("Worse\(heading ?? ""): \(arms.joined(separator: ", ")).")
+  }
+}

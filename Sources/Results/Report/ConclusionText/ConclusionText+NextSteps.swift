@@ -1,0 +1,44 @@
+import Conclusions
+import Documents
+import Files
+import Statistics
+import Studies
+
+extension ConclusionText {
+  /// Returns the purpose of a step as a phrase, and its command, which has placeholders for paths that are `nil`.
+  func text(of step: NextStep, directory: String?, studyFile: String?) -> (purpose: String, command: String) {
+    let directory = directory?.shellWord ?? "DIRECTORY"
+    let studyFile = studyFile?.shellWord ?? "STUDY"
+    let option = hasOtherExperiments ? " --experiment \(experiment.name.shellWord)" : ""
+    let predict = "heatsweep predict \(directory) IMAGES\(option)"
+    let run = "heatsweep run \(studyFile) --output \(directory)"
+    let retrain = "heatsweep run FOLDER --counterexamples IMAGES"
+    switch step {
+    case .resume: return ("unless the study is running, resume it", "heatsweep run \(directory)")
+    case .retry: return ("run the failed trials again", "heatsweep run \(directory) --retry-failed")
+    case .trainMoreModels(let count): return ("set `trials_per_arm: \(count)`, and train the new models", run)
+    case .runFullStudy: return ("run the full study, without --trials or `subset`", run)
+    case .testExternally: return ("test on images from another source", "heatsweep test \(directory) FOLDER")
+    case .checkImages:
+      return ("look at the images and labels as the models see them", "heatsweep check \(studyFile)")
+    case .useOwnImages: return ("replace this demo by your own images, in a folder per class", "heatsweep run FOLDER")
+    case .predict: return ("classify new images", predict)
+    case .export: return ("export the model", "heatsweep export \(directory)\(option)")
+    case .predictInstead(let arm):
+      return ("classify such images with \(arm.inQuotes)", "\(predict) --arm \(arm.shellWord)")
+    case .keep(let arm, let target):
+      let subject = if case .column(let name) = target { name.inQuotes } else { "the surroundings" }
+      return ("if \(subject) should count, keep \(arm.inQuotes)", "\(predict) --arm \(arm.shellWord)")
+    case .adjust(let column, let isGroup):
+      let setting = isGroup ? "" : "set `group: \(YAMLText.scalar(column))` in `data`, and "
+      let arm = "`{name: adjusted, mitigation: group_adjustment}`"
+      return ("if \(column.inQuotes) should not decide the class, \(setting)add \(arm) to `arms`", run)
+    case .addMitigation:
+      return ("if the surroundings should not count, add an arm with `mitigation: recommended`", run)
+    case .correctRegions:
+      return ("check that the regions show the objects, and correct them", "heatsweep masks FOLDER --web 8080")
+    case .addCounterexamples: return ("train with ten images per class in other surroundings", retrain)
+    case .trainOnExternalImages: return ("train with some images from that source, ten or more per class", retrain)
+    }
+  }
+}

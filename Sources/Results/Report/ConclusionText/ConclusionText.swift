@@ -1,0 +1,94 @@
+import Conclusions
+import Documents
+import Files
+import Statistics
+import Studies
+
+/// The words for the `Conclusion` of an experiment. Nothing is decided here.
+struct ConclusionText: Sendable {
+  let conclusion: Conclusion
+  let experiment: Experiment
+
+  /// Whether commands need `--experiment`.
+  let hasOtherExperiments: Bool
+
+  /// More external test sets are only counted.
+  private static let maxExternalCount = 4
+
+  var source: ImageSource { experiment.source }
+
+  /// Returns a sentence after the name of the experiment.
+  func introducing(_ sentence: String) -> String {
+    "Experiment \(experiment.name.inQuotes): \(sentence)"
+  }
+
+  /// Returns the words after a metric that name its external test set; empty unless there are several.
+  func location(_ testSet: String?) -> String {
+    conclusion.externalResults.count > 1 ? testSet.map { " on \($0.inQuotes)" } ?? "" : ""
+  }
+
+  /// A sentence about the model that a user takes away; `nil` if there is none.
+  var model: String? {
+    guard let choice = conclusion.choice else { return nil }
+    let scope = hasOtherExperiments ? " of experiment \(experiment.name)" : ""
+    let time = if case .unfinished = conclusion.answer { " so far" } else { "" }
+    let models = choice.trials.count == 1 ? "trial \(choice.trials[0])" : "the mean of \(choice.trials.count) models"
+    let start = "Model\(scope)\(time) for predict and export: \(choice.arm.inQuotes), \(models)"
+    guard experiment.isSearch else { return "\(start)." }
+    let settings = experiment.sweptSettings.compactMap { setting in
+      choice.settings[setting.name].map { "\(setting.name) \($0.shortText)" }
+    }
+    let values = settings.isEmpty ? "" : " (\(settings.joined(separator: ", ")))"
+    return "\(start)\(values), with a \(choice.metric.title) of \(NumberText.percent(choice.value))."
+  }
+
+  /// A sentence with a figure for each external test set, the latest first; `nil` unless there are several.
+  var externalResults: String? {
+    let results = conclusion.externalResults
+    guard results.count > 1, let arm = conclusion.choice?.arm else { return nil }
+    let figures = results.reversed().prefix(Self.maxExternalCount).map { result in
+      let metric = result.metric == conclusion.metric ? "" : " (\(result.metric.phrase(in: source)))"
+      return "\(result.metric.quantity.unit.text(result.value)) on \(result.testSet.inQuotes)\(metric)"
+    }
+    let rest = results.count > figures.count ? "; the report has \(results.count - figures.count) more" : ""
+    return "\(conclusion.metric.title(in: source)) of \(arm.inQuotes): \(figures.joined(separator: ", "))\(rest)."
+  }
+
+  /// A sentence about the first shortcut; `nil` if there is none, or if the answer is itself about it.
+  var shortcut: String? { shortcutClauses.map { "\($0.claim)\($0.figures.map { ": \($0)" } ?? "")." } }
+
+  /// The same without its figures.
+  var shortShortcut: String? { shortcutClauses.map { "\($0.claim)." } }
+
+  private var shortcutClauses: (claim: String, figures: String?)? {
+    switch conclusion.shortcuts.first {
+    case nil: return nil
+    case .column(let name, let arms, let gap):
+      return arms.first.map { (claim(aboutColumnsOf: $0), gap.map { figures(of: $0, in: name) }) }
+    case .surroundings(let arm, let reliance):
+      return ("Models of \(arm.inQuotes) rely on the surroundings", reliance.figures)
+    case .region(let reliance):
+      if case .reliance = conclusion.answer { return nil }
+      return reliance.clauses(about: "Models of \(reliance.arm.inQuotes)", shortcut: source.shortcut)
+    }
+  }
+
+  private func claim(aboutColumnsOf arm: String) -> String {
+    let own = conclusion.shortcuts.compactMap { shortcut -> String? in
+      guard case .column(let name, let arms, _) = shortcut, arms.contains(arm) else { return nil }
+      return name.inQuotes
+    }
+    let others = own.count > 2 ? [(own.count - 2).counted("more column")] : []
+    let names = (Array(own.prefix(2)) + others).enumeration ?? ""
+    return "Models of \(arm.inQuotes) follow \(names), \(own.count == 1 ? "a possible shortcut" : "possible shortcuts")"
+  }
+
+  private func figures(of gap: Shortcut.Gap, in column: String) -> String {
+    let (best, worst) = MetricUnit.fraction.texts(gap.high.accuracy, gap.low.accuracy)
+    return """
+      accuracy on \(source.className(gap.className)) is \(best) with \(gap.high.value.written(withColumn: column)), \
+      but \(worst) with \(gap.low.value.written(withColumn: column)) \
+      (\(gap.isWorst ? "the worst group, " : "")\(gap.low.imageCount.counted("image")))
+      """
+  }
+}

@@ -1,0 +1,68 @@
+import Conclusions
+import Documents
+import Files
+import Statistics
+import Studies
+
+/// The conclusions of a study in words. The terminal, `status`, both pages and Python all show these.
+package struct Findings: Sendable {
+  private static let maxCaveatCount = 3
+
+  /// The texts of the experiments, beginning with the one that answers the study's question.
+  let experiments: [ConclusionText]
+
+  package init(_ conclusions: [Conclusion], of study: Study) {
+    experiments = conclusions.compactMap { conclusion in
+      study.experiments.first { $0.name == conclusion.experiment }.map {
+        ConclusionText(conclusion: conclusion, experiment: $0, hasOtherExperiments: study.experiments.count > 1)
+      }
+    }
+  }
+
+  /// What the study has found: the first shortcut if there is one, the answer, and the results of external tests.
+  package var sentences: [String] {
+    guard let main = experiments.first else { return ["The study has no trials."] }
+    var start = [main.shortcut, main.answer]
+    if main.shortcut == nil, let other = experiments.first(where: { $0.shortcut != nil }) {
+      start = [other.shortcut.map(other.introducing), main.introducing(main.answer)]
+    }
+    return (start + [main.externalResults]).compactMap(\.self)
+  }
+
+  /// The `sentences` as one text.
+  package var headline: String { sentences.joined(separator: " ") }
+
+  /// A sentence about the chosen model of each experiment that has one.
+  package var models: [String] { experiments.compactMap(\.model) }
+
+  /// The most important caveats, which stand right below the answer.
+  package var caveats: [String] { allCaveats.prefix(Self.maxCaveatCount).map(\.text) }
+
+  var furtherCaveats: [String] { allCaveats.dropFirst(Self.maxCaveatCount).map(\.text) }
+
+  /// The point of each caveat, for a terminal. If there are more than four, all except three are only counted.
+  var caveatLines: [String] {
+    var points = allCaveats.map(\.point).uniqued()
+    if points.count > Self.maxCaveatCount + 1 {
+      points = points.prefix(Self.maxCaveatCount) + ["The report has \(points.count - Self.maxCaveatCount) more."]
+    }
+    return points.map { "caveat: \($0)" }
+  }
+
+  /// Returns what `status` shows, which is only the models until the study has ended.
+  package func statusSentences(hasVerdict: Bool) -> [String] {
+    hasVerdict ? ["verdict: \(headline)"] + models + caveatLines : models
+  }
+
+  /// The caveats of the first experiment, and those of the others that it does not share.
+  private var allCaveats: [CaveatText] {
+    guard let main = experiments.first else { return [] }
+    let others = experiments.dropFirst().flatMap { other in
+      other.conclusion.caveatsForStudy.filter { !main.conclusion.caveats.contains($0) }.map { caveat in
+        let text = other.text(of: caveat)
+        return CaveatText(other.introducing(text.point), text.explanation)
+      }
+    }
+    return main.conclusion.caveats.map(main.text) + others
+  }
+}

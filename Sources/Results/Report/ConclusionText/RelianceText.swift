@@ -1,0 +1,93 @@
+import Conclusions
+import Documents
+import Files
+import Statistics
+import Studies
+
+extension SurroundingsReliance {
+  /// A few words for a table.
+  var summary: String {
+    switch finding {
+    case .relies: "relies on them"
+    case .undecided: "undecided"
+    case .notDetected: "no reliance found"
+    }
+  }
+
+  /// The two accuracies as a clause.
+  var figures: String {
+    let (control, swapped) = MetricUnit.fraction.texts(controlAccuracy, swapAccuracy)
+    let change = finding == .notDetected ? "is \(control), and \(swapped)" : "falls from \(control) to \(swapped)"
+    return "accuracy \(change) if objects are pasted into another class’s surroundings instead of their own class’s"
+  }
+
+  /// The paired difference with its interval.
+  var lossText: String { NumberText.difference(controlAccuracy - swapAccuracy, interval, .fraction).text }
+}
+
+extension SwapResult.Obstacle {
+  /// The reason as a clause.
+  var text: String {
+    switch self {
+    case .body: "the images seem to be scans or to show patients, whose body is no mere background"
+    case .noObjects: "most images have no object that stands out from its surroundings"
+    case .fewImages: "two classes need two test images each"
+    }
+  }
+}
+
+extension SwapResult {
+  /// The finding about a single model, in sentences.
+  package var sentences: [String] {
+    guard let reliance = SurroundingsReliance(self) else {
+      return ["Whether the model relies on the surroundings is not tested: \((obstacle ?? .fewImages).text)."]
+    }
+    let claim =
+      switch reliance.finding {
+      case .relies: "The model relies on the surroundings"
+      case .undecided: "The model may rely on the surroundings, but this may be chance"
+      case .notDetected: "The model shows no reliance on the surroundings of these images"
+      }
+    return [
+      "\(claim): \(reliance.figures).",
+      "Reliance (95\u{A0}% CI): \(reliance.lossText), for \(reliance.objectCount.counted("object")).",
+      "The swap test does not estimate the accuracy on real images from other places.",
+    ]
+  }
+}
+
+extension ShortcutReliance {
+  /// A few words for a table.
+  var summary: String {
+    switch degree {
+    case .strong: "relies on it"
+    case .partial: isUpperBound ? "relies on it" : "partly relies on it"
+    case .notDetected: "no reliance found"
+    case .learnedTooLittle(let chance): "unknown: has learned too little (chance: \(NumberText.shortPercent(chance)))"
+    case .undetermined: "unknown"
+    }
+  }
+
+  /// - Parameter subject: the subject of the sentence in the plural, such as "Models".
+  func sentence(about subject: String, shortcut: String) -> String {
+    let (claim, figures) = clauses(about: subject, shortcut: shortcut)
+    return "\(claim): \(figures)."
+  }
+
+  func clauses(about subject: String, shortcut: String) -> (claim: String, figures: String) {
+    let (usual, misled) = MetricUnit.fraction.texts(accuracy, accuracyWhenMisled ?? accuracy)
+    let unknown = "Whether \(subject.lowercasedStart) rely on \(shortcut) is unknown"
+    switch degree {
+    case .strong, .partial:
+      let verb = degree == .strong || isUpperBound ? "rely" : "partly rely"
+      let fall = "from \(usual) to \(misled)\(isUpperBound ? " or less" : "")"
+      return ("\(subject) \(verb) on \(shortcut)", "accuracy falls \(fall) if it indicates a wrong class")
+    case .notDetected:
+      return ("\(subject) show no clear reliance on \(shortcut)", "accuracy is \(usual), and \(misled) if it misleads")
+    case .learnedTooLittle(let chance):
+      let unit = hasPatients ? " per image" : ""
+      return (unknown, "their accuracy\(unit) is only \(usual) (chance: \(NumberText.shortPercent(chance)))")
+    case .undetermined(let reason): return (unknown, reason.text)
+    }
+  }
+}

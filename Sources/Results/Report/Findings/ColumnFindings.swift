@@ -1,0 +1,138 @@
+import Conclusions
+import Datasets
+import Documents
+import Statistics
+import Studies
+
+/// The words and tables for the columns of an experiment.
+struct ColumnFindings {
+  /// The columns, the strongest first; at least one.
+  private let columns: [ColumnAnalysis]
+
+  /// The name of the column whose table is on the first screen.
+  private let shownAbove: String?
+
+  /// The number of columns that get a table here. The results by column have those of the others.
+  private static let maxTableCount = 3
+
+  /// Fails if there are no columns.
+  init?(_ columns: [ColumnAnalysis], shownAbove: ColumnAnalysis? = nil) {
+    guard !columns.isEmpty else { return nil }
+    self.columns = columns
+    self.shownAbove = shownAbove?.column.name
+  }
+
+  private var testable: [ColumnAnalysis] { columns.filter(\.hasTable) }
+
+  /// The sentences of each column, and its table if it has one here.
+  private var parts: [(text: String, table: CellTable?)] {
+    testable.enumerated().map { index, column in
+      let isShown = (index < Self.maxTableCount || !column.adjustments.isEmpty) && column.column.name != shownAbove
+      return (
+        ([column.sentence] + column.adjustmentSentences).joined(separator: " "),
+        isShown ? CellTable(column, maxRowCount: 12) : nil
+      )
+    }
+  }
+
+  /// The columns that cannot be tested, and the limits of what is known about the others.
+  private var notes: [String] {
+    let untested = columns.filter { !$0.hasTable }.map(\.quotedName).enumeration.map { names in
+      "The test images of each class have a single value of \(names), so that no test is possible."
+    }
+    let association = """
+      These are associations, with 95\u{A0}% confidence intervals over the \(columns[0].experiment.unitNoun)s: images \
+      with such a value may also show their class more clearly.
+      """
+    let disclaimer = testable.first(where: \.column.isNamed).map { ColumnScreening.disclaimer(example: $0.column.name) }
+    return [untested, columns.contains { !$0.effects.isEmpty } ? association : nil, disclaimer].compactMap(\.self)
+  }
+
+  var blocks: [Block] {
+    parts.flatMap { [Block.paragraph(RichText($0.text))] + [$0.table?.table].compactMap(\.self).map(Block.table) }
+      + [.note(notes.joined(separator: " ").replacing("`", with: ""))].filter { _ in !notes.isEmpty }
+  }
+}
+
+extension ColumnAnalysis {
+  /// More classes are counted instead of being named.
+  private static let maxNamedClassCount = 4
+
+  var quotedName: String { "“\(column.name)”" }
+
+  /// Returns a value with the name of the column, such as `place = 1`.
+  func valueName(at index: Int) -> String {
+    column.values[index].written(withColumn: column.name)
+  }
+
+  /// Whether a table by class and value says more than one by class.
+  fileprivate var hasTable: Bool { if case .singleValuePerClass = test { false } else { true } }
+
+  /// Whether the models follow the column, in one sentence.
+  var sentence: String {
+    let untested = "\(quotedName) is associated with the class, but whether models follow it cannot be tested"
+    switch test {
+    case .unassociated: return "The group \(quotedName) is not shown to be associated with the class."
+    case .singleValuePerClass: return "\(untested): the test images of each class have a single value."
+    case .differsByFold: return "\(untested): each site is tested by other models."
+    case .tooFewPatients: return "\(untested): too few test \(experiment.unitNoun)s contradict it."
+    case .tested(let effects):
+      let followers = effects.filter(\.isFollowed).map(\.arm.quotedName).enumeration
+      let start = followers.map { "Models of \($0) follow" } ?? "Models are not shown to follow"
+      let clauses = effects.map(\.contrast.value).uniqued().map { value in
+        clause(effects.filter { $0.contrast.value == value })
+      }
+      return "\(start) \(quotedName): among images of the same class, \(clauses.joined(separator: "; "))."
+    }
+  }
+
+  /// - Parameter effects: those of one value; at least one.
+  private func clause(_ effects: [Effect]) -> String {
+    let contrast = effects[0].contrast
+    let names = contrast.favoredClasses.map(experiment.source.className(at:))
+    let classes =
+      names.count > Self.maxNamedClassCount
+      ? "the \(names.count) classes that it speaks for" : names.joined(separator: " or ")
+    let changes = effects.map { effect in
+      let isLost = !effect.isFollowed && effect.difference.isSignificant(testCount: 1)
+      return "\(Self.text(effect.difference.estimate)) in \(effect.arm.quotedName)"
+        + (isLost ? ", which may be chance, given the number of tests" : "")
+    }
+    return """
+      \(valueName(at: contrast.value)) changes how often they predict \(classes) by \
+      \(changes.joined(separator: ", and by "))
+      """
+  }
+
+  /// What each adjusted arm gains and costs, in one sentence.
+  var adjustmentSentences: [String] {
+    adjustments.compactMap { adjustment in
+      let comparison = adjustment.comparison
+      let gain = adjustment.balanced.map { difference in
+        let (before, after) = MetricUnit.fraction.texts(difference.reference, difference.arm)
+        let change = Self.text(Estimate(value: difference.arm - difference.reference, interval: difference.interval))
+        return "the accuracy balanced over classes and groups from \(before) to \(after), by \(change)"
+      }
+      let cost = comparison.effect.map {
+        "the ordinary \(comparison.metric.phrase(in: experiment.source)) by \(Self.text($0.difference))"
+      }
+      let changes = [gain, cost].compactMap(\.self)
+      guard !changes.isEmpty else { return nil }
+      // The small cells are mostly those that contradict the column, in which readers look for the gain.
+      let smallCount = cells.count { !$0.isLarge }
+      let omission = """
+         The accuracy over classes and groups leaves out \(smallCount) of the \(cells.count) combinations, which \
+        \(smallCount == 1 ? "has" : "have") fewer than \(PooledPredictions.minPatientsPerCell) test \
+        \(experiment.unitNoun)s.
+        """
+      return """
+        Compared with \(comparison.reference.quotedName), \(comparison.arm.quotedName) changes \
+        \(changes.joined(separator: ", and ")).\(gain != nil && smallCount > 0 ? omission : "")
+        """
+    }
+  }
+
+  private static func text(_ difference: Estimate) -> String {
+    NumberText.difference(difference.value, difference.interval, .fraction).text
+  }
+}

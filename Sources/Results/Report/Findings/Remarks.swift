@@ -1,0 +1,236 @@
+import Conclusions
+import Documents
+import Foundation
+import Statistics
+import Studies
+
+/// A fact about how a study went, in a few sentences. What may invalidate its findings is a `Caveat` instead.
+struct Remark {
+  enum Kind {
+    /// Finished trials are missing from the comparisons. Also shown in the terminal.
+    case warning
+
+    /// Remarks that are on the page, but not on the terminal.
+    case note, datasetNote
+  }
+
+  let kind: Kind
+  let text: String
+}
+
+extension StudyReport {
+  package var warnings: [String] { texts(.warning) }
+
+  func texts(_ kinds: Remark.Kind...) -> [String] {
+    remarks.filter { kinds.contains($0.kind) }.map(\.text)
+  }
+
+  func makeRemarks() -> [Remark] {
+    func list(_ kind: Remark.Kind, _ texts: [String?]) -> [Remark] {
+      texts.compactMap { $0.map { Remark(kind: kind, text: $0) } }
+    }
+
+    let lists: [[Remark]] = [
+      list(.datasetNote, datasetNotes), list(.note, limitationsOfAnswers),
+      list(.note, [subsetNote, pendingNote, sharedPatientNote, sliceNote] + study.foldNotes),
+      list(.warning, [unreadableWarning] + cancellationWarnings + study.untrainedValueWarnings),
+      list(.warning, analysis.experiments.map(exclusionWarning)), list(.note, [addedComparisons, removedComparisons]),
+      list(.note, changedCriteria), list(.note, [swapObstacle, missingMasks]), list(.note, limitations),
+    ]
+    return lists.flatMap(\.self)
+  }
+
+  /// The warnings about the images, except those that a caveat has in full.
+  private var datasetNotes: [String] {
+    let caveats = conclusions.flatMap(\.caveats)
+    return dataWarnings.filter { $0.warning.testSetBias != nil || !caveats.contains(.dataset(warning: $0.warning)) }
+      .map(study.text)
+  }
+
+  private var limitationsOfAnswers: [String] {
+    zip(analysis.assessments, findings.experiments).flatMap { assessment, words in
+      let texts = assessment.limitations(for: words.conclusion.answer).map { words.text(of: $0).text }
+      return words.hasOtherExperiments ? texts.map(words.introducing) : texts
+    }
+  }
+
+  private var sharedPatientNote: String? {
+    let count = main.map { testSets.sharedPatientCount(in: $0.experiment.name) } ?? 0
+    return count > 0 ? "\(count) of the patients are in several external test sets, and count once." : nil
+  }
+
+  private var sliceNote: String? {
+    guard study.experiments.contains(where: { $0.source.format.hasVolumes }) else { return nil }
+    return """
+      Models are tested on all slices of each volume, as they would be for a new patient. Metrics per image therefore \
+      include slices without the relevant region: use the metrics per patient.
+      """
+  }
+
+  // MARK: Missing trials
+
+  private var subsetNote: String? {
+    study.subset.map { subset in
+      "Only a subset of the study was run, \(subset.description): \(analysis.counts.planned) of "
+        + "\(study.fullTrialCount.counted("trial"))."
+    }
+  }
+
+  var pendingNote: String? {
+    let counts = analysis.counts
+    guard counts.pending > 0 else { return nil }
+    return
+      "The study is unfinished, so all results are preliminary: \(counts.pending) of "
+      + "\(counts.planned.counted("trial")) pending."
+  }
+
+  private var unreadableWarning: String? {
+    // The table of exclusions has all.
+    let maxListed = 20
+    let trials = analysis.records.filter { $0.state == .unreadable }.map(\.trial.id)
+    guard !trials.isEmpty else { return nil }
+    let names = trials.prefix(maxListed) + (trials.count > maxListed ? ["…"] : [])
+    return
+      "\(trials.count.counted("trial")) excluded because the stored results cannot be read: "
+      + "\(names.joined(separator: ", "))."
+  }
+
+  private func exclusionWarning(_ experiment: ExperimentAnalysis) -> String? {
+    let arms = experiment.arms.filter { $0.counts.belowThreshold > 0 }
+    guard !arms.isEmpty else { return nil }
+    let counts = arms.map { "\($0.counts.belowThreshold) of \($0.counts.done) in arm \($0.name)" }
+    let required = experiment.settings.requiredAccuracy.map { " (required: \($0))" } ?? ""
+    return
+      "Experiment \(experiment.name): models excluded due to low accuracy: \(counts.joined(separator: ", "))"
+      + "\(required)."
+  }
+
+  // MARK: Changes to the study file after results were known, which make p-values too optimistic
+
+  private var addedComparisons: String? {
+    let added = study.plannedComparisons.compactMap { comparison in
+      analysisPlan?.lateAddition(of: comparison).map { time in
+        let day = Date(timeIntervalSince1970: time).formatted(.iso8601.year().month().day())
+        return "\(comparison.title), on \(day)"
+      }
+    }
+    guard !added.isEmpty else { return nil }
+    return "\(added.count.counted("comparison")) added when the results were known: \(added.joined(separator: "; ")). "
+      + "They are exploratory, and do not affect the correction of the others."
+  }
+
+  private var removedComparisons: String? {
+    let removed = analysisPlan?.removedComparisons(from: study).map(\.title) ?? []
+    guard !removed.isEmpty else { return nil }
+    return "\(removed.count.counted("comparison")) removed when the results were known: "
+      + "\(removed.joined(separator: "; ")). The correction of p-values still counts them."
+  }
+
+  private var changedCriteria: [String] {
+    (study.subset?.fullExperiments ?? study.experiments).compactMap { experiment in
+      guard let earlier = analysisPlan?.earlierCriteria(of: experiment.name, in: study) else { return nil }
+
+      func change<Value: Equatable>(_ field: String, _ old: Value?, _ new: Value?) -> String? {
+        func text(_ value: Value?) -> String {
+          value.map { "\($0)" } ?? "none"
+        }
+
+        return old == new ? nil : "\(field) (was \(text(old)), now \(text(new)))"
+      }
+
+      let changes = [
+        change("trials_per_arm", earlier.trialsPerArm, experiment.trialsPerArm),
+        change("min_validation_accuracy", earlier.minValidationAccuracy, experiment.minValidationAccuracy),
+        change("min_selection_accuracy", earlier.minSelectionAccuracy, experiment.minSelectionAccuracy),
+      ].compactMap(\.self)
+      return "Experiment \(experiment.name): changed when results were known: \(changes.joined(separator: ", ")). "
+        + "p-values do not account for this."
+    }
+  }
+
+  // MARK: Limits of the design
+
+  /// The reason why the main experiment has no swap test although its images are in color.
+  private var swapObstacle: String? {
+    main?.swapObstacle.map { obstacle in
+      let remedy = obstacle == .body ? " To swap them, set `swap_test: always` in `evaluation`." : ""
+      return "Surroundings were not swapped: \(obstacle.text).\(remedy)"
+    }
+  }
+
+  /// The note that the images have no masks. It is not a caveat, since it applies to every honest collection of images
+  /// without masks, too.
+  private var missingMasks: String? {
+    guard let main, !main.experiment.source.hasMasks, analysis.counts.included > 0, main.swapTests.isEmpty else {
+      return nil
+    }
+    let source = main.experiment.source
+    let shortcut = main.columns.isEmpty ? "a shortcut" : "a shortcut that no column names"
+    let text = "Whether models rely on \(shortcut) cannot be determined: no image has a mask."
+    guard case .custom = source else { return text }
+    return "\(text) To find out, set `masks`, `annotations` or, for a region that is irrelevant in every image, "
+      + "`ignore: {box: [left, top, right, bottom]}` in `data`."
+  }
+
+  /// Merges identical texts of several experiments.
+  private var limitations: [String] {
+    let experiments = analysis.experiments.map { (name: $0.name, texts: $0.limitations) }
+    return experiments.flatMap { $0.texts }.uniqued().map { text in
+      text.attributed(to: experiments.filter { $0.texts.contains(text) }.map { $0.name })
+    }
+  }
+}
+
+extension String {
+  /// Returns the text prefixed with the names of experiments, such as "Experiments a, b: …".
+  func attributed(to experiments: [String]) -> String {
+    "Experiment\(experiments.count > 1 ? "s" : "") \(experiments.joined(separator: ", ")): \(self)"
+  }
+}
+
+extension ExperimentAnalysis {
+  fileprivate var limitations: [String] {
+    var texts: [String] = []
+    for arm in arms where arm.hasManyExclusions {
+      texts.append(
+        "\(arm.counts.excluded) of \(arm.counts.planned) trials of arm \(arm.name) excluded "
+          + "(\(arm.counts.exclusionSummary)). "
+          + (arm.included.isEmpty ? "The arm is not compared." : "The included models may not be representative."))
+    }
+    for comparison in comparisons where comparison.isFirstOfPair {
+      let pair = "\(comparison.arm.name) and \(comparison.reference.name)"
+      let settings = comparison.arm.settings.differences(from: comparison.reference.settings).map(\.title)
+      if settings.count > 1 {
+        texts.append(
+          "\(pair) differ in several settings, so an effect cannot be attributed to one of them: "
+            + "\(settings.joined(separator: ", ")).")
+      }
+      if !comparison.isMatched {
+        texts.append(
+          "\(pair) are compared as independent groups, because their trials have different learning rates or "
+            + "mitigation weights.")
+      }
+    }
+    if Set(settings.evaluation.methods).isSuperset(of: [.hirescam, .gradcam]), settings.hasIdenticalCAMs {
+      texts.append(
+        "HiResCAM and Grad-CAM give identical heatmaps, because only global average pooling and a dense layer follow "
+          + "the target layer. Their results are not independent evidence.")
+    }
+    texts += settings.arms.compactMap(settings.receptiveFieldWarning).map { "\($0)." }
+    if let (rows, columns) = settings.coarseMapSize {
+      texts.append(
+        "heatmaps have only \(rows) x \(columns) cells, too few to localize attributions. Set `target_layers` to an "
+          + "earlier layer.")
+    }
+    guard arms.contains(where: { !$0.included.isEmpty }) else { return texts }
+    let undefined = comparisons.map(\.metric).uniqued().filter { !metrics.contains($0) }
+    return texts + undefined.map { "\($0.name) is undefined for all included models." }
+  }
+}
+
+extension PlannedComparison {
+  /// The comparison as text, such as `test_accuracy of heatmap vs. cce in experiment size`.
+  fileprivate var title: String {
+    "\(metric.name) of \(arm) vs. \(reference)" + (experiment.map { " in experiment \($0)" } ?? "")
+  }
+}

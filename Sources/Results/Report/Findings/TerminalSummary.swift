@@ -1,0 +1,64 @@
+import Conclusions
+import Documents
+import Studies
+
+/// The screen with which a study ends. How its numbers were made, and what cannot be known, is only on the page.
+extension StudyReport {
+  /// A terminal has 24 lines, of which the path of the report needs two.
+  private static let maxLineCount = 22
+
+  /// Returns the findings, a table, a line for each caveat, and the next commands. Only a command can make a line
+  /// longer than 100 characters, since it has to be copied whole.
+  /// - Parameters:
+  ///   - directory: the output directory, for the next command; `nil` if it is unknown.
+  ///   - studyFile: the path of the study file, for the next command; `nil` if it is unknown.
+  package func summary(directory: String? = nil, studyFile: String? = nil) -> [String] {
+    guard let main, let words = findings.experiments.first, !isInterim else { return Self.lines([finding]) }
+    let steps = words.conclusion.nextSteps.enumerated().flatMap { index, step in
+      let (purpose, command) = words.text(of: step, directory: directory, studyFile: studyFile)
+      let start = index == 0 ? "Next, \(purpose):" : "\(purpose.capitalizedStart):"
+      let line = "\(start) \(command)"
+      return line.count <= TerminalTable.width ? [line] : Self.lines([start]) + ["  \(command)"]
+    }
+    let sentences = findings.sentences + [main.swapSentence, words.model, chosenTestResults].compactMap(\.self)
+    let start = [Self.lines(sentences), table(of: main).lines]
+    let end = [Self.lines(findings.caveatLines), steps]
+    // Further experiments get the room that is left.
+    let screens = conclusions.indices.prefix(Self.maxLineCount).reversed().map { count in
+      let others = Self.lines(otherVerdicts(count: count) + [replicationSummary].compactMap(\.self))
+      return (start + [others] + end).filter { !$0.isEmpty }.joined(separator: [""])
+        .map { $0.replacing("\u{A0}", with: " ") }
+    }
+    return screens.first { $0.count <= Self.maxLineCount } ?? screens[screens.count - 1]
+  }
+
+  /// Returns sentences as lines of a terminal. Each begins a line, and its further lines are indented.
+  package static func lines(_ sentences: [String]) -> [String] {
+    sentences.flatMap { $0.wrapped(toWidth: TerminalTable.width, indentation: "  ") }
+      .map { $0.replacing("\u{A0}", with: " ") }
+  }
+
+  /// Returns the table that shows the findings best.
+  private func table(of assessment: Assessment) -> TerminalTable {
+    let verdict = assessment.verdict
+    if assessment.isAboutSurroundings, !verdict.isExternal { return SwapTable(assessment).terminalTable }
+    let arms = VerdictTable(verdict).terminalTable(groups: assessment.followedColumn, chosen: assessment.chosenArm)
+    let comparesMethods = Set(verdict.judgedArms.map(\.settings.baseName)).count > 1
+    if !comparesMethods, !verdict.isExternal, let table = verdict.experiment.leaderboard.terminalTable { return table }
+    if !verdict.rows.isEmpty { return arms }
+    if !verdict.isExternal, let column = assessment.followedColumn {
+      return CellTable(column, maxRowCount: 6).terminalTable
+    }
+    return ModelTable(assessment)?.terminalTable ?? arms
+  }
+
+  /// Returns the findings of some further experiments, and a sentence that counts the rest.
+  private func otherVerdicts(count: Int) -> [String] {
+    let others = findings.experiments.dropFirst()
+    let shown = others.prefix(count).map { words in
+      words.introducing([words.shortShortcut, words.answer].compactMap(\.self).joined(separator: " "))
+    }
+    let restCount = others.count - count
+    return shown + (restCount > 0 ? ["The report has \(restCount.counted("more experiment"))."] : [])
+  }
+}

@@ -1,0 +1,140 @@
+import Conclusions
+import Studies
+
+/// The first two screens of the page, and the verdicts of further experiments.
+extension StudyReport {
+  var verdictSection: Section? {
+    main.map { Section(id: "verdict", title: "Verdict", style: .finding, blocks: $0.tables) }
+  }
+
+  /// The model that a user takes away; `nil` if there is none.
+  var modelSection: Section? {
+    findings.experiments.first?.model.map { sentence in
+      let text = [sentence, chosenTestResults].compactMap(\.self).joined(separator: " ")
+      return Section(id: "model", title: "Chosen model", style: .finding, blocks: [.paragraph(RichText(text))])
+    }
+  }
+
+  /// The accuracy by class and by the column that models rely on; `nil` without such a column.
+  var groupSection: Section? {
+    main?.followedColumn.map {
+      Section(id: "groups", title: "Groups", style: .finding, blocks: [.table(CellTable($0, maxRowCount: 8).table)])
+    }
+  }
+
+  /// The heatmaps of each arm, beside the regions if they are predicted; `nil` without heatmaps.
+  func heatmapSection(_ maps: [HeatmapFigures]) throws -> Section? {
+    guard let maps = maps.first(where: { $0.experiment.name == main?.experiment.name }),
+      let figure = try maps.foundRegions() ?? maps.overlays()
+    else { return nil }
+    return Section(id: "heatmaps", title: "Heatmaps", style: .finding, blocks: [.figure(figure)])
+  }
+
+  var columnFindingSection: Section? {
+    guard let main, let findings = ColumnFindings(main.columns, shownAbove: main.followedColumn)
+    else { return nil }
+    return Section(id: "columns", title: "Possible shortcuts", blocks: findings.blocks)
+  }
+
+  var nextStepSection: Section? {
+    guard let words = findings.experiments.first else { return nil }
+    let blocks = words.conclusion.nextSteps.enumerated().map { index, step in
+      let (purpose, command) = words.text(of: step, directory: nil, studyFile: nil)
+      let start = index == 0 ? RichText.strong("Next") + RichText(", \(purpose)") : RichText(purpose.capitalizedStart)
+      return Block.paragraph(start + ": " + .code(command))
+    }
+    return blocks.isEmpty ? nil : Section(id: "next", title: "Next step", style: .finding, blocks: blocks)
+  }
+
+  /// The models by the deciding metric, their ROC curves, and their errors.
+  func findingSection(_ maps: [HeatmapFigures]) throws -> Section? {
+    guard let verdict = main?.verdict, let maps = maps.first(where: { $0.experiment.name == verdict.experiment.name })
+    else {
+      return nil
+    }
+    let experiment = verdict.experiment
+    let figures = [experiment.rocCurves, try maps.errors(), modelFigure(verdict)]
+    let confusion = experiment.judgedArms.count == 1 ? experiment.confusionTables : []
+    let blocks = figures.compactMap(\.self).map(Block.figure) + confusion.map(Block.table)
+    return blocks.isEmpty ? nil : Section(id: "main-finding", title: "Main figures", style: .finding, blocks: blocks)
+  }
+
+  /// Returns a figure with a point per model; `nil` unless an arm has several models.
+  private func modelFigure(_ verdict: Verdict) -> Figure? {
+    let metric = verdict.metric
+    let arms = verdict.testSet.arms.filter { !$0.values(of: metric).isEmpty }
+    guard arms.contains(where: { $0.values(of: metric).count > 1 }) else { return nil }
+    let plot = StripPlot(metric: metric, source: verdict.experiment.source, arms: arms, width: 560)
+    return Figure(
+      name: "finding", title: "All models", caption: RichText("Each point is a model. \(StripPlot.legend(of: [plot]))"),
+      panels: [plot.panel], data: StripPlot.data([metric], arms))
+  }
+
+  var otherVerdictsSection: Section? {
+    let blocks = zip(analysis.assessments, findings.experiments).dropFirst().flatMap { assessment, words -> [Block] in
+      let sentences = [words.shortcut, words.answer, words.externalResults].compactMap(\.self)
+      var blocks: [Block] = [
+        .heading("Experiment \(words.experiment.name)"), .paragraph(.strong(sentences.joined(separator: " "))),
+      ]
+      if let model = words.model { blocks.append(.paragraph(RichText(model))) }
+      if !assessment.swapTests.isEmpty { blocks.append(.table(SwapTable(assessment).table)) }
+      return blocks + assessment.tables + (ColumnFindings(assessment.columns)?.blocks ?? [])
+    }
+    return blocks.isEmpty ? nil : Section(id: "other-experiments", title: "Other experiments", blocks: blocks)
+  }
+
+  var shortcutSection: Section {
+    let blocks = analysis.experiments.flatMap { experiment -> [Block] in
+      var blocks: [Block] = []
+      if analysis.experiments.count > 1 { blocks.append(.heading("Experiment \(experiment.name)")) }
+      blocks.append(.note(experiment.source.description.explanation))
+      if experiment.hasValues(.robustAccuracy) || !experiment.hasValues(.swapAccuracy),
+        let table = experiment.shortcutTable
+      {
+        blocks.append(.table(table))
+      }
+      return blocks
+    }
+    return Section(id: "shortcuts", title: "Images and shortcuts", style: .expandedInPrint, blocks: blocks)
+  }
+}
+
+extension ExperimentAnalysis {
+  /// Accuracies after interventions on the shortcut; `nil` if the images have no irrelevant region.
+  fileprivate var shortcutTable: Table? {
+    let reliances = arms.compactMap { arm in ShortcutReliance(arm, in: source).map { (arm, $0) } }
+    guard !reliances.isEmpty else { return nil }
+    let changedRegions: [(metric: Metric, title: String)] = [
+      (Metric(.accuracyRegionRemoved), "removed"), (Metric(.accuracyRegionAdded), "on all images"),
+    ]
+    let flipRates = source.misleadingVariants.map { (Metric(.flipRate(on: $0)), "predictions changed \($0.title)") }
+    let others = (changedRegions + flipRates).filter { hasValues($0.metric) }
+    let usual = source.description.hasMisleadingTestImages ? "as in training (validation images)" : "unchanged"
+    let rows = reliances.map { arm, reliance -> [RichText] in
+      let bound = reliance.isUpperBound && reliance.accuracyWhenMisled != nil ? "at most " : ""
+      var texts = [NumberText.percent(reliance.accuracy), bound + NumberText.percent(reliance.accuracyWhenMisled)]
+      texts += others.map { NumberText.percent(arm.mean(of: $0.metric)) }
+      texts.append(reliance.summary)
+      return [.arm(arm)] + texts.map { RichText($0) }
+    }
+    let reasons = reliances.compactMap { _, reliance -> String? in
+      guard case .undetermined(let reason) = reliance.degree else { return nil }
+      return " Unknown: \(reason.text)."
+    }
+    let subject = "Experiment \(name): accuracy after changes to \(source.shortcut)"
+    return Table(
+      caption: RichText("\(subject); means of the models.\(reasons.uniqued().joined())"),
+      columns: [.text("arm"), .number(usual), .number("misleading")]
+        + others.map { .number($0.title, isHiddenOnPhones: true) } + [.text("conclusion")],
+      rows: rows)
+  }
+}
+
+extension Assessment {
+  /// The comparison of the arms, also on each other external test set, and the results of the chosen model.
+  fileprivate var tables: [Block] {
+    let others = verdicts.filter { $0.isExternal && $0.testSet.name != verdict.testSet.name }
+    let comparisons: [Table?] = ([verdict] + others).map { VerdictTable($0).table }
+    return (comparisons + [ModelTable(self)?.table]).compactMap(\.self).map(Block.table)
+  }
+}

@@ -1,0 +1,33 @@
+import DatasetSources
+import Datasets
+import Images
+import Mitigations
+import Models
+import Training
+
+extension ImageDataset {
+  /// The size at which DINOv2 finds the objects, whatever size another network takes.
+  private static let attendedSize = PixelSize(rows: 224, columns: 224)
+
+  /// Finds the objects by the attention of DINOv2, as a study without masks does; see `SwapTest.Locator`.
+  /// - Throws: `WeightsError` if the pretrained weights are missing.
+  package func objectProbabilities(in indices: [Int], report: (String) -> Void) throws -> [[Float]?] {
+    let own = PixelSize(rows: format.height, columns: format.width)
+    let size = Self.attendedSize
+    let values = indices.flatMap {
+      BilinearResize.resize(pixels(of: $0, channels: 3), from: own, channels: 3, to: size)
+    }
+    let resized = ImageDataset(
+      format: ImageFormat(height: size.rows, width: size.columns, channels: 3, classes: format.classes, segments: []),
+      intensities: .uint8(values.map { UInt8(clamping: Int((127.5 * ($0 + 1)).rounded())) }),
+      masks: Array(repeating: 0, count: values.count / 3),
+      classIndices: indices.map { classIndices[$0] })
+    let sets = ImageSets(training: resized, validation: resized.subset([]), test: resized.subset([]))
+    let features = try PatchFeatures(sets, usesBFloat16: false, cache: FeatureCache(directory: nil), report: report)
+    let locator = try LocatorFit(features.network, sets: sets, maskFraction: 1, seed: 0, batch: features.batch)
+      .locator()
+    return try ImageBatch.ranges(indices.count).flatMap { try locator.maps(in: features.batch(at: Array($0))) }.map {
+      $0.showsObject ? BilinearResize.resize($0.probabilities, from: size, channels: 1, to: own) : nil
+    }
+  }
+}

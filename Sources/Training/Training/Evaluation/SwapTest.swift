@@ -1,0 +1,165 @@
+import Datasets
+import Images
+import Mitigations
+import Models
+import Randomness
+import Statistics
+import Studies
+
+/// Pastes held-out objects into the surroundings of another class and, as a control, into other surroundings of their
+/// own class, as in the backgrounds challenge (Xiao et al., ICLR 2021).
+///
+/// The images depend only on the test images, their regions and the seed, so that all arms get the same ones.
+package struct SwapTest {
+  /// Returns the probability of the object at each pixel of some images, height x width; `nil` where there is none.
+  package typealias Locator = (_ images: [Int]) throws -> [[Float]?]
+
+  /// An object, and the images whose surroundings it gets.
+  private struct Swap {
+    let image: Int
+    let control: Int
+    let other: Int
+  }
+
+  /// The fractions of an image that an object can cover, so that both it and its surroundings can be seen.
+  private static let areas = 0.01...0.8
+
+  private let images: ImageDataset
+
+  /// Whether each pixel shows the object, for the images that take part.
+  private var objects: [Int: [Bool]] = [:]
+
+  private var swaps: [Swap] = []
+  private var obstacle: SwapResult.Obstacle?
+
+  /// Returns the number of objects for a dataset. Each takes two passes of the network, and fewer would miss a
+  /// difference of 20 points too often.
+  package static func objectCount(forImages imageCount: Int) -> Int {
+    min(max(imageCount / 10, 75), 250)
+  }
+
+  /// Chooses the objects, equally many of each class and one per patient.
+  /// - Parameter locate: finds the objects that have no mask, or only a box; `nil` to use the masks as they are.
+  package init(on images: ImageDataset, objectCount: Int, seed: UInt64, locate: Locator?) throws {
+    self.images = images
+    var random = RandomGenerator(seed: RandomGenerator.derive(seed, "swap"))
+    // A patient can have several classes, and images are listed by class.
+    let independent = images.imagesByPatient.compactMap { all -> Int? in
+      let usable = all.filter { locate != nil || images.hasMask[$0] }
+      return usable.count > 1 ? usable[random.uniform(below: usable.count)] : usable.first
+    }
+    let shuffled = random.permutation(of: independent.count).map { independent[$0] }
+    let classOrder = random.permutation(of: images.format.classes.count)
+
+    /// Returns the images of each class that has a second one for the control.
+    func byClass(_ indices: some Sequence<Int>) -> [[Int]] {
+      let groups = Dictionary(grouping: indices) { images.classIndices[$0] }
+      return classOrder.compactMap { groups[$0] }.filter { $0.count > 1 }
+    }
+
+    let candidates = Array(ImageOrder.interleaved(Array(byClass(shuffled).prefix(objectCount))).prefix(2 * objectCount))
+    try findObjects(in: candidates, locate)
+    let usable = byClass(candidates.filter { objects[$0] != nil })
+    guard 2 * objects.count >= candidates.count, usable.count > 1 else {
+      obstacle = 2 * objects.count < candidates.count ? .noObjects : .fewImages
+      return
+    }
+    var all: [Int: Swap] = [:]
+    for (index, members) in usable.enumerated() {
+      for (rank, image) in members.enumerated() {
+        let others = usable[(index + 1 + random.uniform(below: usable.count - 1)) % usable.count]
+        all[image] = Swap(
+          image: image, control: members[(rank + 1) % members.count], other: others[(rank + 1) % others.count])
+      }
+    }
+    swaps = ImageOrder.interleaved(usable).prefix(objectCount).compactMap { all[$0] }
+  }
+
+  private mutating func findObjects(in candidates: [Int], _ locate: Locator?) throws {
+    var unknown: [Int] = []
+    for image in candidates {
+      // A box contains much of the surroundings.
+      if images.hasMask[image], locate == nil || MaskBoxes(images.mask(of: image), images.format) == nil {
+        objects[image] = images.mask(of: .inside, image: image)
+      } else {
+        unknown.append(image)
+      }
+    }
+    if let locate, !unknown.isEmpty {
+      for (image, probabilities) in zip(unknown, try locate(unknown)) {
+        objects[image] = probabilities.map(RegionMap.likeliestRegion)
+      }
+    }
+    objects = objects.filter { _, object in Self.areas.contains(Double(object.count { $0 }) / Double(object.count)) }
+  }
+
+  /// Tests the mean of some models.
+  package func result(of pipeline: Pipeline) throws -> SwapResult {
+    try run(EditedImageClassifier(models: pipeline.models, isCancelled: { false })).result
+  }
+
+  /// Returns the result, and the predicted classes of each object in the control and in the other surroundings.
+  func run(_ classifier: EditedImageClassifier) throws -> (
+    result: SwapResult, predictions: [(control: Int, other: Int)]
+  ) {
+    if let obstacle { return (.skipped(because: obstacle), []) }
+    let tested = swaps.map(\.image)
+    var donors = (swaps.map(\.control) + swaps.map(\.other))[...]
+    let decisions = try RegionInterventions(classifier, images: images).decisions(on: tested + tested) { image in
+      [exchange(of: image, with: donors.removeFirst())]
+    }
+    let predictions = [decisions.prefix(tested.count), decisions.suffix(tested.count)].map { $0.map(\.classIndex) }
+    let outcomes = predictions.map { predicted in
+      ImageOutcomes(zip(predicted, images.classIndices(tested)).map(==), of: tested, imageCount: images.count)
+    }
+    return (.tested(control: outcomes[0], swapped: outcomes[1]), zip(predictions[0], predictions[1]).map { ($0, $1) })
+  }
+
+  /// Tests a model, and adds the result and pictures of the first objects on which the surroundings mislead it.
+  func run(_ classifier: EditedImageClassifier, into result: inout TrialResult, _ examples: inout TrialExamples) throws
+  {
+    let (outcome, predictions) = try run(classifier)
+    result.swap = outcome
+    let classes = images.classIndices
+    let misled = swaps.indices.filter { index in
+      predictions[index].control == classes[swaps[index].image]
+        && predictions[index].other == classes[swaps[index].other]
+    }
+    let interventions = RegionInterventions(classifier, images: images)
+    for index in (misled + swaps.indices.filter { !misled.contains($0) }).prefix(TrialExamples.swappedObjectCount) {
+      let image = swaps[index].image
+      let versions: [(donor: Int?, predicted: Int)] = [
+        (nil, result.predictions[image]), (swaps[index].control, predictions[index].control),
+        (swaps[index].other, predictions[index].other),
+      ]
+      for (donor, predicted) in versions {
+        let picture = interventions.image(image, after: donor.map { [exchange(of: image, with: $0)] } ?? [])
+        let label = TrialExamples.SwapLabel(
+          trueClass: classes[image], surroundingsClass: donor.map { classes[$0] }, predictedClass: predicted)
+        examples.append(picture, of: image, label)
+      }
+    }
+  }
+
+  private func exchange(of image: Int, with donor: Int) -> RegionInterventions.Change {
+    let format = images.format
+    // What is left of the donor's object would speak for its class, and pass for a shortcut.
+    let hole = objects[donor, default: []].enlarged(by: (format.height + format.width) / 48, width: format.width)
+    return .exchange(objects[image, default: []].map { !$0 }, with: donor, region: hole.map { !$0 })
+  }
+}
+
+extension Trial {
+  /// The number of objects in the swap test of this model; 0 if it has none.
+  var swappedObjectCount: Int {
+    let format = experiment.source.format
+    guard experiment.evaluates(.swapAccuracy), !format.segments.isEmpty || arm.canLocate(with: backbone, in: format)
+    else {
+      return 0
+    }
+    let counts = experiment.images
+    let total = SwapTest.objectCount(forImages: counts.training + counts.validation + counts.test)
+    let foldCount = experiment.source.foldCount ?? 1
+    return max((total + foldCount - 1) / foldCount, 2)
+  }
+}

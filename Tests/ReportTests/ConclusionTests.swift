@@ -1,0 +1,121 @@
+import Conclusions
+import Datasets
+import Documents
+import Foundation
+import Mitigations
+import Report
+import Studies
+import Testing
+
+/// The rules that choose a model, on made-up results.
+@Suite struct ConclusionTests {
+  private func photographs(_ swaps: [[Double]], external: [[Double]] = []) -> PatientStudy {
+    // The reference is significantly better on the ordinary images.
+    let skills = swaps.indices.map { $0 == 0 ? 4 : 2.5 }
+    return PatientStudy(
+      .init(skills: skills, externalSkills: external, foldCount: 5, hasMasks: false, isSolved: true, swaps: swaps))
+  }
+
+  private func conclusion(_ shape: PatientStudy.Shape) -> Conclusion {
+    PatientStudy(shape).report().conclusions[0]
+  }
+
+  @Test func `arm that does best under the swap is chosen, and its cost is named`() throws {
+    let conclusion = photographs([[1, 0.5], [1, 0.8125], [1, 0.9375]]).report().conclusions[0]
+    let cure = try #require(conclusion.choice?.cure)
+    #expect(conclusion.shortcuts.map(\.target) == [.surroundings] && conclusion.answer == .cure(cure: cure))
+    #expect(conclusion.choice?.arm == "arm2" && cure.ordinaryChange < -0.03)
+    #expect(abs(cure.referenceAccuracy - 0.5) < 1e-9 && abs(cure.accuracy - 0.9375) < 1e-9)
+    #expect(conclusion.caveats.contains(.swapIsNoEstimate))
+    #expect(conclusion.nextSteps == [.testExternally, .keep(arm: "arm0", target: .surroundings)])
+  }
+
+  @Test(arguments: [[[1, 0.625], [1, 0.6875]], [[1, 0], [0.5, 0.5]]])
+  func `arm that is hardly better, or only at chance, is no cure`(swaps: [[Double]]) {
+    let conclusion = photographs(swaps).report().conclusions[0]
+    #expect(conclusion.shortcuts.map(\.target) == [.surroundings] && conclusion.choice?.reason == .reference)
+    guard case .noCure(arm: "arm1", _) = conclusion.answer else {
+      Issue.record("\(conclusion.answer)")
+      return
+    }
+  }
+
+  @Test func `loss that the control shares is no reliance`() {
+    let conclusion = photographs([[0.625, 0.5625], [1, 1]]).report().conclusions[0]
+    #expect(conclusion.shortcuts.isEmpty && conclusion.choice?.arm == "arm0")
+  }
+
+  @Test func `photographs without objects get a caveat and no finding`() {
+    var study = photographs([[1, 0.5], [1, 1]])
+    for index in study.records.indices where study.records[index].trial.fold != 0 {
+      study.records[index].result?.swap = .skipped(because: .noObjects)
+    }
+    let conclusion = study.report().conclusions[0]
+    #expect(conclusion.shortcuts.isEmpty && conclusion.choice?.arm == "arm0")
+    #expect(conclusion.caveats.contains(.noObjects), "\(conclusion.caveats)")
+  }
+
+  @Test func `external test that speaks against the choice is the headline, and changes nothing`() {
+    let swaps = [[1, 0.5], [1, 1]]
+    let conclusion = photographs(swaps, external: [[4, 1], [4, 4]]).report().conclusions[0]
+    #expect(conclusion.choice == photographs(swaps).report().conclusions[0].choice)
+    #expect(conclusion.testSet == "hospital0" && conclusion.nextSteps == [.predictInstead(arm: "arm0")])
+    guard case .contradicted(let better) = conclusion.answer else {
+      Issue.record("\(conclusion.answer)")
+      return
+    }
+    #expect(better.arm == "arm0" && better.reference == "arm1" && better.gain > 0.15)
+  }
+
+  @Test func `each external test set has its own figure and its own harm`() {
+    let conclusion = conclusion(.init(externalSkills: [[1.5, 0], [20, 20]]))
+    #expect(conclusion.externalResults.map(\.testSet) == ["hospital0", "hospital1"])
+    #expect(conclusion.externalResults.map { $0.value > 0.999 } == [false, true])
+    #expect(conclusion.testSet == "hospital1" && conclusion.differences.map(\.outcome) == [.equivalent])
+    let harms = conclusion.caveats.flatMap { caveat -> [Difference] in
+      if case .harm(let differences) = caveat { differences } else { [] }
+    }
+    #expect(harms.map { [$0.arm, $0.testSet] } == [["arm1", "hospital0"]])
+  }
+
+  @Test(arguments: [(-0.3, true), (0.8, true), (3, false)])
+  func `model that fails on external images is not sent on to predict`(skill: Double, isLost: Bool) {
+    let conclusion = conclusion(.init(skills: [3, 3], externalSkills: [[skill, skill]]))
+    #expect(conclusion.nextSteps == [isLost ? .trainOnExternalImages : .predict])
+    #expect(conclusion.caveats.contains { if case .externalLoss = $0 { true } else { false } } == isLost)
+  }
+
+  @Test func `caveat keeps a name with a period, in the terminal and in status`() {
+    var study = PatientStudy(.init(externalSkills: [[1.5, 1.5]]))
+    study.external[0].name = "St. Mary"
+    study.external[0].omissions = [DatasetWarning("2 images do not count.", details: "They are a and b.")]
+    let report = study.report()
+    let line = "caveat: External test set “St. Mary”: 2 images do not count."
+    #expect(report.summary().contains(line) && report.findings.statusSentences(hasVerdict: true).contains(line))
+  }
+
+  @Test func `heatmaps that pooling confines are not credited to a loss`() {
+    var study = PatientStudy(.init())
+    study.study.experiments[0].arms[1].mitigations = [MitigationSettings(.camVariance)]
+    study.study.comparisons = [PlannedComparison(metric: .hirescamInside, reference: "arm0", arm: "arm1")]
+    #expect(study.report().conclusions[0].caveats.contains(.pooledHeatmaps(arms: ["arm1"])))
+  }
+
+  @Test func `sweep over a weight begins with the front of its configurations`() throws {
+    let swaps = [[1, 0.5], [1, 0.625], [1, 0.875]]
+    var study = PatientStudy(.init(skills: [4, 1, 2], foldCount: 5, hasMasks: false, swaps: swaps))
+    study.study.experiments[0].arms[2].mitigations[0].weight = 7
+    for (index, trial) in study.study.trials().enumerated() {
+      study.records[index].trial = trial
+    }
+    let (report, directory) = try study.write()
+    defer { try? FileManager.default.removeItem(at: directory) }
+    #expect(try report.html().firstMatch(of: /<figure id="([^"]*)"/)?.1 == "scans-pareto")
+    let rows = try CSVTable(path: directory.appending(path: "figures/scans-pareto.csv").path).rows.map(\.cells)
+    #expect(rows.map { Array($0[1...3]) } == [["arm0", "5", "true"], ["arm1", "5", "false"], ["arm2", "5", "true"]])
+    for (row, swap) in zip(rows, swaps) {
+      let numbers = row.suffix(3).compactMap(Double.init)
+      #expect(abs(numbers[0] - swap[1]) < 1e-6 && numbers[1] < swap[1] && numbers[2] > swap[1])
+    }
+  }
+}

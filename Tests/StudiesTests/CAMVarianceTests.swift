@@ -1,0 +1,125 @@
+import Autodiff
+import Foundation
+import Images
+import Kernels
+import Mitigations
+import Models
+import Networks
+import Studies
+import TestKit
+import Testing
+
+/// The heatmap loss that is solved. `PredictedRegionTests` cure a shortcut with it.
+@Suite struct CAMVarianceTests {
+  private struct Case: Decodable {
+    let classCount: Int
+    let weight: Double
+    let pixels: [UInt8]
+    let kernel: [Double]
+  }
+
+  /// A model whose cells are the pixels, and whose locator finds the red ones.
+  private struct Model: UntrainedModel {
+    let network: Network
+    let trainingImages: BatchedImages
+    let testImages: ImageDataset
+    let isPretrained = true
+    let imageSeed: UInt64 = 1
+    var penalties: [QuadraticPenalty] = []
+
+    var fitted: FittedNetwork {
+      let weights = [
+        "cells/kernel": Tensor([1, 1, 3, 3], [1, 0, 0, 0, 1, 0, 0, 0, 1]),
+        Network.locatorKernel: Tensor([1, 1, 3, 2], [0, 50, 0, 0, 0, 0]), Network.locatorBias: Tensor([2], [0, 0]),
+      ]
+      return FittedNetwork(network, network.initialParameters(seed: 1).replacing(weights))
+    }
+
+    func locator(maskFraction: Double) throws -> RegionLocator {
+      try #require(RegionLocator(in: fitted))
+    }
+
+    mutating func add(_ penalty: QuadraticPenalty) {
+      penalties.append(penalty)
+    }
+
+    func setInitialWeights(_ weights: [String: Tensor]) {}
+
+    func add(_ step: any ImageStep) {}
+  }
+
+  @Test func `head is that of an independent fit to the training images alone`() throws {
+    for golden in try Golden<Case>.load("cam_variance", from: .module) {
+      let classes = (0..<36).map { $0 % golden.classCount }
+      let format = ImageFormat(
+        height: 4, width: 4, channels: 3, classes: (0..<golden.classCount).map { "\($0)" }, segments: [])
+      let sets = [golden.pixels, golden.pixels.map { $0 / 3 }].map {
+        ImageDataset(
+          format: format, intensities: .uint8($0), masks: Array(repeating: 0, count: 36 * 16), classIndices: classes)
+      }
+      var backbone = Network(name: "pixels", inputShape: [4, 4, 3])
+      try backbone.add("cells", Convolution(filters: 3, window: Window(1)))
+      try backbone.add("pooled", AveragePool.global)
+      try backbone.add("features", Reshaping([3]))
+      try backbone.add("classifier", Dense(golden.classCount))
+      var settings = MitigationSettings(.camVariance)
+      settings.weight = golden.weight
+      var model = Model(
+        network: settings.implementation.replacingHead(of: backbone, for: format),
+        trainingImages: BatchedImages(sets[0]), testImages: sets[1])
+      try settings.implementation.willBeginTraining(&model)
+      let regression = LogisticRegression(
+        inputs: try ImageBatch(sets[0], 0..<36).output(of: model.network.headInputIndex, in: model.fitted),
+        classes: classes, classWeights: format.classes.map { _ in 1 }, independentCount: 36,
+        kernelPenalties: model.penalties)
+      #expect(relativeError(regression.kernel.array, golden.kernel) < 5e-3, "weight \(golden.weight)")
+    }
+  }
+
+  @Test func `covariance of batches is exact despite a large mean`() throws {
+    var covariance = RunningCovariance()
+    #expect(covariance.value == nil)
+    covariance.add(Tensor([1, 2], [10_000, 6]))
+    covariance.add(Tensor([3, 2], [10_001, 4, 10_002, 2, 10_003, 0]))
+    #expect(relativeError(try #require(covariance.value).array, [1.25, -2.5, -2.5, 5]) < 1e-3)
+  }
+
+  private static func study(_ arm: String, settings: String = "") throws -> Study {
+    let text = """
+      name: solved
+      images: {training: 40, validation: 8, test: 8}
+      model: dinov2_small
+      weights: facebook/dinov2-small
+      trainable_layers: head
+      trials_per_arm: 5
+      \(settings)
+      experiments: [{name: size, scenario: size, arms: [{name: arm, \(arm)}]}]
+      """
+    return try StudyFile.parse(text: text, name: "study.yaml")
+  }
+
+  @Test(arguments: [
+    ("1", 1), ("[0, 0.3, 1]", 3), ("{values: [0.1, 1]}", 2), ("{low: 0.1, high: 10}", 5),
+    ("{sampler: random, low: 0.1, high: 10}", 5), ("{sampler: bayesian, low: 0.1, high: 10}", 5),
+  ])
+  func `weight is swept and searched, whatever the other arms' steps are`(weight: String, count: Int) throws {
+    let trials = try Self.study(
+      "mitigation: {type: cam_variance, weight: \(weight)}", settings: "epochs: [2, 3]\nlearning_rate: 0.1"
+    ).trials()
+    #expect(trials.allSatisfy { $0.arm.isSolved && $0.rejectionReason == nil && !$0.hasMitigatedHeadInputs })
+    #expect(Set(trials.map(\.arm.mitigationWeight)).count == count)
+    #expect(trials.count == (weight.hasPrefix("[") ? 15 : 5))
+    #expect(trials[0].arm.learningRate.isChosenBySearch == weight.contains("bayesian"))
+  }
+
+  @Test(arguments: [
+    ("mitigation: cam_variance, optimizer: adamw", "set `optimizer: lbfgs`"),
+    ("mitigation: cam_variance, trainable_layers: all", "needs `weights`, `trainable_layers: head`"),
+    ("mitigation: [cam_variance, energy]", "cannot add a term to the loss"),
+    ("mitigation: [cam_variance, region_pooling]", "includes `region_pooling`"),
+  ])
+  func `arm that could not apply the loss is rejected`(arm: String, message: String) {
+    let error = #expect(throws: (any Error).self) { try Self.study(arm) }
+    #expect(error.map { "\($0)" }?.contains(message) == true)
+  }
+}

@@ -1,0 +1,73 @@
+import Autodiff
+import Datasets
+import Images
+import Kernels
+import Models
+import Networks
+import Randomness
+import Studies
+import Testing
+import Training
+
+/// The sample of the swap test, and the images on which it says nothing.
+@Suite struct SwapTestTests {
+  /// Returns images of 16 x 16 pixels in one color, whose first pixels are the object.
+  private static func images(
+    classCount: Int = 2, perClass: Int = 20, objectSize: Int = 64, color: [UInt8] = [40, 160, 60]
+  ) -> ImageDataset {
+    let count = classCount * perClass
+    let format = ImageFormat(
+      height: 16, width: 16, channels: 3, classes: (0..<classCount).map { "\($0)" },
+      segments: [Segment(value: 1, name: "object", region: .inside)])
+    return ImageDataset(
+      format: format, intensities: .uint8(Array(repeatElement(color, count: count * 256).joined())),
+      masks: (0..<count * 256).map { $0 % 256 < objectSize ? 1 : 0 }, classIndices: (0..<count).map { $0 / perClass })
+  }
+
+  private func result(on images: ImageDataset) throws -> SwapResult {
+    let layers = ["conv 3x3x2", "global average", "dense \(images.format.classes.count)"]
+    let network = try Network.sequential("tiny", inputShape: [16, 16, 3], layers: layers)
+    let pipeline = Pipeline(
+      preprocessing: Preprocessing(nil, format: images.format),
+      models: [TrainedModel(network, network.initialParameters(seed: 1))])
+    return try SwapTest(on: images, objectCount: 12, seed: 1, locate: nil).result(of: pipeline)
+  }
+
+  @Test(arguments: [(2, 40), (6, 5), (30, 2)])
+  func `sample is bounded and balanced`(classCount: Int, perClass: Int) throws {
+    let images = Self.images(classCount: classCount, perClass: perClass)
+    let tested = try #require(try result(on: images)[.swapAccuracy]).testedImages
+    let counts = Dictionary(grouping: tested) { images.classIndices[$0] }.values.map(\.count)
+    #expect(tested.count == 12 && Set(counts) == [max(12 / classCount, 1)])
+  }
+
+  @Test func `regions that are nearly empty or whole, and single images, allow no test`() throws {
+    #expect(try result(on: Self.images(objectSize: 1)) == .skipped(because: .noObjects))
+    #expect(try result(on: Self.images(objectSize: 240)) == .skipped(because: .noObjects))
+    #expect(try result(on: Self.images(perClass: 1)) == .skipped(because: .fewImages))
+  }
+
+  @Test(
+    arguments: [
+      ([90, 90, 92], true), ([200, 150, 140], true), ([40, 160, 60], false), ([90, 140, 220], false),
+      ([170, 140, 100], false),
+    ] as [([UInt8], Bool)])
+  func `gray and skin are a body, and grass, sky and sand are not`(color: [UInt8], isBody: Bool) {
+    #expect(Self.images(color: color).seemsToShowBody == isBody)
+  }
+
+  @Test func `disc is an object, and scattered cells or a frame are none`() {
+    func showsObject(_ isInside: (Int, Int) -> Bool) -> Bool {
+      let cells = (0..<256).flatMap { cell -> [Float] in isInside(cell / 16 - 8, cell % 16 - 8) ? [0, 1] : [1, 0] }
+      return RegionMap.all(in: Tensor([1, 16, 16, 2], cells), geometry: MapGeometry(height: 16, width: 16))[0]
+        .showsObject
+    }
+
+    var random = RandomGenerator(seed: 1)
+    let isScatteredAnObject = showsObject { max(abs($0), abs($1)) < 7 && random.uniform() < 0.3 }
+    #expect(showsObject { $0 * $0 + $1 * $1 < 16 })
+    #expect(!isScatteredAnObject)
+    #expect(!showsObject { max(abs($0), abs($1)) > 5 })
+    #expect(!showsObject { _, _ in true })
+  }
+}
