@@ -82,10 +82,6 @@ import Training
     return (network, network.initialParameters(seed: 1).replacing(weights))
   }
 
-  private static func transformer(for arm: Arm) throws -> (network: Network, parameters: Parameters) {
-    try arm.classifiesRegions ? ObjectScenes.transformer() : transformerWithDetectors()
-  }
-
   private static func trial(_ types: [MitigationKind], on sets: ImageSets) throws -> Trial {
     var arm = Arm(
       name: "arm", mitigations: types.map(MitigationSettings.init), trainableLayers: .head, optimizer: .adamw,
@@ -96,7 +92,8 @@ import Training
       arm.optimizer = .lbfgs
       arm.epochs = 1
     }
-    arm.model = .described(Network.Description(try transformer(for: arm).network))
+    let transformer = try arm.classifiesRegions ? ObjectScenes.transformer() : transformerWithDetectors()
+    arm.model = .described(Network.Description(transformer.network))
     var trial = TrainingSamples.trial(arm, weights: WeightsFile(path: "shared", digest: ""))
     trial.experiment.images = ImageCounts(training: 48, validation: 16, test: 32)
     trial.experiment.source = .custom(
@@ -108,7 +105,9 @@ import Training
 
   private static func train(_ trial: Trial, on sets: ImageSets) throws -> (result: TrialResult, examples: TrialExamples)
   {
-    let (network, parameters) = try transformer(for: trial.arm)
+    let plain = try ObjectScenes.transformer()
+    let isPlain = trial.arm.model == .described(Network.Description(plain.network))
+    let (network, parameters) = try isPlain ? plain : transformerWithDetectors()
     let weights = try PretrainedWeights(of: network, data: parameters.safetensors().encoded(), name: "shared")
     let directory = try TrialDirectory()
     let trainer = TrialTrainer(trial: trial, images: TrialImages(sets), pretrained: weights, directory: directory.url)
@@ -142,8 +141,11 @@ import Training
     // These test images have the shortcut too.
     let all = ObjectScenes.sets()
     let sets = ImageSets(training: all.training, validation: all.validation, test: all.training.subset(0..<32))
-    let (plain, examples) = try Self.train(Self.trial([], on: sets), on: sets)
-    let cured = try Self.train(Self.trial([.camVariance], on: sets), on: sets).result
+    let mitigated = try Self.trial([.camVariance], on: sets)
+    var baseline = try Self.trial([], on: sets)
+    baseline.arm.model = mitigated.arm.model
+    let (plain, examples) = try Self.train(baseline, on: sets)
+    let cured = try Self.train(mitigated, on: sets).result
     let accuracies = try [plain, cured].map { result in
       try [Metric.swapControlAccuracy, .swapAccuracy].map { try #require($0.value(of: result)) }
     }
