@@ -7,7 +7,7 @@ package struct SurroundingsReliance: Codable, Sendable, Equatable {
   package enum Finding: String, Codable, Sendable {
     case relies
 
-    /// The accuracy falls far enough, but that may be chance.
+    /// The accuracy falls far enough, but chance and imperfect regions may explain that.
     case undecided
 
     case notDetected = "not_detected"
@@ -29,12 +29,13 @@ package struct SurroundingsReliance: Codable, Sendable, Equatable {
     swapAccuracy = test.reference
     interval = test.interval
     self.objectCount = objectCount
-    // Imperfect regions leave parts of the other object, which cost a few points without any shortcut.
+    // Imperfect regions leave parts of the other object, which cost some points without any shortcut. With many
+    // objects, those are significant, so that the whole interval must exceed them.
     finding =
       if test.arm - test.reference < ShortcutReliance.minDrop {
         .notDetected
       } else {
-        test.p < GroupComparison.significanceLevel ? .relies : .undecided
+        (test.interval?.lower ?? 0) >= ShortcutReliance.minDrop ? .relies : .undecided
       }
   }
 

@@ -86,7 +86,7 @@ extension ConclusionText {
     case .possibleReliance(let arm, let reliance):
       return CaveatText(
         "Models of \(arm.inQuotes) may rely on the surroundings; the swap test is undecided.",
-        "Their \(reliance.figures), which may be chance with \(reliance.objectCount.counted("object")).")
+        "Their \(reliance.figures), which chance and imperfect regions may explain.")
     case .unprovenAdjustment(let column, let arm):
       return CaveatText("\(arm.inQuotes) is trained against \(column.inQuotes), but is not shown to help.")
     case .dataset(let warning):

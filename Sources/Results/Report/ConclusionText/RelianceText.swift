@@ -45,7 +45,7 @@ extension SwapResult {
     let claim =
       switch reliance.finding {
       case .relies: "The model relies on the surroundings"
-      case .undecided: "The model may rely on the surroundings, but this may be chance"
+      case .undecided: "The model may rely on the surroundings, but the test is undecided"
       case .notDetected: "The model shows no reliance on the surroundings of these images"
       }
     return [

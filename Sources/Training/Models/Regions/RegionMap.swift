@@ -59,7 +59,7 @@ package struct RegionMap: Sendable {
   }
 
   /// Whether the likeliest region looks like an object: it hangs together, and keeps away from the border. Both
-  /// ratios are 1 for random cells. In photographs of objects, their medians were at most 0.4, and in textures and
+  /// ratios are 1 for random cells. In photographs of objects, their medians were at most 0.5, and in textures and
   /// aerial photographs at least 0.69.
   package var showsObject: Bool {
     let isInside = Self.likeliestRegion(in: cells)

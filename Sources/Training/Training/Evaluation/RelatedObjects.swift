@@ -57,7 +57,7 @@ package struct RelatedObjects {
   }
 
   /// The fraction of the variance of a class that the brightness and contrast of the surroundings explain, for the
-  /// class in which it is largest; `nil` if the masks are too few to tell. It serves for scans, which have no swap test.
+  /// class in which it is largest; `nil` if the masks are too few to tell. For scans, which have no swap test.
   package var varianceExplainedBySurroundings: Double? {
     let channels = images.format.channels
     let samples = sample(perClass: Self.imageCountsForSurroundings) { image in
