@@ -299,7 +299,7 @@ import ZeroMQ
   @Test func `restrictions of the agent are displayed`() throws {
     var machine = try running()
     #expect(description(machine) == "running 2 workers")
-    #expect(machine.handle(.restriction(reason: "alice is using it"), at: .zero) == [.statusChanged])
+    #expect(machine.handle(.availability(.inUse(user: "alice")), at: .zero) == [.statusChanged])
     #expect(description(machine) == "alice is using it" && !machine.status(at: .zero).isRunning)
     let stopped = AgentReport.exited(
       worker: 1, identity: "w", description: "ended", crash: nil, isClean: true, willRestart: true)
@@ -307,7 +307,7 @@ import ZeroMQ
     #expect(machine.handle(stopped, at: .zero) == [.workerExited(identity: "w", description: nil, crash: nil)])
     _ = machine.handle(
       .exited(worker: 2, identity: "w", description: "", crash: nil, isClean: true, willRestart: true), at: .zero)
-    #expect(machine.handle(.restriction(reason: ""), at: .zero).isEmpty)
+    #expect(machine.handle(.availability(.available), at: .zero).isEmpty)
     #expect(machine.handle(.started(worker: 1), at: .zero) == [.statusChanged])
     #expect(description(machine) == "running 1 worker")
   }

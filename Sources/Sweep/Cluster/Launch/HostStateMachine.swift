@@ -68,8 +68,7 @@ package struct HostStateMachine {
   package private(set) var runningWorkers: Set<Int> = []
   private var workerCount = 0
 
-  /// The reason why the agent runs no workers at the moment; empty if it does.
-  private var restriction = ""
+  private var availability = HostAvailability.available
 
   /// The agent does not restart them because they keep failing.
   private var failedWorkers: Set<Int> = []
@@ -119,11 +118,11 @@ package struct HostStateMachine {
       case .waiting, .checking, .starting: goal == .run ? "connecting" : "stopping its workers"
       case .copying: "copying the program"
       case .failed: "cannot run workers: \(reason)"
-      case .running: restriction.isEmpty ? "running \(runningWorkers.count.counted("worker"))" : restriction
+      case .running: availability.reason?.sanitized() ?? "running \(runningWorkers.count.counted("worker"))"
       case .stopping, .stopped: "stopping its workers"
       }
     let seconds = phase == .waiting && !reason.isEmpty ? max(0, (nextAttempt - now) / .seconds(1)) : nil
-    let isRunning = phase == .running && restriction.isEmpty
+    let isRunning = phase == .running && availability == .available
     return Event.Host(name: host.name, state: state, isRunning: isRunning, secondsUntilRetry: seconds)
   }
 
@@ -136,7 +135,7 @@ package struct HostStateMachine {
   private var needsCleanup: Bool { (goal == .leave || goal == .halt) && mayHaveWorkers }
 
   /// Whether the latest attempt has failed, or the host may run no workers at the moment.
-  var isHeldUp: Bool { !reason.isEmpty || (phase == .running && !restriction.isEmpty) }
+  var isHeldUp: Bool { !reason.isEmpty || (phase == .running && availability != .available) }
 
   // MARK: Inputs
 
@@ -182,10 +181,10 @@ package struct HostStateMachine {
       agentStartTime = now
     }
     switch report {
-    case .restriction(let reason):
-      restriction = reason.sanitized()
+    case .availability(let reported):
+      availability = reported
       // Otherwise, the next worker that starts changes the status.
-      return restriction.isEmpty && runningWorkers.isEmpty ? [] : [.statusChanged]
+      return availability == .available && runningWorkers.isEmpty ? [] : [.statusChanged]
     case .started(let number):
       guard number >= 1, number <= workerCount else { return [] }
       runningWorkers.insert(number)
@@ -302,7 +301,7 @@ package struct HostStateMachine {
     dismissedWorkers = []
     workerFailure = nil
     workerCount = host.workers ?? facts?.defaultWorkers(host) ?? 1
-    restriction = ""
+    availability = .available
     mayHaveWorkers = true
     return [.startAgent(route, workers: workerCount)]
   }

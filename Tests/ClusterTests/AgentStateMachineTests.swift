@@ -1,0 +1,55 @@
+import Cluster
+import Testing
+
+struct AgentStateMachineTests {
+  private var machine = AgentStateMachine()
+
+  private mutating func expect(
+    _ input: AgentStateMachine.Input, at seconds: Int, gives expected: [AgentStateMachine.Action],
+    sourceLocation: SourceLocation = #_sourceLocation
+  ) {
+    let actions = machine.step(input, at: .seconds(seconds))
+    #expect(actions == expected, sourceLocation: sourceLocation)
+  }
+
+  @Test mutating func `older agent is terminated, then killed, then given way to`() {
+    expect(.lockRefused, at: 0, gives: [.terminateOlderAgent])
+    expect(.lockRefused, at: 2, gives: [.killOlderAgent])
+    expect(.lockRefused, at: 10, gives: [])
+    #expect(machine.phase == .ended(.lockedOut))
+  }
+
+  @Test mutating func `outdated worker ends before any starts, and current one keeps running`() {
+    expect(.locked(current: ["a"], outdated: ["b"]), at: 0, gives: [.terminate(worker: "b")])
+    expect(.observed(.available, ready: ["b", "c"]), at: 1, gives: [])
+    expect(.exited(worker: "b"), at: 2, gives: [.announceWorkers])
+    expect(.observed(.available, ready: ["a", "b"]), at: 2, gives: [.start(worker: "b")])
+    expect(.tick, at: 14, gives: [])
+    expect(.tick, at: 15, gives: [.checkConnection])
+    expect(.tick, at: 30, gives: [])
+    expect(.disconnected, at: 31, gives: [])
+    #expect(machine.phase == .ended(.keepingFiles))
+  }
+
+  @Test mutating func `worker that hangs is killed even if the host has become available again`() {
+    let inUse = HostAvailability.inUse(user: "alice")
+    expect(.locked(current: ["a"], outdated: []), at: 0, gives: [.announceWorkers])
+    expect(.observed(inUse, ready: ["b"]), at: 1, gives: [.report(inUse), .terminate(worker: "a")])
+    expect(.observed(inUse, ready: ["b"]), at: 2, gives: [])
+    expect(.observed(.available, ready: ["a"]), at: 3, gives: [.report(.available)])
+    expect(.tick, at: 8, gives: [])
+    expect(.tick, at: 9, gives: [.kill(worker: "a")])
+    expect(.exited(worker: "a"), at: 9, gives: [])
+    expect(.observed(.available, ready: ["a"]), at: 9, gives: [.start(worker: "a")])
+  }
+
+  @Test mutating func `stop outlasts the connection, but not a worker that cannot be killed`() {
+    expect(.locked(current: ["a"], outdated: []), at: 0, gives: [.announceWorkers])
+    expect(.stopRequested(.removingFiles), at: 1, gives: [.terminate(worker: "a")])
+    expect(.disconnected, at: 2, gives: [])
+    expect(.observed(.available, ready: ["b"]), at: 3, gives: [])
+    #expect(machine.phase == .stopping(deadline: .seconds(10), ending: .removingFiles))
+    expect(.tick, at: 10, gives: [.kill(worker: "a")])
+    #expect(machine.phase == .ended(.removingFiles))
+  }
+}
