@@ -18,8 +18,11 @@ extension StudyReport {
     }
     let swap = try swapSection(showsPictures: pictures != .none)
     let isSwapFirst = main?.isAboutSurroundings == true
+    // The chosen settings are the result of a search. Otherwise, the first screen belongs to the evidence.
+    let isModelFirst = main?.experiment.settings.isSearch == true
     let conclusions: [Section?] = [
-      modelSection, tradeOffSection, isSwapFirst ? swap : nil, groupSection, try heatmapSection(maps), verdictSection,
+      isModelFirst ? modelSection : nil, tradeOffSection, isSwapFirst ? swap : nil, groupSection,
+      try heatmapSection(maps), verdictSection, isModelFirst ? nil : modelSection,
       nextStepSection, list("caveats", "Caveats", style: .warning, caveats), isSwapFirst ? nil : swap,
       columnFindingSection, settingsSection, try findingSection(maps), otherVerdictsSection, replicationSection,
     ]

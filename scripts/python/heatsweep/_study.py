@@ -1,11 +1,12 @@
 """The results in an output directory."""
 
+import contextlib
 import functools
 import json
 import pathlib
 
 from ._configuration import Configuration
-from ._program import status
+from ._program import Error, status
 
 
 def load(directory):
@@ -52,8 +53,9 @@ class Study:
 
     @functools.cached_property
     def summary(self):
-        # `status` writes the file again if it is missing or outdated.
-        status(self.directory)
+        # `status` writes the file again if it is missing or outdated. Like the tables, it can be read without that.
+        with contextlib.suppress(FileNotFoundError, Error):
+            status(self.directory)
         return json.loads((self.directory / "summary.json").read_text(encoding="utf-8"))
 
     @property

@@ -84,7 +84,7 @@ enum StyleSheet {
     .warning { margin-top: 30px; padding: 2px 20px 6px; border-left: 5px solid #b87a00; border-radius: 4px;
       background: var(--warning); }
     #caveats { margin-top: 12px; }
-    #best p { max-width: none; margin: 12px 0 0; padding: 8px 14px; border-radius: 4px; background: var(--surface); }
+    #model p { max-width: none; margin: 12px 0 0; padding: 8px 14px; border-radius: 4px; background: var(--surface); }
     .warning h2 { margin: 10px 0 2px; font-size: 1.1rem; }
     .warning li { max-width: 110ch; }
     .note { color: var(--muted); font-size: 0.9rem; max-width: 110ch; }
