@@ -67,6 +67,26 @@ import Testing
     #expect(better.arm == "arm0" && better.reference == "arm1" && better.gain > 0.15)
   }
 
+  @Test func `settings that a search has rejected do not speak against its choice`() throws {
+    var study = PatientStudy(.init(externalSkills: [[0, 4]], trials: 12))
+    for arm in 0...1 {
+      study.study.experiments[0].arms[arm].learningRate = .grid([1e-3, 1e-2, 1e-1])
+    }
+    for (index, trial) in study.study.trials().enumerated() {
+      study.records[index].trial = trial
+    }
+    let before = study.report().conclusions[0]
+    #expect(study.study.experiments[0].isSearch && before.nextSteps == [.predictInstead(arm: "arm1")])
+    // Only the chosen models become as good as those of the other arm.
+    var stored = try #require(study.external[0].predictions["scans"])
+    for trial in try #require(before.choice).trials {
+      stored.logits[trial] = stored.logits[trial.replacing("arm0", with: "arm1")]
+    }
+    study.external[0].add(stored, of: study.study.experiments[0], records: study.records)
+    let answer = study.report().conclusions[0].answer
+    if case .contradicted = answer { Issue.record("\(answer)") }
+  }
+
   @Test func `each external test set has its own figure and its own harm`() {
     let conclusion = conclusion(.init(externalSkills: [[1.5, 0], [20, 20]]))
     #expect(conclusion.externalResults.map(\.testSet) == ["hospital0", "hospital1"])

@@ -24,13 +24,13 @@ import Training
       masks: (0..<count * 256).map { $0 % 256 < objectSize ? 1 : 0 }, classIndices: (0..<count).map { $0 / perClass })
   }
 
-  private func result(on images: ImageDataset) throws -> SwapResult {
+  private func result(on images: ImageDataset, locate: SwapTest.Locator? = nil) throws -> SwapResult {
     let layers = ["conv 3x3x2", "global average", "dense \(images.format.classes.count)"]
     let network = try Network.sequential("tiny", inputShape: [16, 16, 3], layers: layers)
     let pipeline = Pipeline(
       preprocessing: Preprocessing(nil, format: images.format),
       models: [TrainedModel(network, network.initialParameters(seed: 1))])
-    return try SwapTest(on: images, objectCount: 12, seed: 1, locate: nil).result(of: pipeline)
+    return try SwapTest(on: images, objectCount: 12, seed: 1, locate: locate).result(of: pipeline)
   }
 
   @Test(arguments: [(2, 40), (6, 5), (30, 2)])
@@ -39,6 +39,18 @@ import Training
     let tested = try #require(try result(on: images)[.swapAccuracy]).testedImages
     let counts = Dictionary(grouping: tested) { images.classIndices[$0] }.values.map(\.count)
     #expect(tested.count == 12 && Set(counts) == [max(12 / classCount, 1)])
+  }
+
+  @Test(arguments: [(0.6, [1, 2, 3, 5, 6, 7]), (0.35, Array(0..<8))] as [(Float, [Int])])
+  func `object that resembles its surroundings more than others do is left out`(usual: Float, expected: [Int]) throws {
+    // The masks are boxes, so that the objects are located.
+    let result = try result(on: Self.images(perClass: 4)) { images in
+      images.map { image in
+        LocatedObject(
+          probabilities: (0..<256).map { $0 < 64 ? 1 : 0 }, contrast: image.isMultiple(of: 4) ? 0.3 : usual)
+      }
+    }
+    #expect(result[.swapAccuracy]?.testedImages == expected)
   }
 
   @Test func `regions that are nearly empty or whole, and single images, allow no test`() throws {

@@ -116,7 +116,7 @@ struct TestCommand: ParsableCommand {
     defer { progress.update(nil) }
     let locate: SwapTest.Locator = { indices in
       try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
-      return try images.objectProbabilities(in: indices) { progress.update("Finding the objects: \($0)") }
+      return try images.locatedObjects(in: indices) { progress.update("Finding the objects: \($0)") }
     }
     let test = try SwapTest(
       on: images, objectCount: SwapTest.objectCount(forImages: images.count), seed: 1,

@@ -39,7 +39,7 @@ package struct Assessment: Sendable {
     swapTests = isFinished ? Self.swapTests(in: experiment) : []
     guard isFinished else { return }
     if let cure { choice = Choice(cure.arm, because: .cure(cure: cure), from: experiment.leaderboard) }
-    contradiction = verdicts.dropFirst().compactMap { $0.improvements(over: chosenArm).first }.last
+    contradiction = verdicts.dropFirst().compactMap { $0.contradiction(of: chosenArm) }.last
   }
 
   private static func swapTests(in experiment: ExperimentAnalysis) -> [(ArmAnalysis, SurroundingsReliance)] {

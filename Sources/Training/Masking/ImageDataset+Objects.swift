@@ -11,7 +11,7 @@ extension ImageDataset {
 
   /// Finds the objects by the attention of DINOv2, as a study without masks does; see `SwapTest.Locator`.
   /// - Throws: `WeightsError` if the pretrained weights are missing.
-  package func objectProbabilities(in indices: [Int], report: (String) -> Void) throws -> [[Float]?] {
+  package func locatedObjects(in indices: [Int], report: (String) -> Void) throws -> [LocatedObject?] {
     let own = PixelSize(rows: format.height, columns: format.width)
     let size = Self.attendedSize
     let values = indices.flatMap {
@@ -26,8 +26,13 @@ extension ImageDataset {
     let features = try PatchFeatures(sets, usesBFloat16: false, cache: FeatureCache(directory: nil), report: report)
     let locator = try LocatorFit(features.network, sets: sets, maskFraction: 1, seed: 0, batch: features.batch)
       .locator()
-    return try ImageBatch.ranges(indices.count).flatMap { try locator.maps(in: features.batch(at: Array($0))) }.map {
-      $0.showsObject ? BilinearResize.resize($0.probabilities, from: size, channels: 1, to: own) : nil
+    let objects = try ImageBatch.ranges(indices.count).flatMap {
+      try locator.objects(in: features.batch(at: Array($0)), hasMasks: false)
+    }
+    return objects.map { found in
+      guard var object = found else { return nil }
+      object.probabilities = BilinearResize.resize(object.probabilities, from: size, channels: 1, to: own)
+      return object
     }
   }
 }

@@ -184,9 +184,9 @@ package struct TrialTrainer {
     let hasExamples = format.segments.isEmpty || images.training.hasMask.contains(true)
     let locate: SwapTest.Locator = { indices in
       let locator = try preparation.withoutSteps(of: images).locator(maskFraction: 1)
-      let maps = try ImageBatch.ranges(indices.count).flatMap { try locator.maps(in: test.batch(Array(indices[$0]))) }
-      // Attention finds something in every image, whereas masks say that there are objects.
-      return maps.map { $0.showsObject || !format.segments.isEmpty ? $0.probabilities : nil }
+      return try ImageBatch.ranges(indices.count).flatMap {
+        try locator.objects(in: test.batch(Array(indices[$0])), hasMasks: !format.segments.isEmpty)
+      }
     }
     return try SwapTest(
       on: test.images, objectCount: trial.swappedObjectCount,

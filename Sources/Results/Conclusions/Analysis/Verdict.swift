@@ -65,6 +65,18 @@ package struct Verdict: Sendable {
     return all.filter { $0.outcome == .better }.sorted { $0.gain > $1.gain }
   }
 
+  /// Returns the difference of the best arm whose model is significantly better than that of the chosen one. In a
+  /// search, these models are the best configurations, whereas the rows include the settings that it has rejected.
+  func contradiction(of chosen: ArmAnalysis) -> Difference? {
+    guard experiment.settings.isSearch else { return improvements(over: chosen).first }
+    let arms = [results(of: chosen)] + judgedArms.filter { $0.name != chosen.name }
+    let best = arms.map { experiment.bestConfiguration(of: $0) ?? $0 }
+    let comparisons = best.dropFirst().map {
+      ArmComparison($0, with: best[0], by: metric, in: experiment.settings, among: best.count - 1)
+    }
+    return comparisons.map { Difference($0, margin: margin) }.filter { $0.outcome == .better }.max { $0.gain < $1.gain }
+  }
+
   /// The metric that is compared with chance, and its value by chance; `nil` if test images are meant to mislead.
   var chanceLevel: (measure: Metric, chance: Double)? {
     let source = experiment.source

@@ -24,7 +24,7 @@ extension ConclusionText {
   private func wordings(name: (Metric) -> String) -> [String] {
     let reference = conclusion.reference.inQuotes
     let metric = name(conclusion.metric)
-    let hasOneArm = conclusion.differences.isEmpty
+    let hasOneArm = conclusion.differences.isEmpty && conclusion.choice?.arm == conclusion.reference
     switch conclusion.answer {
     case .unfinished(let trials):
       return ["No verdict yet: \(trials.pending) of \(trials.planned.counted("trial")) pending."]
@@ -91,7 +91,7 @@ extension ConclusionText {
   private func wording(of cure: Cure) -> String {
     let (before, after) = MetricUnit.fraction.texts(cure.referenceAccuracy, cure.accuracy)
     let accuracy = cure.target == .surroundings ? "accuracy in swapped surroundings" : "the mean accuracy of the groups"
-    let cost = cure.ordinaryChange < -0.0005 ? MetricUnit.fraction.amount(cure.ordinaryChange) : "nothing"
+    let cost = cure.ordinaryChange < -0.0005 ? MetricUnit.fraction.amount(cure.ordinaryChange) : "no accuracy"
     return """
       Use \(cure.arm.inQuotes): it raises \(accuracy) from \(before) to \(after), and costs \(cost) on ordinary images.
       """

@@ -11,8 +11,8 @@ import Studies
 ///
 /// The images depend only on the test images, their regions and the seed, so that all arms get the same ones.
 package struct SwapTest {
-  /// Returns the probability of the object at each pixel of some images, height x width; `nil` where there is none.
-  package typealias Locator = (_ images: [Int]) throws -> [[Float]?]
+  /// Returns the objects of some images; `nil` where there is none.
+  package typealias Locator = (_ images: [Int]) throws -> [LocatedObject?]
 
   /// An object, and the images whose surroundings it gets.
   private struct Swap {
@@ -23,6 +23,10 @@ package struct SwapTest {
 
   /// The fractions of an image that an object can cover, so that both it and its surroundings can be seen.
   private static let areas = 0.01...0.8
+
+  /// Of an object that fills its image, only a part is located, and the rest would pass for a shortcut. Such a part
+  /// resembles its surroundings: its contrast is below this fraction of the median.
+  private static let minRelativeContrast: Float = 0.8
 
   private let images: ImageDataset
 
@@ -58,10 +62,10 @@ package struct SwapTest {
     }
 
     let candidates = Array(ImageOrder.interleaved(Array(byClass(shuffled).prefix(objectCount))).prefix(2 * objectCount))
-    try findObjects(in: candidates, locate)
-    let usable = byClass(candidates.filter { objects[$0] != nil })
+    let parts = try findObjects(in: candidates, locate)
+    let usable = byClass(candidates.filter { objects[$0] != nil && !parts.contains($0) })
     guard 2 * objects.count >= candidates.count, usable.count > 1 else {
-      obstacle = 2 * objects.count < candidates.count ? .noObjects : .fewImages
+      obstacle = 2 * objects.count < candidates.count || !parts.isEmpty ? .noObjects : .fewImages
       return
     }
     var all: [Int: Swap] = [:]
@@ -75,7 +79,9 @@ package struct SwapTest {
     swaps = ImageOrder.interleaved(usable).prefix(objectCount).compactMap { all[$0] }
   }
 
-  private mutating func findObjects(in candidates: [Int], _ locate: Locator?) throws {
+  /// Sets `objects`, and returns the images in which these seem to be only parts.
+  private mutating func findObjects(in candidates: [Int], _ locate: Locator?) throws -> Set<Int> {
+    var contrasts: [Int: Float] = [:]
     var unknown: [Int] = []
     for image in candidates {
       // A box contains much of the surroundings.
@@ -86,11 +92,15 @@ package struct SwapTest {
       }
     }
     if let locate, !unknown.isEmpty {
-      for (image, probabilities) in zip(unknown, try locate(unknown)) {
-        objects[image] = probabilities.map(RegionMap.likeliestRegion)
+      for (image, object) in zip(unknown, try locate(unknown)) {
+        objects[image] = object.map { RegionMap.likeliestRegion(in: $0.probabilities) }
+        contrasts[image] = object?.contrast
       }
     }
     objects = objects.filter { _, object in Self.areas.contains(Double(object.count { $0 }) / Double(object.count)) }
+    guard !contrasts.isEmpty else { return [] }
+    let median = contrasts.values.sorted()[(contrasts.count - 1) / 2]
+    return Set(contrasts.filter { $0.value < Self.minRelativeContrast * median }.keys)
   }
 
   /// Tests the mean of some models.
