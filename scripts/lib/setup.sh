@@ -215,8 +215,8 @@ build_optimized() {
   build_with "" "$@"
 }
 
-# Builds products in `scratch` with some flags, and sets `products` to their directory. Shows the progress in one line on terminals. The output of the
-# compiler is saved in `build_log`, and printed if the build fails.
+# Builds products in `scratch` with some flags, and sets `products` to their directory. Shows the progress: in one line on terminals, and
+# every 15 seconds in logs. The output of the compiler is saved in `build_log`, and printed if the build fails.
 build_with() {
   local build product
   read -r -a build <<<"$1"
@@ -235,7 +235,7 @@ build_with() {
 # the first build, which compiles all modules.
 show_progress() {
   local -A sizes=()
-  local line module count total=0 compiled=0 current= begin=$SECONDS isFirst='' status shown
+  local line module count total=0 compiled=0 current= begin=$SECONDS isFirst='' status shown logged=$SECONDS
   [[ -e $scratch/release/heatsweep ]] || isFirst=yes
   [[ -t 2 ]] || echo "Building heatsweep${isFirst:+; the first build takes several minutes}"
   while true; do
@@ -243,7 +243,11 @@ show_progress() {
     IFS= read -r -t 1 line || status=$?
     if ((status == 0)); then
       case $line in
+        Fetching* | Computing* | Creating*) current='fetching dependencies' ;;
         "Building for production"*)
+          # Each product prints this line.
+          ((total == 0)) || continue
+          current=
           while read -r count module; do
             sizes[$module]=$count
             ((total += count))
@@ -255,17 +259,22 @@ show_progress() {
           ((compiled += ${sizes[$current]:-0})) || true
           ;;
       esac
-      continue
+    elif ((status <= 128)); then
+      # The build has ended. A higher status is a timeout of one second.
+      break
     fi
-    # A status above 128 is a timeout of one second; otherwise the build has ended.
-    ((status > 128)) || break
-    [[ -t 2 ]] || continue
     shown="Building heatsweep"
     if [[ -n $isFirst ]] && ((compiled * 10 > total && total > 0)); then
       ((count = (SECONDS - begin) * (total - compiled) / compiled / 60 + 1)) || true
       shown+=": $((100 * compiled / total)) %, about $count min left"
     fi
-    printf '\r\033[K%s' "$shown${current:+ ($current)}"
+    shown+=${current:+ ($current)}
+    if [[ -t 2 ]]; then
+      printf '\r\033[K%s' "$shown"
+    elif ((SECONDS - logged >= 15)); then
+      echo "$shown"
+      logged=$SECONDS
+    fi
   done
   [[ ! -t 2 ]] || printf '\r\033[K'
 }
