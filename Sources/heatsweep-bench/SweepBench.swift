@@ -156,11 +156,6 @@ package struct SweepRun {
   /// The time from a worker's first trial to its last result, summed over all workers.
   let activeSeconds: Double
 
-  /// The part of `seconds` for reading the results and writing the report.
-  private(set) var reportSeconds = 0.0
-
-  private(set) var incidents = IncidentCounts()
-
   package init(study: Study, workers: Int, seconds: Double, records: [TrialRecord], activeSeconds: Double) {
     self.study = study
     self.workers = workers
@@ -178,8 +173,6 @@ package struct SweepRun {
     let observer = ActivityRecorder()
     let heatsweep = CurrentExecutable.siblingPath("heatsweep")
     var records: [TrialRecord] = []
-    var incidents = IncidentCounts()
-    var reportTime = Duration.zero
     let elapsed = try ContinuousClock().measure {
       let studyRun = try StudyRun(study, text: file.text, directory: directory.url, datasets: datasets)
       var options = CoordinatorOptions(
@@ -189,18 +182,13 @@ package struct SweepRun {
       let coordinator = try Coordinator(
         sweep: studyRun.sweep, directory: directory.url, options: options, observers: [observer])
       guard try coordinator.run() != nil else { throw HeatsweepError("\(path): interrupted") }
-      incidents = coordinator.status.incidents
-      reportTime = try ContinuousClock().measure {
-        let output = try StudyDirectory(directory.url)
-        _ = try output.writeReport()
-        records = output.records
-      }
+      let output = try StudyDirectory(directory.url)
+      _ = try output.writeReport()
+      records = output.records
     }
     self.init(
       study: study, workers: workers, seconds: elapsed / .seconds(1), records: records,
       activeSeconds: observer.activeSeconds)
-    self.incidents = incidents
-    reportSeconds = reportTime / .seconds(1)
   }
 
   /// The number of images in all training, validation and test passes.

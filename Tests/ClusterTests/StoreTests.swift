@@ -310,6 +310,32 @@ final class IncidentTests {
     #expect(!status.isRunning && status.workers == [] && status.subset == "a subset")
   }
 
+  @Test func `revision changes with each outcome, and not with a new coordinator`() throws {
+    let store = try store()
+    var revisions: [String] = []
+
+    func record(after changes: DurableChange...) throws {
+      try store.apply(changes)
+      revisions.append(try StoreHeader(directory: directory).revision)
+    }
+
+    func result(ofAttempt number: Int) -> DurableChange {
+      let attempt = TrialAttempt(trialNumber: 0, number: number)
+      let report = ResultReport(attempt: attempt, requestNumber: 1, digest: "e", isDiverged: false, payload: Data())
+      return .accepted(report, worker: "a")
+    }
+
+    try record()
+    try record(after: result(ofAttempt: 1))
+    try store.retry([0])
+    try record(after: result(ofAttempt: 2))
+    try record(after: .cancelled(trial: 1, reason: "by request"))
+    try record(after: .compared(trial: 0, ComparedResult(attempt: 3, domain: .init(host: "h")), difference: "weights"))
+    #expect(Set(revisions).count == 5)
+    _ = try store.beginGeneration()
+    #expect(try StoreHeader(directory: directory).revision == revisions.last)
+  }
+
   @Test func `status of a missing directory is an error`() {
     #expect(throws: HeatsweepError("/missing: no such directory")) {
       try StudyStatus(directory: URL(filePath: "/missing")) { _ in nil }

@@ -46,7 +46,9 @@ extension EndToEndTests {
     @Test func `report is a line of JSON`() throws {
       let report = try object(["report", "--trials", "4", "--workers", "2"])
       #expect(report["trials"] as? Int == 4 && report["duplicate_results"] as? Int == 0)
-      #expect(report["report_seconds"] as? Double ?? 0 > 0)
+      for name in ["report", "status", "small_status", "resume"] {
+        #expect(report["\(name)_seconds"] as? Double != nil, "\(name)")
+      }
     }
 
     @Test(arguments: [

@@ -117,6 +117,11 @@ struct SweepSession {
     return nil
   }
 
+  /// Names a step that takes seconds, if the study is large enough for that.
+  private func logSlowStep(_ step: String) {
+    if studyRun.sweep.trials.count >= 500 { Logger.console.info("\(step)") }
+  }
+
   private func logDashboardAdvice() {
     Logger.console.info("\(StudyOverview.dashboardAdvice(directory: directory.relativePath))")
   }
@@ -137,6 +142,7 @@ struct SweepSession {
   func prepareDirectory() throws -> Bool {
     try StudyDirectory.checkForUnrelatedFiles(in: directory)
     guard StudyDirectory.containsStudy(directory) else { return true }
+    logSlowStep("checking the stored trials")
     let lock = try StudyStore.lock(directory)
     defer { withExtendedLifetime(lock) {} }
     do {
@@ -249,6 +255,7 @@ struct SweepSession {
   }
 
   private func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
+    logSlowStep("reading the results")
     let results = try StudyDirectory(directory)
     for dataset in results.dueExternalTests {
       // The study is complete without these tests, which can be repeated.
@@ -261,6 +268,7 @@ struct SweepSession {
         Logger.console.warning("\(error)")
       }
     }
+    logSlowStep("writing the report")
     let (report, file, warnings) = try results.writeReport()
     for warning in warnings {
       Logger.console.warning("\(warning)")

@@ -39,7 +39,10 @@ package final class Database {
   /// connection then sees no later changes.
   package convenience init(reading path: String) throws {
     let directory = URL(filePath: path).deletingLastPathComponent().path
-    let isWritable = access(path, W_OK) == 0 && access(directory, W_OK) == 0
+    // Even a reader creates the index of the log, which takes 32 KiB.
+    var disk = statvfs()
+    let isFull = statvfs(directory, &disk) == 0 && disk.f_blocks > 0 && disk.f_bavail * disk.f_frsize < 64 << 10
+    let isWritable = access(path, W_OK) == 0 && access(directory, W_OK) == 0 && !isFull
     guard !isWritable, access("\(path)-wal", F_OK) != 0 else {
       try self.init(name: path, flags: SQLITE_OPEN_READONLY)
       return

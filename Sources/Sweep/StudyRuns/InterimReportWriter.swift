@@ -9,6 +9,9 @@ package final class InterimReportWriter: StudyObserver, Sendable {
   /// Reports take at most a tenth of the time of one core, since training needs the cores.
   private static let pauseFactor = 9
 
+  /// About the time that a report takes per result.
+  private static let timePerResult = Duration.milliseconds(2)
+
   private let directory: URL
 
   /// The replicate of each trial, by trial number.
@@ -24,7 +27,10 @@ package final class InterimReportWriter: StudyObserver, Sendable {
 
   package func handle(_ event: Event, status: StudyStatus) {
     switch event {
-    case .began: watcher.withLock { $0 = StudyWatcher(directory, makeChangeHandler) }
+    case .began:
+      // A resumed study begins with the pause, or a few added trials would wait for two reports of all results.
+      let pause = Self.timePerResult * status.trials.finished * Self.pauseFactor
+      watcher.withLock { $0 = StudyWatcher(directory) { self.makeChangeHandler(after: pause) } }
     // Waits for a report that is being written, which must not replace the final one.
     case .ended: watcher.withLock(\.self)?.finish(within: 1e6)
     default: break
@@ -38,10 +44,10 @@ package final class InterimReportWriter: StudyObserver, Sendable {
     }
   }
 
-  private func makeChangeHandler() -> StudyWatcher.ChangeHandler {
+  private func makeChangeHandler(after pause: Duration) -> StudyWatcher.ChangeHandler {
     var states = [TrialState](repeating: .pending, count: replicates.count)
     var reportedRounds = 0
-    var nextStart = ContinuousClock.now
+    var nextStart = ContinuousClock.now + pause
     return { [self] changes, deadline in
       for trial in changes where states.indices.contains(trial.number) {
         states[trial.number] = trial.state

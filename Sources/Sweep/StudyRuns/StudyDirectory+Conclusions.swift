@@ -3,42 +3,18 @@ import Conclusions
 import Dashboard
 import Files
 import Foundation
-import Processes
 import Report
 import Studies
 
 /// The conclusions that `summary.json` stores for all commands and displays.
 extension StudyDirectory {
-  private struct StoredSummary: Decodable {
-    let resultsDigest: String
-    let conclusions: [Conclusion]
-  }
-
   static let reportFileName = "report.html"
 
   var reportFile: URL { url.appending(path: Self.reportFileName) }
 
-  /// Identifies everything from which the conclusions follow.
-  var resultsDigest: String {
-    var hash = BLAKE2b()
-    hash.update(CurrentExecutable.version)
-    let files = [Self.datasetsFileName, Self.externalFileName].map { try? Data(contentsOf: url.appending(path: $0)) }
-    for data in [stored.sweep.resolvedStudy, stored.sweep.analysisPlan] + files + stored.trials.map(\.result) {
-      hash.update("\n\(data?.count ?? -1)\n")
-      data?.withUnsafeBytes { hash.update($0) }
-    }
-    for record in records {
-      hash.update("\(record.state.rawValue) \(record.difference ?? "")\n")
-    }
-    return hash.hexDigest
-  }
-
   /// The stored conclusions; `nil` if they are missing or damaged, or if the results have changed since.
   var storedConclusions: [Conclusion]? {
-    let decoder = JSONDecoder()
-    decoder.keyDecodingStrategy = .convertFromSnakeCase
-    let summary = try? decoder.decodeIfPresent(StoredSummary.self, at: url.appending(path: "summary.json"), fix: "")
-    return summary?.resultsDigest == resultsDigest ? summary?.conclusions : nil
+    StoredSummary(in: url).flatMap { $0.isCurrent(for: stored.header, in: url) ? $0.conclusions : nil }
   }
 
   /// Returns the conclusion of each experiment, beginning with the one that answers the study's question. A finished

@@ -22,7 +22,7 @@ package struct StudyDirectory: Sendable {
   package init(_ url: URL) throws {
     self.url = url
     stored = try StoredStudy(directory: url)
-    study = FileRelocation(near: url).relocated(try Self.study(of: stored.sweep, in: url))
+    study = FileRelocation(near: url).relocated(try Self.study(of: stored.header, in: url))
     analysisPlan = try Self.decode(AnalysisPlan.self, from: stored.sweep.analysisPlan, in: url)
     let trials = study.trials()
     let storedTrials = stored.trials
@@ -40,16 +40,16 @@ package struct StudyDirectory: Sendable {
 
   /// Returns the progress of a study, without reading its results.
   package static func status(of url: URL) throws -> StudyStatus {
-    try StudyStatus(directory: url) { sweep in
+    try StudyStatus(directory: url) { header in
       // The progress is also shown of a study that only a program with extensions can decode.
-      (try? decode(Study.self, from: sweep.resolvedStudy, in: url))?.subset?.description
+      (try? decode(Study.self, from: header.resolvedStudy, in: url))?.subset?.description
     }
   }
 
   /// Returns the study as it was stored.
   /// - Throws: `HeatsweepError` if it names a mitigation, metric or model that only another program defines.
-  static func study(of sweep: Sweep, in directory: URL) throws -> Study {
-    let study = try decode(Study.self, from: sweep.resolvedStudy, in: directory)
+  static func study(of header: StoreHeader, in directory: URL) throws -> Study {
+    let study = try decode(Study.self, from: header.resolvedStudy, in: directory)
     if let model = study.experiments.flatMap(\.arms).map(\.model).first(where: \.isUnknown) {
       throw unreadableStudy(in: directory, reason: "unknown model \(model.name)")
     }
@@ -89,8 +89,8 @@ package struct StudyDirectory: Sendable {
     )
   }
 
-  /// See `StoredStudy.lastRunTime`.
-  package var lastRunTime: Double? { stored.lastRunTime }
+  /// See `StoreHeader.lastRunTime`.
+  package var lastRunTime: Double? { stored.header.lastRunTime }
 
   /// The states of the trials, in the order of `records`.
   package var storedTrials: [StoredTrial] { stored.trials }
@@ -155,7 +155,7 @@ package struct StudyDirectory: Sendable {
   package func report(examples: ModelExamples?) -> StudyReport {
     var datasets: [DatasetRecord] = []
     // The digest is taken first, so that a test that ends meanwhile makes the report outdated.
-    let digest = resultsDigest
+    let digest = StoredSummary.digest(of: stored.header, in: url)
     var caveats: [Caveat] = hasDamagedExternalTests ? [.unreadableExternalTests(file: Self.externalFileName)] : []
     do {
       datasets = try storedDatasets()

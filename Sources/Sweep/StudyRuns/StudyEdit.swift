@@ -14,9 +14,10 @@ extension StudyRun {
   ///   with results have changed.
   package func adaptDirectory() throws -> String? {
     // The coordinator reports errors when it opens the directory.
-    guard let stored = try? StoredStudy(directory: directory) else { return nil }
-    guard isEdit(of: stored.sweep) else { return nil }
-    try checkImages(of: try StudyDirectory.study(of: stored.sweep, in: directory))
+    guard let header = try? StoreHeader(directory: directory), isEdit(of: header),
+      let stored = try? StoredStudy(directory: directory)
+    else { return nil }
+    try checkImages(of: try StudyDirectory.study(of: header, in: directory))
     let edit = try StudyEdit(of: stored, to: self)
     try edit.apply()
     return hasMovedFiles ? "the files of the study were moved, and are unchanged" : edit.summary
@@ -24,12 +25,12 @@ extension StudyRun {
 
   /// Whether the output directory has this study as it is, with the results of all its trials, also of other shards.
   package func isComplete() throws -> Bool {
-    guard let stored = try? StoredStudy(directory: directory), !isEdit(of: stored.sweep) else { return false }
+    guard let header = try? StoreHeader(directory: directory), !isEdit(of: header) else { return false }
     let status = try StudyStatus(directory: directory) { _ in nil }
     return status.state == .complete && status.trials.otherShards == nil
   }
 
-  private func isEdit(of old: Sweep) -> Bool {
+  private func isEdit(of old: StoreHeader) -> Bool {
     old.fingerprint != sweep.fingerprint || old.studyText != sweep.studyText || old.resolvedStudy != sweep.resolvedStudy
   }
 
@@ -149,7 +150,7 @@ package struct StudyEdit {
   }
 
   fileprivate func apply() throws {
-    let store = try StudyStore(directory: edited.directory, sweep: stored.sweep)
+    let store = try StudyStore(stored)
     try removeDerivedFiles()
     // Before the store contains the edited study. Otherwise, results would lack the new metrics if this process was
     // killed in between.
@@ -204,10 +205,13 @@ package struct StudyEdit {
     for (new, old) in zip(edited.trials, storedTrials) {
       if let old { newNames[armKey(old)] = new.arm.name }
     }
+    // Decoding thousands of trials takes a second.
+    let decoded = Dictionary(
+      uniqueKeysWithValues: zip(matching.storedNumbers.compactMap(\.self), storedTrials.compactMap(\.self)))
     let trialsWithResults = stored.allTrials.filter { $0.result != nil }
     let armsWithResults = Set(
       try trialsWithResults.map { trial in
-        let key = armKey(try Trial(payload: trial.plan.payload))
+        let key = armKey(try decoded[trial.number] ?? Trial(payload: trial.plan.payload))
         return [key[0], newNames[key] ?? key[1]]
       })
     var plan = try JSONDecoder().decode(AnalysisPlan.self, from: stored.sweep.analysisPlan)

@@ -32,14 +32,17 @@ package struct StudyOverview: WatchedStatus {
       if let last, status.isRunning, last.status.trials == status.trials || start < last.nextStart {
         return last.results
       }
-      let results = Result { Results(try StudyDirectory(directory)) }
+      let results = Result { try Results(in: directory, at: status) }
       last = (status, results, .now + (.now - start) * Self.pauseFactor)
       return results
     }
   }
 
   fileprivate struct Results {
-    let leaderboards: [Leaderboard]
+    /// More results take too long to analyze for a glance at a running study. Its last report is shown instead.
+    private static let maxLiveResultCount = 200
+
+    let rankings: [RankingTable]
     let conclusions: [Conclusion]
     let findings: Findings
 
@@ -48,13 +51,27 @@ package struct StudyOverview: WatchedStatus {
 
     let isReportCurrent: Bool
 
-    init(_ directory: StudyDirectory) {
-      let stored = directory.storedConclusions
-      leaderboards = directory.study.leaderboards(of: directory.records)
-      conclusions = stored ?? directory.conclusions()
-      findings = Findings(conclusions, of: directory.study)
-      report = FileManager.default.fileExists(atPath: directory.reportFile.path) ? directory.reportFile : nil
-      isReportCurrent = (stored ?? directory.storedConclusions) != nil
+    /// Whether these are the results of an earlier round.
+    let isOutdated: Bool
+
+    init(in url: URL, at status: StudyStatus) throws {
+      let header = try StoreHeader(directory: url)
+      let summary = StoredSummary(in: url)
+      let isCurrent = summary?.isCurrent(for: header, in: url) == true
+      isOutdated = summary != nil && !isCurrent && status.isRunning && status.trials.finished > Self.maxLiveResultCount
+      if let summary, isCurrent || isOutdated {
+        rankings = summary.rankings
+        conclusions = summary.conclusions
+        isReportCurrent = isCurrent
+      } else {
+        let directory = try StudyDirectory(url)
+        rankings = directory.study.leaderboards(of: directory.records).compactMap(RankingTable.init)
+        conclusions = directory.conclusions()
+        isReportCurrent = directory.storedConclusions != nil
+      }
+      findings = Findings(conclusions, of: try StudyDirectory.study(of: header, in: url))
+      let file = url.appending(path: StudyDirectory.reportFileName)
+      report = FileManager.default.fileExists(atPath: file.path) ? file : nil
     }
   }
 
@@ -81,8 +98,9 @@ package struct StudyOverview: WatchedStatus {
   package var resultLines: [String] {
     var lines = [link.map { "dashboard: \($0.outputText)" } ?? Self.dashboardAdvice(directory: directory)]
     if let known {
+      if known.isOutdated { lines.append("as of the last report:") }
       lines += StudyReport.lines(known.findings.statusSentences(hasVerdict: status.hasVerdict))
-      lines += known.leaderboards.flatMap(\.lines)
+      lines += known.rankings.flatMap(\.lines)
     }
     if case .failure(let error) = results { lines.append("no results are shown: \(error)") }
     if let reportLine { lines.append(reportLine) }

@@ -38,7 +38,7 @@ package struct StudyRun: Sendable {
   package init(
     _ study: Study, text: String, directory: URL, shard: Shard? = nil, datasets: DatasetStore = DatasetStore()
   ) throws {
-    let earlier = (try? StudyDirectory(directory))?.study
+    let earlier = try? StudyDirectory.study(of: StoreHeader(directory: directory), in: directory)
     let study = earlier.map(study.keepingArithmetic) ?? study
     self.datasets = datasets
     self.study = study
@@ -58,13 +58,12 @@ package struct StudyRun: Sendable {
   ///   pretrained weights are missing or have changed.
   package init(resuming directory: URL, movedFiles: URL? = nil, datasets: DatasetStore = DatasetStore()) throws {
     self.datasets = datasets
-    let results = try StudyDirectory(directory)
+    let snapshot = try StoredStudy(directory: directory)
     let relocation = FileRelocation(near: directory, namedFolder: movedFiles)
     self.directory = directory
     otherShards = nil
-    let stored = results.stored.sweep
-    // The paths in `results.study` are guesses already, which `movedFiles` must be able to correct.
-    study = relocation.relocated(try StudyDirectory.study(of: stored, in: directory))
+    let stored = snapshot.sweep
+    study = relocation.relocated(try StudyDirectory.study(of: snapshot.header, in: directory))
     let storedTrials = try stored.trials.map { try Trial(payload: $0.payload) }
     trials = storedTrials.map(relocation.relocated)
     hasMovedFiles = trials != storedTrials
@@ -147,10 +146,10 @@ package struct StudyRun: Sendable {
 
   /// A line for the user if trials remain, and the stored results are from another build than this one.
   package func noticeOfOtherBuilds(than build: String) -> String? {
-    guard let results = try? StudyDirectory(directory), results.storedTrials.contains(where: { $0.state != .done })
+    guard let counts = (try? StudyDirectory.status(of: directory))?.trials, counts.done + counts.diverged < trials.count
     else { return nil }
     let current = MachineInfo.shortened(build: build)
-    let others = results.records.compactMap(\.result?.machine?.build).filter { $0 != current }
+    let others = storedMachines.compactMap { $0.machine.build }.filter { $0 != current }
     guard !others.isEmpty else { return nil }
     return """
       another build of heatsweep (\(others.uniqued().joined(separator: ", "))) has trained \
@@ -273,12 +272,21 @@ package struct StudyRun: Sendable {
       }
     }
     var matching = DeviceMatching(matches: { [matches] in matches[$0] })
-    // A new study has no results yet.
-    for record in (try? StudyDirectory(directory))?.records ?? [] {
-      guard let machine = record.result?.machine else { continue }
-      matching.usedDevices[record.trial.number] = machine.gpu == nil ? .cpu : .gpu
+    for (number, machine) in storedMachines {
+      matching.usedDevices[number] = machine.gpu == nil ? .cpu : .gpu
     }
     return matching
+  }
+
+  /// The machine of each stored result; empty for a new study. Whole results would take far longer to decode.
+  private var storedMachines: [(number: Int, machine: MachineInfo)] {
+    struct Origin: Decodable {
+      let machine: MachineInfo
+    }
+
+    return ((try? StudyReader(directory: directory).changedTrials()) ?? []).compactMap { trial in
+      trial.result.flatMap { try? JSONDecoder().decode(Origin.self, from: $0) }.map { (trial.number, $0.machine) }
+    }
   }
 }
 

@@ -72,7 +72,7 @@ extension EndToEndTests {
       for signal in [SIGILL, SIGKILL] {
         let coordinator = try sandbox.start(coordinatorArguments(in: sandbox))
         try eventually("it runs: \(coordinator.errors)") { coordinator.errors.contains("small: 1 trial") }
-        try eventually("a status is saved") { (try? StoredStudy(directory: sandbox.output))?.lastRunTime != nil }
+        try eventually("a status is saved") { (try? StoredStudy(directory: sandbox.output))?.header.lastRunTime != nil }
         coordinator.signal(signal)
         #expect(try coordinator.waitForExit() == -signal)
         if signal != SIGKILL { try expectCrash(by: signal, in: sandbox) }

@@ -96,7 +96,7 @@ struct StoredLaunch: Codable {
 
   /// The study decides which of the user's images the hosts get.
   private static func studyDigest(in directory: URL) throws -> String {
-    let sweep = try StoredStudy(directory: directory).sweep
-    return sha256(Data(sweep.fingerprint.utf8) + sweep.resolvedStudy)
+    let header = try StoreHeader(directory: directory)
+    return sha256(Data(header.fingerprint.utf8) + header.resolvedStudy)
   }
 }

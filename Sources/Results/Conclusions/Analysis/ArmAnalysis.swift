@@ -1,6 +1,7 @@
 import Attribution
 import Statistics
 import Studies
+import Synchronization
 
 /// The trials of an arm, and the values of its included models.
 package struct ArmAnalysis: Sendable {
@@ -28,6 +29,13 @@ package struct ArmAnalysis: Sendable {
 
   /// The results of `values(of:)` for the reported metrics, which every table and figure asks for.
   private var reportedValues: [Metric: [Double]] = [:]
+
+  /// The estimates that were asked for. Each takes passes over all models, and often over all patients.
+  private final class Estimates: Sendable {
+    let byMetric = Mutex<[Metric: Estimate?]>([:])
+  }
+
+  private let estimates = Estimates()
 
   package init(
     _ arm: Arm, legend: Legend, in experiment: Experiment, records: [TrialRecord], metrics: [Metric] = [],
@@ -87,7 +95,10 @@ package struct ArmAnalysis: Sendable {
 
   /// Returns `mean(of:)` with its 95 % interval: over the patients if they count as evidence, else over the models.
   package func estimate(of metric: Metric) -> Estimate? {
-    mean(of: metric).map { Estimate(value: $0, interval: interval(of: metric)) }
+    if let known = estimates.byMetric.withLock({ $0[metric] }) { return known }
+    let estimate = mean(of: metric).map { Estimate(value: $0, interval: interval(of: metric)) }
+    estimates.byMetric.withLock { $0[metric] = .some(estimate) }
+    return estimate
   }
 
   private func interval(of metric: Metric) -> ConfidenceInterval? {

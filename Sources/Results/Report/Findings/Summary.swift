@@ -14,6 +14,9 @@ struct Summary: Encodable {
   let conclusions: [Conclusion]
   let resultsDigest: String
 
+  /// The best configurations of each search.
+  let rankings: [RankingTable]
+
   /// The table of each conclusion.
   let verdicts: [VerdictSummary]
 
@@ -79,6 +82,7 @@ struct Summary: Encodable {
     finding = report.finding
     verdicts = zip(analysis.assessments, report.findings.experiments).map { VerdictSummary($0, sentence: $1.answer) }
     conclusions = report.conclusions
+    rankings = analysis.experiments.map(\.leaderboard).compactMap(RankingTable.init)
     resultsDigest = report.resultsDigest
     columns = report.columns.map(ColumnSummary.init)
     caveats = report.caveats + report.findings.furtherCaveats

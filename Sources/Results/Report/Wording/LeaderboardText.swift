@@ -14,13 +14,6 @@ extension Leaderboard {
     return "Configurations\(hasOtherExperiments ? " of \(experiment.name)" : "") by \(ranking.metric.title):"
   }
 
-  /// The ranking for `status`; empty unless a search has several configurations.
-  package var lines: [String] {
-    guard let title, !listedRows.isEmpty else { return [] }
-    let table = TextTable(listedRows, textColumns: 1 + settings.count).lines
-    return ([title] + table.map { "  \($0)" }).map { $0.replacing("\u{A0}", with: " ") }
-  }
-
   /// The titles and a row for each of the best configurations; empty unless a search has several.
   var listedRows: [[String]] {
     guard experiment.isSearch, ranking.configurations.count > 1 else { return [] }

@@ -68,8 +68,11 @@ package struct MapMetrics: Codable, Sendable, Equatable {
       imageCount: try container.decode(Int.self, forKey: .imageCount),
       emptyCount: try container.decode(Int.self, forKey: .emptyCount))
     for quantity in container.quantities {
-      means[quantity] = try container.decodeIfPresent(Double.self, forKey: ResultKey(quantity))
-      meansExcludingEmpty[quantity] = try container.decodeIfPresent(Double.self, forKey: .excludingEmpty(quantity))
+      let key = ResultKey(quantity)
+      guard container.contains(key) else { continue }
+      means[quantity] = try container.decode(Double.self, forKey: key)
+      let other = key.excludingEmpty
+      if container.contains(other) { meansExcludingEmpty[quantity] = try container.decode(Double.self, forKey: other) }
     }
   }
 
@@ -79,7 +82,7 @@ package struct MapMetrics: Codable, Sendable, Equatable {
       try container.encode(mean, forKey: ResultKey(quantity))
     }
     for (quantity, mean) in meansExcludingEmpty {
-      try container.encode(mean, forKey: .excludingEmpty(quantity))
+      try container.encode(mean, forKey: ResultKey(quantity).excludingEmpty)
     }
     try container.encode(imageCount, forKey: .imageCount)
     try container.encode(emptyCount, forKey: .emptyCount)
@@ -162,13 +165,11 @@ private struct ResultKey: CodingKey {
   static let imageCount = ResultKey(stringValue: "imageCount")
   static let emptyCount = ResultKey(stringValue: "emptyCount")
 
-  static func excludingEmpty(_ quantity: Metric.Quantity) -> ResultKey {
-    ResultKey(stringValue: ResultKey(quantity).stringValue + "ExcludingEmpty")
-  }
-
   let stringValue: String
 
   var intValue: Int? { nil }
+
+  var excludingEmpty: ResultKey { ResultKey(stringValue: stringValue + "ExcludingEmpty") }
 
   /// The region that a key such as `onHair` names; `nil` for other keys.
   var regionName: String? {

@@ -20,10 +20,11 @@ extension [TrialRecord] {
     let foldCount = first?.trial.experiment.source.foldCount
     let period = foldCount ?? 1
     var values: [Int: Double] = [:]
-    for (index, record) in enumerated() {
-      guard let number = value(record), number.isFinite else { continue }
+    // A record takes kilobytes to copy, which `enumerated()` would do several times.
+    for index in indices {
+      guard let number = value(self[index]), number.isFinite else { continue }
       // Models of different arms share their replicates, so each gets a number of its own in the same fold.
-      values[index * period + record.trial.replicate % period] = number
+      values[index * period + self[index].trial.replicate % period] = number
     }
     return ModelScores(values: values, foldCount: foldCount)
   }

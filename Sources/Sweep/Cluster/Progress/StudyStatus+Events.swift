@@ -177,7 +177,7 @@ extension StudyStatus {
   }
 
   private mutating func adjustCounts(of trial: StoredTrial, by change: Int) {
-    trials.adjustCount(of: trial, by: change)
+    trials.adjustCount(of: trial.state, isDiverged: trial.isDiverged, by: change)
     groups[Self.group(of: trial.id), default: TrialGroup()].unfinishedCount += trial.state.isFinal ? 0 : change
   }
 

@@ -38,15 +38,15 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     /// All counts as a phrase, such as `3/16 trials finished, 13 cancelled`.
     package var summary: String { "\(fraction) trials finished\(losses)" }
 
-    mutating func adjustCount(of trial: StoredTrial, by change: Int) {
-      switch trial.state {
+    mutating func adjustCount(of state: TrialState, isDiverged: Bool, by change: Int) {
+      switch state {
       case .pending: pending += change
       case .backoff:
         pending += change
         retrying += change
       case .leased, .running: running += change
       case .done:
-        if trial.isDiverged {
+        if isDiverged {
           diverged += change
         } else {
           done += change

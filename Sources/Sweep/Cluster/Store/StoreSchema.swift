@@ -54,8 +54,7 @@ enum StoreSchema {
   }
 
   /// Throws `Database.Failure` for a damaged file, `HeatsweepError` for a file of another format version.
-  static func check(_ database: Database, path: String) throws {
-    guard try database.value("PRAGMA integrity_check") == "ok" else { throw Database.Failure.corrupted }
+  static func checkHeader(of database: Database, path: String) throws {
     let found: Int = try database.value("PRAGMA user_version") ?? 0
     guard found == StudyStore.formatVersion else {
       throw HeatsweepError(
@@ -66,7 +65,17 @@ enum StoreSchema {
     }
     let schema = try description(of: database)
     guard let expectedSchema, expectedSchema.allSatisfy(schema.contains) else { throw Database.Failure.corrupted }
-    for table in checksummedTables {
+    try verifyChecksums(of: ["study"], in: database)
+  }
+
+  /// Reads the whole file. Throws `Database.Failure` if it is damaged.
+  static func checkContents(of database: Database) throws {
+    guard try database.value("PRAGMA integrity_check") == "ok" else { throw Database.Failure.corrupted }
+    try verifyChecksums(of: checksummedTables, in: database)
+  }
+
+  private static func verifyChecksums(of tables: [String], in database: Database) throws {
+    for table in tables {
       try database.forEachRow("SELECT * FROM \(table)") { row in
         guard try row["checksum"] == row.checksum else { throw Database.Failure.corrupted }
       }

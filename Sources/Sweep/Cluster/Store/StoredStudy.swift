@@ -5,8 +5,9 @@ import SQLite
 
 /// A read-only snapshot of a study's output directory. It can be taken while a coordinator is running.
 package struct StoredStudy: Sendable {
+  let directory: URL
+  package let header: StoreHeader
   package let sweep: Sweep
-  package let generation: Int
 
   /// The trials of `sweep`, with their states and results.
   package let trials: [StoredTrial]
@@ -14,57 +15,30 @@ package struct StoredStudy: Sendable {
   /// All trials. The trials that were left out when the study was edited come last.
   package let allTrials: [StoredTrial]
 
-  fileprivate let incidents: IncidentCounts
-  fileprivate let lastStatus: Data?
+  package var generation: Int { header.generation }
 
-  /// Whether a coordinator is using the directory.
-  package let isRunning: Bool
+  package var isRunning: Bool { header.isRunning }
 
   /// Throws `HeatsweepError` if the directory contains no study, or the study is damaged.
   package init(directory: URL) throws {
-    let path = directory.appending(path: StudyStore.fileName).path
-    var isDirectory: ObjCBool = false
-    guard FileManager.default.fileExists(atPath: directory.path, isDirectory: &isDirectory) else {
-      throw HeatsweepError("\(directory.path): no such directory")
-    }
-    guard isDirectory.boolValue else {
-      throw HeatsweepError("\(directory.path): expected the output directory of a study, found a file")
-    }
-    guard access(path, R_OK) == 0 else {
-      let error = FileError(path: path, action: "read", code: errno)
-      guard error.code == ENOENT else { throw HeatsweepError(error.description) }
-      throw HeatsweepError("\(directory.path): contains no study (no \(StudyStore.fileName))")
-    }
-    let isRunning = StudyStore.isLocked(directory)
-    let copy = try StoreCopy(ifNeededFor: directory)
-    defer { withExtendedLifetime(copy) {} }
-    self = try withReadableErrors(path: path) {
-      guard StoreSchema.hasValidHeaderAndLength(copy?.path ?? path) else { throw Database.Failure.corrupted }
-      let database = try Database(reading: copy?.path ?? path)
-      return try database.transaction {
-        try StoreSchema.check(database, path: path)
-        return try StoredStudy(database, isRunning: isRunning)
-      }
-    }
+    self = try StoreHeader.read(directory) { header, database in try StoredStudy(directory, header, database) }
   }
 
-  private init(_ database: Database, isRunning: Bool) throws {
-    guard let study = try database.rows("SELECT * FROM study").first else { throw Database.Failure.corrupted }
+  private init(_ directory: URL, _ header: StoreHeader, _ database: Database) throws {
+    try StoreSchema.checkContents(of: database)
+    self.directory = directory
+    self.header = header
     allTrials = try database.trials(where: "TRUE")
-    trials = try Array(allTrials.prefix(study["trials"]))
+    trials = Array(allTrials.prefix(header.trialCount))
     sweep = try Sweep(
-      name: study["name"], studyText: study["text"], resolvedStudy: study["resolved"], analysisPlan: study["plan"],
-      trials: trials.map(\.plan))
-    generation = try study["generation"]
-    incidents = try database.incidents()
-    lastStatus = try database.value("SELECT json FROM status")
-    self.isRunning = isRunning
+      name: header.name, studyText: header.studyText, resolvedStudy: header.resolvedStudy,
+      analysisPlan: header.analysisPlan, trials: trials.map(\.plan))
     // Detects missing rows, and numbers that are too large for messages.
     let areTrialsValid = allTrials.enumerated().allSatisfy { index, trial in
       let stateMatchesResult = (trial.state == .done) == (trial.resultDigest != nil)
       return trial.number == index && MessageLimits.numberRange ~= trial.attempts && stateMatchesResult
     }
-    guard try study["fingerprint"] == sweep.fingerprint, MessageLimits.numberRange ~= generation, areTrialsValid
+    guard header.fingerprint == sweep.fingerprint, areTrialsValid
     else { throw Database.Failure.corrupted }
   }
 }
@@ -157,43 +131,5 @@ package final class StudyReader {
         return trials
       }
     }
-  }
-}
-
-extension StoredStudy {
-  /// The time at which a coordinator was last running, in seconds since 1970; `nil` if none ever was. Unlike the dates
-  /// of files, it survives copying the directory.
-  package var lastRunTime: Double? { lastStatus.flatMap { try? StudyStatus(json: $0) }?.time }
-}
-
-extension StudyStatus {
-  /// `subset` returns the description of the subset that a study is limited to. Throws `HeatsweepError`.
-  package init(directory: URL, subset: (Sweep) -> String?) throws {
-    let study = try StoredStudy(directory: directory)
-    self.init(
-      study: study.sweep.name, subset: subset(study.sweep), generation: study.generation,
-      trials: study.trials, incidents: study.incidents, time: Date().timeIntervalSince1970)
-    let last = study.lastStatus.flatMap { try? StudyStatus(json: $0) }
-    resumeCommand = last?.resumeCommand
-    guard study.isRunning else {
-      end(error: last?.error)
-      // A coordinator saves its status when it begins and when it ends.
-      let crash = CoordinatorCrash.description(in: directory)
-      if last.map({ $0.isRunning || $0.generation != generation }) ?? (crash != nil) {
-        state = .died
-        error = crash
-      }
-      mayHaveWorkers = LaunchedHosts(directory: directory).exists
-      return
-    }
-    // The remaining values are known only to a running coordinator, which saves them.
-    guard let last, last.generation == generation else { return }
-    time = last.time
-    elapsedSeconds = last.elapsedSeconds
-    trialsPerHour = last.trialsPerHour
-    secondsLeft = last.secondsLeft
-    workers = last.workers
-    omittedWorkers = last.omittedWorkers
-    hosts = last.hosts
   }
 }

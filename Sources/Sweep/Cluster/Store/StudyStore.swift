@@ -19,14 +19,20 @@ package final class StudyStore {
   let path: String
 
   /// Throws `HeatsweepError` if the store is damaged or belongs to another study. `maxPages` is for tests.
-  package init(directory: URL, sweep: Sweep, maxPages: Int? = nil) throws {
-    path = directory.appending(path: Self.fileName).path
+  package convenience init(directory: URL, sweep: Sweep, maxPages: Int? = nil) throws {
+    let path = directory.appending(path: Self.fileName).path
     if !FileManager.default.fileExists(atPath: path) { try Self.create(sweep, at: path) }
-    // The store is first opened without write access, because opening a damaged file for writing may change it.
-    guard try StoredStudy(directory: directory).sweep.fingerprint == sweep.fingerprint else {
+    let stored = try StoredStudy(directory: directory)
+    guard stored.sweep.fingerprint == sweep.fingerprint else {
       throw HeatsweepError(
         "\(directory.path): contains the results of another study; choose another directory with --output")
     }
+    try self.init(stored, maxPages: maxPages)
+  }
+
+  /// Opens the store of a study that was read, and thus verified: opening a damaged file for writing may change it.
+  package init(_ stored: StoredStudy, maxPages: Int? = nil) throws {
+    path = stored.directory.appending(path: Self.fileName).path
     database = try withReadableErrors(path: path) { [path] in
       let database = try Database(path: path)
       // With these settings, a commit is durable once it returns.
@@ -251,7 +257,7 @@ package final class StudyStore {
     let failures = try SSHLauncher.stopWorkers(leftIn: directory)
     if status.state == .died {
       status.end()
-      try StudyStore(directory: directory, sweep: StoredStudy(directory: directory).sweep).save(status: status.json())
+      try StudyStore(StoredStudy(directory: directory)).save(status: status.json())
     }
     return failures
   }

@@ -1,0 +1,155 @@
+import Coordination
+import Files
+import Foundation
+import SQLite
+
+/// A stored study and its progress, without the payloads and results of its trials. It takes milliseconds to read for
+/// thousands of trials, for which a `StoredStudy` takes seconds, since that reads and verifies every row.
+package struct StoreHeader: Sendable {
+  /// See `Sweep` for this and the following properties.
+  package let name: String
+
+  package let studyText: String
+  package let resolvedStudy: Data
+  package let analysisPlan: Data
+  package let fingerprint: String
+
+  /// The number of coordinators that were started for this study.
+  package let generation: Int
+
+  /// Whether a coordinator is using the directory.
+  package let isRunning: Bool
+
+  /// Changes with the study, and with the outcome of any trial.
+  package let revision: String
+
+  /// The number of trials, including those of other shards.
+  let trialCount: Int
+
+  fileprivate let counts: StudyStatus.TrialCounts
+
+  /// The trials that have failed at least once, or on which hosts disagree.
+  fileprivate let troubledTrials: [StoredTrial]
+
+  fileprivate let incidents: IncidentCounts
+  fileprivate let lastStatus: StudyStatus?
+
+  /// The time at which a coordinator was last running, in seconds since 1970; `nil` if none ever was. Unlike the dates
+  /// of files, it survives copying the directory.
+  package var lastRunTime: Double? { lastStatus?.time }
+
+  /// Throws `HeatsweepError` if the directory contains no study, or if what is read of it is damaged.
+  package init(directory: URL) throws {
+    self = try Self.read(directory) { header, _ in header }
+  }
+
+  /// Reads the header, and whatever `body` needs, in one transaction.
+  static func read<Value>(_ directory: URL, _ body: (StoreHeader, Database) throws -> Value) throws -> Value {
+    let path = directory.appending(path: StudyStore.fileName).path
+    var isDirectory: ObjCBool = false
+    guard FileManager.default.fileExists(atPath: directory.path, isDirectory: &isDirectory) else {
+      throw HeatsweepError("\(directory.path): no such directory")
+    }
+    guard isDirectory.boolValue else {
+      throw HeatsweepError("\(directory.path): expected the output directory of a study, found a file")
+    }
+    guard access(path, R_OK) == 0 else {
+      let error = FileError(path: path, action: "read", code: errno)
+      guard error.code == ENOENT else { throw HeatsweepError(error.description) }
+      throw HeatsweepError("\(directory.path): contains no study (no \(StudyStore.fileName))")
+    }
+    let isRunning = StudyStore.isLocked(directory)
+    let copy = try StoreCopy(ifNeededFor: directory)
+    defer { withExtendedLifetime(copy) {} }
+    return try withReadableErrors(path: path) {
+      guard StoreSchema.hasValidHeaderAndLength(copy?.path ?? path) else { throw Database.Failure.corrupted }
+      let database = try Database(reading: copy?.path ?? path)
+      return try database.transaction {
+        try StoreSchema.checkHeader(of: database, path: path)
+        return try body(StoreHeader(database, isRunning: isRunning), database)
+      }
+    }
+  }
+
+  private init(_ database: Database, isRunning: Bool) throws {
+    guard let study = try database.rows("SELECT * FROM study").first else { throw Database.Failure.corrupted }
+    name = try study["name"]
+    studyText = try study["text"]
+    resolvedStudy = try study["resolved"]
+    analysisPlan = try study["plan"]
+    fingerprint = try study["fingerprint"]
+    generation = try study["generation"]
+    trialCount = try study["trials"]
+    self.isRunning = isRunning
+    incidents = try database.incidents()
+    let status: Data? = try database.value("SELECT json FROM status")
+    lastStatus = status.flatMap { try? StudyStatus(json: $0) }
+    troubledTrials = try database.trials(
+      where: """
+        number < ? AND (failure NOT NULL AND state NOT IN ('done', 'cancelled')
+          OR number IN (SELECT trial FROM compared_result WHERE difference NOT NULL))
+        """, [trialCount], includesResults: false)
+    let tally = try Self.tally(of: trialCount, in: database)
+    counts = tally.counts
+    let differences = troubledTrials.compactMap(\.difference).joined()
+    revision = blake2b(resolvedStudy + analysisPlan + Data((tally.outcomes + differences).utf8))
+    guard MessageLimits.numberRange ~= generation else { throw Database.Failure.corrupted }
+  }
+
+  /// Returns the numbers of trials by state, and a text that identifies their states and results.
+  private static func tally(
+    of trialCount: Int, in database: Database
+  ) throws -> (counts: StudyStatus.TrialCounts, outcomes: String) {
+    let groups = try database.rows(
+      """
+      SELECT state, is_diverged, count(*) AS count,
+        group_concat(number || ifnull(' ' || result.attempt || ' ' || digest, '')) AS outcomes
+      FROM trial LEFT JOIN result ON result.trial = number WHERE number < ? GROUP BY 1, 2 ORDER BY 1, 2
+      """, [trialCount])
+    var counts = StudyStatus.TrialCounts(planned: trialCount)
+    var outcomes = ""
+    var total = 0
+    for group in groups {
+      guard let state = try TrialState(rawValue: group["state"]) else { throw Database.Failure.corrupted }
+      let count: Int = try group["count"]
+      try counts.adjustCount(of: state, isDiverged: group["is_diverged"] ?? false, by: count)
+      outcomes += "\(state.rawValue) \(try group["outcomes"] as String)\n"
+      total += count
+    }
+    guard total == trialCount else { throw Database.Failure.corrupted }
+    return (counts, outcomes)
+  }
+}
+
+extension StudyStatus {
+  /// `subset` returns the description of the subset that a study is limited to. Throws `HeatsweepError`.
+  package init(directory: URL, subset: (StoreHeader) -> String?) throws {
+    let study = try StoreHeader(directory: directory)
+    self.init(
+      study: study.name, subset: subset(study), generation: study.generation,
+      trials: study.troubledTrials, incidents: study.incidents, time: Date().timeIntervalSince1970)
+    trials = study.counts
+    let last = study.lastStatus
+    resumeCommand = last?.resumeCommand
+    guard study.isRunning else {
+      end(error: last?.error)
+      // A coordinator saves its status when it begins and when it ends.
+      let crash = CoordinatorCrash.description(in: directory)
+      if last.map({ $0.isRunning || $0.generation != generation }) ?? (crash != nil) {
+        state = .died
+        error = crash
+      }
+      mayHaveWorkers = LaunchedHosts(directory: directory).exists
+      return
+    }
+    // The remaining values are known only to a running coordinator, which saves them.
+    guard let last, last.generation == generation else { return }
+    time = last.time
+    elapsedSeconds = last.elapsedSeconds
+    trialsPerHour = last.trialsPerHour
+    secondsLeft = last.secondsLeft
+    workers = last.workers
+    omittedWorkers = last.omittedWorkers
+    hosts = last.hosts
+  }
+}

@@ -1,0 +1,39 @@
+import Cluster
+import Conclusions
+import Files
+import Foundation
+import Processes
+import Report
+
+/// What commands take from `summary.json`, so that they need not read and analyze the results again.
+struct StoredSummary: Decodable {
+  let conclusions: [Conclusion]
+  let rankings: [RankingTable]
+  private let resultsDigest: String
+
+  /// Fails if the file is missing or damaged.
+  init?(in directory: URL) {
+    let decoder = JSONDecoder()
+    decoder.keyDecodingStrategy = .convertFromSnakeCase
+    let file = directory.appending(path: "summary.json")
+    guard let summary = try? decoder.decodeIfPresent(Self.self, at: file, fix: "") else { return nil }
+    self = summary
+  }
+
+  /// Identifies everything from which the conclusions follow.
+  static func digest(of header: StoreHeader, in directory: URL) -> String {
+    var hash = BLAKE2b()
+    hash.update("\(CurrentExecutable.version) \(header.revision)")
+    for name in [StudyDirectory.datasetsFileName, StudyDirectory.externalFileName] {
+      let data = try? Data(contentsOf: directory.appending(path: name))
+      hash.update("\n\(data?.count ?? -1)\n")
+      // The pointer does not outlive the call.
+      data?.withUnsafeBytes { hash.update($0) }
+    }
+    return hash.hexDigest
+  }
+
+  func isCurrent(for header: StoreHeader, in directory: URL) -> Bool {
+    resultsDigest == Self.digest(of: header, in: directory)
+  }
+}
