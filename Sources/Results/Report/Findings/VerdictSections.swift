@@ -135,6 +135,11 @@ extension Assessment {
   fileprivate var tables: [Block] {
     let others = verdicts.filter { $0.isExternal && $0.testSet.name != verdict.testSet.name }
     let comparisons: [Table?] = ([verdict] + others).map { VerdictTable($0).table }
-    return (comparisons + [ModelTable(self)?.table]).compactMap(\.self).map(Block.table)
+    var blocks = comparisons.compactMap(\.self).map(Block.table)
+    if choice?.cure != nil, !verdict.isExternal, !blocks.isEmpty {
+      blocks.append(.note("The choice does not follow this table: ordinary test images can reward the shortcut."))
+    }
+    if let table = ModelTable(self)?.table { blocks.append(.table(table)) }
+    return blocks
   }
 }
