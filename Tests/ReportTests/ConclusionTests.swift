@@ -67,6 +67,22 @@ import Testing
     #expect(better.arm == "arm0" && better.reference == "arm1" && better.gain > 0.15)
   }
 
+  @Test func `best configuration of a search is a cure, although it is of another round than the reference's`() {
+    let swaps = [[1, 0.5], [1, 0.9375]]
+    var study = PatientStudy(.init(foldCount: 5, trials: 10, hasMasks: false, swaps: swaps))
+    for arm in 0...1 {
+      study.study.experiments[0].arms[arm].learningRate = .grid([1e-3, 1e-2])
+    }
+    for (index, trial) in study.study.trials().enumerated() {
+      study.records[index].trial = trial
+      for epoch in study.records[index].result?.epochs.indices ?? 0..<0 {
+        study.records[index].result?.epochs[epoch].validationAccuracy = (5..<15).contains(index) ? 0.6 : 0.9
+      }
+    }
+    let choice = study.report().conclusions[0].choice
+    #expect(choice?.cure?.arm == "arm1" && choice?.trials == study.records.suffix(5).map(\.trial.id))
+  }
+
   @Test func `settings that a search has rejected do not speak against its choice`() throws {
     var study = PatientStudy(.init(externalSkills: [[0, 4]], trials: 12))
     for arm in 0...1 {

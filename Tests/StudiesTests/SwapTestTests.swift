@@ -44,7 +44,7 @@ import Training
   @Test(arguments: [(0.6, [1, 2, 3, 5, 6, 7]), (0.35, Array(0..<8))] as [(Float, [Int])])
   func `object that resembles its surroundings more than others do is left out`(usual: Float, expected: [Int]) throws {
     // The masks are boxes, so that the objects are located.
-    let result = try result(on: Self.images(perClass: 4)) { images in
+    let result = try result(on: Self.images(perClass: 4, objectSize: 128)) { images in
       images.map { image in
         LocatedObject(
           probabilities: (0..<256).map { $0 < 64 ? 1 : 0 }, contrast: image.isMultiple(of: 4) ? 0.3 : usual)

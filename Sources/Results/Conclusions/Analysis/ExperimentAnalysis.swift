@@ -231,8 +231,11 @@ extension ExperimentAnalysis {
     let numbers = Set(members(of: arm).map(\.trial.number))
     let members = arm.included.filter { numbers.contains($0.trial.number) }
     guard members.count < arm.included.count else { return nil }
+    // The trials of other configurations would count as pending, and leave every comparison undecided.
+    var own = settings
+    own.trialsPerArm = members.count
     return ArmAnalysis(
-      arm.settings, legend: arm.legend, in: settings, records: members, testSets: arm.testSets,
+      arm.settings, legend: arm.legend, in: own, records: members, testSets: arm.testSets,
       testSet: arm.testSet)
   }
 }

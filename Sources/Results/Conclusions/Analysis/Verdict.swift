@@ -74,7 +74,9 @@ package struct Verdict: Sendable {
     let comparisons = best.dropFirst().map {
       ArmComparison($0, with: best[0], by: metric, in: experiment.settings, among: best.count - 1)
     }
-    return comparisons.map { Difference($0, margin: margin) }.filter { $0.outcome == .better }.max { $0.gain < $1.gain }
+    // The question is about these very models, so that a single one of each arm is enough.
+    let better = comparisons.filter { $0.isAhead && $0.adjustedP ?? 1 < GroupComparison.significanceLevel }
+    return better.max { $0.gain < $1.gain }.map { Difference(Row(comparison: $0, outcome: .better)) }
   }
 
   /// The metric that is compared with chance, and its value by chance; `nil` if test images are meant to mislead.
