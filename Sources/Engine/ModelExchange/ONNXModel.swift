@@ -8,15 +8,18 @@ import SwiftProtobuf
 /// A trained network as an ONNX model, with PyTorch's names and layout of the weights. It has opset 17 and IR version 8
 /// unless a layer needs a newer opset. Input: `images` (N x channels x height x width). Outputs: `logits` (N x classes)
 /// and `activations` of the first attribution layer (N x channels x rows x columns); with a locator also `region_map`
-/// (N x (1 + regions) x rows x columns).
+/// (N x (1 + regions) x rows x columns); last, `predicted` (N, Int64), the index of the class that is decided on.
 package struct ONNXModel {
   private let message: Onnx_ModelProto
   private let name: String
 
-  /// - Parameter preprocessing: a NumPy expression of an image's pixels.
+  /// - Parameters:
+  ///   - preprocessing: a NumPy expression of an image's pixels.
+  ///   - cutoffs: a positive number per class, or one for all. The class whose probability exceeds its cutoff by the
+  ///     largest factor is predicted.
   package init(
     _ network: Network, _ parameters: Parameters, classNames: [String], preprocessing: String,
-    metadata: [String: String] = [:]
+    cutoffs: [Double] = [1], metadata: [String: String] = [:]
   ) {
     precondition(classNames.count == network.classCount, "\(classNames.count) names of \(network.classCount) classes")
     let explanation = """
@@ -32,7 +35,9 @@ package struct ONNXModel {
     model.producerName = "heatsweep"
     model.docString = explanation
     model.opsetImport = [.with { $0.version = Int64(version) }]
-    model.graph = ONNXGraph(network, parameters, preprocessing: preprocessing).message
+    var graph = ONNXGraph(network, parameters, preprocessing: preprocessing)
+    graph.addDecision(cutoffs: cutoffs)
+    model.graph = graph.message
     let names = (try? JSONEncoder().encode(classNames)) ?? Data()
     var properties: [String: String] = [
       "classes": String(decoding: names, as: UTF8.self),
@@ -136,6 +141,16 @@ private struct ONNXGraph {
           of: outputName(index), grid, channels: layer.shape.sizes.last ?? 1, from: layout, rank: layer.shape.rank)
       }
     }
+  }
+
+  /// Adds the output `predicted`.
+  mutating func addDecision(cutoffs: [Double]) {
+    addNumbers("predicted/log_cutoffs", [cutoffs.count], cutoffs.map { Float(log($0)) })
+    let scores = addOperator("Sub", ["logits", "predicted/log_cutoffs"], to: "predicted/scores")
+    addOperator("ArgMax", [scores], to: "predicted", ["axis": .integer(1), "keepdims": .integer(0)])
+    var output = Self.declaration("predicted", [], "The index of the predicted class, not always the most probable one")
+    output.type.tensorType.elemType = Int32(Onnx_TensorProto.DataType.int64.rawValue)
+    message.output.append(output)
   }
 
   /// Returns the declaration of a Float32 input or output, whose first axis is the batch.

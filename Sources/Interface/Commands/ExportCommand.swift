@@ -18,8 +18,9 @@ struct ExportCommand: ParsableCommand {
       Exports the model that 'heatsweep predict' uses with the same options: the mean of an arm's models, calibrated.
       A .heatsweep file holds any model with all of its steps, and 'heatsweep predict' reads it on any machine.
       An ONNX file holds a model without a second pass, and classifies single images. Its input has the shape N x \
-      channels x height x width, and it returns the logits and the activations of the target layer. Its metadata have \
-      the 'size', the 'preprocessing', the 'threshold', and the 'fingerprint' of the training files.
+      channels x height x width, and it returns the logits, the activations of the target layer, and the class that is \
+      'predicted'. Its metadata have the 'size', the 'preprocessing', the 'threshold', and the 'fingerprint' of the \
+      training files.
       A safetensors file holds the weights of one network. The manual's exporting.md has PyTorch code to load it, and \
       a study can use it as initial weights ('weights').
       The format tensorboard is a directory with the learning curves, hyperparameters, metrics and heatmaps of all \
@@ -145,8 +146,12 @@ struct ExportCommand: ParsableCommand {
       areGray: preprocessing.format.channels == 1)
     if hasSameLayers {
       metadata["threshold"] = pipeline.operatingPoint.threshold.map { "\($0)" }
+      metadata["cutoffs"] = "\(pipeline.operatingPoint.cutoffs)"
     } else {
       Logger.console.notice("the logits are not calibrated, since the network does not end with a dense layer")
+    }
+    if pipeline.models.contains(where: \.hasPatientSteps) {
+      Logger.console.notice("the weights classify single images; a .heatsweep file also classifies patients")
     }
     let parameters = (hasSameLayers ? mean?.parameters : nil) ?? own.parameters
     try parameters.pyTorchSafetensors(of: network, metadata: metadata).write(to: file)

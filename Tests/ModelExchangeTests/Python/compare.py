@@ -31,6 +31,7 @@ def by_onnxruntime(images, expected):
     session = onnxruntime.InferenceSession("model.onnx", providers=["CPUExecutionProvider"])
     names = [output.name for output in session.get_outputs()]
     found = dict(zip(names, session.run(None, {"images": images})))
+    assert numpy.array_equal(found.pop("predicted"), found["logits"].argmax(axis=1))
     # The batch size is dynamic.
     alone = session.run(["logits"], {"images": images[:1]})[0]
     assert alone.shape == (1, expected["logits"].shape[1])

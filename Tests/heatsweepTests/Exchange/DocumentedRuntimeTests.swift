@@ -20,7 +20,8 @@ extension EndToEndTests {
               pixels = random.uniform(0, 120, shape) * ([1, 0.6, 0.3] if kind == "color" else 1)
               pixels[16:48, 20:60] += number % 5 * 10 + 30 * label
               pixels[random.uniform(size=shape[:2]) < 0.02] = 255
-              folder = f"{kind}/{'ab'[label]}" if number < 24 else f"new-{kind}"
+              name = "aaaaabbc"[number % 8] if kind == "color" else "ab"[label]
+              folder = f"{kind}/{name}" if number < 24 else f"new-{kind}"
               os.makedirs(folder, exist_ok=True)
               values = numpy.uint16(16 * pixels) if kind == "deep" else numpy.uint8(pixels)
               Image.fromarray(values).save(f"{folder}/{number}.png")
@@ -39,8 +40,10 @@ extension EndToEndTests {
       arms: [{name: plain}]
       experiments:
         - {name: gray, data: {folder: gray, size: [32, 40]}}
-        - {name: color, data: {folder: color, size: [32, 40]}}
-        - {name: grayed, data: {folder: color, size: [32, 40], color: gray}}
+        - name: color
+          model: {layers: [conv 3x3x4, pool, conv 3x3x4, pool, global average, dense 3]}
+          data: {folder: color, size: [32, 40]}
+        - {name: grayed, data: {folder: color, size: [32, 40], color: gray, classes: [a, b]}}
         - {name: percentiles, data: {folder: gray, size: [32, 40], intensities: {percentiles: [1, 99]}}}
         - {name: deep, data: {folder: deep, size: [32, 40]}}
         - {name: repeated, model: mobilenet_v2, epochs: 1, data: {folder: gray, size: [71, 93]}}
@@ -52,16 +55,22 @@ extension EndToEndTests {
       "repeated": "new-gray",
     ]
 
-    @Test func `documented code gives the probabilities of predict`() throws {
+    private struct Classification: Decodable {
+      let predicted: String
+      let probabilities: [String: Double]
+    }
+
+    @Test func `documented code gives the decisions and probabilities of predict`() throws {
       let python = try #require(python)
       let sandbox = try StudySandbox()
       let blocks = try DocumentationPage(named: "exporting").code(in: "python").map(\.text)
       let code = try #require(blocks.first { $0.contains("InferenceSession") })
-      let script = code + "import sys\nprint(json.dumps([probabilities(path) for path in sys.argv[1:]]))\n"
+      let script = code + "import sys\nprint(json.dumps([classify(path) for path in sys.argv[1:]]))\n"
       let generation = try python.run(["-c", Self.generator], in: sandbox.root)
       try #require(generation.status == 0, "\(generation.errors)")
       try sandbox.write(Self.study, to: "exported.yaml")
       try sandbox.succeed("run", "exported.yaml", "--output", "output")
+      var improbableCount = 0
       for (experiment, folder) in Self.newImages {
         try sandbox.succeed(
           "export", "output", "--experiment", experiment, "--format", "onnx", "--output", "model.onnx")
@@ -70,14 +79,18 @@ extension EndToEndTests {
         let outcome = try python.run(["-c", script] + rows.compactMap { $0["file"] }, in: sandbox.root)
         try #require(outcome.status == 0, "\(experiment): \(outcome.errors)")
         let line = try #require(outcome.output.split(separator: UInt8(ascii: "\n")).last)
-        let found = try JSONDecoder().decode([[String: Double]].self, from: Data(line))
+        let found = try JSONDecoder().decode([Classification].self, from: Data(line))
         // A model that ignores its images would agree with any code.
         try #require(found.count == 4 && Set(rows.map { $0["probability_a"] }).count == 4, "\(experiment)")
-        for (row, probabilities) in zip(rows, found) {
+        for (row, result) in zip(rows, found) {
           let expected = try #require(row["probability_a"].flatMap(Double.init))
-          #expect(abs(probabilities["a", default: .nan] - expected) < 1e-3, "\(experiment): \(row)")
+          #expect(result.predicted == row["predicted"], "\(experiment): \(row)")
+          #expect(abs(result.probabilities["a", default: .nan] - expected) < 1e-3, "\(experiment): \(row)")
         }
+        improbableCount += found.count { $0.probabilities[$0.predicted] != $0.probabilities.values.max() }
       }
+      // The three classes of the color images are so unequal that the most probable one is not always predicted.
+      #expect(improbableCount > 0)
     }
   }
 }

@@ -7,7 +7,7 @@ import ModelExchange
 import Networks
 import Statistics
 
-/// A pipeline as an ONNX file: one network from prepared images to calibrated logits, and the rest as metadata.
+/// A pipeline as an ONNX file: one network from prepared images to logits and decisions, and the rest as metadata.
 extension Pipeline {
   private enum Key {
     static let preprocessing = "heatsweep_preprocessing"
@@ -40,7 +40,8 @@ extension Pipeline {
     metadata[Key.warnings] = try json(
       warnings + (models.contains(where: \.hasPatientSteps) ? [Self.patientWarning] : []))
     return ONNXModel(
-      network, parameters, classNames: classes, preprocessing: preprocessing.intensityExpression, metadata: metadata)
+      network, parameters, classNames: classes, preprocessing: preprocessing.intensityExpression,
+      cutoffs: operatingPoint.cutoffs, metadata: metadata)
   }
 
   /// Reads a network that `heatsweep export` or another program wrote.
