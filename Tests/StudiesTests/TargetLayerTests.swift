@@ -39,8 +39,7 @@ import Training
 
   @Test func `loss on cells that see the whole image gets a warning`() throws {
     func warnings(_ fields: String, mitigation: String = "{type: energy}") throws -> [String] {
-      let experiment = try experiment(fields, mitigation: mitigation)
-      return experiment.arms.compactMap(experiment.receptiveFieldWarning)
+      try experiment(fields, mitigation: mitigation).receptiveFieldWarnings
     }
 
     #expect(try warnings("").isEmpty)
@@ -49,6 +48,12 @@ import Training
     #expect(try warnings("model: resnet18").count == 1)
     #expect(try warnings("model: resnet18", mitigation: "{type: energy, target_layers: [layer1]}").isEmpty)
     #expect(try warnings("model: resnet18", mitigation: "recommended").isEmpty)
+  }
+
+  @Test func `warning about many arms of a sweep is given once`() throws {
+    let sweep = try experiment("model: resnet18", mitigation: "{type: energy, weight: [1, 2, 3, 4, 5]}")
+    let warnings = Study(name: "layers", seed: 1, experiments: [sweep]).modelWarnings
+    #expect(warnings.map { $0.hasPrefix("arms guided") && $0.contains(" and 2 more: the cells") } == [true])
   }
 
   @Test func `description has the cells and their receptive field`() throws {

@@ -5,46 +5,40 @@ import Networks
 extension Study {
   /// Warnings about models that would be trained in another way than expected, one line each.
   package var modelWarnings: [String] {
-    var warnings: [String] = []
-
-    func add(_ warning: String?) {
-      if let warning, !warnings.contains(warning) { warnings.append(warning) }
-    }
-
+    var warnings = ArmWarnings()
     for (experiment, arm) in experiments.flatMap({ experiment in experiment.arms.map { (experiment, $0) } }) {
-      add(experiment.zeroMapWarning(for: arm))
+      warnings.add(experiment.zeroMapWarning(for: arm))
       // A study with a recommended arm follows the advice of this warning already.
-      if !experiment.arms.contains(where: \.isRecommended) { add(experiment.receptiveFieldWarning(for: arm)) }
+      if !experiment.arms.contains(where: \.isRecommended) {
+        warnings.add(experiment.receptiveFieldWarning(for: arm), about: arm)
+      }
       if arm.mitigations.contains(where: { ($0.weight == 0 && !$0.type.penalizesHead) || $0.maskFraction == 0 }) {
-        add("arm \(arm.name): the mitigation is switched off, since its `weight` or `mask_fraction` is 0")
+        warnings.add("the mitigation is switched off, since its `weight` or `mask_fraction` is 0", about: arm)
       }
       guard let file = arm.weights else {
         if arm.batchNorm == .frozen {
-          add(
-            """
-            arm \(arm.name): `batch_norm: frozen` without pretrained weights switches the normalization off; set \
-            `batch_norm: batch`
-            """
-          )
+          warnings.add(
+            "`batch_norm: frozen` without pretrained weights switches the normalization off; set `batch_norm: batch`",
+            about: arm)
         }
         if arm.trainableLayers != .all, experiment.arms.contains(where: \.isPretrained) {
-          add("arm \(arm.name): the layers that are not trained keep random weights; set `trainable_layers: all`")
+          warnings.add("the layers that are not trained keep random weights; set `trainable_layers: all`", about: arm)
         }
         continue
       }
       guard !file.digest.isEmpty else { continue }
       let name = file.title
       if arm.inputNormalization == nil {
-        add(
+        warnings.add(
           """
           \(name) does not state the preprocessing of its images, which range from -1 to 1; set `preprocessing: \
           imagenet` for weights of torchvision and most of timm, `none` for pixels from 0 to 255, or `inception` to \
           keep this range
           """)
       }
-      if arm.trainableLayers != .head { add(file.foldedNormalizationWarning(name: name)) }
+      if arm.trainableLayers != .head { warnings.add(file.foldedNormalizationWarning(name: name)) }
     }
-    return warnings
+    return warnings.lines
   }
 }
 

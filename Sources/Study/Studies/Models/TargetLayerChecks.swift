@@ -133,9 +133,18 @@ extension Experiment {
       """
   }
 
+  /// The warnings about receptive fields, each once, with the arms to which it applies.
+  package var receptiveFieldWarnings: [String] {
+    var warnings = ArmWarnings()
+    for arm in arms {
+      warnings.add(receptiveFieldWarning(for: arm), about: arm)
+    }
+    return warnings.lines
+  }
+
   /// Returns a warning if each cell of an arm's heatmaps can see the whole image, and therefore any shortcut. A model
   /// can then satisfy the loss by reading the shortcut in the cells inside the mask.
-  package func receptiveFieldWarning(for arm: Arm) -> String? {
+  func receptiveFieldWarning(for arm: Arm) -> String? {
     guard let network = try? arm.backbone(for: source.format) else { return nil }
     let layers = arm.mitigations.flatMap { $0.mapLayers(in: network) }
     guard let layer = layers.first,
@@ -144,7 +153,7 @@ extension Experiment {
     let remedy =
       arm.headPlan == nil ? "`target_layers` to an earlier layer that is trained" : "`mitigation: cam_variance`"
     return """
-      arm \(arm.name): the cells of layer `\(layer)` can see the whole image, so that a heatmap loss may only move the \
+      the cells of layer `\(layer)` can see the whole image, so that a heatmap loss may only move the \
       map while a shortcut still decides. Set \(remedy), or compare the arm with `mitigation: recommended`
       """
   }

@@ -1,0 +1,25 @@
+import Documents
+import Images
+
+/// Warnings that are each given once, however many arms of a sweep they apply to.
+struct ArmWarnings {
+  private static let maxNamedArms = 3
+
+  private var entries: [(text: String, arm: String?)] = []
+
+  /// Adds a warning, unless it is `nil`.
+  /// - Parameter arm: `nil` if the text names its subject.
+  mutating func add(_ text: String?, about arm: Arm? = nil) {
+    if let text { entries.append((text, arm?.name)) }
+  }
+
+  var lines: [String] {
+    entries.map(\.text).uniqued().map { text in
+      let arms = entries.filter { $0.text == text }.compactMap(\.arm).uniqued()
+      guard !arms.isEmpty else { return text }
+      var names = Array(arms.prefix(Self.maxNamedArms))
+      if arms.count > names.count { names.append("\(arms.count - names.count) more") }
+      return "\(arms.count == 1 ? "arm" : "arms") \(names.list("and")): \(text)"
+    }
+  }
+}
