@@ -136,7 +136,8 @@ extension EndToEndTests {
       let run = try sandbox.run("run", "tiny.yaml", "--trials", "1", "--workers", "2", "--output", "output")
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(run.errors.contains("running a subset of the study: the first trial of each arm; 4 of 8 trials\n"))
-      #expect(run.errors.contains(/subset finished: 4 of 8 trials in .*; the full study would take about \d/))
+      #expect(
+        run.errors.contains(/subset finished: 4 of 8 trials in .*; the full study would take about \d.* MB of disk/))
       let keys = TinyStudy.keys.filter { $0.hasSuffix("-00") }
       #expect(Set(try sandbox.results().keys) == Set(keys))
       let reference = try FinishedStudy.of(TinyStudy.light)

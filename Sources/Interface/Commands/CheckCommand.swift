@@ -13,8 +13,8 @@ struct CheckCommand: ParsableCommand {
     discussion: """
       Reads the study file and loads the images of each experiment like a run would. Prints the number of images per \
       class and split, the columns that are associated with the class, and warnings, such as duplicates across \
-      splits. Prints the plan: arms, trials and estimated time. Writes a page with example images, and a table of \
-      all images.
+      splits. Prints the plan: arms, trials, estimated time and disk space. Writes a page with example images, and \
+      a table of all images.
 
       Images are \(imageFileFormats.map { $0.name }.list("or")) files.
 

@@ -89,8 +89,8 @@ struct DoctorCommand: ParsableCommand {
         "PyTorch", "\(installation.version): \(error)", fix: "\(fix); until then, run studies with --device cpu")
     }
     return installation.gpus.map { gpu in
-      let free = Self.formatBytes(Double(gpu.freeMemory))
-      let total = Self.formatBytes(Double(gpu.totalMemory))
+      let free = Double(gpu.freeMemory).formattedBytes
+      let total = Double(gpu.totalMemory).formattedBytes
       return .ok("GPU \(gpu.index)", "\(gpu.name), \(free) of \(total) free")
     } + [pyTorch]
   }
@@ -103,16 +103,16 @@ struct DoctorCommand: ParsableCommand {
     // (`scripts/bench` prints the peak).
     let compactWorkerBytes = 200_000_000.0
     let vgg16WorkerBytes = 1_000_000_000.0
-    let message = "\(Self.formatBytes(available)) available"
+    let message = "\(available.formattedBytes) available"
     if available < compactWorkerBytes {
       return .error(
-        "memory", message, fix: "close other programs; a worker needs about \(Self.formatBytes(compactWorkerBytes))")
+        "memory", message, fix: "close other programs; a worker needs about \(compactWorkerBytes.formattedBytes)")
     }
     guard available < Double(AvailableCores.count) * vgg16WorkerBytes else { return .ok("memory", message) }
     let workers = max(1, Int(available / vgg16WorkerBytes))
     return .warning(
       "memory", "\(message) for \(AvailableCores.count.counted("core"))",
-      fix: "train VGG16 with --workers \(workers); each worker needs about \(Self.formatBytes(vgg16WorkerBytes))")
+      fix: "train VGG16 with --workers \(workers); each worker needs about \(vgg16WorkerBytes.formattedBytes)")
   }
 
   /// The memory that programs can use without swapping, in bytes.
@@ -122,10 +122,6 @@ struct DoctorCommand: ParsableCommand {
     let words = line.split(whereSeparator: \.isWhitespace)
     guard words.count > 1, let kilobytes = Double(words[1]) else { return nil }
     return kilobytes * 1024
-  }
-
-  private static func formatBytes(_ bytes: Double) -> String {
-    bytes < 1e9 ? String(format: "%.0f MB", bytes / 1e6) : String(format: "%.1f GB", bytes / 1e9)
   }
 
   var libraryChecks: [CheckResult] {
@@ -147,7 +143,7 @@ struct DoctorCommand: ParsableCommand {
   /// Whether the output directory is writable, and the disk has enough space.
   var outputCheck: CheckResult {
     let url = URL(filePath: output)
-    let directory = Self.nearestExisting(url)
+    let directory = DiskSpace(directory: url).nearestExisting
     let probe = directory.appending(path: ".heatsweep-doctor-\(UUID().uuidString)")
     do {
       try Data("x".utf8).write(to: probe)
@@ -157,8 +153,8 @@ struct DoctorCommand: ParsableCommand {
         "output directory", "\(directory.path) is not writable",
         fix: "choose another directory with --output, or change its owner or mode")
     }
-    guard let free = Self.freeBytes(url) else { return .ok("output directory", directory.path) }
-    let message = "\(directory.path), \(Self.formatBytes(free)) free"
+    guard let free = DiskSpace(directory: url).freeBytes else { return .ok("output directory", directory.path) }
+    let message = "\(directory.path), \(free.formattedBytes) free"
     // 500 MB are enough for the weights, checkpoints and report of a hundred small models.
     guard free < 500_000_000 else { return .ok("output directory", message) }
     return .error(
@@ -169,28 +165,13 @@ struct DoctorCommand: ParsableCommand {
   var cacheChecks: [CheckResult] {
     guard cache.cacheLimit > 0, let directory = cache.directory else { return [] }
     let limit = cache.cacheLimit * 1e9
-    guard let free = Self.freeBytes(directory), free < limit else {
-      return [.ok("feature cache", "\(directory.path), up to \(Self.formatBytes(limit))")]
+    guard let free = DiskSpace(directory: directory).freeBytes, free < limit else {
+      return [.ok("feature cache", "\(directory.path), up to \(limit.formattedBytes)")]
     }
     // Suggests half of the free space.
-    let message = "\(directory.path), \(Self.formatBytes(free)) free; the cache may need \(Self.formatBytes(limit))"
+    let message = "\(directory.path), \(free.formattedBytes) free; the cache may need \(limit.formattedBytes)"
     let fix = "set --cache-limit \(max(0, Int(free / 2e9))), or choose another directory with --cache"
     return [.warning("feature cache", message, fix: fix)]
-  }
-
-  /// The directory itself, or its nearest existing parent.
-  private static func nearestExisting(_ url: URL) -> URL {
-    var directory = url.standardizedFileURL
-    while !FileManager.default.fileExists(atPath: directory.path), directory.path != "/" {
-      directory.deleteLastPathComponent()
-    }
-    return directory
-  }
-
-  /// Returns the number of free bytes that are available to this user; `nil` if it is unknown.
-  private static func freeBytes(_ url: URL) -> Double? {
-    let values = try? FileManager.default.attributesOfFileSystem(forPath: nearestExisting(url).path)
-    return (values?[.systemFreeSize] as? NSNumber)?.doubleValue
   }
 
   func portCheck(_ endpoint: Endpoint) -> CheckResult {

@@ -1,6 +1,7 @@
 import Documents
 import Kernels
 import Studies
+import StudyRuns
 import Training
 
 extension Study {
@@ -25,8 +26,14 @@ extension Study {
     let usedCores = min(cores, trials.count)
     let time = "roughly \((totalSeconds / Double(usedCores)).roughDuration) on \(usedCores.counted("core"))"
     let heading = "Plan: \((rows.count - 1).counted("arm")), \(trials.count.counted("trial")), \(time) of this machine"
-    let cacheLines = cacheWarning(for: trialsByArm.values.map { $0[0] }).map { ["", "warning: \($0)"] } ?? []
-    return [heading] + foldNotes + [""] + TextTable(rows, textColumns: 3).lines + cacheLines
+    let bytes = fullStudyBytes(like: trials)
+    let space = "about \(bytes.formattedBytes) of disk space\(subset == nil ? "" : " for the full study")"
+    let warnings = [
+      cacheWarning(for: trialsByArm.values.map { $0[0] }),
+      DiskSpace(directory: StudyDirectory.defaultURL(study: name)).warning(forStudyOf: bytes),
+    ]
+    let warningLines = warnings.compactMap(\.self).flatMap { ["", "warning: \($0)"] }
+    return ["\(heading), \(space)"] + foldNotes + [""] + TextTable(rows, textColumns: 3).lines + warningLines
   }
 
   /// Returns a warning if the estimate assumes stored features that exceed the default limit of the cache.

@@ -11,6 +11,7 @@ import Processes
 import Report
 import Studies
 import StudyRuns
+import Training
 import ZeroMQ
 
 /// A run of a study from coordinator to report, shared by all commands that train models.
@@ -82,6 +83,7 @@ struct SweepSession {
     if endpoint != nil { Logger.console.info("listening on \(coordinator.endpoint)") }
     if let link = try dashboard?.open() { Logger.console.info("dashboard: \(link.logText)") }
     logSubset(workers: localWorkers.count)
+    if study.subset == nil { warnOfDiskSpace() }
     let datasets = try studyRun.recordDatasets()
     if isFirstRun { logDeviceAndWarnings(localWorkers, datasets) }
     if let line = study.verificationNotice { Logger.console.info("\(line)") }
@@ -201,14 +203,24 @@ struct SweepSession {
   private func logSubset(workers: Int, seconds: Double? = nil) {
     guard let subset = study.subset else { return }
     let trialCounts = "\(studyRun.sweep.trials.count) of \(study.fullTrialCount) trials"
-    let estimate = (try? StudyDirectory(directory))?.fullStudyEstimate(workers: workers)
+    let estimate = (try? StudyDirectory(directory))?.fullStudyEstimate(workers: workers).map {
+      "\($0), and \(fullStudyBytes.formattedBytes) of disk space"
+    }
     if let seconds {
       let result = estimate ?? "no estimate for the full study, since an arm has no trained model"
       Logger.console.info("subset finished: \(trialCounts) in \(seconds.formattedDuration); \(result)")
+      warnOfDiskSpace()
     } else {
       let suffix = estimate.map { "; \($0)" } ?? ""
       Logger.console.info("running a subset of the study: \(subset.description); \(trialCounts)\(suffix)")
     }
+  }
+
+  private var fullStudyBytes: Double { study.fullStudyBytes(like: studyRun.trials) }
+
+  func warnOfDiskSpace() {
+    guard let warning = DiskSpace(directory: directory).warning(forStudyOf: fullStudyBytes) else { return }
+    Logger.console.warning("\(warning)")
   }
 
   func logDeviceAndWarnings(_ workers: LocalWorkers, _ datasets: [DatasetRecord]) {

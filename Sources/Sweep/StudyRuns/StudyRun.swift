@@ -18,7 +18,7 @@ package struct StudyRun: Sendable {
   /// The trials in the form in which the cluster stores and sends them.
   package let sweep: Sweep
 
-  let trials: [Trial]
+  package let trials: [Trial]
 
   /// Provides the images for workers on other machines.
   package let datasets: DatasetStore

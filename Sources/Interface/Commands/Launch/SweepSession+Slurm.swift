@@ -45,6 +45,7 @@ extension SweepSession {
     try studyRun.configure(&coordinatorOptions)
     try Coordinator.store(studyRun.sweep, in: studyRun.directory, options: coordinatorOptions)
     let datasets = try studyRun.recordDatasets()
+    warnOfDiskSpace()
     if isFirstRun { logDeviceAndWarnings(try options.localWorkers(0, on: .cpu), datasets) }
   }
 

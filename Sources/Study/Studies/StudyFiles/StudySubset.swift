@@ -23,7 +23,7 @@ package struct StudySubset: Codable, Sendable, Equatable {
 
 extension Study {
   /// The experiments of the full study, of which a subset may be run.
-  var fullExperiments: [Experiment] { subset?.fullExperiments ?? experiments }
+  package var fullExperiments: [Experiment] { subset?.fullExperiments ?? experiments }
 
   package var fullTrialCount: Int { fullExperiments.reduce(0) { $0 + $1.trialsPerArm * $1.arms.count } }
 

@@ -1,0 +1,48 @@
+import Foundation
+
+/// The space on the disk of a directory, which need not exist yet.
+package struct DiskSpace {
+  private let directory: URL
+
+  package init(directory: URL) {
+    self.directory = directory
+  }
+
+  /// The directory itself, or its nearest existing parent.
+  var nearestExisting: URL {
+    var url = directory.standardizedFileURL
+    while !FileManager.default.fileExists(atPath: url.path), url.path != "/" {
+      url.deleteLastPathComponent()
+    }
+    return url
+  }
+
+  /// The number of bytes that are available to this user; `nil` if it is unknown.
+  var freeBytes: Double? {
+    let values = try? FileManager.default.attributesOfFileSystem(forPath: nearestExisting.path)
+    return (values?[.systemFreeSize] as? NSNumber)?.doubleValue
+  }
+
+  private var usedBytes: Double {
+    let paths = (try? FileManager.default.subpathsOfDirectory(atPath: directory.path)) ?? []
+    return paths.reduce(0) { sum, path in
+      sum + Double((try? directory.appending(path: path).resourceValues(forKeys: [.fileSizeKey]))?.fileSize ?? 0)
+    }
+  }
+
+  /// Returns a warning if the output directory of a study cannot grow to a size.
+  package func warning(forStudyOf bytes: Double) -> String? {
+    guard let free = freeBytes, bytes > free, bytes > free + usedBytes else { return nil }
+    return """
+      the full study needs about \(bytes.formattedBytes) of disk space, and \(nearestExisting.path) has \
+      \(free.formattedBytes) free. Give `run` an --output on another disk, or lower `trials_per_arm`
+      """
+  }
+}
+
+extension Double {
+  /// A number of bytes, such as `43 MB` or `1.5 GB`.
+  var formattedBytes: String {
+    self < 1e9 ? String(format: "%.0f MB", (self / 1e6).rounded(.up)) : String(format: "%.1f GB", self / 1e9)
+  }
+}

@@ -1,0 +1,31 @@
+import Kernels
+import Networks
+import Studies
+
+extension Study {
+  /// Returns the estimated bytes that the models of the full study take in its output directory.
+  /// - Parameter trials: at least one trial of each arm.
+  package func fullStudyBytes(like trials: [Trial]) -> Double {
+    var arms: Set<[String]> = []
+    return trials.filter { arms.insert([$0.experiment.name, $0.arm.name]).inserted }.reduce(0) { sum, trial in
+      let count = fullExperiments.first { $0.name == trial.experiment.name }?.trialsPerArm ?? 0
+      return sum + Double(count) * Double(trial.modelBytes)
+    }
+  }
+}
+
+extension Trial {
+  /// The factor by which the examples of photographs and scans typically stay below their limit.
+  private static let exampleCompression = 6
+
+  /// The size of the weights and the examples. Pretrained weights that stay as they are take no space.
+  fileprivate var modelBytes: Int {
+    let weightCounts = branches.flatMap { branch in
+      let network = branch.trainedNetwork
+      let trained = Set(arm.trainableLayers.parameterNames(of: network))
+      return network.parameterDeclarations.filter { !arm.isPretrained || trained.contains($0.name) }.map(\.shape.count)
+    }
+    let exampleBytes = TrialExamples.maxFileSize(for: experiment.source.format) / Self.exampleCompression
+    return MemoryLayout<Float>.size * weightCounts.reduce(0, +) + exampleBytes
+  }
+}
