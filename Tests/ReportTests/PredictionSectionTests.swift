@@ -59,6 +59,17 @@ import Testing
     #expect(matrix.indices.reduce(0) { $0 + matrix[$1][$1] } == 36 * included)
   }
 
+  @Test func `most confident errors of all folds are named in order`() throws {
+    let study = PatientStudy(.init(skills: [1.5], foldCount: 3, trials: 3, patientCount: 150))
+    let errors = try study.records.flatMap { record in
+      let files = try #require(study.datasets.testImages(of: record.trial)).files
+      return try #require(record.result).mostConfidentErrors.map { (logOdds: $0.logOdds, file: files[$0.image]) }
+    }
+    try #require(errors.count > 20)
+    let named = try study.report().html().matches(of: /\d+-\d+\.png/).map { String($0.output) }
+    #expect(named == errors.sorted { $0 > $1 }.prefix(20).map(\.file))
+  }
+
   @Test func `results without predictions have no section`() throws {
     let text = try #require(ReportTests.Reader.read(SyntheticStudy(trials: [3]).report().html())).text
     #expect(!text.contains("Classification metrics"))

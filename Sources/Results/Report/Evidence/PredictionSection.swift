@@ -7,7 +7,7 @@ import Studies
 extension StudyReport {
   var predictionSection: Section? {
     let blocks = analysis.experiments.flatMap { experiment -> [Block] in
-      let tables = experiment.predictionsByTestSet
+      let tables = experiment.predictionsByTestSet + [experiment.confidentErrors].compactMap(\.self)
       guard !tables.isEmpty else { return [] }
       let name = analysis.experiments.count > 1 ? "Experiment \(experiment.name): confusion" : "Confusion"
       let folded = ([experiment.predictionsByClass].compactMap(\.self) + experiment.confusionTables).map(Block.table)
