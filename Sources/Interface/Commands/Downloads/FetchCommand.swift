@@ -16,7 +16,8 @@ struct FetchCommand: ParsableCommand {
       A name with a slash is a repository of the Hugging Face Hub, with the weights of an image classifier and their \
       preprocessing. 'heatsweep run' downloads the weights that a study names by itself. timm/NAME.TAG contains \
       timm's weights, or torchvision's if the tag starts with 'tv'. The environment variable HF_ENDPOINT selects a \
-      mirror. For models that are not built in, see heatsweep-export-model.
+      mirror. Files in Hugging Face's cache (HF_HUB_CACHE, HF_HOME) are copied from there, and HF_HUB_OFFLINE=1 \
+      forbids downloads. For models that are not built in, see heatsweep-export-model.
 
       Examples: heatsweep fetch fashion-mnist
                 heatsweep fetch timm/resnet18.a1_in1k

@@ -7,7 +7,7 @@ import Networks
 import Studies
 
 /// Downloads pretrained weights from the Hugging Face Hub, or from the mirror that the environment variable
-/// `HF_ENDPOINT` names.
+/// `HF_ENDPOINT` names. Files in Hugging Face's cache are copied instead.
 enum WeightsDownload {
   /// Downloads the weights that a study names, if they are missing.
   static func fetchMissing(for file: StudyFile) throws {
@@ -24,7 +24,7 @@ enum WeightsDownload {
       guard let weights = HubWeights(repository: name), !weights.isDownloaded else { continue }
       do {
         try fetch(weights)
-        Logger.console.info("downloaded the pretrained weights \(name) to \(weights.directory.path)")
+        Logger.console.info("stored the pretrained weights \(name) in \(weights.directory.path)")
       } catch {
         throw HeatsweepError(
           """
@@ -37,27 +37,46 @@ enum WeightsDownload {
     }
   }
 
-  /// - Parameter folder: a folder with the files; `nil` to download them.
+  /// - Parameter folder: a folder with the files, or a copy of Hugging Face's cache; `nil` to look in this machine's
+  ///   cache, and to download what it lacks.
   static func fetch(_ weights: HubWeights, from folder: String? = nil) throws {
-    let endpoint = ProcessInfo.processInfo.environment["HF_ENDPOINT"].flatMap { $0.isEmpty ? nil : $0 }
-    let base = "\(endpoint ?? "https://huggingface.co")/\(weights.repository)/resolve/main"
+    let environment = ProcessInfo.processInfo.environment
+    let given = folder.map { URL(filePath: $0) }
+    let cache = given.map(HubCache.init(directory:)) ?? HubCache(environment: environment)
+    let local = cache.snapshot(of: weights) ?? given
+    let isOffline = ["1", "on", "true", "yes"].contains(environment["HF_HUB_OFFLINE", default: ""].lowercased())
+    let endpoint = environment["HF_ENDPOINT"].flatMap { $0.isEmpty ? nil : $0 } ?? "https://huggingface.co"
     do {
       try weights.fetch { file, target in
-        if let folder {
-          let source = URL(filePath: folder).appending(path: file)
-          guard (try? FileManager.default.copyItem(at: source, to: target)) != nil else {
-            throw HeatsweepError("\(source.path): cannot read the file")
-          }
+        if let source = local?.appending(path: file),
+          given != nil || FileManager.default.fileExists(atPath: source.path)
+        {
+          try copy(source, to: target)
+        } else if isOffline {
+          throw HeatsweepError(
+            "\(cache.directory.path) has no \(file) of \(weights.repository); to download it, unset HF_HUB_OFFLINE")
         } else {
-          do throws(DownloadError) {
-            try Download.file("\(base)/\(file)", to: target)
-          } catch {
-            throw HeatsweepError("cannot download \(base)/\(file) (\(error)); check the name and the connection")
-          }
+          try download("\(endpoint)/\(weights.repository)/resolve/main/\(file)", to: target)
         }
       }
     } catch let error as WeightsError {
       throw HeatsweepError(error.description)
+    }
+  }
+
+  private static func copy(_ source: URL, to target: URL) throws {
+    // The cache consists of relative links, whose copies would lead nowhere.
+    guard let data = try? Data(contentsOf: source, options: .mappedIfSafe) else {
+      throw HeatsweepError("\(source.path): cannot read the file")
+    }
+    try DurableFile.write(data, to: target.path)
+  }
+
+  private static func download(_ address: String, to target: URL) throws {
+    do throws(DownloadError) {
+      try Download.file(address, to: target)
+    } catch {
+      throw HeatsweepError("cannot download \(address) (\(error)); check the name and the connection")
     }
   }
 }

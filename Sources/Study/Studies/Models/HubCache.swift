@@ -1,0 +1,33 @@
+import Files
+import Foundation
+
+/// The directory in which the libraries of Hugging Face keep their downloads. heatsweep only reads it.
+package struct HubCache {
+  package let directory: URL
+
+  package init(directory: URL) {
+    self.directory = directory
+  }
+
+  /// Finds the directory by the same variables as the library `huggingface_hub`.
+  package init(environment: [String: String]) {
+    func path(_ variable: String) -> URL? {
+      environment[variable].flatMap { $0.isEmpty ? nil : URL(filePath: UserDirectory.expandingTilde(in: $0)) }
+    }
+
+    let caches = path("XDG_CACHE_HOME") ?? UserDirectory.home.appending(path: ".cache")
+    let home = path("HF_HOME") ?? caches.appending(path: "huggingface")
+    directory = path("HF_HUB_CACHE") ?? path("HUGGINGFACE_HUB_CACHE") ?? home.appending(path: "hub")
+  }
+
+  /// Returns the folder of the revision `main` or, if none has that name, of the only one; `nil` without such a one.
+  package func snapshot(of weights: HubWeights) -> URL? {
+    let name = "models--" + weights.repository.replacing("/", with: "--")
+    let repository = directory.lastPathComponent == name ? directory : directory.appending(path: name)
+    let snapshots = repository.appending(path: "snapshots")
+    let revisions = (try? FileManager.default.contentsOfDirectory(atPath: snapshots.path)) ?? []
+    let main = try? String(contentsOf: repository.appending(path: "refs/main"), encoding: .utf8)
+    let fitting = revisions.filter { main == nil || $0 == main?.trimmingCharacters(in: .whitespacesAndNewlines) }
+    return fitting.count == 1 ? snapshots.appending(path: fitting[0]) : nil
+  }
+}
