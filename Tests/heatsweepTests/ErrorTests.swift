@@ -116,7 +116,7 @@ extension EndToEndTests {
       try expectSingleLineError(
         try sandbox.startStudy(),
         [
-          "output: arm `cce` of experiment `size` and 3 more have results with other settings: seed; "
+          "output: arm `cce` of experiment `size` and 3 more have results with other settings: seed (3, now 4); "
             + "restore the seed, or ",
           "choose another directory with --output",
         ])

@@ -238,6 +238,33 @@ extension EndToEndTests {
       #expect(try other.waitForExit() == 0 && other.output.contains(warning), "\(other.errors)")
     }
 
+    @Test(arguments: [("HF_HOME", "huggingface"), ("HF_HUB_CACHE", "huggingface/hub"), ("XDG_CACHE_HOME", "")])
+    func `linked weights in the cache of Hugging Face are found offline`(variable: String, path: String) throws {
+      var environment = ["HF_HOME": "", "HF_HUB_CACHE": "", "HUGGINGFACE_HUB_CACHE": "", "HF_HUB_OFFLINE": "1"]
+      environment["XDG_DATA_HOME"] = sandbox.root.path
+      environment[variable] = sandbox.root.appending(path: path).path
+      let arguments = ["fetch", "timm/tiny.test"]
+      try expectSingleLineError(try sandbox.start(arguments, environment: environment), ["unset HF_HUB_OFFLINE"])
+
+      let files = FileManager.default
+      let repository = sandbox.root.appending(path: "huggingface/hub/models--timm--tiny.test")
+      for folder in ["blobs", "refs", "snapshots/a1", "snapshots/b2"] {
+        try files.createDirectory(at: repository.appending(path: folder), withIntermediateDirectories: true)
+      }
+      try Data("b2".utf8).write(to: repository.appending(path: "refs/main"))
+      let weights = try Network.compact.initialParameters(seed: 99).safetensors().encoded()
+      for (name, contents) in ["config.json": Data("{}".utf8), "model.safetensors": weights] {
+        try contents.write(to: repository.appending(path: "blobs/\(name)"))
+        try files.createSymbolicLink(
+          atPath: "\(repository.path)/snapshots/b2/\(name)", withDestinationPath: "../../blobs/\(name)")
+      }
+      let run = try sandbox.start(arguments, environment: environment)
+      #expect(try run.waitForExit() == 0, "\(run.errors)")
+      try files.removeItem(at: repository)
+      let stored = sandbox.root.appending(path: "heatsweep/weights/timm/tiny.test/model.safetensors")
+      #expect(try Data(contentsOf: stored) == weights)
+    }
+
     @Test func `study resumes only with the same weights file`() throws {
       try writeWeights(seed: 99)
       let first = try sandbox.startStudy()
@@ -253,7 +280,7 @@ extension EndToEndTests {
       let changed = "the weights have changed since the study began"
       try expectSingleLineError(try sandbox.start(["run", "output"]), ["start.safetensors: ", changed])
       try expectSingleLineError(
-        try sandbox.startStudy(), ["results with other settings: weights; restore the settings"])
+        try sandbox.startStudy(), ["other settings: weights (the contents of start.safetensors have changed); restore"])
 
       try writeWeights(seed: 99)
       let second = try sandbox.run("run", "output", "--workers", "1")

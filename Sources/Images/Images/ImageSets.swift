@@ -23,7 +23,7 @@ package struct ImageSets: Sendable {
   package private(set) var test: ImageDataset
 
   /// The images that are in no split, since the classes were balanced. Another seed or other labels would select them.
-  let omitted: ImageDataset
+  package let omitted: ImageDataset
 
   private let distinctImagesCache = DistinctImages.Cache()
 

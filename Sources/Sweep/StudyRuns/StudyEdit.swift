@@ -107,29 +107,32 @@ package struct StudyEdit {
       // Diverged and stopped trials have no model.
       return result.test == nil ? nil : Evaluation(trial: trial, storedNumber: number, result: result)
     }
-    if let conflict = try Self.conflict(matching.conflicts) { throw conflict }
+    if let conflict = try conflict() { throw conflict }
   }
 
   /// The error for arms with results whose settings have changed; `nil` if there are none.
-  private static func conflict(_ conflicts: [TrialMatching.Conflict]) throws -> Conflict? {
+  private func conflict() throws -> Conflict? {
+    let files = [stored.sweep, edited.sweep].map { try? StudyFile(text: $0.studyText, name: $0.name) }
+    var wording = ChangeWording(datasets: edited.datasets)
     var arms: [String] = []
     var changes: [String] = []
-    for conflict in conflicts {
+    for conflict in matching.conflicts {
       let old = try Trial(payload: conflict.stored.plan.payload)
       let new = try Trial(payload: conflict.edited.payload)
       let arm = "`\(new.arm.name)` of experiment `\(new.experiment.name)`"
       // All trials of an arm have the same changes, except for sampled values.
       guard !arms.contains(arm) else { continue }
       arms.append(arm)
-      for change in new.trainingChanges(since: old) where !changes.contains(change) {
-        changes.append(change)
-      }
+      let found = wording.changes(from: .init(old, in: files[0]), to: .init(new, in: files[1]))
+      changes += found.filter { !changes.contains($0) }
     }
     guard let first = arms.first else { return nil }
     let subject = arms.count == 1 ? "arm \(first) has" : "arm \(first) and \(arms.count - 1) more have"
     let choice: String
-    if changes.contains("seed") {
+    if changes.contains(where: { $0.hasPrefix("seed") }) {
       choice = "restore the seed, or choose another directory with --output"
+    } else if changes.contains(where: { $0.hasPrefix("data (") }) {
+      choice = "to train on the images as they are now, choose another directory with --output"
     } else {
       let renaming = arms.count == 1 ? "give the arm a new name" : "give the arms new names"
       choice = "restore the settings, or \(renaming) to train them beside the old results"

@@ -1,0 +1,54 @@
+import Datasets
+import Foundation
+import Studies
+import StudyRuns
+import Testing
+
+/// A refused change is named by the user's own fields, values and files.
+@Suite struct ChangeWordingTests {
+  private let sandbox: StudySandbox
+
+  /// A store like that of a new process, which lists the files again.
+  private var datasets: DatasetStore {
+    DatasetStore(cache: DatasetCache(url: sandbox.root.appending(path: "cache"), build: { "test" }))
+  }
+
+  init() throws {
+    sandbox = try StudySandbox()
+    try sandbox.writePhotos()
+  }
+
+  private func version(data: String = "", settings: String = "") throws -> ChangeWording.Version {
+    let text =
+      "name: s\nepochs: 1\n\(settings)\narms: [{name: a}]\nexperiments: [{name: e, data: {folder: photos\(data)}}]"
+    let file = try StudyFile(text: text, name: "study.yaml", directory: sandbox.root)
+    return ChangeWording.Version(try file.resolved(with: datasets).trials()[0], in: file)
+  }
+
+  @Test func `edited fields have their values as they are written`() throws {
+    var wording = ChangeWording(datasets: datasets)
+    let changes = wording.changes(
+      from: try version(data: ", split: {folds: 3}"),
+      to: try version(data: ", size: [40, 40], split: {folds: 4}", settings: "instruction_set: avx2"))
+    #expect(
+      changes == [
+        "data.split.folds (3, now 4)", "data.size (not set, now [40, 40])", "instruction_set (not set, now avx2)",
+      ])
+  }
+
+  @Test func `corrected labels and removed images are counted and named`() throws {
+    let old = try version()
+    let photos = sandbox.root.appending(path: "photos")
+    try FileManager.default.moveItem(at: photos.appending(path: "day/1.png"), to: photos.appending(path: "night/x.png"))
+    try FileManager.default.removeItem(at: photos.appending(path: "day/3.png"))
+    let new = try version()
+    var wording = ChangeWording(datasets: datasets)
+    #expect(
+      wording.changes(from: old, to: new) == [
+        "data (1 image with a changed label, such as night/x.png: day, now night; 1 image removed, such as day/3.png)"
+      ])
+    wording = ChangeWording(datasets: DatasetStore())
+    #expect(
+      wording.changes(from: old, to: new) == ["data (the images, labels, masks or splits in photos have changed)"])
+  }
+}
