@@ -92,7 +92,8 @@ import Testing
     #expect(
       try errorMessage(["patients": NumPyWriter.npy(shape: [6], int64: [1, 1, 1, 2, 2, 2])])
         == """
-        images.npy: class `0` has too few patients: 2. At least 3 are needed, one each for training, validation, test
+        images.npy: 2 classes have too few patients: `0` (2) and `1` (2). At least 3 are needed, one each for \
+        training, validation, test
         """
     )
     // Three patients of both classes suffice.
@@ -118,7 +119,8 @@ import Testing
         == "arrays/all.npz: remove `split` from the study file: the dataset defines the splits")
     #expect(
       try errorMessage("npz: arrays/all.npz\narrays: {labels: split}")
-        == "arrays/all.npz: no images of class `test` in training; every split needs every class")
+        == "arrays/all.npz: no images of classes `test` and `val` in training; "
+        + "no images of classes `train` and `val` in test; every split needs every class")
     #expect(
       try errorMessage("npz: table/images.csv")?.hasPrefix("table/images.csv: ") == true)
     #expect(

@@ -250,8 +250,8 @@ import Testing
       #expect(set.surveyError().first == "set: the class is not clear: no field is `label`")
       #expect(choices(set) == [])
       #expect(set.folder.message("folder: .")?.contains("seem to be patients or series, not classes") == true)
-      try set.writeTable(header: "Patient,grade,age", row: "AB_N,D,N", to: "data.csv")
-      #expect(choices(set) == ["columns: {patient: Patient, label: grade}"])
+      try set.writeTable(header: "Patient,grade,kind,age", row: "AB_N,D,C,N", to: "data.csv")
+      #expect(choices(set) == ["grade", "kind"].map { "columns: {patient: Patient, label: \($0)}" })
       #expect(try source(set)?.images[0].text == "{patient}_{id}/{patient}_{id}_{slice}.png")
     }
   }
@@ -300,7 +300,7 @@ import Testing
           try set.writeImage(number, to: "Case_\(number < 6 ? "N" : "P")0\(10 + number)_slice00\(slice).png")
         }
       }
-      #expect(choices(set) == [#"images: "Case_{label,[^0-9/]+}{patient}_slice{slice}.png""#])
+      #expect(try source(set)?.images[0].text == "Case_{label,[^0-9/]+}{patient}_slice{slice}.png")
     }
   }
 
@@ -375,8 +375,8 @@ import Testing
         let breed = ["pit_bull", "pit_pony", "pug"][number % 3]
         try set.writeImage(number, to: LesionFolder.path("\(breed)_\(ending).png", number))
       }
-      let line = try #require(choices(set).first)
-      #expect(try set.folder.prepare(line).training.format.classes == ["pit_bull", "pit_pony", "pug"])
+      let prepared = try ending == "N" ? set.survey() : set.folder.prepare(choices(set).first ?? "")
+      #expect(prepared.training.format.classes == ["pit_bull", "pit_pony", "pug"])
     }
   }
 

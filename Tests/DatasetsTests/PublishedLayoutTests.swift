@@ -124,6 +124,20 @@ private func expectLesions(
 
 /// Classes and patients in the names of files.
 @Suite struct NamePatternTests {
+  @Test func `only candidate for the class is taken and named, unless it describes the patient`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "C_N.png")
+      #expect(try set.survey().labels["malignant_101.png"] == "malignant")
+      let notes = try DatasetSurvey(folder: set.url.path).notes
+      #expect(notes.contains { $0.contains("from the names of the files: benign (6), malignant (6)") })
+    }
+    try LesionFolder.with { set in
+      try set.write(images: "N.png")
+      try set.writeTable(header: "scan,sex,weight", row: "N.png,D,N", to: "patients.csv")
+      #expect(set.surveyError().first == "set: the class is not clear: no field is `label`")
+    }
+  }
+
   @Test func `error offers the line that takes the class from the name`() throws {
     try LesionFolder.with { set in
       try set.write(images: "cxr/x_N_D.png", masks: "masks/x_N_D.png")
@@ -140,8 +154,10 @@ private func expectLesions(
         "  {field1}: 0 (6), 1 (6)",
         "      \(line)",
       ]
-      #expect(set.surveyError().dropLast() == expected[...])
-      #expect(set.surveyError().last?.hasSuffix("set `label_from_mask: value`.") == true)
+      let error = message { _ = try set.folder.prepare("\(expected[1])\n\(masks)") } ?? ""
+      let lines = error.replacing(set.url.path, with: "set").components(separatedBy: "\n")
+      #expect(lines.dropLast() == expected[...])
+      #expect(lines.last?.hasSuffix("set `label_from_mask: value`.") == true)
       expectLesions(try set.folder.prepare("\(line)\n\(masks)"), images: "cxr/x_N_D.png", label: "D")
     }
   }
@@ -276,7 +292,7 @@ private func expectLesions(
         supported. To train one label against its absence, name its column: `columns: {label: Edema}`
         """
       #expect(set.folder.message("table: findings.csv\ncolumns: {image: scan}") == String(expected.dropFirst(4)))
-      #expect(set.surveyError().last == "      columns: {id: scan, label: Edema}")
+      #expect(try DatasetSurvey(folder: set.url.path).notes.contains { $0.contains("from the column `Edema`") })
     }
   }
 

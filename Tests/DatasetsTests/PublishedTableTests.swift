@@ -202,7 +202,7 @@ import Testing
       let prepared = try folder.prepare(yaml + "\nlabel_threshold: 0.5")
       #expect(prepared.training.format.classes == ["below 0.5", "from 0.5"])
       #expect(prepared.labels[names[2]] == "from 0.5" && prepared.labels[names[3]] == "below 0.5")
-      #expect(folder.message(yaml + "\nclasses: [\"0.0\", \"1.0\"]")?.contains("has too few images: 2") == true)
+      #expect(folder.message(yaml + "\nclasses: [\"0.0\", \"1.0\"]")?.contains("have too few images") == true)
     }
   }
 }

@@ -71,7 +71,7 @@ import Testing
     #expect(read.source == .arrays(names))
     #expect(
       message { _ = try read.prepare(seed: 1) }
-        == "\(folder)/images.npy: class `HCM` has too few images: 2. At least 3 are needed, "
+        == "\(folder)/images.npy: 2 classes have too few images: `HCM` (2) and `NOR` (2). At least 3 are needed, "
         + "one each for training, validation, test")
   }
 

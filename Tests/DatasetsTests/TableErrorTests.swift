@@ -187,7 +187,8 @@ private struct TableFolder {
           == "images.csv: no images of class `a` in test; every split needs every class")
       #expect(
         folder.message(table(good, patients: ["p", "q", "r", "s", "p", "t"]))
-          == "images.csv: images of patient `p` are in several splits: training and test")
+          == "images.csv: images of patient `p` are in several splits: training and test. "
+          + "Keep each in one split, or describe the images without their splits")
       #expect(
         folder.message(Self.good, "split: {training: 0.7, validation: 0.3}")
           == "images.csv: missing `split.test`: the dataset does not define a test set")
@@ -204,7 +205,8 @@ private struct TableFolder {
       #expect(
         folder.message(changed("i5.npy,b", to: "i5.npy,c"))
           == """
-          images.csv: class `b` has too few images: 2. At least 3 are needed, one each for training, validation, test
+          images.csv: 2 classes have too few images: `b` (2) and `c` (1). At least 3 are needed, one each for \
+          training, validation, test
           """
       )
     }

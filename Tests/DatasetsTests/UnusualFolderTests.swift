@@ -88,6 +88,56 @@ import Testing
     }
   }
 
+  @Test(arguments: ["", "train/"]) func `one error names all rare classes, and its line mends it`(split: String) throws
+  {
+    try inFolder(["\(split)a", "\(split)b"] + (split.isEmpty ? [] : ["test/a", "test/b", "test/c"])) { folder in
+      for (number, name) in ["c", "d", "e"].enumerated() {
+        try folder.write(speckles(32 * 32).map { $0 / UInt8(number + 2) }, to: "\(split)\(name)/0.png")
+      }
+      let message = try #require(folder.message("folder: ."))
+      #expect(["`c`", "`d`", "`e`", "set `classes: [a, b]`"].allSatisfy { message.contains($0) }, "\(message)")
+      #expect(folder.message("folder: .\nclasses: [a, b]") == nil)
+    }
+  }
+
+  @Test func `one error names all spellings, or all unknown classes`() throws {
+    try inFolder(["cat", "Cat", "dog", "Dog"]) { folder in
+      #expect(folder.message("folder: .")?.contains("same class; so are `Dog` and `dog`") == true)
+      #expect(folder.message("folder: .\nclasses: [cat, x, y]")?.contains("classes `x` and `y`") == true)
+    }
+  }
+
+  @Test(arguments: [
+    ("cat/1.txt", "0 0.5 0.5 0.4 0.4", "the annotations of 1 image are not used"),
+    ("labels/cat/1.txt", "0 0.5 0.5 0.4 0.4", "photos/labels` to `data`"),
+    ("drawn.csv", "file,bbox\ncat/1.jpg,1 1 9 9", "drawn.csv seems to have boxes"),
+  ])
+  func `annotations that a study does not use are named`(path: String, text: String, expected: String) throws {
+    try inFolder(["cat", "dog"]) { folder in
+      func note(_ yaml: String = "") throws -> String? {
+        LayoutProposal.note(onMasksUnusedBy: try settings("folder: .\n\(yaml)", in: folder.url))
+      }
+
+      try folder.write("A caption.", to: "cat/2.txt")
+      #expect(try note() == nil)
+      try folder.write(text, to: path)
+      #expect(try note()?.contains(expected) == true)
+      #expect(try note("masks: none") == nil)
+    }
+  }
+
+  @Test func `conventions of boxes are stated`() throws {
+    try LesionFolder.with { set in
+      try set.write(images: "C/N.png")
+      try set.folder.write("0 0.5 0.5 0.4 0.4", to: "benign/100.txt")
+      #expect(try set.survey().summary.text.contains("read as YOLO: a box is center, width and height"))
+      for columns in ["x,y,w,h", "xmin,ymin,xmax,ymax"] {
+        try set.writeTable(header: "image,label,\(columns)", row: "C/N.png,C,4,4,20,20", to: "boxes.csv")
+        #expect(try set.folder.prepare("table: boxes.csv").hasWarning("top left corner") == (columns == "x,y,w,h"))
+      }
+    }
+  }
+
   @Test func `damaged files are named together or left out`() throws {
     try inFolder(["cat", "dog"], 20) { folder in
       // A color image after gray ones, because of which all images are read again.

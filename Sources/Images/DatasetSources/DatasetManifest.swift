@@ -27,7 +27,7 @@ package struct DatasetManifest {
   /// The one of `notes` that counts the rows of a table whose images are absent; `nil` if there are none.
   package var absenceNote: String?
 
-  /// The patterns and the values of their fields, in several lines; `nil` for other sources.
+  /// The patterns, the values of their fields and the conventions of annotations, in lines; `nil` without any.
   package var layout: String?
 
   /// All spellings in the column of labels, including the labels of images that are left out; empty without such a

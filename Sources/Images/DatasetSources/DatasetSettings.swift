@@ -232,6 +232,19 @@ package enum ClassName {
       && name.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
   }
 
+  /// Returns a phrase such as ``class `a` `` or ``classes `a` and `b` ``.
+  package static func phrase(_ names: [String]) -> String {
+    "\(names.count == 1 ? "class" : "classes") \(names.map(quoted).list("and"))"
+  }
+
+  /// Returns the end of an error, with the line that leaves out some classes; empty if too few would remain.
+  package static func advice(omitting omitted: [String], of classes: [String]) -> String {
+    let others = classes.filter { !omitted.contains($0) }.map(YAMLText.scalar)
+    guard allowedCount.contains(others.count) else { return "" }
+    let pronoun = classes.count - others.count == 1 ? "it" : "them"
+    return ". To leave \(pronoun) out, set `classes: [\(others.joined(separator: ", "))]` in `data`"
+  }
+
   /// Returns the labels sorted numerically if all are integers, else as text.
   package static func sorted(_ labels: Set<String>) -> [String] {
     let numbered = labels.compactMap { label in Int(label).map { (number: $0, label: label) } }

@@ -64,18 +64,26 @@ extension DatasetManifest {
   /// Checks that every split has every class. If validation images lack one, they and the training images are divided
   /// again. The test images never change, since results on them are compared with other publications.
   package mutating func completeSplits(classes: [String], location: String) throws {
-    func missingClass(in split: DatasetSplit) -> String? {
-      guard !randomSplits.contains(split) else { return nil }
+    func missingClasses(in split: DatasetSplit) -> [String] {
+      guard !randomSplits.contains(split) else { return [] }
       let found = Set(entries.lazy.filter { $0.split == split }.map(\.label))
-      return classes.first { !found.contains($0) }
+      return classes.filter { !found.contains($0) }
     }
 
-    for split in [DatasetSplit.training, .test] {
-      guard let name = missingClass(in: split) else { continue }
-      throw DatasetError(
-        location, "no images of class \(quoted(name)) in \(split.rawValue); every split needs every class")
+    let gaps = [DatasetSplit.training, .test].map { ($0, missingClasses(in: $0)) }.filter { !$0.1.isEmpty }
+    guard gaps.isEmpty else {
+      var causes = gaps.map { "no images of \(ClassName.phrase($1)) in \($0.rawValue)" }
+      let missing = gaps.flatMap(\.1)
+      // These classes would be refused next.
+      let unassigned = Dictionary(grouping: entries.filter { $0.split == nil }, by: \.label)
+      let rare = classes.filter { !missing.contains($0) && unassigned[$0, default: []].count < randomSplits.count }
+      if !rare.isEmpty {
+        causes.append("too few images of \(ClassName.phrase(rare)) for \(randomSplits.map(\.rawValue).list("and"))")
+      }
+      let advice = ClassName.advice(omitting: missing + rare, of: classes)
+      throw DatasetError(location, "\(causes.joined(separator: "; ")); every split needs every class\(advice)")
     }
-    guard randomSplits.isEmpty, let name = missingClass(in: .validation) else { return }
+    guard randomSplits.isEmpty, let name = missingClasses(in: .validation).first else { return }
     entries.set(\.split, to: nil) { $0.split != .test }
     randomSplits = [.training, .validation]
     notes.append(

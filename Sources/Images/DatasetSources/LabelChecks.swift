@@ -1,5 +1,6 @@
 import Documents
 import Foundation
+import Images
 
 /// Checks of labels that would silently become wrong classes.
 extension DatasetSettings {
@@ -48,19 +49,16 @@ extension DatasetSettings {
 
   /// Rejects different spellings of a class, such as `cat` and `Cat` or `1` and `1.0`, which would be two classes.
   private func rejectSpellings(_ labels: Set<String>) throws {
-    var spellings: [String: String] = [:]
-    for label in labels.sorted() {
+    let spellings = Dictionary(grouping: labels.sorted()) { label in
       let words = label.lowercased().split { $0.isWhitespace || $0 == "_" || $0 == "-" }.joined(separator: " ")
-      let normalized = decimalNumber(label).map { "\($0)" } ?? words
-      guard let other = spellings.updateValue(label, forKey: normalized) else { continue }
-      throw DatasetError(
-        source.path,
-        """
-        \(quoted(other)) and \(quoted(label)) are probably the same class. Write it in one way, or list both in \
-        `classes`
-        """
-      )
+      return decimalNumber(label).map { "\($0)" } ?? words
     }
+    let groups = spellings.values.filter { $0.count > 1 }.map { $0.map(quoted).list("and") }.sorted()
+    guard let first = groups.first else { return }
+    let others = groups.dropFirst().map { "; so are \($0)" }.joined()
+    throw DatasetError(
+      source.path,
+      "\(first) are probably the same class\(others). Write each class in one way, or list all in `classes`")
   }
 
   /// Rejects labels that list several classes, such as `Effusion|Infiltration`: each combination would become a class.

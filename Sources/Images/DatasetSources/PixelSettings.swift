@@ -11,6 +11,11 @@ package struct PixelSize: Codable, Sendable, Equatable, Hashable, CustomStringCo
 
   package var description: String { "\(rows) x \(columns)" }
 
+  package var longerSide: Int { max(rows, columns) }
+
+  /// The width divided by the height.
+  package var aspectRatio: Double { Double(columns) / Double(rows) }
+
   /// The numbers of rows and columns that networks support.
   static let allowedSides = 28...512
 
@@ -39,7 +44,6 @@ package struct PixelSize: Codable, Sendable, Equatable, Hashable, CustomStringCo
 
   /// Returns the size scaled down so that the longer side has at most `maxSide` pixels.
   package func reduced(to maxSide: Int) -> PixelSize {
-    let longerSide = max(rows, columns)
     guard longerSide > maxSide else { return self }
 
     func scaled(_ side: Int) -> Int {

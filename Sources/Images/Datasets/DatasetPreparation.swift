@@ -78,10 +78,11 @@ extension DatasetSettings {
     if classes == nil { try check(labels, manifest) }
     let availableClasses = manifest.classOrder.map { $0.filter(labels.contains) } ?? ClassName.sorted(labels)
     let classes = classes ?? availableClasses
-    for name in classes where !labels.contains(name) {
+    let missing = classes.filter { !labels.contains($0) }
+    guard missing.isEmpty else {
       throw DatasetError(
         source.path,
-        "no images of class \(quoted(name)); the dataset has "
+        "no images of \(ClassName.phrase(missing)); the dataset has "
           + availableClasses.prefix(20).map(quoted).joined(separator: ", "))
     }
     guard ClassName.allowedCount.contains(classes.count) else {

@@ -36,7 +36,7 @@ package struct DatasetSurvey: Sendable {
   /// The patients in the paths, if `settings.patients` has their patterns.
   package let patients: PatientFinder?
 
-  /// The reasons why tables, masks or annotations beside the images cannot be used.
+  /// See `LayoutProposal.notes`.
   package let notes: [String]
 
   /// The size of the sample of all images.

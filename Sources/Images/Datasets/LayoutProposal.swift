@@ -1,6 +1,7 @@
 import DatasetSources
 import Documents
 import Foundation
+import Images
 
 /// A description of a folder's images, classes, masks and patients, guessed from its files.
 ///
@@ -11,7 +12,7 @@ package struct LayoutProposal {
   /// The images that the settings list. They have no labels if the patterns leave open which field is the class.
   private(set) var manifest: DatasetManifest
 
-  /// The reasons why tables, masks or annotations beside the images cannot be used.
+  /// The reasons why tables, masks or annotations beside the images cannot be used, and the choice of the class.
   private(set) var notes: [String] = []
 
   /// The patients in the paths, if `settings.patients` has their patterns.
@@ -25,6 +26,7 @@ package struct LayoutProposal {
     if case .failure(let error) = table, settings.source.layout?.table == nil {
       notes.append("no table is used: \(error)")
     }
+    takeOnlyClassCandidate()
     addAnnotations(in: folder)
     if !hasMasks { notes += Self.notes(onMasksBeside: folder) }
   }
@@ -39,6 +41,21 @@ package struct LayoutProposal {
   }
 
   private var hasMasks: Bool { manifest.entries.contains { $0.mask != nil } }
+
+  /// Makes a field or a column the class if the images have none, and nothing else could be it.
+  private mutating func takeOnlyClassCandidate() {
+    guard manifest.entries.allSatisfy(\.label.isEmpty), let layout = settings.source.layout,
+      let candidate = try? ImageLister(layout).onlyClassCandidate
+    else { return }
+    // Columns such as `sex` and `scanner` are rarely what is to be learned.
+    if let column = candidate.layout.table?.columns["label"], ColumnMeaning(name: column) != .unknown { return }
+    var labeled = settings
+    labeled.source = .files(candidate.layout)
+    guard let listed = try? labeled.manifest() else { return }
+    settings = labeled
+    manifest = listed
+    notes.append("the class is taken from \(candidate.description). Nothing else could be it")
+  }
 
   /// Adds patterns for the patients if the layout names none, a field of the paths clearly is the patient, and a study
   /// can keep each patient in one split. Otherwise, preparing the dataset warns of such a field.
@@ -227,8 +244,15 @@ extension LayoutProposal {
 
   /// Returns, for each existing folder or file that may contain masks, a copy of the settings that uses it.
   private static func settingsWithMasks(_ settings: DatasetSettings, folder: String) -> [DatasetSettings] {
+    settingsWithMasks(settings, folder: folder, others: hasAnnotations(folder) ? [folder] : [])
+  }
+
+  /// - Parameter others: paths to try after those with common names.
+  private static func settingsWithMasks(
+    _ settings: DatasetSettings, folder: String, others: [String]
+  ) -> [DatasetSettings] {
     let existing = maskNames.map { "\(folder)/\($0)" }.filter { FileManager.default.fileExists(atPath: $0) }
-    return (hasAnnotations(folder) ? existing + [folder] : existing).map { path in
+    return (existing + others).uniqued().map { path in
       var candidate = settings
       // A folder such as `labels` contains masks or, for example, files of YOLO.
       let files = path == folder ? [] : (try? FileTree(below: URL(fileURLWithPath: path)).files) ?? []
@@ -239,6 +263,46 @@ extension LayoutProposal {
       }
       return candidate
     }
+  }
+
+  /// Names masks, annotations or boxes in the folder of a dataset that has no masks, with the way to use them; `nil`
+  /// if there are none, or if the settings decline them.
+  package static func note(onMasksUnusedBy settings: DatasetSettings) -> String? {
+    guard settings.maskSearch == nil, let layout = settings.source.layout, let manifest = try? settings.manifest()
+    else { return nil }
+    let folder = layout.root
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+    let files = names.filter(AnnotationFiles.hasExtension).sorted().prefix(maxTriedFiles).map { "\(folder)/\($0)" }
+    // The folder of a table may contain much else, which is not searched without a reason.
+    let searchesFolder = !layout.images.isEmpty || manifest.entries.evenSample(of: 200).contains(where: hasSidecar)
+    for candidate in settingsWithMasks(settings, folder: folder, others: (searchesFolder ? [folder] : []) + files) {
+      var applied = candidate
+      var annotated = manifest
+      guard (try? applied.applyAnnotations(to: &annotated)) != nil,
+        let path = candidate.maskFolder ?? candidate.annotations
+      else { continue }
+      let field = candidate.maskFolder == nil ? "annotations" : "masks"
+      let count = annotated.entries.count { $0.mask != nil }
+      return """
+        the \(field) of \(count.counted("image")) are not used. To use them, add `\(field): \(YAMLText.scalar(path))` \
+        to `data`; otherwise, `masks: none`
+        """
+    }
+    return tables(in: folder).first(where: TableSuggestion.seemsToHaveBoxes).map { path in
+      """
+      \(path) seems to have boxes, which are not used. To use them, give it the columns `image`, `label`, `xmin`, \
+      `ymin`, `xmax` and `ymax`, and make it the `table` in `data`; otherwise, add `masks: none`
+      """
+    }
+  }
+
+  /// The number of files directly in a folder that are tried as its annotations.
+  private static let maxTriedFiles = 10
+
+  /// Returns whether an image has a file such as `1.xml` beside `1.jpg`.
+  private static func hasSidecar(_ entry: ManifestEntry) -> Bool {
+    guard let stem = entry.pixels.files.first?.deletingPathExtension().path else { return false }
+    return AnnotationFiles.fileExtensions.contains { FileManager.default.fileExists(atPath: stem + $0) }
   }
 
   /// Names what may be the masks outside the folder. They are not read, since they may belong to another dataset.

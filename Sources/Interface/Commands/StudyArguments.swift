@@ -41,6 +41,11 @@ struct StudyArgument: ParsableArguments {
     try WeightsDownload.fetchMissing(for: file)
     let study = try resolve(file, with: datasets)
     try checkExternalFiles(of: study, datasets: datasets)
+    let unmasked = study.experiments.compactMap(\.source.customDataset).filter(\.format.segments.isEmpty)
+    for note in unmasked.compactMap({ LayoutProposal.note(onMasksUnusedBy: $0.settings) }).uniqued() {
+      let alternative = isFolderOfImages ? ". Or delete \(file.name), so that the folder is examined again" : ""
+      Logger.console.warning("\(file.name): \(note)\(alternative)")
+    }
     let directory = output.map { URL(filePath: $0) } ?? StudyDirectory.defaultURL(study: study.name)
     var run = try StudyRun(study, text: file.text, directory: directory, shard: subset?.shard, datasets: datasets)
     run.file = file.name

@@ -11,6 +11,9 @@ protocol AnnotationFormat: Sendable {
   /// The extension of the files in lower case, with its period.
   static var fileExtension: String { get }
 
+  /// The meaning of the coordinates, which other tools may write differently in files that look the same.
+  static var convention: String { get }
+
   /// - Returns: `nil` if the contents have another format.
   init?(_ contents: AnnotationContents) throws
 
@@ -41,12 +44,15 @@ enum AnnotationContents {
 package struct AnnotationFiles {
   package static let formats = annotationFormats.map { $0.name }.list("or")
 
-  static let fileExtensions = annotationFormats.map { $0.fileExtension }.uniqued()
+  package static let fileExtensions = annotationFormats.map { $0.fileExtension }.uniqued()
 
   var images: [AnnotatedImage] = []
 
   /// The categories that the files list or use, in the order in which they occur.
   var categories: [String] = []
+
+  /// A sentence for each format of the files, which says how its coordinates are read.
+  private(set) var conventions: Set<String> = []
 
   /// JSON, XML and text files without annotations.
   private(set) var otherFiles: [String] = []
@@ -128,6 +134,8 @@ package struct AnnotationFiles {
       otherFiles.append(path)
       return
     }
+    let format = type(of: annotations)
+    conventions.insert("Annotations are read as \(format.name): \(format.convention) of the image as it is displayed.")
     try annotations.addImages(to: &self, path: path, location: location)
   }
 }

@@ -3,6 +3,7 @@ import Foundation
 /// A JSON file in the format of the COCO dataset (Lin et al., 2014), which most annotation tools export.
 struct COCOFile: AnnotationFormat, Decodable {
   static let name = "COCO"
+  static let convention = "a box is left, top, width and height in pixels"
   static let fileExtension = ".json"
 
   /// An identifier, which is usually an integer, but some tools write strings.

@@ -94,6 +94,7 @@ extension DatasetSettings {
         manifest.entries[entryIndex].mask = .unusable(error.caused(by: .damagedMask))
       }
     }
+    manifest.layout = ([manifest.layout].compactMap(\.self) + files.conventions.sorted()).joined(separator: "\n")
     let annotatedCount = Set(imageIndices.compactMap(\.self)).count
     if annotatedCount < matcher.images.count {
       manifest.notes.append(

@@ -4,6 +4,7 @@ import Images
 /// A JSON file of the tool LabelMe: the shapes that were drawn on an image.
 struct LabelMeFile: AnnotationFormat, Decodable {
   static let name = "LabelMe"
+  static let convention = "points are x and y in pixels"
   static let fileExtension = ".json"
 
   struct Shape: Decodable {

@@ -3,6 +3,7 @@ import Foundation
 /// A JSON file of the tool Label Studio: a list of tasks, each with an image and the regions that were marked in it.
 struct LabelStudioFile: AnnotationFormat {
   static let name = "Label Studio"
+  static let convention = "coordinates are percentages"
   static let fileExtension = ".json"
 
   fileprivate struct Task: Decodable {

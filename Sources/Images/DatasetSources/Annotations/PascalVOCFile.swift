@@ -4,6 +4,7 @@ import Foundation
 /// An XML file in the format of the Pascal VOC challenge (Everingham et al., 2010): the objects of an image.
 struct PascalVOCFile: AnnotationFormat {
   static let name = "Pascal VOC"
+  static let convention = "a box is two corners in pixels, from 1,"
   static let fileExtension = ".xml"
   private let root: XMLTree
 

@@ -4,6 +4,7 @@ import Foundation
 /// A text file in the format of YOLO: an object per line, as a class number and fractions of the image's sides.
 struct YOLOFile: AnnotationFormat {
   static let name = "YOLO"
+  static let convention = "a box is center, width and height as fractions"
   static let fileExtension = ".txt"
   private let text: String
 

@@ -13,6 +13,9 @@ struct FieldTable {
   let table: CSVTable
   private let hasHeader: Bool
 
+  /// See `CSVTable.boxConvention`.
+  let boxConvention: String?
+
   /// The index of each field's column.
   private(set) var columns: [String: Int]
 
@@ -37,6 +40,7 @@ struct FieldTable {
         }
       } ?? ACDC.table(in: folder)
     hasHeader = !table.columns.enumerated().allSatisfy { Int($1) == $0 + 1 }
+    boxConvention = table.boxConvention
     if hasHeader, otherFields.contains("box") { table.joinBoxColumns(stated: stated) }
     if hasHeader, !(pathFields + source.ignoredFields).contains("label") { table.joinClassColumns(stated: stated) }
     self.table = table

@@ -101,6 +101,18 @@ extension ImageLister {
     return candidates
   }
 
+  /// The only candidate for the class, with its source and values; `nil` if there are others, or if it is doubtful.
+  package var onlyClassCandidate: (description: String, layout: DatasetLayout)? {
+    let candidates = classCandidates
+    guard candidates.count == 1, tableAdvice.isEmpty else { return nil }
+    let (name, values, labeled) = candidates[0]
+    // A folder that has not become the class is as likely a collection.
+    let doubtful = ["view"] + layout.pathFields.filter(isFolder)
+    guard !doubtful.contains(where: { name == "{\($0)}" }) else { return nil }
+    let source = labeled.table == layout.table ? "the names of the files" : "the \(name)"
+    return ("\(source): \(values.description)", labeled)
+  }
+
   /// Lists the candidates for the class, each with the lines that choose it.
   var missingClassError: DatasetError {
     let choices = classCandidates.flatMap { name, values, labeled in

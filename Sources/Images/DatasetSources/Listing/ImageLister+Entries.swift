@@ -17,6 +17,8 @@ extension ImageLister {
     }
     var manifest = DatasetManifest(entries: entries, columnNames: columns.names, notes: notes)
     manifest.unitePatients()
+    let hasBoxes = entries.contains { if case .shapes = $0.mask { true } else { false } }
+    if hasBoxes, let convention = table?.boxConvention { manifest.notes.append(ManifestNote(convention)) }
     manifest.absenceNote = absenceNote
     manifest.absentFiles = absentFiles
     manifest.unusableFiles = unusableFiles

@@ -68,12 +68,35 @@ extension CSVTable {
     ["x", "y", "width", "height"], ["x", "y", "w", "h"], ["bboxx", "y", "w", "h"],
   ]
 
+  /// The indices of the four columns that together contain a box; `nil` if there are none.
+  private var boxSides: [Int]? {
+    let normalized = columns.map(TableColumns.normalized)
+    return Self.boxColumns.lazy.map { $0.compactMap { normalized.firstIndex(of: $0) } }.first { $0.count == 4 }
+  }
+
+  /// Whether the names of some columns suggest boxes, in a form that can be read or in another one.
+  var seemsToHaveBoxes: Bool {
+    let names: Set = ["box", "boxes", "bbox", "bboxes", "boundingbox", "bboxx", "xmin", "xcenter", "centerx"]
+    return boxSides != nil || !names.isDisjoint(with: columns.map(TableColumns.normalized))
+  }
+
+  /// The assumption with which boxes are read; `nil` if the names of their columns leave no doubt.
+  var boxConvention: String? {
+    guard let names = boxSides?.map({ columns[$0] }) else {
+      return "Boxes are read as left, top, right and bottom. For sizes, use columns `x`, `y`, `width` and `height`."
+    }
+    guard TableColumns.normalized(names[2]).hasPrefix("w") else { return nil }
+    return """
+      The columns \(quoted(names[0])) and \(quoted(names[1])) are read as the top left corner of a box. If they are \
+      its center, subtract half of its size.
+      """
+  }
+
   /// Joins the sides of a box into a column `box`, unless the table has a column of boxes or of masks.
   /// - Parameter stated: the columns that the study file names, by field.
   mutating func joinBoxColumns(stated: [String: String]) {
     let normalized = columns.map(TableColumns.normalized)
-    let sides = Self.boxColumns.lazy.map { $0.compactMap { normalized.firstIndex(of: $0) } }.first { $0.count == 4 }
-    guard let sides, !["mask", "box"].contains(where: { stated[$0] != nil || normalized.contains($0) }),
+    guard let sides = boxSides, !["mask", "box"].contains(where: { stated[$0] != nil || normalized.contains($0) }),
       !sides.contains(where: { stated.values.contains(columns[$0]) })
     else { return }
     let hasSize = normalized[sides[2]].hasPrefix("w")

@@ -122,3 +122,10 @@ extension CSVTable {
     }.max { $0.exactCount < $1.exactCount }?.index
   }
 }
+
+extension TableSuggestion {
+  /// Returns whether a file is a table whose header suggests boxes.
+  package static func seemsToHaveBoxes(_ path: String) -> Bool {
+    (try? FieldTable.read(path))?.seemsToHaveBoxes == true
+  }
+}

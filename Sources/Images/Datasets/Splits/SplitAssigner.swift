@@ -32,9 +32,12 @@ struct SplitAssigner {
     }
     for split in DatasetSplit.allCases {
       let found = Set(samples.lazy.filter { $0.split == split }.map(\.classIndex))
-      guard let missing = classes.indices.first(where: { !found.contains($0) }) else { continue }
+      let missing = classes.indices.filter { !found.contains($0) }.map { classes[$0] }
+      guard !missing.isEmpty else { continue }
       throw DatasetError(
-        location, "no images of class \(quoted(classes[missing])) in \(split.rawValue); every split needs every class")
+        location,
+        "no images of \(ClassName.phrase(missing)) in \(split.rawValue); every split needs every class"
+          + ClassName.advice(omitting: missing, of: classes))
     }
   }
 
@@ -60,6 +63,7 @@ struct SplitAssigner {
   private func checkPatients(_ samples: [Sample], _ randomSplits: [DatasetSplit]) throws {
     // `nil` stands for a split that is still to be chosen.
     var splits: [Patient: DatasetSplit?] = [:]
+    var divided: [(patient: Patient, splits: [DatasetSplit?])] = []
     for sample in samples {
       // Files that only seem to be of the same patient cause a warning instead.
       if case .related = sample.patient { continue }
@@ -67,13 +71,16 @@ struct SplitAssigner {
         splits[sample.patient] = .some(sample.split)
         continue
       }
-      guard split == sample.split else {
-        let randomNames = randomSplits.map(\.rawValue).joined(separator: " or ")
-        let names = [split, sample.split].map { $0?.rawValue ?? randomNames }
-        throw DatasetError(
-          location, "images of \(sample.patient.description) are in several splits: \(names[0]) and \(names[1])")
-      }
+      if split != sample.split { divided.append((sample.patient, [split, sample.split])) }
     }
+    guard let first = divided.first else { return }
+    let names = first.splits.map { $0?.rawValue ?? randomSplits.map(\.rawValue).joined(separator: " or ") }
+    let others = divided.map(\.patient).uniqued().dropFirst().map(\.description)
+    throw DatasetError(
+      location,
+      "images of \(first.patient.description) are in several splits: \(names.list("and"))"
+        + (others.isEmpty ? "" : ". So are those of \(others.count) more: \(others.list("and"))")
+        + ". Keep each in one split, or describe the images without their splits")
   }
 
   /// Assigns all samples to folds, fewer than `maxCount` if a class has fewer patients.
@@ -175,19 +182,17 @@ struct SplitAssigner {
     for stratum in counts.flatMap(\.keys) {
       patientCounts[stratum % classes.count] += 1
     }
-    for (name, patientCount) in zip(classes, patientCounts) {
-      guard patientCount >= names.count else {
-        let noun = samples.contains { $0.patient.isNamed } ? "patients" : "images"
-        let others = zip(classes, patientCounts).filter { $1 >= names.count }.map { YAMLText.scalar($0.0) }
-        let advice =
-          (2...20).contains(others.count) ? ". To leave it out, set `classes: [\(others.joined(separator: ", "))]`" : ""
-        throw DatasetError(
-          location,
-          """
-          class \(quoted(name)) has too few \(noun): \(patientCount). At least \(names.count) are needed, one each for \
-          \(names.joined(separator: ", "))\(advice)
-          """)
-      }
+    let rare = zip(classes, patientCounts).filter { $1 < names.count }
+    if let (name, count) = rare.first {
+      let noun = samples.contains { $0.patient.isNamed } ? "patients" : "images"
+      let problem =
+        rare.count == 1
+        ? "class \(quoted(name)) has too few \(noun): \(count)"
+        : "\(rare.count) classes have too few \(noun): \(rare.map { "\(quoted($0)) (\($1))" }.list("and"))"
+      throw DatasetError(
+        location,
+        "\(problem). At least \(names.count) are needed, one each for \(names.joined(separator: ", "))"
+          + ClassName.advice(omitting: rare.map(\.0), of: classes))
     }
     guard let assignment = StratifiedPatientSplit.splits(counts: counts, fractions: fractions, seed: seed) else {
       throw DatasetError(
