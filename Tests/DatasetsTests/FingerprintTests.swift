@@ -93,11 +93,16 @@ import Testing
     }
   }
 
-  @Test func `stretching is not reported for the size of all training files`() throws {
-    try withModel(trainedOn: [Self.png(Self.gray)], "png", "size: [32, 64]") { model in
-      #expect(try model.read(Self.png(Self.gray), "png").warnings == [])
-      let other = try model.read(Self.png(speckles(40 * 40), side: 40), "png")
-      #expect(other.warnings.map { $0.contains("stretched from 40 x 40") } == [true])
+  @Test func `stretching and enlarging are reported only beyond those of the training files`() throws {
+    func png(_ rows: Int, _ columns: Int) throws -> Data {
+      try PNGWriter.encode(speckles(rows * columns), width: columns, height: rows, as: .gray)
+    }
+
+    try withModel(trainedOn: [png(20, 40), png(40, 20)], "png", "size: [64, 64]") { model in
+      let usual = try model.read(png(22, 36), "png")
+      #expect(usual.warnings == [])
+      #expect(try model.read(png(20, 60), "png").warnings.map { $0.contains("stretched from 20 x 60") } == [true])
+      #expect(try model.read(png(12, 12), "png").warnings.map { $0.contains("enlarged from 12 x 12") } == [true])
     }
   }
 

@@ -152,6 +152,51 @@ import Testing
     }
   }
 
+  /// Images of 32 pixels are only compared exactly.
+  @Test(arguments: [32, 64]) func `mirrored and turned copies are one case, also among new images`(side: Int) throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for number in 0..<8 {
+        let image = texture(number).prefix(side * side).map(Float.init)
+        for (index, turn) in SliceTurn.all.enumerated() {
+          let brightening = side == 32 ? 0 : Double(index)
+          let copy = turn.apply(to: image, rows: side, columns: side).map { Double($0) + brightening }
+          try write(copy, side, to: "\(["a", "b"][number % 2])/\(number)\(index).png", in: folder)
+        }
+      }
+      let prepared = try folder.prepare("folder: .")
+      #expect(prepared.summary.splits.reduce(0) { $0 + $1.patientCount } == 8)
+      #expect(dividedCount(prepared) { String($0.prefix(3)) } == 0)
+      let all = prepared.sets.all
+      let originals = all.subset(all.names.indices.filter { all.names[$0].wholeMatch(of: /a.\d0.png/) != nil })
+      let found = all.copies(of: originals).map { $0.map { originals.names[$0] } }
+      #expect(found == all.names.map { $0.hasPrefix("a") ? "\($0.prefix(3))0.png" : nil })
+    }
+  }
+
+  @Test func `copies that are rotated by any angle are one case`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for number in 0..<8 {
+        let large = waves(seed: UInt64(number), count: 12, maxFrequency: 0.15, side: 320)
+        for (index, angle) in [0, 0.3, 2.2].enumerated() {
+          let copy = (0..<64 * 64).map { (pixel: Int) -> Double in
+            let x = 3 * (Double(pixel % 64) - 31.5)
+            let y = (index == 2 ? -3 : 3) * (Double(pixel / 64) - 31.5)
+            let column: Double = x * cos(angle) - y * sin(angle)
+            let row: Double = x * sin(angle) + y * cos(angle)
+            let position = Int(row + 160) * 320 + Int(column + 160)
+            return max(abs(row), abs(column)) > 96 ? 0 : 128 + 9 * large[position]
+          }
+          try write(copy, to: "\(["a", "b"][number % 2])/\(number)\(index).png", in: folder)
+        }
+      }
+      let prepared = try folder.prepare("folder: .")
+      #expect(prepared.summary.splits.reduce(0) { $0 + $1.patientCount } == 8)
+      #expect(dividedCount(prepared) { String($0.prefix(3)) } == 0)
+    }
+  }
+
   @Test(arguments: [false, true])
   func `copies are said to be in one split only if they are`(namesPatients: Bool) throws {
     try inTemporaryDirectory { url in

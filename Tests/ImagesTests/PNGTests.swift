@@ -41,6 +41,13 @@ import Testing
     #expect((image.height, image.width, image.channels, image.whiteLevel) == (2, 3, 1, 255))
   }
 
+  @Test(arguments: [(0, Backdrop.white, [0, 255, 204]), (200, .black, [200, 0, 40])] as [(UInt8, Backdrop, [Float])])
+  func `drawing on a transparent ground stays visible`(ink: UInt8, backdrop: Backdrop, values: [Float]) throws {
+    let png = BuiltPNG(height: 1, color: 4, rows: Data([0, ink, 255, ink, 0, ink, 51]))
+    let image = try ImageDecoder.read(png.file(), file: "file")
+    #expect(image.backdrop == backdrop && image.values == values)
+  }
+
   @Test func `indices beyond the palette are rejected`() throws {
     var png = BuiltPNG(color: 3)
     png.before = [("PLTE", Data(repeating: 9, count: 3 * 6))]

@@ -96,16 +96,19 @@ import Testing
     }
   }
 
-  @Test func `small images of one class determine the resolution of all`() throws {
+  @Test(arguments: [40, 100])
+  func `small images of one class determine the resolution of all, unless they are thumbnails`(side: Int) throws {
     try withPhotos { directory in
       let folder = directory.appending(path: "photos")
       #expect(try !StudyDraft(folder: folder, directory: directory).text.contains("resolution:"))
       for number in stride(from: 1, to: 12, by: 2) {
-        try write([UInt8](repeating: 90, count: 30 * 40), width: 40, to: folder.appending(path: "dog/\(number).png"))
+        try write(
+          [UInt8](repeating: 90, count: 30 * side), width: side, to: folder.appending(path: "dog/\(number).png"))
       }
       let draft = try StudyDraft(folder: folder, directory: directory)
-      #expect(draft.text.contains("\n      resolution: 40 "), "\(draft.text)")
-      #expect(try StudyFile.parse(text: draft.text, name: "photos.yaml").experiments.count == 1)
+      #expect(draft.notes.contains { $0.hasPrefix("one class has images of only \(side) pixels") })
+      let source = try StudyFile.parse(text: draft.text, name: "photos.yaml").experiments[0].source
+      #expect(source.customDataset?.settings.resolution == (side == 100 ? 100 : nil))
     }
   }
 
@@ -233,11 +236,9 @@ import Testing
         try write([UInt8](repeating: UInt8(number), count: 120 * 160), to: directory.appending(path: "flat/\(name)"))
       }
       let draft = try StudyDraft(folder: directory.appending(path: "flat"), directory: directory, options: Self.options)
-      #expect(draft.text.contains("\n      root: flat\n      images: \"*_{field1}.png\"\n"), "\(draft.text)")
-      let error = #expect(throws: (any Error).self) { try self.study(draft, directory) }
-      #expect(error.map { "\($0)" }?.contains(#"images: "*_{label}.png""#) == true)
+      #expect(draft.text.contains("\n      root: flat\n      images: \"*_{label}.png\"\n"), "\(draft.text)")
       let external = "external: {root: \(photos.lastPathComponent), images: '{label}/{id,1.}.png'}\n"
-      let text = draft.text.replacing("{field1}", with: "{label}") + external
+      let text = draft.text + external
       let study = try StudyFile.parse(text: text, name: "photos.yaml", directory: directory)
       let source = study.experiments[0].source
       #expect(source.format.classes == ["cat", "dog"])

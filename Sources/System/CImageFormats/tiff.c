@@ -64,6 +64,7 @@ typedef struct {
   uint16_t photometric;
   uint16_t planar;
   int has_alpha;
+  int is_premultiplied;
 } layout;
 
 static layout read_layout(TIFF *file) {
@@ -79,6 +80,7 @@ static layout read_layout(TIFF *file) {
   if (found.format == SAMPLEFORMAT_VOID) found.format = SAMPLEFORMAT_UINT;
   /* Colors that are premultiplied by alpha need no other treatment: they are already blended with black. */
   found.has_alpha = extra > 0 && kinds != NULL && kinds[0] == EXTRASAMPLE_UNASSALPHA;
+  found.is_premultiplied = extra > 0 && kinds != NULL && kinds[0] == EXTRASAMPLE_ASSOCALPHA;
   return found;
 }
 
@@ -294,6 +296,7 @@ static int read_frame(TIFF *file, const heatsweep_options *options, uint32_t ind
     return heatsweep_image_fail(image, "expected %d or %d samples per pixel, found %d", colors, colors + 1, as.samples);
   }
   if (as.has_alpha) frame.channels++;
+  frame.ignored_channels = as.samples > frame.channels && !as.is_premultiplied;
   if (as.format != SAMPLEFORMAT_UINT || as.bits > 16) {
     frame.type = HEATSWEEP_FLOAT;
   } else if (as.bits == 16) {

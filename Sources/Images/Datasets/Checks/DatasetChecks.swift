@@ -34,7 +34,7 @@ final class DatasetChecks {
       checkClassSizes, checkDuplicates, checkMaskLosses, checkMaskCoverage, checkMissingMasks, checkVolumes,
       checkHeaders, checkIntensities, checkCrop, checkPatients, checkPatientFields, checkProperties, checkMaskValues,
       checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes, checkLabels, checkFoldCount, checkSites,
-      checkPatientsOfSites, checkConventions,
+      checkPatientsOfSites, checkConventions, checkLosses, checkResolution, checkTransparency, checkScaling,
     ]
     for check in checks {
       check()
@@ -84,7 +84,7 @@ extension DatasetChecks {
     warn(
       images.files.count(where: \.stack.turn.movesPixels), "image or volume is", "images or volumes are",
       "turned or mirrored as the headers say, to the orientation of most others: \(images.planes.text).")
-    for line in images.remarks.lines {
+    for line in images.remarks.filter({ !$0.isLoss }).lines {
       warn("\(line).")
     }
   }

@@ -30,6 +30,9 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
   let rows: ClosedRange<Int>
   let columns: ClosedRange<Int>
 
+  /// The widths of the files divided by their heights.
+  let aspectRatios: ClosedRange<Double>
+
   init(_ images: StoredImages, _ settings: DatasetSettings) {
     let stacks = images.files.map(\.stack)
     planes = images.planes
@@ -40,6 +43,7 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
     spacings = stacks.flatMap(\.distances).bounds
     rows = stacks.map(\.fullSize.rows).bounds ?? 0...0
     columns = stacks.map(\.fullSize.columns).bounds ?? 0...0
+    aspectRatios = stacks.map(\.fullSize.aspectRatio).bounds ?? 1...1
   }
 
   /// The reason why files cannot be converted to this fingerprint, which may come from a file; `nil` if they can.
@@ -55,12 +59,6 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
   var ctWindow: DisplayWindow? {
     guard let window = intensities.first(where: \.isCT)?.window, case .linear = window else { return nil }
     return window
-  }
-
-  /// The size of all files; `nil` if they differ.
-  var commonSize: PixelSize? {
-    guard rows.lowerBound == rows.upperBound, columns.lowerBound == columns.upperBound else { return nil }
-    return PixelSize(rows: rows.lowerBound, columns: columns.lowerBound)
   }
 
   var sizeText: String {

@@ -117,6 +117,7 @@ struct ImagePreparation {
       size: preparedSize, channels: channels, intensities: intensities, requiredBits: requiredBits,
       mask: insideCount > 0 ? mask : nil, maskContent: maskContent,
       maskLoss: maskLoss(of: slice, cropped: croppedMask, resized: maskValues),
+      contentLoss: contentLoss(in: values, channels: channels),
       insideFraction: Double(insideCount) / Double(preparedSize.rows * preparedSize.columns))
   }
 
@@ -176,6 +177,50 @@ struct ImagePreparation {
   }
 }
 
+/// Notices if the preparation leaves next to nothing of an image.
+extension ImagePreparation {
+  /// The fraction of the range from black to white within which levels look the same.
+  private static let minContrast: Float = 0.02
+
+  /// The number of different intensities from which a file has a texture that can be lost.
+  private static let minIntensityCount = 16
+
+  /// A remark if four fifths of the different intensities in the file get the same level, as with a `range` in other
+  /// units, or beside a value such as -9999 for missing data.
+  var intensityLoss: FileRemark? {
+    guard let intensityWindow, requiredBits > 8 else { return nil }
+    let values = Set(stack.slices[stack.middleSlice].evenSample(of: 2003)).sorted()
+    guard values.count >= Self.minIntensityCount else { return nil }
+    let low = values[values.count / 10]
+    let high = values[values.count * 9 / 10]
+    let levels = intensityWindow.apply(to: [low, high], ofSlice: stack.middleSlice)
+    guard abs(levels[1] - levels[0]) < Self.minContrast else { return nil }
+    return FileRemark(
+      .lostContrast,
+      """
+      most of its intensities, \((Double(low)...Double(high)).text), become nearly one shade; in a study, \
+      `intensities: {range: [BLACK, WHITE]}` chooses those to keep
+      """)
+  }
+
+  private func contentLoss(in prepared: [Float], channels: Int) -> FileRemark? {
+    func varies(_ values: [Float], channels: Int, by contrast: Float) -> Bool {
+      let limit = intensityWindow == nil ? 255 * contrast : contrast
+      return values.indices.contains { abs(values[$0] - values[$0 % channels]) > limit }
+    }
+
+    // The outer slices of volumes are often blank.
+    guard !stack.isVolume, !varies(prepared, channels: channels, by: Self.minContrast) else { return nil }
+    let original = intensityWindow?.apply(to: stack.slices[0], ofSlice: 0) ?? stack.slices[0]
+    guard varies(original, channels: stack.channels, by: 5 * Self.minContrast) else { return nil }
+    let steps = [
+      ("`color: gray`", convertsToGray), ("`spacing`", resampledSize != stack.size), ("`crop`", settings.crop != nil),
+      ("`resolution`", reducedSize != cropWindow.size), ("`size`", preparedSize != cropWindow.size),
+    ]
+    return FileRemark(.lostContent, "is blank after \(steps.filter(\.1).map(\.0).list("and")), though its file is not")
+  }
+}
+
 /// An image with its final size. When it is stored, it may still be converted to the bit depth and the channels of the
 /// whole dataset.
 struct PreparedImage {
@@ -195,6 +240,9 @@ struct PreparedImage {
 
   var maskContent: MaskContent
   var maskLoss: MaskLoss?
+
+  /// A remark if the image is blank although its file is not.
+  var contentLoss: FileRemark?
 
   /// The fraction of the image that the relevant region covers; see `Sample`.
   var insideFraction: Double

@@ -142,16 +142,26 @@ package struct Preprocessing: Codable, Sendable {
     }
   }
 
-  /// Warns if resizing to the training images' size stretches the image or enlarges it to more than double.
+  /// Warns if resizing stretches the image, or enlarges it to more than double, and did so to no training file.
   private func sizeWarning(for stack: PixelStack, includesSmallImages: Bool) -> String? {
+    guard settings.crop == nil else { return nil }
     let size = stack.fullSize
-    // If all training files had this size, they were resized in the same way.
-    guard settings.crop == nil, fingerprint?.commonSize != size else { return nil }
-    // The sides relative to the sides of the training images.
-    let height = Double(size.rows) / Double(format.height)
-    let width = Double(size.columns) / Double(format.width)
-    let isStretched = max(height / width, width / height) > 1.25
-    let isSmall = min(height, width) < 0.5
+    let target = PixelSize(rows: format.height, columns: format.width)
+    let tolerance = 1.25
+
+    func hasShape(among ratios: ClosedRange<Double>) -> Bool {
+      size.aspectRatio * tolerance >= ratios.lowerBound && size.aspectRatio <= ratios.upperBound * tolerance
+    }
+
+    func isShort(_ side: Int, for target: Int, among sides: ClosedRange<Int>?) -> Bool {
+      2 * side < target && Double(side) * tolerance < Double(sides?.lowerBound ?? target)
+    }
+
+    let usualRatios = [target.aspectRatio...target.aspectRatio, fingerprint?.aspectRatios].compactMap(\.self)
+    let isStretched = !usualRatios.contains(where: hasShape)
+    let isSmall =
+      isShort(size.rows, for: target.rows, among: fingerprint?.rows)
+      || isShort(size.columns, for: target.columns, among: fingerprint?.columns)
     guard isStretched || (includesSmallImages && isSmall) else { return nil }
     return "\(isStretched ? "stretched" : "enlarged") from \(size) pixels to the training images' "
       + "\(format.height) x \(format.width); predictions may be unreliable"

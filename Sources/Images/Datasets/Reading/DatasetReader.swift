@@ -158,11 +158,13 @@ extension DatasetReader {
     var format = format
     var samples: [Sample] = []
     var unselectedSlices: [Sample] = []
+    var loss = preparation.intensityLoss
     for entry in usable {
       for slice in entry.slice.map({ [$0] }) ?? preparation.sliceIndices {
         let image = preparation.image(of: slice)
         let commonFormat = try commonFormat(image, entry, format)
         format = commonFormat
+        loss = loss ?? image.contentLoss
         masks.add(prepared: image.mask ?? [])
         samples.append(try store(image, commonFormat, entry, slice: slice, file))
       }
@@ -171,9 +173,10 @@ extension DatasetReader {
         unselectedSlices.append(try store(preparation.image(of: slice), format, entry, slice: slice, file))
       }
     }
+    let remarks = stack.remarks + conversion.remarks + [loss].compactMap(\.self)
     return StoredImages(
       format: format ?? StoredFormat(), samples: samples, unselectedSlices: unselectedSlices, files: [file],
-      remarks: (stack.remarks + conversion.remarks).map { $0.about(first.name) }, masks: masks, entries: usable,
+      remarks: remarks.map { $0.about(first.name) }, masks: masks, entries: usable,
       unusable: unusable)
   }
 
@@ -213,7 +216,7 @@ extension DatasetReader {
   ) throws -> Sample {
     let intensities = image.intensities.converted(bits: format.bits, copies: format.channels / image.channels)
     let (pixelPosition, digests) = try intensities.withUnsafeBytes { bytes in
-      (try draft.add(bytes), DuplicateFinder.digests(bytes, bytesPerPixel: format.channels * format.bits / 8))
+      (try draft.add(bytes), DuplicateFinder.digests(bytes, size: format.size))
     }
     return Sample(
       pixelPosition: pixelPosition, maskPosition: try image.mask?.withUnsafeBytes { try draft.add($0) },

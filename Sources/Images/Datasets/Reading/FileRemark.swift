@@ -6,6 +6,7 @@ package struct FileRemark: Sendable, Equatable {
   enum Topic {
     case header, maskHeader, slicing, orientation, plane, channels, color, spacing, size
     case intensities, window, singleImage, padding
+    case ignoredChannel, lostContrast, lostContent
   }
 
   let topic: Topic
@@ -23,6 +24,9 @@ package struct FileRemark: Sendable, Equatable {
 
   /// Whether the file differs from the training files of a model in a way that cannot be undone.
   package var isMismatch: Bool { [.plane, .channels, .intensities].contains(topic) }
+
+  /// Whether the preparation leaves next to nothing of what the file shows.
+  var isLoss: Bool { [.lostContrast, .lostContent].contains(topic) }
 
   func about(_ file: String) -> FileRemark {
     var remark = self

@@ -43,6 +43,9 @@ struct PixelStack {
 
   var origin = FileOrigin()
 
+  /// See `DecodedImage.backdrop`.
+  var backdrop: Backdrop?
+
   /// Whether these are the slices of a volume, even if there is only one.
   var isVolume = false
 
@@ -177,6 +180,11 @@ enum StackReader {
     var stack = try stack(bitDepth, size, image.channels, slices, location, isVolume: slices.count > 1)
     stack.fullSize = PixelSize(rows: image.fullHeight, columns: image.fullWidth)
     stack.origin = image.origin
+    stack.backdrop = image.backdrop
+    if image.hasIgnoredChannel {
+      let text = "only \(image.channels) of its \(image.channels + 1) channels can be used; the last one is left out"
+      stack.remarks.append(FileRemark(.ignoredChannel, text))
+    }
     stack.dicomFrames = images.flatMap { $0.dicom?.frames ?? [] }
     stack.isCT = image.dicom?.isCT == true
     stack.hasByteValues = stack.dicomFrames.first?.hasByteValues == true

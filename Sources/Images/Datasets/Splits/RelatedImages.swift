@@ -26,7 +26,7 @@ struct RelatedImages {
     let descriptors = ImageDescriptors(pixels, samples)
     let allPairs = SimilarImageFinder(pixels: pixels, samples: samples, descriptors: descriptors).pairs()
     let similarPairs = Self.distinctive(allPairs, samples)
-    var originals = DuplicateFinder(file: pixels.file, bytesPerImage: pixels.bytesPerImage).originals(of: samples)
+    var originals = DuplicateFinder(pixels: pixels).originals(of: samples)
     for (first, second) in similarPairs where originals[second] == nil {
       originals[second] = first
     }
@@ -192,7 +192,7 @@ private struct DisjointSets {
   }
 }
 
-/// Finds images that are in a dataset twice, even if a few of their pixels differ.
+/// Finds images that are in a dataset twice, even if a few of their pixels differ, or if one is mirrored or turned.
 struct DuplicateFinder {
   /// A small change usually affects only one of these parts of an image.
   private static let partCount = 4
@@ -200,13 +200,13 @@ struct DuplicateFinder {
   /// The fraction of bytes in which duplicates differ.
   private static let maxDifference = 0.01
 
-  let file: Data
-  let bytesPerImage: Int
+  let pixels: StoredPixels
 
-  /// Returns the digest of all pixels and, for each part, the digest of the pixels outside it. Duplicates have at least
-  /// one digest in common.
-  static func digests(_ image: UnsafeRawBufferPointer, bytesPerPixel: Int) -> [Int] {
-    let pixelCount = image.count / bytesPerPixel
+  /// Returns the digest of all pixels, for each part the digest of the pixels outside it, and one that no turn changes.
+  /// Duplicates have at least one digest in common.
+  static func digests(_ image: UnsafeRawBufferPointer, size: PixelSize) -> [Int] {
+    let pixelCount = size.rows * size.columns
+    let bytesPerPixel = image.count / pixelCount
     let bounds = (0...partCount).map { $0 * pixelCount / partCount * bytesPerPixel }
     let parts = zip(bounds, bounds.dropFirst()).map { image[$0..<$1] }
     let partDigests = parts.map { part in
@@ -223,7 +223,21 @@ struct DuplicateFinder {
       otherParts[part] = 0
       digests.append(otherParts.hashValue)
     }
-    return digests
+    return digests + [projectionDigest(image, size: size, bytesPerPixel: bytesPerPixel)]
+  }
+
+  /// Returns a digest of the sums of rows and of columns, which a turn only reverses or exchanges.
+  private static func projectionDigest(_ image: UnsafeRawBufferPointer, size: PixelSize, bytesPerPixel: Int) -> Int {
+    var rowSums = [Int](repeating: 0, count: size.rows)
+    var columnSums = [Int](repeating: 0, count: size.columns)
+    for row in 0..<size.rows {
+      for column in 0..<size.columns {
+        let value = Int(image[(row * size.columns + column) * bytesPerPixel])
+        rowSums[row] += value
+        columnSums[column] += value
+      }
+    }
+    return Set([rowSums, rowSums.reversed(), columnSums, columnSums.reversed()]).hashValue
   }
 
   /// Returns, for each sample, the index of the first sample that it duplicates; `nil` if there is none.
@@ -237,21 +251,24 @@ struct DuplicateFinder {
           firstByDigest[digest] = index
           continue
         }
-        if original == nil, areDuplicates(samples[first], sample) { original = first }
+        let isTurned = digest == sample.digests.last
+        if original == nil, areDuplicates(samples[first], sample, isTurned: isTurned) { original = first }
       }
       originals.append(original)
     }
     return originals
   }
 
-  private func areDuplicates(_ first: Sample, _ second: Sample) -> Bool {
+  private func areDuplicates(_ first: Sample, _ second: Sample, isTurned: Bool) -> Bool {
     // Equal pixels are stored only once.
     guard first.pixelPosition != second.pixelPosition else { return true }
-    return file.withUnsafeBytes { bytes in
-      let firstBytes = bytes[first.pixelPosition..<first.pixelPosition + bytesPerImage]
-      let secondBytes = bytes[second.pixelPosition..<second.pixelPosition + bytesPerImage]
-      let differenceCount = zip(firstBytes, secondBytes).count { $0 != $1 }
-      return Double(differenceCount) <= Self.maxDifference * Double(bytesPerImage)
+    let firstBytes = pixels.bytes(of: first)
+    let secondBytes = pixels.bytes(of: second)
+    guard !isTurned else {
+      let size = pixels.size
+      return SliceTurn.all.contains { $0.apply(to: firstBytes, rows: size.rows, columns: size.columns) == secondBytes }
     }
+    let differenceCount = zip(firstBytes, secondBytes).count { $0 != $1 }
+    return Double(differenceCount) <= Self.maxDifference * Double(pixels.bytesPerImage)
   }
 }

@@ -81,6 +81,11 @@ struct StoredPixels: Sendable {
 
   var bytesPerImage: Int { size.rows * size.columns * format.channels * format.bits / 8 }
 
+  /// The pixels of an image as they are stored.
+  func bytes(of image: Sample) -> [UInt8] {
+    [UInt8](file.dropFirst(image.pixelPosition).prefix(bytesPerImage))
+  }
+
   /// The intensities of an image: rows x columns x channels, 0 to 255.
   func values(of image: Sample) -> [Float] {
     let count = size.rows * size.columns * format.channels

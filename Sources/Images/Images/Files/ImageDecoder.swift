@@ -32,6 +32,12 @@ package struct DecodedImage: Sendable {
   /// The palette of a PNG or BMP file: the red, green and blue of each index, blended with black.
   package internal(set) var palette: [UInt8]?
 
+  /// The color on which the image was placed; `nil` if it is opaque or nearly so.
+  package fileprivate(set) var backdrop: Backdrop?
+
+  /// Whether the file has a further channel that is neither a color nor alpha, such as infrared.
+  package private(set) var hasIgnoredChannel = false
+
   /// The rotation or reflection that makes the image upright, 1 to 8 as defined by EXIF and TIFF; 0 and 1 mean none.
   private var orientation = 0
 
@@ -79,7 +85,7 @@ package struct FileOrigin: Sendable, Equatable {
 /// Decodes files of all formats for single images, detected by their contents.
 ///
 /// Images are rotated as their metadata (EXIF, or TIFF's own field) requires, so that they match masks drawn on the
-/// displayed image. Transparent pixels are blended with black: images that look the same have the same values.
+/// displayed image. Transparent pixels show a `Backdrop`: images that look the same have the same values.
 package enum ImageDecoder {
   private static let formats = imageFileFormats.compactMap { $0 as? any DecodableImageFormat.Type }
   package static let fileExtensions = formats.flatMap { $0.fileExtensions }
@@ -122,10 +128,12 @@ package enum ImageDecoder {
   private static func image(
     _ bytes: FileBytes, _ minSize: (height: Int, width: Int) = (0, 0)
   ) throws(ImageFileError) -> DecodedImage {
-    let image = try decode(bytes, minSize, keepsIndices: false)
+    var image = try decode(bytes, minSize, keepsIndices: false)
+    image.backdrop = Backdrop(for: image)
+    let isOnWhite = image.backdrop == .white
     let opaque = Double(image.whiteLevel ?? 1)
     return image.withoutAlpha { value, alpha in
-      let blended = Double(value) * (Double(alpha) / opaque)
+      let blended = Double(value) * (Double(alpha) / opaque) + (isOnWhite ? opaque - Double(alpha) : 0)
       // The result is rounded to the values that the type can store.
       return Float(image.whiteLevel == nil ? blended : blended.rounded())
     }.upright
@@ -189,6 +197,7 @@ extension DecodedImage {
     fullHeight = Int(image.full_height)
     fullWidth = Int(image.full_width)
     origin = FileOrigin(image)
+    hasIgnoredChannel = image.ignored_channels > 0
     orientation = Int(image.orientation)
     guard image.palette_count > 0 else { return }
     palette = withUnsafeBytes(of: image.palette) { Array($0.prefix(3 * Int(image.palette_count))) }
@@ -215,7 +224,7 @@ extension DecodedImage {
     }
   }
 
-  /// - Parameter blend: returns a channel's value on black for its stored value and alpha, the last of two or four
+  /// - Parameter blend: returns a channel's value for its stored value and alpha, the last of two or four
   ///   channels.
   fileprivate func withoutAlpha(_ blend: (_ value: Float, _ alpha: Float) -> Float) -> DecodedImage {
     guard channels == 2 || channels == 4 else { return self }

@@ -11,6 +11,11 @@ package struct SliceTurn: Sendable, Equatable {
 
   package static let identity = SliceTurn()
 
+  /// The eight turns, beginning with the identity.
+  package static let all = (0..<8).map {
+    SliceTurn(swapsAxes: $0 & 4 != 0, flipsColumns: $0 & 1 != 0, flipsRows: $0 & 2 != 0)
+  }
+
   package var movesPixels: Bool { swapsAxes || flipsColumns || flipsRows }
 
   /// The turn that undoes this one.

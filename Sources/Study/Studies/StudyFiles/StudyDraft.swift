@@ -122,7 +122,7 @@ package struct StudyDraft: Sendable {
   /// Whether the images can have a `group`. Counterexamples are groups already.
   package var dependsOnColumns: Bool { survey.hasColumns && options.counterexamples == nil }
 
-  package var notes: [String] { survey.notes }
+  package var notes: [String] { survey.notes + [resolutionNote, reductionNote].compactMap(\.self) }
 
   /// - Parameters:
   ///   - folder: contains a folder per class, or a table that lists images.
@@ -216,7 +216,8 @@ extension StudyDraft {
     }
     if let resolution {
       let reason = "blurs all images alike, since one class has smaller images"
-      fields.append(.field("resolution", .number(resolution), comment: reason))
+      let field = YAMLEntry.field("resolution", .number(resolution), comment: reason)
+      fields.append(keepsEnoughDetail(resolution) ? field : .disabled(field))
     }
     if let folds {
       let reason = "cross-validation: each model is tested on other images"
@@ -339,6 +340,33 @@ extension StudyDraft {
     let (smallest, largest) = survey.sides
     let isEnlarged = (8..<max(size.rows, size.columns)).contains(smallest)
     return isEnlarged && Double(largest) > 1.25 * Double(smallest) ? smallest : nil
+  }
+
+  /// Returns whether a resolution is at least half of that which the largest images would have without it.
+  private func keepsEnoughDetail(_ resolution: Int) -> Bool {
+    resolution >= min(survey.sides.largest, size.longerSide) / 2
+  }
+
+  private var resolutionNote: String? {
+    guard let resolution else { return nil }
+    let consequence =
+      keepsEnoughDetail(resolution)
+      ? "so that blur cannot reveal it, `resolution` reduces all images to this size"
+      : "models may recognize it by its blur. `resolution: \(resolution)` would prevent that, but remove most details"
+    return "one class has images of only \(resolution) pixels; \(consequence)"
+  }
+
+  /// The factor of reduction from which thin lines and small spots fade.
+  private static let strongReduction = 6
+
+  private var reductionNote: String? {
+    let side = max(survey.sides.largest, survey.size.longerSide)
+    let factor = side / size.longerSide
+    guard factor >= Self.strongReduction else { return nil }
+    return """
+      images of \(side) pixels are reduced to \(size.longerSide); if details of less than \(factor) pixels matter, set \
+      a larger `size`, or `crop`
+      """
   }
 
   private var source: [YAMLEntry] {

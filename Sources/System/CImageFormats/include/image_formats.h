@@ -45,6 +45,7 @@ typedef struct {
   uint32_t full_height;
   uint8_t halvings; /* how often the sides are halved while rows are added */
   uint8_t channels; /* 1 gray, 2 gray and alpha, 3 RGB, 4 RGB and alpha; alpha is not premultiplied */
+  uint8_t ignored_channels; /* further channels in the file, which are neither colors nor alpha */
   heatsweep_sample_type type;
   /* How rows and columns are turned for display, 1 to 8, as EXIF and TIFF define it; 0 if the file does not state it. */
   uint8_t orientation;

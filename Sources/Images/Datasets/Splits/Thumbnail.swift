@@ -1,0 +1,203 @@
+import DatasetSources
+import Images
+import Statistics
+
+/// A small gray image with a mean of 0 and a standard deviation of 1.
+struct Thumbnail: Sendable {
+  static let side = 64
+  private(set) var pixels: [Float]
+  private let side: Int
+
+  init(_ stored: StoredPixels, _ image: Sample) {
+    self.init(gray: stored.gray(of: image), size: stored.size)
+  }
+
+  init(_ images: ImageDataset, _ index: Int) {
+    let format = images.format
+    let gray = Intensities.gray(images.bytes(of: index).map(Float.init), channels: format.channels)
+    self.init(gray: gray, size: PixelSize(rows: format.height, columns: format.width))
+  }
+
+  init(gray: [Float], size: PixelSize) {
+    let square = PixelSize(rows: Self.side, columns: Self.side)
+    self.init(BilinearResize.resize(gray, from: size, channels: 1, to: square), side: Self.side)
+  }
+
+  private init(_ values: [Float], side: Int) {
+    let mean = values.reduce(0, +) / Float(values.count)
+    let variance = values.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / Float(values.count)
+    let scale = 1 / max(variance.squareRoot(), 0.5)
+    pixels = values.map { ($0 - mean) * scale }
+    self.side = side
+  }
+
+  /// The mean brightness of 8 x 8 parts.
+  func pattern(border: Int) -> ImageDescriptors.Descriptor {
+    let size = PixelSize(rows: side - 2 * border, columns: side - 2 * border)
+    let inner = (0..<size.rows).flatMap { row in
+      let start = (row + border) * side + border
+      return pixels[start..<start + size.columns]
+    }
+    let parts = BilinearResize.resize(inner, from: size, channels: 1, to: PixelSize(rows: 8, columns: 8))
+    let mean = parts.reduce(0, +) / 64
+    let deviation = (parts.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / 64).squareRoot()
+    return ImageDescriptors.Descriptor(parts.map { ($0 - mean) / max(deviation, 1e-3) })
+  }
+
+  func turned(_ turn: SliceTurn) -> Thumbnail {
+    var turned = self
+    turned.pixels = turn.apply(to: pixels, rows: side, columns: side)
+    return turned
+  }
+
+  private var halved: Thumbnail {
+    let half = PixelSize(rows: side / 2, columns: side / 2)
+    return Thumbnail(
+      BilinearResize.resize(pixels, from: PixelSize(rows: side, columns: side), channels: 1, to: half), side: side / 2)
+  }
+
+  /// The correlation of details that 60 % of the parts of two aligned images exceed; 0 for images with too few details.
+  func correlation(with other: Thumbnail) -> Float {
+    let small = halved
+    let otherSmall = other.halved
+    var alignment = Alignment()
+    alignment.refine(small, to: otherSmall, steps: 8)
+    // Most candidates are ruled out here, at a quarter of the cost.
+    guard Self.correlation(small.moved(by: alignment)[...], otherSmall.pixels[...]) > 0.7 else { return 0 }
+    alignment.shift = (alignment.shift.x * 2, alignment.shift.y * 2)
+    alignment.refine(self, to: other, steps: 4)
+    let first = Self.details(moved(by: alignment), side: side)
+    let second = Self.details(other.pixels, side: side)
+    // Near the edge, a cropped image has no counterpart.
+    let partSide = 8
+    var correlations: [Float] = []
+    for top in stride(from: 4, to: side - partSide, by: partSide) {
+      for left in stride(from: 4, to: side - partSide, by: partSide) {
+        func part(_ pixels: [Float]) -> ArraySlice<Float> {
+          var part: [Float] = []
+          for row in top..<top + partSide {
+            part += pixels[row * side + left..<row * side + left + partSide]
+          }
+          return part[...]
+        }
+
+        let firstPart = part(first)
+        let secondPart = part(second)
+        let energy = max(firstPart.reduce(0) { $0 + $1 * $1 }, secondPart.reduce(0) { $0 + $1 * $1 })
+        if energy > Self.minEnergy { correlations.append(Self.correlation(firstPart, secondPart)) }
+      }
+    }
+    return correlations.count < 10 ? 0 : correlations.sorted()[correlations.count * 2 / 5]
+  }
+
+  /// The minimum sum of squared details in a part that counts. Rounding to 8 bits causes less.
+  private static let minEnergy: Float = 0.02
+
+  /// The difference between each pixel and the mean of its surroundings, 5 x 5 pixels.
+  private static func details(_ pixels: [Float], side: Int) -> [Float] {
+    // The mean of five neighbors along lines whose pixels are `step` apart. Edge pixels are repeated.
+    func smoothed(_ pixels: [Float], lineStep: Int, step: Int) -> [Float] {
+      var result = pixels
+      for line in 0..<side {
+        let start = line * lineStep
+        for position in 0..<side {
+          var sum: Float = 0
+          for offset in -2...2 {
+            sum += pixels[start + min(max(position + offset, 0), side - 1) * step]
+          }
+          result[start + position * step] = sum / 5
+        }
+      }
+      return result
+    }
+
+    let smooth = smoothed(smoothed(pixels, lineStep: side, step: 1), lineStep: 1, step: side)
+    return zip(pixels, smooth).map { $0 - $1 }
+  }
+
+  private static func correlation(_ first: ArraySlice<Float>, _ second: ArraySlice<Float>) -> Float {
+    let count = Float(first.count)
+    let meanA = first.reduce(0, +) / count
+    let meanB = second.reduce(0, +) / count
+    var product: Float = 0
+    var squareA: Float = 0
+    var squareB: Float = 0
+    for (a, b) in zip(first, second) {
+      product += (a - meanA) * (b - meanB)
+      squareA += (a - meanA) * (a - meanA)
+      squareB += (b - meanB) * (b - meanB)
+    }
+    return product / max((squareA * squareB).squareRoot(), 1e-9)
+  }
+
+  /// The image after scaling and shifting it.
+  fileprivate func moved(by alignment: Alignment) -> [Float] {
+    let center = Float(side - 1) / 2
+
+    // The two pixels between which each pixel of the result lies, and the weight of the second one.
+    func taps(_ scale: Float, _ shift: Float) -> [(first: Int, weight: Float)] {
+      (0..<side).map { index in
+        let position = min(max((Float(index) - center) * scale + shift + center, 0), Float(side) - 1.001)
+        return (Int(position), position - Float(Int(position)))
+      }
+    }
+
+    let columns = taps(alignment.scale.x, alignment.shift.x)
+    let rows = taps(alignment.scale.y, alignment.shift.y)
+    var result = [Float](repeating: 0, count: side * side)
+    for (y, row) in rows.enumerated() {
+      for (x, column) in columns.enumerated() {
+        let start = row.first * side + column.first
+        let upper = pixels[start] * (1 - column.weight) + pixels[start + 1] * column.weight
+        let lower = pixels[start + side] * (1 - column.weight) + pixels[start + side + 1] * column.weight
+        result[y * side + x] = upper * (1 - row.weight) + lower * row.weight
+      }
+    }
+    return result
+  }
+
+  /// The scales and shifts by which one image matches another best, found by the algorithm of Lucas and Kanade.
+  fileprivate struct Alignment {
+    var scale: (x: Float, y: Float) = (1, 1)
+    var shift: (x: Float, y: Float) = (0, 0)
+
+    mutating func refine(_ image: Thumbnail, to target: Thumbnail, steps: Int) {
+      let side = image.side
+      let center = Float(side - 1) / 2
+      for _ in 0..<steps {
+        let moved = image.moved(by: self)
+        // The normal equations of the linearized least squares problem.
+        var matrix = [SIMD4<Float>](repeating: .zero, count: 4)
+        var vector = SIMD4<Float>.zero
+        for y in 1..<side - 1 {
+          for x in 1..<side - 1 {
+            let index = y * side + x
+            let gradientX = (moved[index + 1] - moved[index - 1]) / 2 / scale.x
+            let gradientY = (moved[index + side] - moved[index - side]) / 2 / scale.y
+            let derivatives = SIMD4(
+              gradientX * (Float(x) - center), gradientY * (Float(y) - center), gradientX, gradientY)
+            for row in 0..<4 {
+              matrix[row] += derivatives * derivatives[row]
+            }
+            vector += derivatives * (target.pixels[index] - moved[index])
+          }
+        }
+        // Keeps the solution stable in images without details.
+        for row in 0..<4 {
+          matrix[row][row] += 0.001 * Float(side * side)
+        }
+        let coefficients: [Double] = matrix.flatMap { row in row.indices.map { Double(row[$0]) } }
+        let constants: [Double] = vector.indices.map { Double(vector[$0]) }
+        let change = solution(of: coefficients, constants).map { Float($0) }
+        scale = (scale.x + change[0], scale.y + change[1])
+        shift = (shift.x + change[2], shift.y + change[3])
+        guard abs(scale.x - 1) < 0.35, abs(scale.y - 1) < 0.35, abs(shift.x) < 0.2 * Float(side),
+          abs(shift.y) < 0.2 * Float(side)
+        else {
+          self = Alignment()
+          return
+        }
+      }
+    }
+  }
+}
