@@ -96,7 +96,7 @@ struct DoctorCommand: ParsableCommand {
   }
 
   var memoryCheck: CheckResult {
-    guard let available = Self.availableMemory else {
+    guard let available = AvailableMemory().free.map(Double.init) else {
       return .warning("memory", "/proc/meminfo cannot be read", fix: "mount /proc")
     }
     // The memory of a worker that trains the compact network, or VGG16 with batch size 8, images included
@@ -113,15 +113,6 @@ struct DoctorCommand: ParsableCommand {
     return .warning(
       "memory", "\(message) for \(AvailableCores.count.counted("core"))",
       fix: "train VGG16 with --workers \(workers); each worker needs about \(Self.formatBytes(vgg16WorkerBytes))")
-  }
-
-  /// The memory that programs can use without swapping, in bytes.
-  private static var availableMemory: Double? {
-    let lines = (try? String(contentsOfFile: "/proc/meminfo", encoding: .utf8))?.split(separator: "\n") ?? []
-    guard let line = lines.first(where: { $0.hasPrefix("MemAvailable:") }) else { return nil }
-    let words = line.split(whereSeparator: \.isWhitespace)
-    guard words.count > 1, let kilobytes = Double(words[1]) else { return nil }
-    return kilobytes * 1024
   }
 
   private static func formatBytes(_ bytes: Double) -> String {

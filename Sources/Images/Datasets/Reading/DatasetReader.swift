@@ -122,7 +122,7 @@ struct DatasetReader {
   private static func batchSize(after files: [SourceFile], _ duration: Duration) -> Int {
     // A quarter of the memory may be used. Each thread needs about four copies of a file's pixels.
     let pixelBytes = files.map(\.pixelBytes).max() ?? 1
-    let maxThreads = Int(ProcessInfo.processInfo.physicalMemory / 4) / (4 * pixelBytes)
+    let maxThreads = AvailableMemory().total / 4 / (4 * pixelBytes)
     guard maxThreads >= AvailableCores.count else { return max(maxThreads, 1) }
     return max(AvailableCores.count, Int(Double(files.count) * min(1, Duration.seconds(2) / duration)))
   }

@@ -2,6 +2,7 @@ import DatasetSources
 import Files
 import Foundation
 import Images
+import Processes
 import Synchronization
 
 /// Provides prepared datasets: from those that it has opened before, from the machine's cache, or from their files.
@@ -110,7 +111,7 @@ package final class DatasetStore: Sendable {
   private static let maxMemoryFraction = 0.5
 
   static func checkMemory(for size: Int, location: String) throws {
-    let memory = Double(ProcessInfo.processInfo.physicalMemory)
+    let memory = Double(AvailableMemory().total)
     guard Double(size) > maxMemoryFraction * memory else { return }
 
     func gigabytes(_ bytes: Double) -> String {
