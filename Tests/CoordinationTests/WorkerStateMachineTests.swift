@@ -101,6 +101,21 @@ struct WorkerStateMachineTests {
     #expect(machine.tick(at: .seconds(10)).isEmpty)
   }
 
+  @Test(arguments: [true, false])
+  func `drained worker uploads its last checkpoint, unless the coordinator is silent`(isAnswered: Bool) {
+    var machine = trainingWorker()
+    let file = TrialFile(name: "checkpoint-1", digest: "d", size: 9)
+    let offer = FileOffer(attempt: attempt, file: file, kind: .checkpoint, isInSharedDirectory: false)
+    let exit = WorkerAction.exit(.drained(reason: "r"))
+    _ = machine.leave(.drained(reason: "r"), at: .zero)
+    #expect(machine.didSaveCheckpoint(offer, at: .zero) == [.send(.fileOffer(offer))])
+    #expect(machine.didStop(attempt, at: .zero).isEmpty)
+    #expect(!machine.tick(at: .seconds(4)).contains(exit))
+    let receipt = Receipt(attempt: attempt, digest: "d", status: .stored)
+    if isAnswered { _ = machine.receive(.receipt(receipt), at: .seconds(4)) }
+    #expect(machine.tick(at: .seconds(5)).contains(exit))
+  }
+
   @Test func `drained worker delivers its result before it exits`() {
     var machine = trainingWorker()
     _ = machine.didFinish(report, at: .zero)

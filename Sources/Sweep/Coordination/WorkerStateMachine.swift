@@ -10,6 +10,9 @@ package struct WorkerStateMachine: Sendable {
     /// The trainer is still running.
     case stopping(TrialAttempt)
 
+    /// The trainer has stopped, and its last checkpoint is being uploaded before the worker exits.
+    case handingOver(TrialAttempt)
+
     /// The result is being sent, after the artifacts are uploaded.
     case delivering(WorkerMessage, TrialAttempt, artifacts: [FileOffer])
   }
@@ -57,7 +60,8 @@ package struct WorkerStateMachine: Sendable {
   package var attempt: TrialAttempt? {
     switch task {
     case .idle: nil
-    case .training(let attempt), .stopping(let attempt), .delivering(_, let attempt, _): attempt
+    case .training(let attempt), .stopping(let attempt), .handingOver(let attempt), .delivering(_, let attempt, _):
+      attempt
     }
   }
 
@@ -104,6 +108,7 @@ package struct WorkerStateMachine: Sendable {
       exitReason = exitReason ?? .fault(reason: reason)
       return finishLeaving()
     }
+    if case .handingOver = task, !canHandOver(at: now) { return finishTask(at: now) }
     if !isRegistered, now >= nextHello { actions += sendHello(at: now) }
     if isRegistered, now >= nextHeartbeat {
       nextHeartbeat = now + timing.heartbeatInterval
@@ -174,10 +179,20 @@ package struct WorkerStateMachine: Sendable {
   }
 
   package mutating func didStop(_ attempt: TrialAttempt, at now: Duration) -> [WorkerAction] {
-    self.attempt == attempt ? finishTask(at: now) : []
+    guard self.attempt == attempt else { return [] }
+    guard case .drained = exitReason, canHandOver(at: now) else { return finishTask(at: now) }
+    task = .handingOver(attempt)
+    pendingRequest = nil
+    return []
   }
 
-  /// Begins the worker's exit. Before it exits, the worker stops training or, if possible, delivers a finished result.
+  /// Whether a file is on its way to a coordinator that answers. The worker's disk may end with it, as that of a pod.
+  private func canHandOver(at now: Duration) -> Bool {
+    uploads.current?.isInSharedDirectory == false && now - lastSeen < timing.suspectTimeout && now < stopDeadline
+  }
+
+  /// Begins the worker's exit. Before it exits, the worker stops training and, if possible, delivers its last
+  /// checkpoint or a finished result.
   package mutating func leave(_ reason: WorkerExit, at now: Duration) -> [WorkerAction] {
     guard !hasExited else { return [] }
     let wasLeaving = exitReason != nil
@@ -185,7 +200,7 @@ package struct WorkerStateMachine: Sendable {
     switch task {
     case .idle: return finishTask(at: now)
     case .training(let attempt): return stop(attempt, at: now)
-    case .stopping: return []
+    case .stopping, .handingOver: return []
     case .delivering:
       // Repeated drain requests change nothing. Without the coordinator, the result stays on disk.
       if case .drained = reason { return !wasLeaving && isRegistered ? deliver(at: now) : [] }
@@ -207,7 +222,7 @@ package struct WorkerStateMachine: Sendable {
     if isOtherStudy {
       switch task {
       case .training(let attempt): return actions + stop(attempt, at: now)
-      case .delivering: return actions + finishTask(at: now)
+      case .delivering, .handingOver: return actions + finishTask(at: now)
       case .idle, .stopping: break
       }
     }
