@@ -7,7 +7,7 @@ import ZeroMQ
 
 /// What heatsweep makes of Slurm's answers, and what it passes to Slurm. `SlurmTests` has a real cluster.
 @Suite struct SlurmQueueTests {
-  private static let queue = SlurmQueue(
+  private static let queue = BatchQueue(
     squeueOutput: """
       heatsweep-0-workers|9|PENDING||Resources
       heatsweep-0-workers|9|RUNNING|node2|None
@@ -31,7 +31,7 @@ import ZeroMQ
   func `state follows from the directory and the queue`(stored: StudyState, isInQueue: Bool, state: StudyState) {
     var status = StudyStatus(study: "s", generation: 1, trials: [], time: 0)
     status.state = stored
-    status.add(isInQueue ? Self.queue : SlurmQueue(squeueOutput: ""), failure: "it broke")
+    status.add(isInQueue ? Self.queue : BatchQueue(squeueOutput: ""), failure: "it broke")
     #expect(status.state == state)
     #expect(status.error == (isInQueue ? nil : "it broke"))
   }

@@ -1,84 +1,190 @@
+import Files
 import Foundation
+import Processes
 import TestKit
 import Testing
 
-private let pythonWithValidator = Python.withModules("yaml", "kubernetes_validate")
-
 extension EndToEndTests {
-  /// `cluster/kubernetes` with a fake `kubectl` that runs pods as local processes.
-  @Suite(.integration(if: pythonWithValidator != nil, "needs Python with PyYAML and kubernetes-validate"))
+  /// `heatsweep run --kubernetes` on a real cluster. It is a single test, since the cluster takes long to start.
+  @Suite(.integration(if: KubernetesCluster.unavailableReason == nil, "\(KubernetesCluster.unavailableReason ?? "")"))
   struct KubernetesTests {
-    private static let directory = repositoryRoot.appending(path: "cluster/kubernetes")
+    private static let study = "heatsweep run photos --model compact"
+    private static let image = "--image \(KubernetesCluster.image)"
+    private static let allObjects = "kubectl get jobs,pods,services,secrets,pvc --output name"
 
     private let sandbox: StudySandbox
-
-    private var kube: URL { sandbox.root.appending(path: "kube") }
+    private let cluster: KubernetesCluster
+    private let user: KubernetesUser
 
     init() throws {
       sandbox = try StudySandbox()
-      try FileManager.default.createDirectory(at: kube, withIntermediateDirectories: true)
+      cluster = try KubernetesCluster(in: sandbox)
+      user = try cluster.makeUser()
+      try sandbox.writePhotos()
+      try GeneratedScans.writeWeights(to: sandbox.root.appending(path: "start.safetensors"))
+      try sandbox.succeed("check", "photos", "--model", "compact")
+      let draft = sandbox.text("photos.yaml").replacing("size: [32, 32]", with: "size: [64, 64]")
+      try sandbox.write(draft + "weights: start.safetensors\ntrainable_layers: all\nepochs: 12\n", to: "photos.yaml")
     }
 
-    private func submit(_ arguments: String...) throws -> ProgramRun {
-      // The fake `kubectl` and its Python take precedence.
-      let python = URL(filePath: try #require(pythonWithValidator).path)
-      let programs = [
-        repositoryRoot.appending(path: "Tests/Fixtures"), ProgramRun.program.deletingLastPathComponent(),
-        python.deletingLastPathComponent(),
+    @Test func `study of a folder has the weights of a local run, whatever happens to its pods`() throws {
+      try printManifestsOfGuide()
+      // The study cannot end before it is stopped.
+      try setTrialCount(200)
+      try failToStart()
+      let messages = try detach("heatsweep run output --kubernetes 6 \(Self.image) --without patch")
+      #expect(messages.contains("has room for 5 of 6 workers"), "\(messages)")
+      try deletePods()
+      try watchAndStop()
+
+      // The cancelled trial has a log, too. So at least one of these trials has not started.
+      let count = try FileManager.default.contentsOfDirectory(atPath: sandbox.file("logs/trials").path).count
+      try setTrialCount(count)
+      try finishFromPython()
+      try setTrialCount(count + 1)
+      try finishUnattended()
+
+      try user.run("\(Self.study) --workers 1 --output local")
+      let results = try sandbox.results()
+      #expect(results.count == count + 1)
+      for (trial, row) in results {
+        #expect(row["worker"]?.contains("-workers-") == true)
+        try user.run("cmp {output,local}/models/\(trial)/weights.safetensors")
+      }
+      #expect(try user.run("heatsweep predict output photos/day/1.png").contains("1.png"))
+    }
+
+    private func setTrialCount(_ count: Int) throws {
+      let text = sandbox.text("photos.yaml").replacing(/trials_per_arm: \d+/, with: "trials_per_arm: \(count)")
+      try sandbox.write(text, to: "photos.yaml")
+    }
+
+    /// Submits a study, and ends the process that follows it, as if the machine was switched off.
+    private func detach(_ command: String) throws -> String {
+      let messages = try user.run("\(command) --detach")
+      let follower = try #require(FileLock.holder(sandbox.file("kubernetes-jobs/follower.lock").path))
+      kill(follower, SIGTERM)
+      return messages
+    }
+
+    private static func runningPods(_ component: String) -> String {
+      "kubectl get pods -o name -l app.kubernetes.io/component=\(component) --field-selector status.phase=Running"
+    }
+
+    private func printManifestsOfGuide() throws {
+      let patch = try #require(try DocumentationPage(named: "kubernetes").code(in: "yaml").first)
+      try sandbox.write(patch.text, to: "guide.yaml")
+      try user.run("\(Self.study) --kubernetes 2 \(Self.image) --output output --patch guide.yaml --dry-run >dry.yaml")
+      #expect(sandbox.text("dry.yaml").contains("nvidia.com/gpu: 1") && !sandbox.exists(""))
+      try user.run("kubectl create --dry-run=server --warnings-as-errors --filename dry.yaml")
+    }
+
+    /// Returns the option of a patch with fields of a Job's container.
+    private func patch(_ job: String, _ fields: String) throws -> String {
+      try patch("batch/v1", "Job", job, "template: {spec: {containers: [{name: heatsweep, \(fields)}]}}")
+    }
+
+    private func patch(_ version: String, _ kind: String, _ name: String, _ spec: String) throws -> String {
+      let file = "\(UUID().uuidString).yaml"
+      try sandbox.write("apiVersion: \(version)\nkind: \(kind)\nmetadata: {name: \(name)}\nspec: {\(spec)}\n", to: file)
+      return "--patch \(file)"
+    }
+
+    /// Returns the path of a copy of the program with another build ID.
+    private func otherBuild() throws -> String {
+      var bytes = try Data(contentsOf: ProgramRun.program)
+      let digits = try CurrentExecutable.buildID(of: ProgramRun.program.path)
+      let offset = try #require((0..<4096).first { Array(bytes[$0..<$0 + digits.count / 2]).hexDigits == digits })
+      bytes[offset] ^= 1
+      try DurableFile.write(bytes, to: sandbox.root.appending(path: "other-build").path, mode: 0o755)
+      return "./other-build"
+    }
+
+    /// The studies run at the same time, since they mostly wait. The first one stays in `output`.
+    private func failToStart() throws {
+      let small = try patch("coordinator", "resources: {requests: {cpu: 200m, memory: 200Mi}}")
+      let volume = try patch("v1", "PersistentVolumeClaim", "volume", "storageClassName: none")
+      let cases = try [
+        ("heatsweep", "--image test.invalid/none:1", "check --image"),
+        ("heatsweep", volume, "set `storageClassName` with --patch"),
+        ("heatsweep", patch("coordinator", "resources: {limits: {cpu: 7}}"), "exceeded quota"),
+        ("heatsweep", "--namespace default", "you may not create jobs"),
+        ("heatsweep", patch("workers", "securityContext: {runAsUser: 0}"), "violates PodSecurity"),
+        ("heatsweep", "--device gpu", "the job of the workers has failed: exit code 1"),
+        (otherBuild(), "", "and this program is build"),
       ]
-      let path = programs.map(\.path) + [ProcessInfo.processInfo.environment["PATH"] ?? ""]
-      return try ProgramRun(
-        arguments, in: sandbox.root, program: Self.directory.appending(path: "submit"),
-        environment: [
-          "PATH": path.joined(separator: ":"), "KUBE": kube.path, "KUBE_PORT": "\(Int.random(in: 20_000...29_999))",
-        ])
+      // The quota of one namespace has no room for all of them.
+      let users = [user, try cluster.makeUser()]
+      let runs = try cases.enumerated().map { number, test in
+        let options = "--output output\(number == 0 ? "" : "\(number)") --kubernetes 1 \(Self.image) \(small) \(test.1)"
+        return try users[number % 2].start("\(test.0) run photos --model compact \(options)")
+      }
+      for (run, (_, _, reason)) in zip(runs, cases) {
+        #expect(try run.waitForExit() == 1)
+        let line = run.errorLines.last ?? ""
+        #expect(line.hasPrefix("Error: ") && line.contains(reason), "\(run.errors)")
+      }
+      for user in users {
+        try user.wait(for: Self.allObjects, until: \.isEmpty)
+      }
     }
 
-    @Test func `manifests are valid`() throws {
-      let text = try String(contentsOf: Self.directory.appending(path: "study.yaml"), encoding: .utf8)
-      let filled = text.replacing("NAME", with: "tiny").replacing("IMAGE", with: "lab/heatsweep:1")
-        .replacing("WORKERS", with: "3")
-      try sandbox.write(filled, to: "manifest.yaml")
-      let file = sandbox.root.appending(path: "manifest.yaml").path
-      let outcome = try #require(pythonWithValidator).run(["-m", "kubernetes_validate", "--strict", file])
-      #expect(outcome.status == 0, "\(outcome.errors) \(String(decoding: outcome.output, as: UTF8.self))")
+    /// On the cluster of the tests, three workers and the coordinator fill the nodes, and two workers are pending.
+    private func deletePods() throws {
+      let worker = try user.run("\(Self.runningPods("workers")) | sed -n 1p").trimmingCharacters(in: .newlines)
+      let inside = try user.run(
+        "kubectl exec \(worker) -- sh -c 'echo /keys/* /var/run/secrets/*; heatsweep doctor; :'")
+      #expect(inside.contains("/keys/worker.key /var/run/secrets/*\n") && !inside.contains("coordinator.key"))
+      #expect(inside.contains(/memory: [12]\.\d GB available/), "\(inside)")
+      try user.wait(for: "kubectl logs \(worker)") { $0.contains("starting ") }
+      try user.run("kubectl delete \(worker)")
+
+      let workers = try user.wait(for: Self.runningPods("workers")) { $0.split(separator: "\n").count >= 3 }
+      try user.run("kubectl delete $(\(Self.runningPods("coordinator")))")
+      try user.wait(for: Self.runningPods("coordinator")) { !$0.isEmpty }
+      // No pending worker has taken the coordinator's place, so that none had to make room.
+      let remaining = try user.run(Self.runningPods("workers"))
+      #expect(workers.split(separator: "\n").allSatisfy { remaining.contains($0) })
     }
 
-    @Test func `study with an evicted worker has the reference results`() throws {
-      let run = try submit("tiny", "tiny.yaml", "2", "lab/heatsweep:1")
-      #expect(try run.waitForExit() == 0, "\(run.errors)")
-      let pod = kube.appending(path: "pods/tiny-workers-0-0")
-
-      func log(_ pod: String) -> String {
-        (try? String(contentsOf: kube.appending(path: "pods/\(pod).log"), encoding: .utf8)) ?? ""
-      }
-
-      try eventually("a worker is training; the coordinator wrote: \(log("tiny-coordinator-0-0"))") {
-        log("tiny-workers-0-0").contains("starting ")
-      }
-      kill(try #require(pid_t(try String(contentsOf: pod, encoding: .utf8))), SIGTERM)
-      try eventually("another pod replaces it") { log("tiny-workers-0-1").contains("started") }
-      for job in ["coordinator", "workers"] {
-        let end = kube.appending(path: "tiny-\(job)")
-        try eventually("the \(job) job ends; the log is: \(log("tiny-\(job)-0-0"))") {
-          FileManager.default.fileExists(atPath: end.path)
-        }
-        #expect(try String(contentsOf: end, encoding: .utf8) == "complete")
-      }
-      try FileManager.default.moveItem(at: kube.appending(path: "volumes/tiny-results"), to: sandbox.output)
-      try sandbox.expectMatchesReference()
+    private func watchAndStop() throws {
+      try user.wait(for: "heatsweep logs output") { $0.contains(/(?s)stopping.*photos: 200 trials.* done in/) }
+      let status = try user.run("heatsweep status output")
+      #expect(status.contains("photos: running") && status.contains("Kubernetes: workers, job "), "\(status)")
+      #expect(try user.run("heatsweep cancel output 199").contains("199: cancelled"))
+      #expect(try user.run("heatsweep run output --local", code: 1).contains("in Kubernetes's queue already"))
+      #expect(try user.run("heatsweep stop output").contains("photos: stopped"))
+      try user.wait(for: Self.allObjects, until: \.isEmpty)
     }
 
-    @Test(arguments: [
-      (["Tiny", "tiny.yaml", "2", "image"], "invalid name 'Tiny': expected lower-case letters, digits and hyphens"),
-      (["tiny", "none.yaml", "2", "image"], "study file 'none.yaml' not found"),
-      (["tiny", "tiny.yaml", "0", "image"], "expected a number of workers, found '0'"),
-      (["tiny", "tiny.yaml", "2", "a;b"], "invalid image name 'a;b'"),
-    ])
-    func `invalid argument is a one-line error`(arguments: [String], line: String) throws {
-      let run = try ProgramRun(arguments, in: sandbox.root, program: Self.directory.appending(path: "submit"))
-      #expect(try run.waitForExit() == 1)
-      #expect(run.errors == "submit: \(line)\n")
+    private func finishFromPython() throws {
+      let call =
+        #"heatsweep.run("photos", "output", model="compact", kubernetes=2, image="\#(KubernetesCluster.image)")"#
+      let path = repositoryRoot.appending(path: "scripts/python").path
+      let messages = try user.run("PYTHONPATH='\(path)' python3 -c 'import heatsweep; print(\(call).state)'")
+      #expect(messages.contains("Model for predict") && messages.hasSuffix("report.html\ncomplete\n"), "\(messages)")
+    }
+
+    private func finishUnattended() throws {
+      // This `kubectl` kills the command that starts workers, and breaks off every copy of the results.
+      let script = #"""
+        #!/bin/bash
+        PATH=${PATH#*:}
+        if [[ $* == *'"suspend": false'* ]]; then kubectl "$@"; kill -KILL $PPID; exit; fi
+        [[ $* == *'pod send' ]] || exec kubectl "$@"
+        exec dd bs=1 count=40000 status=none < <(exec kubectl "$@" 2>/dev/null)
+        """#
+      try sandbox.root.appending(path: "broken").makeDirectory()
+      try DurableFile.write(Data(script.utf8), to: sandbox.root.appending(path: "broken/kubectl").path, mode: 0o755)
+      // Two of the workers are pending until the study is complete.
+      try user.run(
+        "PATH=$PWD/broken:$PATH exec \(Self.study) --output output --kubernetes 5 \(Self.image)", code: -SIGKILL)
+      try user.wait(for: "kubectl get jobs,pods --output name", until: \.isEmpty)
+      let error = try user.run("PATH=$PWD/broken:$PATH heatsweep status output", code: 1)
+      #expect(error.contains("the copy was interrupted") && error.contains("the volume keeps the results"), "\(error)")
+      let status = try user.run("heatsweep status output")
+      #expect(status.contains("photos: complete") && status.contains("\nreport: "), "\(status)")
+      try user.wait(for: Self.allObjects, until: \.isEmpty)
     }
   }
 }

@@ -137,7 +137,10 @@ zsh zsh'
 # What `scripts/test --integration` needs from Debian.
 integration_packages='chromium chromium
 ensurepip.py python3-venv
+ip iproute2
 munged munge
+nft nftables
+openssl openssl
 sbatch slurm-client
 slurmctld slurmctld
 slurmd slurmd'
@@ -166,9 +169,9 @@ require_test_python() {
   for python in "$environment/bin/python" /usr/bin/python3 python3; do
     # Does not import the packages, which would take seconds.
     "$python" -c 'import importlib.util, sys; sys.exit(not all(map(importlib.util.find_spec, sys.argv[1:])))' \
-      kubernetes_validate numpy onnx onnxruntime onnxscript pandas PIL safetensors tensorboard timm torch torchvision >/dev/null 2>&1 && return
+      numpy onnx onnxruntime onnxscript pandas PIL safetensors tensorboard timm torch torchvision >/dev/null 2>&1 && return
   done
-  echo "Installing PyTorch, timm, ONNX, TensorBoard, pandas and Kubernetes's schemas into $environment" >&2
+  echo "Installing PyTorch, timm, ONNX, TensorBoard and pandas into $environment" >&2
   # PyTorch's own index has a small CPU-only package, but not all dependencies; PyPI's package includes several gigabytes for GPUs.
   # Errors of that index are not shown, since PyPI is tried next.
   # --no-compile saves 15 seconds of CPU time, which the build needs.
@@ -176,7 +179,7 @@ require_test_python() {
   local install=(pip install --quiet --no-compile)
   {
     python3 -m venv --clear "$environment" && python=$environment/bin/python &&
-      "$python" -m "${install[@]}" filelock fsspec huggingface-hub jinja2 kubernetes-validate networkx numpy onnx==1.24.0 onnxruntime onnxscript pandas \
+      "$python" -m "${install[@]}" filelock fsspec huggingface-hub jinja2 networkx numpy onnx==1.24.0 onnxruntime onnxscript pandas \
         pillow safetensors setuptools sympy tensorboard typing-extensions &&
       { "$python" -m "${install[@]}" --no-deps --retries 0 --index-url https://download.pytorch.org/whl/cpu torch 2>/dev/null ||
         "$python" -m "${install[@]}" torch; } &&
@@ -186,6 +189,28 @@ require_test_python() {
         "$python" -m "${install[@]}" --no-deps "torchvision==$torchvision.*"; }
   } >&2 || echo "Some tests will be skipped, since Python packages could not be installed" >&2
 }
+
+# Unpacks the programs of Tests/Fixtures/kubernetes-cluster into the cache. Debian's are not installed, since they would replace those of Docker.
+require_test_kubernetes() (
+  tools=${XDG_CACHE_HOME:-$HOME/.cache}/heatsweep-test-kubernetes
+  [[ -z ${TEST_KUBECONFIG:-} ]] && ((EUID == 0)) && is_there micromamba && is_there apt-get || exit 0
+  mkdir -p "${tools%/*}"
+  exec 9>"$tools.lock"
+  flock 9
+  [[ ! -e $tools/complete ]] || exit 0
+  echo "Unpacking Kubernetes and containerd into $tools" >&2
+  rm -rf "$tools"
+  downloads=$(mktemp -d)
+  trap 'rm -rf "$downloads"' EXIT
+  cd "$downloads" || exit
+  download() { apt-get -qq -o APT::Sandbox::User=root download containerd containernetworking-plugins runc; }
+  {
+    micromamba create --quiet --yes --root-prefix "$downloads/conda" --prefix "$tools" --channel conda-forge \
+      coredns etcd kubernetes-{client,node,server}=1.34 &&
+      { download || { apt-get -qq update && download; }; } &&
+      printf '%s\n' ./*.deb | xargs -I {} dpkg --extract {} "$tools" && touch "$tools/complete"
+  } >&2 || echo "Some tests will be skipped, since Kubernetes could not be downloaded" >&2
+)
 
 # Sets `python` to an interpreter with a PyTorch that supports GPUs: $PYTHON, or one in .build-bench/, installed on first use.
 require_pytorch() {

@@ -11,8 +11,9 @@ struct StopCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "stop", abstract: "Stop a running study, so that it can be resumed.",
     discussion: """
-      Workers save checkpoints and exit, also on other hosts, and Slurm jobs are cancelled. 'heatsweep run DIRECTORY' \
-      resumes the study. If the coordinator has died, the workers that it has launched on hosts are stopped through ssh.
+      Workers save checkpoints and exit, also on other hosts, and the jobs of a cluster end. From Kubernetes, the \
+      results so far are fetched. 'heatsweep run DIRECTORY' resumes the study. If the coordinator has died, the \
+      workers that it has launched on hosts are stopped through ssh.
 
       Example: heatsweep stop results --after-running
       """)
@@ -24,6 +25,7 @@ struct StopCommand: ParsableCommand {
   func run() throws {
     // Throws if the directory contains no study.
     _ = try StudyDirectory.status(of: results.url)
+    if afterRunning, try results.forwardToKubernetes("stop", ["--after-running"]) { return }
     guard try StudyControl(directory: results.url).send(afterRunning ? .stopAfterRunningTrials : .stop) else {
       try stopWithoutCoordinator()
       return
@@ -35,23 +37,17 @@ struct StopCommand: ParsableCommand {
     while StudyStore.isLocked(results.url) {
       usleep(50_000)
     }
-    try cancelSlurmJobs()
+    try cancelJobs()
     print(try StudyDirectory.status(of: results.url).summaryLine)
   }
 
   /// Returns whether the study had jobs in the queue.
-  @discardableResult private func cancelSlurmJobs() throws -> Bool {
-    let jobs = SlurmJobs(directory: results.url)
-    guard jobs.isSubmitted else { return false }
-    guard SlurmCommand.isInstalled else {
-      Logger.console.warning("this machine has no Slurm; to cancel jobs of the study, stop it on a login node")
-      return false
-    }
-    return try jobs.cancel()
+  @discardableResult private func cancelJobs() throws -> Bool {
+    try BatchSystem.submittedJobs(of: results.url)?.cancel() ?? false
   }
 
   private func stopWithoutCoordinator() throws {
-    let hadJobs = try cancelSlurmJobs()
+    let hadJobs = try cancelJobs()
     let status = try StatusReader(directory: results.url).status()
     guard hadJobs || status.state == .died || status.mayHaveWorkers else {
       throw HeatsweepError(
@@ -92,6 +88,7 @@ struct CancelCommand: ParsableCommand {
   func run() throws {
     let control = StudyControl(directory: results.url)
     try control.requireOwner()
+    if try results.forwardToKubernetes("cancel", arm.map { ["--arm=\($0)"] } ?? ["--"] + trials) { return }
     let study = try results.read()
     let chosen = try unfinishedTrials(of: study)
     if try !control.send(.cancel(trialIDs: chosen.map(\.id))) { try study.cancel(chosen) }
@@ -125,6 +122,17 @@ struct CancelCommand: ParsableCommand {
   }
 }
 
+extension ResultsArgument {
+  /// Runs a command in the coordinator's pod, and prints its output. Returns `false` unless the study is on Kubernetes.
+  fileprivate func forwardToKubernetes(_ command: String, _ arguments: [String]) throws -> Bool {
+    try KubernetesSession.fetchIfEnded(url)
+    let jobs = KubernetesJobs(directory: url)
+    guard try jobs.submission != nil else { return false }
+    print(try jobs.execute([command, PodFiles.study.path] + arguments), terminator: "")
+    return true
+  }
+}
+
 struct LogsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "logs", abstract: "Print the log of a study, or of one of its trials.",
@@ -147,20 +155,27 @@ struct LogsCommand: ParsableCommand {
     let path = chosen.map { logs.path(ofTrial: $0.id) } ?? logs.studyPath
     let reader = try StudyReader(directory: results.url)
     let statusReader = StatusReader(directory: results.url)
-    let jobs = SlurmJobs(directory: results.url)
-    var file: FileHandle?
+    let isSubmitted = BatchSystem.submittedJobs(of: results.url) != nil
+    let kubernetes = KubernetesJobs(directory: results.url)
+    var log = LogReader(path: path)
+    var hasLog = false
     var isEnding = false
+    try KubernetesSession.fetchIfEnded(results.url)
     while true {
-      file = file ?? FileHandle(forReadingAtPath: path)
-      if let bytes = try file?.readToEnd() { try? FileHandle.standardOutput.write(contentsOf: bytes) }
+      // While the coordinator's pod is replaced, the log has no new lines.
+      let remote = try? kubernetes.progress(trial: chosen?.id)
+      if let bytes = log.newBytes() {
+        hasLog = true
+        try? FileHandle.standardOutput.write(contentsOf: bytes)
+      }
       guard follow, !isEnding else { break }
       let hasTrialEnded = try reader.changedTrials().contains { $0.number == chosen?.number && $0.state.isFinal }
       // The last lines are written after the end is stored, so that the file is read once more.
-      let isUnderway = try StudyStore.isLocked(results.url) || (jobs.isSubmitted && statusReader.status().isUnderway)
-      isEnding = hasTrialEnded || !isUnderway
-      usleep(500_000)
+      let isUnderway = try StudyStore.isLocked(results.url) || (isSubmitted && statusReader.status().isUnderway)
+      isEnding = hasTrialEnded || remote?.hasTrialEnded == true || !isUnderway
+      usleep(remote == nil ? 500_000 : 2_000_000)
     }
-    guard file == nil else { return }
+    guard !hasLog else { return }
     throw HeatsweepError("\(results.directory): \(chosen?.id ?? "the study") has no log, since it has not started")
   }
 }

@@ -48,7 +48,7 @@ struct CoordinatorCommand: ParsableCommand {
     let launch = try Launch(launchOptions)
     let studyRun = try study.load(
       subset, draft: draft.options, output: output, datasets: options.cache.makeDatasetStore())
-    try SlurmJobs(directory: studyRun.directory).requireEnded()
+    try BatchSystem.submittedJobs(of: studyRun.directory)?.requireEnded()
     try SweepSession(studyRun: studyRun, launch: launch, movesOldResults: study.isFolderOfImages).run()
   }
 }

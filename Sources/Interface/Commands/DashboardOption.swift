@@ -1,6 +1,7 @@
 import ArgumentParser
 import Cluster
 import Dashboard
+import Files
 import Foundation
 import Logging
 import StudyRuns
@@ -25,7 +26,9 @@ struct DashboardOption: ParsableArguments {
   func serve(_ directory: URL) throws -> Never {
     let address = try web.flatMap { $0 == Self.lastAddress ? nil : try WebAddress($0) }
     // A directory without a study is reported before anything else.
-    _ = try StudyDirectory.status(of: directory)
+    guard try !StatusReader(directory: directory).status().isOnKubernetes else {
+      throw HeatsweepError("--web: the study is on Kubernetes; until its results are here, use --watch")
+    }
     if let files = try PageFiles.existing(for: .study(directory)), let link = files.servedLink(at: address) {
       announce(link)
       Logger.console.info("another command serves it; this one takes over when that ends")

@@ -13,7 +13,8 @@ struct ReportCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "report", abstract: "Write results.csv, summary.json, figures and the report of a study.",
     discussion: """
-      Also works while the study is running; unfinished trials are reported as pending.
+      Also works while the study is running; unfinished trials are reported as pending. From Kubernetes, it \
+      first fetches the results so far.
 
       Example: heatsweep report results
       """)
@@ -24,6 +25,9 @@ struct ReportCommand: ParsableCommand {
   var format: StudyReport.Format = .html
 
   func run() throws {
+    try KubernetesSession.fetchIfEnded(results.url)
+    let jobs = KubernetesJobs(directory: results.url)
+    if try jobs.submission != nil { try jobs.fetchSnapshot() }
     let (_, file, warnings) = try results.read().writeReport(format: format)
     for warning in warnings {
       Logger.console.warning("\(warning)")
@@ -38,9 +42,9 @@ struct StatusCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "status", abstract: "Show the progress of a study, and its conclusion.",
     discussion: """
-      Shows trials by state, workers, remaining time, retries, failures and the jobs in Slurm's queue; the model that \
+      Shows trials by state, workers, remaining time, retries, failures and the jobs of a cluster; the model that \
       predict uses; the ranking of a search; the address of the dashboard; and at the end the verdict, its caveats \
-      and the report.
+      and the report. If the study has ended on Kubernetes, its results are fetched first.
 
       Examples: heatsweep status results --watch
                 heatsweep status results --web

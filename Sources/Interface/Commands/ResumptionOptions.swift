@@ -25,13 +25,15 @@ struct ResumptionOptions: ParsableArguments {
 
   @Flag(help: "Retry the trials in the next run of the study instead of now.") var queueOnly = false
 
-  @Flag(help: "Train on this machine, instead of on the stored hosts or on Slurm.") var local = false
+  @Flag(help: "Train on this machine, instead of on the stored hosts or cluster.") var local = false
 
   @Option(help: .value("option", "Switch off a stored option; repeatable. 'sbatch' is what followed --."))
   var without: [LaunchSettings.Name] = []
 
   /// The stored options that the command line switches off.
   var removedOptions: [LaunchSettings.Name] { without + (local ? LaunchSettings.Name.launchers : []) }
+
+  var retriesTrials: Bool { retryFailed || !retry.isEmpty }
 
   /// The name of one of the options that the command line has; `nil` if it has none.
   var givenOption: String? {
@@ -50,7 +52,7 @@ struct ResumptionOptions: ParsableArguments {
   /// Requeues the finished trials that the options select, if any.
   /// - Parameter name: the directory as the user has written it.
   func requeueTrials(in directory: URL, named name: String) throws {
-    guard retryFailed || !retry.isEmpty else { return }
+    guard retriesTrials else { return }
     let lock = try StudyStore.lock(directory)
     defer { withExtendedLifetime(lock) {} }
     let study = try StudyDirectory(directory)

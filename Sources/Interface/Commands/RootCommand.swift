@@ -19,7 +19,7 @@ struct RootCommand: ParsableCommand {
         75   a worker lost contact with its coordinator; restart the worker
         130  stopped by Ctrl-C or 'heatsweep stop'; 'heatsweep run DIRECTORY' resumes
       """,
-    subcommands: [HostAgentCommand.self, BundleCommand.self, SlurmCoordinatorCommand.self],
+    subcommands: [HostAgentCommand.self, BundleCommand.self, SlurmCoordinatorCommand.self, PodCommand.self],
     groupedSubcommands: [
       CommandGroup(name: "Training", subcommands: [CheckCommand.self, RunCommand.self, FetchCommand.self]),
       CommandGroup(

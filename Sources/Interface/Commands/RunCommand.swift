@@ -8,7 +8,7 @@ import StudyRuns
 
 struct RunCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "run", abstract: "Run or resume a study, on this machine, on hosts or on Slurm.",
+    commandName: "run", abstract: "Run or resume a study, on this machine, on hosts, Slurm or Kubernetes.",
     discussion: """
       Trains and evaluates all trials, and writes the report. Ctrl-C stops the study; run the same command to resume \
       it. Closing the terminal does not stop it. If you add trials, arms or experiments to the study file and run the \
@@ -18,7 +18,7 @@ struct RunCommand: ParsableCommand {
       class, or a table that lists the images.
 
       For an output directory, heatsweep resumes the study that is stored there, with the options of its last \
-      launch; those that you give replace them. Hosts, Slurm's options and commands are reused only if you have \
+      launch; those that you give replace them. Hosts, clusters and commands are reused only if you have \
       stored them yourself. Images and weights that were moved together with the directory are found, and compared \
       with their digests.
 
@@ -29,9 +29,13 @@ struct RunCommand: ParsableCommand {
       With --slurm, heatsweep checks and stores the study, submits its jobs, and returns. All nodes need this program, \
       the images and the output directory at the same paths.
 
+      With --kubernetes, heatsweep brings the study, its images and its weights to a volume through kubectl, shows the \
+      progress, and fetches the results. For a running study, the same command follows it again, and can change n.
+
       Examples: heatsweep run photos
                 heatsweep run study.yaml --hosts hosts.yaml --web 8080
                 heatsweep run study.yaml --slurm 20 -- --partition=gpu --gpus=1
+                heatsweep run photos --kubernetes 20 --image REGISTRY/heatsweep:TAG
                 heatsweep run results --retry-failed
       """)
 
@@ -54,6 +58,9 @@ struct RunCommand: ParsableCommand {
       guard let option = resumption.givenOption else { return }
       throw ValidationError("\(option) needs the output directory of a study, and \(study.study) is not one")
     }
+    if resumption.queueOnly, options.kubernetes.isDryRun {
+      throw ValidationError("expected either --queue-only or --dry-run")
+    }
     if resumption.local, let launcher = LaunchSettings(options).launcher {
       throw ValidationError("expected either --local or \(launcher.spelling)")
     }
@@ -66,7 +73,11 @@ struct RunCommand: ParsableCommand {
   func run() throws {
     try options.unattended.begin()
     guard !resumption.queueOnly else {
-      try resumption.requeueTrials(in: loadStudy(options.sweep.cache).directory, named: study.study)
+      let directory = try loadStudy(options.sweep.cache).directory
+      // A change of the directory would be lost if the volume held the study.
+      let jobs = KubernetesJobs(directory: directory)
+      if jobs.isSubmitted { try jobs.requireEnded() }
+      try resumption.requeueTrials(in: directory, named: study.study)
       return
     }
     let launch =
@@ -74,12 +85,19 @@ struct RunCommand: ParsableCommand {
       ? try Launch(resuming: URL(filePath: study.study), with: options, without: resumption.removedOptions)
       : try Launch(options)
     let studyRun = try loadStudy(launch.options.sweep.cache)
-    try SlurmJobs(directory: studyRun.directory).requireEnded()
+    let session = SweepSession(studyRun: studyRun, launch: launch, movesOldResults: study.isFolderOfImages)
+    let kubernetes = launch.options.kubernetes.workerCount.map { KubernetesSession(session: session, workerCount: $0) }
+    if let kubernetes {
+      if options.kubernetes.isDryRun { return try kubernetes.printManifests() }
+      if !resumption.retriesTrials, try kubernetes.isRunning() { return try kubernetes.run() }
+    }
+    try BatchSystem.submittedJobs(of: studyRun.directory)?.requireEnded()
     try resumption.requeueTrials(in: studyRun.directory, named: study.study)
     if study.isOutputDirectory { Logger.console.info("\(launch.resumptionLine)") }
-    let session = SweepSession(studyRun: studyRun, launch: launch, movesOldResults: study.isFolderOfImages)
-    if let count = launch.options.slurm.workerCount {
-      try session.submit(workerCount: count)
+    if let kubernetes {
+      try kubernetes.run()
+    } else if let count = launch.options.slurm.workerCount {
+      try session.submitToSlurm(workerCount: count)
     } else {
       try session.run()
     }

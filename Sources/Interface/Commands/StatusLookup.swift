@@ -46,7 +46,8 @@ final class StatusLookup {
   /// Prints what a lookup expects of its process: the status, or nothing if the study was moved or removed.
   static func answer(for directory: URL) throws {
     guard StudyDirectory.containsStudy(directory) else { return }
-    print(String(decoding: try StatusReader(directory: directory).status().json(), as: UTF8.self))
+    let status = try StatusReader(directory: directory, fetchesResults: false).status()
+    print(String(decoding: try status.json(), as: UTF8.self))
   }
 
   private init(_ directory: URL) throws {

@@ -2,18 +2,26 @@ import Cluster
 import Foundation
 import StudyRuns
 
-/// Reads the status of a study, with what follows from its launch: the command that resumes it, and its Slurm jobs.
+/// Reads the status of a study, with what follows from its launch: the command that resumes it, and its batch jobs.
 struct StatusReader {
   private let directory: URL
-  private let slurm: SlurmWatch
+  private let watch: BatchWatch
+  private let fetchesResults: Bool
 
-  init(directory: URL) {
+  /// - Parameter fetchesResults: whether a study that has ended on Kubernetes is moved back into the directory.
+  init(directory: URL, fetchesResults: Bool = true) {
     self.directory = directory
-    slurm = SlurmWatch(directory: directory)
+    self.fetchesResults = fetchesResults
+    watch = BatchWatch(directory: directory)
   }
 
   func status() throws -> StudyStatus {
-    var status = try slurm.status { try StudyDirectory.status(of: directory) }
+    var status = try watch.status { try StudyDirectory.status(of: directory) }
+    if fetchesResults, status.isOnKubernetes, status.queue?.isEmpty == true {
+      try KubernetesSession.fetchIfEnded(directory)
+      watch.reset()
+      status = try watch.status { try StudyDirectory.status(of: directory) }
+    }
     if StoredLaunch.exists(in: directory) { status.resumeCommand = Launch.resumeCommand(for: directory) }
     return status
   }

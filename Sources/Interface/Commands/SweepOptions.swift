@@ -245,7 +245,7 @@ struct DeviceOptions: ParsableArguments {
       "device",
       """
       Device to train on. auto, the default: a GPU if there is one that PyTorch can use, otherwise the CPU. torch-cpu: \
-      PyTorch on the CPU, for tests. With --hosts or --slurm, this applies to all workers.
+      PyTorch on the CPU, for tests. On hosts and clusters, this applies to all workers.
       """))
   var givenDevice: DeviceSetting?
 

@@ -60,6 +60,14 @@ struct SweepSession {
     guard ending.state == .complete else { throw ExitCode(ending.state) }
   }
 
+  /// Runs the trials of a stored study, whose report another machine writes.
+  /// - Throws: the `ExitCode` that asks for a restart after SIGTERM.
+  func runWithoutReport() throws {
+    let coordinator = try makeCoordinator(
+      options.localWorkers(0, on: .cpu), nil, nil, build: CurrentExecutable.buildID(), writesReports: false)
+    if try coordinator.run() == nil, coordinator.keepsExternalWorkers { throw ExitCode(EX_TEMPFAIL) }
+  }
+
   private func runToReport() throws -> (ending: StudyEnding, trials: [StoredTrial]) {
     let build = try CurrentExecutable.buildID()
     let webAddress = try options.web.map { try WebAddress($0) }
@@ -77,7 +85,7 @@ struct SweepSession {
     // The launch of a Slurm job was stored when it was submitted.
     if !launch.usesSlurm {
       try launch.store(in: directory)
-      try SlurmJobs(directory: directory).forget()
+      try BatchSystem.submittedJobs(of: directory)?.forget()
     }
     if endpoint != nil { Logger.console.info("listening on \(coordinator.endpoint)") }
     if let link = try dashboard?.open() { Logger.console.info("dashboard: \(link.logText)") }
@@ -126,7 +134,7 @@ struct SweepSession {
     try BackgroundProcess.leaveTerminal(log: logs.studyPath)
   }
 
-  private func announce(_ ending: StudyEnding) {
+  func announce(_ ending: StudyEnding) {
     logs.appendToStudy(ending.logLine)
     guard let command = unattended.onFinish else { return }
     ending.run(command, in: launch.hookDirectory, study: study.name, directory: directory)
@@ -164,7 +172,8 @@ struct SweepSession {
   }
 
   private func makeCoordinator(
-    _ workers: LocalWorkers, _ launcher: SSHLauncher?, _ dashboard: DashboardObserver?, build: String
+    _ workers: LocalWorkers, _ launcher: SSHLauncher?, _ dashboard: DashboardObserver?, build: String,
+    writesReports: Bool = true
   ) throws -> Coordinator {
     var coordinatorOptions = CoordinatorOptions(
       localWorkers: workers.count, workerCommand: workers.command, build: build)
@@ -181,7 +190,7 @@ struct SweepSession {
       PlainDisplay(write: logs.appendToStudy), TrialLogWriter(directory: directory),
     ]
     observers.append(isDetached ? DetachingDisplay(launcher: launcher, leaveTerminal: leaveTerminal) : makeDisplay())
-    observers.append(InterimReportWriter(studyRun))
+    if writesReports { observers.append(InterimReportWriter(studyRun)) }
     if let dashboard { observers.append(dashboard) }
     if options.writesTensorBoard { observers.append(TensorBoardObserver(directory: directory)) }
 
@@ -248,7 +257,8 @@ struct SweepSession {
     return report
   }
 
-  private func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
+  /// Runs the external tests that are due, and writes the report.
+  func testAndWriteReport() throws -> (report: StudyReport, file: URL) {
     let results = try StudyDirectory(directory)
     for dataset in results.dueExternalTests {
       // The study is complete without these tests, which can be repeated.
@@ -265,6 +275,12 @@ struct SweepSession {
     for warning in warnings {
       Logger.console.warning("\(warning)")
     }
+    return (report, file)
+  }
+
+  /// Also logs the findings.
+  func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
+    let (report, file) = try testAndWriteReport()
     logDashboardAdvice()
     for line in [""] + report.summary(directory: directory.relativePath, studyFile: studyRun.file) + [""] {
       Logger.console.info("\(line)")
@@ -294,7 +310,7 @@ struct SweepSession {
   }
 
   /// Logs which trials have no result, and how to get one.
-  private func explain(_ ending: StudyEnding, _ trials: [StoredTrial]) {
+  func explain(_ ending: StudyEnding, _ trials: [StoredTrial]) {
     guard let line = ending.lossLine else { return }
     Logger.console.info("\(line)")
     for trial in trials where trial.state == .failed {

@@ -50,6 +50,9 @@ struct WorkerCommand: ParsableCommand {
   // to requeue the job.
   @Option(help: .hidden) var batchJob: String?
 
+  // The worker is a pod of `run --kubernetes`, which is replaced if its exit code says so.
+  @Flag(name: .customLong("pod"), help: .hidden) var isPod = false
+
   func validate() throws {
     try requireOption("--threads", threads, in: 1...1024)
     if let name {
@@ -64,7 +67,10 @@ struct WorkerCommand: ParsableCommand {
     CurrentExecutable.restoreProcessName()
     RemoteShell.restoreLibraryPath()
     var options = WorkerOptions(endpoint: connect, build: try CurrentExecutable.buildID())
-    options.keyFile = key.map { URL(filePath: $0) }
+    let podKeys = isPod ? try PodFiles.copyKeys() : nil
+    defer { withExtendedLifetime(podKeys) {} }
+    if isPod { options.timing.coordinatorTimeout = KubernetesManifests.coordinatorTimeout }
+    options.keyFile = podKeys?.workerKeyFile ?? key.map { URL(filePath: $0) }
     options.directory = directory.map { URL(filePath: $0) }
     options.name = name
     options.identity = identity
@@ -85,7 +91,7 @@ struct WorkerCommand: ParsableCommand {
     // Not before the options have been checked, so that errors remain a single line.
     if let remark { log.info("\(remark)") }
     switch try worker.run() {
-    case .drained: if batchJob != nil, worker.wasTerminated { throw ExitCode(EX_TEMPFAIL) }
+    case .drained: if batchJob != nil || isPod, worker.wasTerminated { throw ExitCode(EX_TEMPFAIL) }
     case .rejected(let reason): throw HeatsweepError("rejected by \(connect): \(reason)")
     case .coordinatorLost:
       Logger.console.error("\(connect): lost contact with the coordinator")

@@ -38,7 +38,11 @@ extension StudyDirectory {
     FieldDefinition(ExternalRun.folderName, "The progress of each external test on other hosts, until it is finished."),
     FieldDefinition("study.lock", "Locked while a coordinator uses the directory."),
     FieldDefinition(launchFileName, "How the study was last launched, for `heatsweep run DIRECTORY`."),
-    FieldDefinition(SlurmJobs.folderName, "The keys of the last Slurm jobs, and why the coordinator's has failed."),
+    FieldDefinition(
+      BatchSystem.slurm.folderName, "The keys of the last Slurm jobs, and why the coordinator's has failed."),
+    FieldDefinition(
+      BatchSystem.kubernetes.folderName,
+      "The same for Kubernetes, and the name of the volume that has the results until they are fetched."),
     FieldDefinition("endpoint", "The addresses of the coordinator, for workers that share the directory."),
     FieldDefinition("launch.json", "Identifies the workers of `heatsweep run --hosts`, so that they are found again."),
     FieldDefinition(LaunchedHosts.fileName, "The hosts on which workers may be running, for `heatsweep stop`."),

@@ -73,10 +73,9 @@ package struct StudyDirectory: Sendable {
   /// Throws `HeatsweepError` if the directory contains unrelated files but no study.
   package static func checkForUnrelatedFiles(in directory: URL) throws {
     // Files that may exist before the study's store is created.
-    let studyFiles = [
-      "study.lock", "logs", "endpoint", "launch.json", LaunchedHosts.fileName, "web-token", "keys", "lost+found",
-      SlurmJobs.folderName,
-    ]
+    let studyFiles =
+      ["study.lock", "logs", "endpoint", "launch.json", LaunchedHosts.fileName, "web-token", "keys", "lost+found"]
+      + BatchSystem.allCases.map(\.folderName)
     let files = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
     guard !containsStudy(directory),
       let other = files.sorted().first(where: { !$0.hasPrefix(".") && !studyFiles.contains($0) })
@@ -162,12 +161,13 @@ package struct StudyDirectory: Sendable {
     } catch {
       caveats.append(.unreadableDatasets(error: "\(error)"))
     }
+    let isRunning = stored.isRunning || (try? KubernetesJobs(directory: url).submission) != nil
     var report = StudyReport(
       study: study, studyText: stored.sweep.studyText,
       analysisPlan: analysisPlan, records: records,
       images: examples?.images ?? [], examples: examples?.maps ?? [], regions: examples?.regions ?? [],
       swaps: examples?.swaps ?? [], datasets: datasets, externalTests: externalTests, caveats: caveats,
-      versions: .current, isContinuing: stored.isRunning || stored.trials.contains { $0.state == .otherShard })
+      versions: .current, isContinuing: isRunning || stored.trials.contains { $0.state == .otherShard })
     report.resultsDigest = digest
     return report
   }

@@ -22,9 +22,12 @@ extension StudyRun {
     return hasMovedFiles ? "the files of the study were moved, and are unchanged" : edit.summary
   }
 
+  /// Whether the output directory has this study as it is.
+  package var isStored: Bool { (try? StoredStudy(directory: directory)).map { !isEdit(of: $0.sweep) } ?? false }
+
   /// Whether the output directory has this study as it is, with the results of all its trials, also of other shards.
   package func isComplete() throws -> Bool {
-    guard let stored = try? StoredStudy(directory: directory), !isEdit(of: stored.sweep) else { return false }
+    guard isStored else { return false }
     let status = try StudyStatus(directory: directory) { _ in nil }
     return status.state == .complete && status.trials.otherShards == nil
   }

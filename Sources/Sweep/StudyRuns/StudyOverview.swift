@@ -28,6 +28,10 @@ package struct StudyOverview: WatchedStatus {
     }
 
     private mutating func results(at status: StudyStatus) -> Result<Results, any Error> {
+      guard !status.isOnKubernetes else {
+        let command = "heatsweep report \(directory.relativePath.shellWord)"
+        return .failure(HeatsweepError("they are on the cluster; to fetch those so far, run: \(command)"))
+      }
       let start = ContinuousClock.now
       if let last, status.isRunning, last.status.trials == status.trials || start < last.nextStart {
         return last.results
@@ -65,7 +69,7 @@ package struct StudyOverview: WatchedStatus {
   package let status: StudyStatus
   private let directory: String
 
-  /// A failure if only a program with extensions can decode the study.
+  /// A failure if only a program with extensions can decode the study, or if the results are not here.
   private let results: Result<Results, any Error>
 
   /// The link of the dashboard; `nil` unless this user is serving it.
@@ -80,6 +84,7 @@ package struct StudyOverview: WatchedStatus {
 
   package var resultLines: [String] {
     var lines = [link.map { "dashboard: \($0.outputText)" } ?? Self.dashboardAdvice(directory: directory)]
+    if status.isOnKubernetes { lines = [] }
     if let known {
       lines += StudyReport.lines(known.findings.statusSentences(hasVerdict: status.hasVerdict))
       lines += known.leaderboards.flatMap(\.lines)

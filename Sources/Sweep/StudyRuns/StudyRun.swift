@@ -77,6 +77,16 @@ package struct StudyRun: Sendable {
     }
   }
 
+  /// The study of an output directory as it is, without looking for its images and weights.
+  package init(storedIn directory: URL, datasets: DatasetStore) throws {
+    self.directory = directory
+    self.datasets = datasets
+    otherShards = nil
+    sweep = try StoredStudy(directory: directory).sweep
+    study = try StudyDirectory.study(of: sweep, in: directory)
+    trials = try sweep.trials.map { try Trial(payload: $0.payload) }
+  }
+
   /// Stores what reports say about the user's own images in the output directory, which must exist, and returns it.
   /// If the images can no longer be read, the stored records are kept; without any, the error is thrown.
   @discardableResult package func recordDatasets() throws -> [DatasetRecord] {
@@ -285,8 +295,7 @@ package struct StudyRun: Sendable {
 extension WeightsFile {
   /// The data that workers request (see `CoordinatorOptions.loadData`); `nil` if the file is missing or has changed.
   var dataForWorkers: (bytes: Data, path: String?)? {
-    guard let bytes = try? WeightsFile.contents(of: path), sha256(bytes) == digest else { return nil }
-    return (bytes: bytes, path: nil)
+    (try? contents()).map { (bytes: $0, path: nil) }
   }
 }
 

@@ -96,7 +96,10 @@ extension EndToEndTests {
       let commands = try rootCommand().subcommands ?? []
       let options = Dictionary(uniqueKeysWithValues: commands.map { ($0.commandName, Set($0.options)) })
       let missing = try #require(options["run"]).subtracting(options["coordinator"] ?? [])
-      let launchers: Set = ["--hosts", "--external-workers", "--slurm", "--coordinator-option", "--prologue"]
+      let launchers: Set = [
+        "--hosts", "--external-workers", "--slurm", "--coordinator-option", "--prologue", "--kubernetes", "--image",
+        "--patch", "--context", "--namespace", "--dry-run",
+      ]
       #expect(
         missing == launchers.union(["--data", "--retry", "--retry-failed", "--queue-only", "--local", "--without"]))
     }

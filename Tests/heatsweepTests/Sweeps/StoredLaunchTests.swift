@@ -93,6 +93,10 @@ extension EndToEndTests {
       (["--slurm", "2", "--", "-p", "gpu", "--mem=4G", "job.sh"], "job.sh: expected an option of sbatch"),
       (["--", "--partition=gpu"], "what follows -- is for sbatch, and requires --slurm"),
       (["--prologue", "true"], "--prologue requires --slurm"),
+      (["--kubernetes", "2"], "--kubernetes requires --image"),
+      (["--kubernetes", "2", "--image", "a b"], "--image: expected a name such as"),
+      (["--kubernetes", "2", "--image", "a", "--workers", "2"], "--workers cannot be used with --kubernetes"),
+      (["--dry-run"], "--dry-run requires --kubernetes"),
       (["--local"], "--local needs the output directory of a study"),
     ])
     func `options that do not fit together are refused`(options: [String], text: String) throws {

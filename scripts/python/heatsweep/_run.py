@@ -19,7 +19,8 @@ def start(study, output=None, **options):
     study    the path of a study file or of a folder of images; or an output directory, to resume its last launch
     output   the output directory, unless `study` is one
     options  those of `heatsweep run`, such as workers=4, skip_damaged=True or hosts="hosts.yaml". A list
-             repeats an option, and sbatch=["--partition=gpu"] is what follows `--`
+             repeats an option, and sbatch=["--partition=gpu"] is what follows `--`. With kubernetes=20 and
+             image="...", the study is running until its results are in the output directory
     """
     return Run(study, output, options)
 
@@ -35,7 +36,7 @@ def run(study, output=None, **options):
 
 
 class Run:
-    """A study in a process of its own or in Slurm jobs, which continues if Python exits."""
+    """A study in a process of its own or on a cluster, which continues if Python exits."""
 
     def __init__(self, study, output, options):
         if options.get("detach"):

@@ -14,8 +14,13 @@ package struct DatasetCache: Sendable {
     self.build = build
   }
 
+  /// Returns the path at which the dataset with this `fileDigest` is looked for.
+  package func path(digest: String) -> String {
+    directory.path(digest)
+  }
+
   func dataset(digest: String) -> PreparedDataset? {
-    try? load(directory.path(digest), digest: digest)
+    try? load(path(digest: digest), digest: digest)
   }
 
   /// The dataset with this key. If the cache does not contain it, `write` creates it.

@@ -57,6 +57,7 @@ struct Launch {
     let settings = LaunchSettings(options: kept.options + new.options)
     var options = try settings.parsed()
     options.unattended.detach = given.unattended.detach
+    options.kubernetes.isDryRun = given.kubernetes.isDryRun
     try self.init(options, settings, formerHosts: kept.contains(.hosts) ? stored.hostFileText : nil)
     hookDirectory = kept[.onFinish]?.directory
   }

@@ -29,6 +29,8 @@ struct LaunchOptions: ParsableArguments {
 
   @OptionGroup(title: "Options for Slurm") var slurm: SlurmOptions
 
+  @OptionGroup(title: "Options for Kubernetes") var kubernetes: KubernetesOptions
+
   /// Throws `ValidationError` if the options do not fit together. This is not `validate`, since a command line may
   /// lack options that a directory has stored.
   func requireConsistent() throws {
@@ -45,7 +47,18 @@ struct LaunchOptions: ParsableArguments {
           "\(subject) requires \(allowed.compactMap { $0?.spelling }.joined(separator: " or "))")
       }
       throw ValidationError(
-        "\(name.spelling) cannot be used with --slurm; to run a study on this machine instead, resume it with --local")
+        """
+        \(name.spelling) cannot be used with \(launchers[0].spelling); to run a study on this machine instead, resume \
+        it with --local
+        """)
+    }
+    if settings.launcher == .kubernetes {
+      if kubernetes.image == nil { throw ValidationError("--kubernetes requires --image") }
+      if sweep.web != nil {
+        throw ValidationError("--web cannot be used with --kubernetes; remove it, or add --without web if it is stored")
+      }
+    } else if kubernetes.isDryRun {
+      throw ValidationError("--dry-run requires --kubernetes; to check a study, run 'heatsweep check'")
     }
     if hasExternalWorkers, hosts.bind == nil { throw ValidationError("--external-workers requires --bind") }
     if let workers { try requireOption("--workers", workers, in: (settings.launcher == nil ? 1 : 0)...1024) }

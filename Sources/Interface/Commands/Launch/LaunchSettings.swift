@@ -8,7 +8,7 @@ import Foundation
 struct LaunchSettings: Codable, Equatable {
   /// The options, in the order in which they are shown. `--detach` is none of them: it is about one terminal.
   enum Name: String, Codable, CaseIterable, ExpressibleByArgument {
-    case hosts, slurm
+    case hosts, slurm, kubernetes, image, patch, context, namespace
     case externalWorkers = "external-workers"
     case bind, advertise, keys, workers
     case workersPerGPU = "workers-per-gpu"
@@ -24,14 +24,15 @@ struct LaunchSettings: Codable, Equatable {
     case sbatch
 
     /// The options that say where workers run. Without one of them, they run on this machine.
-    static let launchers: [Name] = [.hosts, .slurm, .externalWorkers]
+    static let launchers: [Name] = [.hosts, .slurm, .kubernetes, .externalWorkers]
 
     var spelling: String { self == .sbatch ? "--" : "--\(rawValue)" }
 
     /// The launchers that the option is for, with `nil` for this machine; `nil` if it does not depend on the launcher.
     var launchers: [Name?]? {
       switch self {
-      case .hosts, .slurm, .externalWorkers: [self]
+      case .hosts, .slurm, .kubernetes, .externalWorkers: [self]
+      case .image, .patch, .context, .namespace: [.kubernetes]
       case .bind: [.hosts, .slurm, .externalWorkers]
       case .advertise: [.slurm, .externalWorkers]
       case .keys, .workers, .workersPerGPU: [nil, .hosts, .externalWorkers]
@@ -57,7 +58,7 @@ struct LaunchSettings: Codable, Equatable {
       // A port alone is one of the loopback interface.
       case .web: values.allSatisfy { Int($0) != nil }
       case .hosts, .slurm, .externalWorkers, .bind, .advertise, .keys, .python, .cache, .onFinish, .prologue,
-        .coordinatorOption, .sbatch:
+        .coordinatorOption, .sbatch, .kubernetes, .image, .patch, .context, .namespace:
         false
       }
     }
@@ -149,6 +150,11 @@ extension LaunchSettings {
     return switch name {
     case .hosts: path(given.hosts.path)
     case .slurm: value(given.slurm.workerCount)
+    case .kubernetes: value(given.kubernetes.workerCount)
+    case .image: value(given.kubernetes.image)
+    case .patch: list(given.kubernetes.patches.flatMap { path($0) ?? [] })
+    case .context: value(given.kubernetes.context)
+    case .namespace: value(given.kubernetes.namespace)
     case .externalWorkers: flag(given.hasExternalWorkers)
     case .bind: value(given.hosts.bind)
     case .advertise: list(given.addresses.advertise)

@@ -8,8 +8,8 @@ import Processes
 import StudyRuns
 
 extension SweepSession {
-  /// Stores the study and its launch, and submits the jobs that run it. See `SlurmCoordinatorCommand`.
-  func submit(workerCount: Int) throws {
+  /// Submits the study, and returns. See `SlurmCoordinatorCommand`.
+  func submitToSlurm(workerCount: Int) throws {
     // What the coordinator would refuse, perhaps after hours in the queue, is refused now.
     guard SlurmCommand.isInstalled else {
       throw HeatsweepError("--slurm: sbatch is not on the PATH; run this command on a login node of the cluster")
@@ -22,30 +22,11 @@ extension SweepSession {
         "the study is complete, so nothing was submitted; for its results, run: heatsweep status \(path)")
       return
     }
-    let isFirstRun = try prepareDirectory()
-    try studyRun.directory.makeDirectory()
-    let jobs = SlurmJobs(directory: studyRun.directory)
-    let ids = try withExtendedLifetime(StudyStore.lock(studyRun.directory)) {
-      let keyFile = try jobs.prepareSubmission()
-      try storeStudy(isFirstRun: isFirstRun)
-      try launch.store(in: studyRun.directory)
-      return try jobs.submit(
-        coordinator: coordinatorJob(in: jobs.directory),
-        workers: workerJob(in: jobs.directory, keyFile: keyFile, device: device), count: workerCount)
+    try submit(SlurmJobs.init) { jobs in
+      let workers = workerJob(in: jobs.directory, keyFile: jobs.workerKeyFile, device: device)
+      return (coordinatorJob(in: jobs.directory), workers, workerCount)
     }
-    try jobs.release(coordinator: ids.coordinator)
-    StudyRegistry().add(studyRun.directory)
-    let line = "submitted to Slurm; coordinator: job \(ids.coordinator); workers: job \(ids.workers)"
-    StudyLogs(of: studyRun.directory).appendToStudy(line)
-    Logger.console.info("\(line)\n\(controlHints)")
-  }
-
-  private func storeStudy(isFirstRun: Bool) throws {
-    var coordinatorOptions = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: "")
-    try studyRun.configure(&coordinatorOptions)
-    try Coordinator.store(studyRun.sweep, in: studyRun.directory, options: coordinatorOptions)
-    let datasets = try studyRun.recordDatasets()
-    if isFirstRun { logDeviceAndWarnings(try options.localWorkers(0, on: .cpu), datasets) }
+    Logger.console.info("\(controlHints)")
   }
 
   private var prologue: SlurmJob.Prologue {

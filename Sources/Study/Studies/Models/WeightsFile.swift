@@ -35,18 +35,28 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     self.init(path: url.path, digest: sha256(data))
   }
 
-  /// The same file or, if the study comes from another machine, this machine's copy of the file from the Hugging Face
-  /// Hub.
-  private var local: WeightsFile {
+  /// The path of a copy that was brought to a machine with the study, relative to `UserDirectory.data`.
+  package var pathOfCopy: String { "weights/\(digest).\(isONNX ? "onnx" : "safetensors")" }
+
+  /// The path of the file or, if the study comes from another machine, of this machine's copy: one that was brought
+  /// with the study, or one from the Hugging Face Hub.
+  private var localPath: String {
+    let copy = UserDirectory.data.appending(path: pathOfCopy).path
+    if FileManager.default.fileExists(atPath: copy) { return copy }
     let components = path.split(separator: "/")
     guard !FileManager.default.fileExists(atPath: path), components.count > 2,
       let weights = HubWeights(repository: components.suffix(3).prefix(2).joined(separator: "/")), weights.isDownloaded
-    else { return self }
-    return WeightsFile(path: weights.file.path, digest: digest)
+    else { return path }
+    return weights.file.path
   }
 
   package func read(for network: Network) throws -> PretrainedWeights {
-    let path = local.path
+    try Self.weights(of: network, data: contents(), path: localPath)
+  }
+
+  /// Throws `WeightsError` if the file is missing or has changed.
+  package func contents() throws -> Data {
+    let path = localPath
     // The path may come from another machine: reading a device or a pipe might never end.
     var status = stat()
     guard stat(path, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
@@ -61,7 +71,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
         SHA-256 \(digest), found \(found))
         """)
     }
-    return try Self.weights(of: network, data: data, path: path)
+    return data
   }
 
   /// Returns the contents of a file. For an ONNX file, they include the weights that are stored next to it.

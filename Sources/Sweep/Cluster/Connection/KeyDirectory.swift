@@ -36,7 +36,9 @@ package struct KeyDirectory: Sendable {
 
   package var allowListPath: String { url.appending(path: "allowed").path }
 
-  private func workerKeyFile(name: String) -> URL {
+  var coordinatorKeyPath: String { url.appending(path: "coordinator.key").path }
+
+  func workerKeyFile(name: String) -> URL {
     url.appending(path: "workers/\(name).key")
   }
 
@@ -96,7 +98,7 @@ package struct KeyDirectory: Sendable {
 
   package func coordinatorKeyPair() throws -> CurveKeyPair {
     try SecretFile.prepareDirectory(url)
-    let path = url.appending(path: "coordinator.key").path
+    let path = coordinatorKeyPath
     if let text = try SecretFile.read(path) {
       let fields = try KeyFields(text, path: path, known: ["public-key", "secret-key"])
       return try fields.value("secret-key", expected: "a secret key of 40 characters", CurveKeyPair.init(secretKey:))

@@ -1,6 +1,6 @@
 /// The state of a study. `status`, `list`, `--on-finish`, the live page and Python call it by the same name.
 package enum StudyState: String, Codable, Sendable, CaseIterable {
-  /// The coordinator is a job in Slurm's queue, and has not begun yet, or not again.
+  /// The coordinator is a job of a batch system, and has not begun yet, or not again.
   case queued
 
   case running

@@ -197,8 +197,8 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   /// The hosts; `nil` if the coordinator launches no workers on hosts.
   package var hosts: [Host]?
 
-  /// The study's jobs in Slurm's queue; `nil` unless it was launched on Slurm. See `SlurmWatch`.
-  package var queue: SlurmQueue?
+  /// The study's jobs; `nil` unless it was launched on a batch system. See `BatchWatch`.
+  package var queue: BatchQueue?
 
   /// The time at which the coordinator started.
   var startTime = 0.0

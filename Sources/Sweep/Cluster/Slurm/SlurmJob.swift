@@ -16,7 +16,7 @@ package struct SlurmJob {
     }
   }
 
-  let role: SlurmQueue.Role
+  let role: BatchQueue.Role
 
   /// The user's options for `sbatch`.
   let options: [String]
@@ -27,7 +27,7 @@ package struct SlurmJob {
   /// and `--threads` with the number of cores of their job, unless the command has it.
   private let command: [String]
 
-  package init(_ role: SlurmQueue.Role, options: [String], prologue: Prologue, command: [String]) {
+  package init(_ role: BatchQueue.Role, options: [String], prologue: Prologue, command: [String]) {
     self.role = role
     self.options = options
     self.prologue = prologue

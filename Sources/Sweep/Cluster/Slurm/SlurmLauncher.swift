@@ -4,11 +4,8 @@ import Foundation
 /// The launcher of a coordinator that is a Slurm job. Slurm starts the workers and the batch scripts end them, so it
 /// only watches their jobs: it logs changes, and ends the study if none is left.
 package final class SlurmLauncher: Launcher {
-  /// The time between two queries. Slurm's controller serves all users of a cluster.
-  private static let interval = Duration.seconds(10)
-
   private let jobs: SlurmJobs
-  private var query: SlurmCommand?
+  private var query: BatchCommand?
   private var nextQuery = Duration.zero
   private var lastLine: String?
 
@@ -30,14 +27,14 @@ package final class SlurmLauncher: Launcher {
     do {
       query = try query ?? jobs.startQuery()
       guard let output = try query?.poll() else { return [] }
-      line = SlurmQueue(squeueOutput: output).line(for: .workers)
+      line = BatchQueue(squeueOutput: output).line(for: .workers)
       failure = line == nil ? "all jobs of the workers have ended; see their logs in \(jobs.directory.path)/logs" : nil
     } catch {
       // The workers keep running while Slurm's controller is down.
-      line = SlurmQueue(error: "\(error)").lines.first
+      line = BatchQueue(.slurm, error: "\(error)").lines.first
     }
     query = nil
-    nextQuery = now + Self.interval
+    nextQuery = now + jobs.system.queryInterval
     guard let line, line != lastLine else { return [] }
     lastLine = line
     return [.notification(.notice(line))]

@@ -1,0 +1,35 @@
+import Cluster
+import Coordination
+import Foundation
+
+/// Shows a study whose coordinator runs elsewhere: the new lines of its log and its queue, above its progress.
+struct FollowerDisplay {
+  private let progress = ProgressLine()
+  private var log: LogReader
+  private var queueLines: [String] = []
+
+  init(directory: URL) {
+    log = LogReader(path: StudyLogs(of: directory).studyPath)
+    _ = log.newBytes()
+  }
+
+  /// - Parameter status: `nil` if the coordinator does not answer.
+  mutating func show(_ queue: BatchQueue, _ status: StudyStatus?) {
+    for line in queue.lines where !queueLines.contains(line) {
+      progress.print(line)
+    }
+    queueLines = queue.lines
+    showLog()
+    progress.update(status.flatMap { $0.isRunning ? $0.summaryLine : nil })
+  }
+
+  mutating func showLog() {
+    for line in String(decoding: log.newBytes() ?? Data(), as: UTF8.self).split(separator: "\n") {
+      progress.print(String(line.trimmingPrefix(/[\d-]{10} [\d:]{8}\s/)).firstLine)
+    }
+  }
+
+  func clear() {
+    progress.update(nil)
+  }
+}

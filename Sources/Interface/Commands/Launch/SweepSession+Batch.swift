@@ -1,0 +1,33 @@
+import Cluster
+import Files
+import Foundation
+import Logging
+import StudyRuns
+
+extension SweepSession {
+  /// Stores the study and its launch, and submits the jobs that run it.
+  /// - Parameter request: called when the directory is ready; returns `nil` if no jobs are needed.
+  func submit<Jobs: BatchJobs>(_ makeJobs: (URL) -> Jobs, request: (Jobs) throws -> Jobs.Request?) throws {
+    let isFirstRun = try prepareDirectory()
+    try studyRun.directory.makeDirectory()
+    let jobs = makeJobs(studyRun.directory)
+    let submitted = try withExtendedLifetime(StudyStore.lock(studyRun.directory)) {
+      try jobs.prepareSubmission()
+      try storeStudy(isFirstRun: isFirstRun)
+      try launch.store(in: studyRun.directory)
+      return try request(jobs).map(jobs.submit)
+    }
+    guard let submitted else { return }
+    StudyRegistry().add(studyRun.directory)
+    Logger.console.info("\(submitted.line)")
+    try submitted.release()
+  }
+
+  private func storeStudy(isFirstRun: Bool) throws {
+    var coordinatorOptions = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: "")
+    try studyRun.configure(&coordinatorOptions)
+    try Coordinator.store(studyRun.sweep, in: studyRun.directory, options: coordinatorOptions)
+    let datasets = try studyRun.recordDatasets()
+    if isFirstRun { logDeviceAndWarnings(try options.localWorkers(0, on: .cpu), datasets) }
+  }
+}

@@ -1,0 +1,52 @@
+import Cluster
+import Files
+import Foundation
+import Processes
+import Testing
+
+@Suite struct FileStreamTests {
+  private let folder: PrivateDirectory
+
+  init() throws {
+    signal(SIGPIPE, SIG_IGN)
+    folder = try PrivateDirectory()
+  }
+
+  /// Sends files of 3 MB, and returns the bytes that the receiver has asked for.
+  private func copy(_ paths: [String], breakingAfter limit: Int = .max) throws -> Int {
+    let forth = try makePipe(isBlocking: true)
+    let back = try makePipe(isBlocking: true)
+    Thread.detachNewThread {
+      let files = paths.map { FileStream.File(path: $0) { Data(repeating: 7, count: 3_000_000) } }
+      try? FileStream(input: back.readEnd, output: forth.writeEnd).send(files) { copied, _ in
+        if copied > limit { throw CancellationError() }
+      }
+      close(back.readEnd)
+      close(forth.writeEnd)
+    }
+    defer {
+      close(forth.readEnd)
+      close(back.writeEnd)
+    }
+    var total = 0
+    try FileStream(input: forth.readEnd, output: back.writeEnd)
+      .receive(into: URL(filePath: folder.path), roots: ["models"]) { total = $1 }
+    return total
+  }
+
+  @Test func `interrupted copy leaves only whole files, and is continued`() throws {
+    let paths = ["models/a", "models/b"]
+    #expect(throws: FileStream.Broken.self) { try copy(paths, breakingAfter: 4_000_000) }
+    #expect(try FileManager.default.contentsOfDirectory(atPath: "\(folder.path)/models") == ["a"])
+    #expect(try copy(paths) == 3_000_000)
+    let file = URL(filePath: "\(folder.path)/models/a")
+    try Data(count: 3_000_000).write(to: file)
+    #expect(try copy(paths) == 3_000_000)
+    #expect(try Data(contentsOf: file) == Data(repeating: 7, count: 3_000_000))
+  }
+
+  @Test(arguments: ["launch-options.json", "models/../a", "/models/a", "models2/a"])
+  func `file outside of the roots is refused`(path: String) {
+    #expect(throws: HeatsweepError("\(path): is not a file of a study")) { try copy([path]) }
+  }
+}

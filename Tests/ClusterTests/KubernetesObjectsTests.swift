@@ -1,0 +1,64 @@
+import Cluster
+import Testing
+
+/// What heatsweep makes of the objects of a study. `KubernetesTests` has a real cluster.
+@Suite struct KubernetesObjectsTests {
+  private func object(_ kind: String, _ component: String = "workers", status: String = "") -> String {
+    """
+    {"kind": "\(kind)", "spec": {"parallelism": \(component == "workers" ? 2 : 1)}, "status": {\(status)},
+     "metadata": {"name": "\(component)", "uid": "\(kind)-\(component)", "creationTimestamp": "2",
+                  "labels": {"app.kubernetes.io/component": "\(component)"}}}
+    """
+  }
+
+  private func job(_ component: String, is condition: String) -> String {
+    object("Job", component, status: #""conditions": [{"type": "\#(condition)", "status": "True"}]"#)
+  }
+
+  private func objects(_ items: String...) throws -> KubernetesObjects {
+    KubernetesObjects(try KubernetesObject.list(json: #"{"items": [\#(items.joined(separator: ","))]}"#))
+  }
+
+  @Test func `study ends with its coordinator, or with the failure of all workers`() throws {
+    let coordinator = object("Job", "coordinator")
+    #expect(try !objects(coordinator, job("workers", is: "Complete")).hasEnded)
+    #expect(try objects(coordinator, job("workers", is: "Failed")).hasEnded)
+    #expect(try objects(coordinator).hasEnded)
+    #expect(try objects(job("coordinator", is: "Complete"), object("Job")).hasEnded)
+  }
+
+  @Test func `full nodes are worth waiting for`() throws {
+    let status = """
+      "phase": "Pending",
+      "conditions": [{"type": "PodScheduled", "status": "False", "message": "2 Insufficient cpu. preemption: no"}]
+      """
+    let all = try objects(object("Job", "coordinator"), object("Job"), object("Pod", status: status))
+    #expect(all.obstacle(of: .workers)?.kind == .temporary)
+    #expect(all.queue.lines.last == "Kubernetes: workers, job workers: 1 waiting, 1 pending (2 Insufficient cpu)")
+  }
+
+  @Test(arguments: [
+    ("exceeded quota: q", "3", KubernetesObjects.Obstacle.Kind?.some(.quota)), ("violates", "3", .permanent),
+    ("exceeded quota: q", "1", nil),
+  ])
+  func `refusal counts unless a pod is newer`(text: String, time: String, kind: KubernetesObjects.Obstacle.Kind?) throws
+  {
+    let event = #"""
+      {"kind": "Event", "metadata": {}, "involvedObject": {"uid": "Job-workers"}, "lastTimestamp": "\#(time)",
+       "type": "Warning", "reason": "FailedCreate", "message": "Error creating: pods \"a\" is forbidden: \#(text)"}
+      """#
+    let all = try objects(object("Job"), object("Pod", status: #""phase": "Running""#), event)
+    #expect(all.obstacle(of: .workers)?.kind == kind)
+  }
+
+  @Test(arguments: [
+    (#""exitCode": 137, "reason": "OOMKilled""#, "out of memory; raise the limit with --patch"),
+    (#""exitCode": 1, "message": "started\nError: no GPU\nbye""#, "exit code 1: no GPU"),
+    (#""exitCode": 128, "reason": "StartError""#, "exit code 128; --image needs this build of heatsweep on its PATH"),
+  ])
+  func `failure has the reason of its pod`(end: String, reason: String) throws {
+    let pod = object("Pod", status: #""phase": "Failed", "containerStatuses": [{"state": {"terminated": {\#(end)}}}]"#)
+    let all = try objects(job("workers", is: "Failed"), pod)
+    #expect(all.failure(of: .workers) == "the job of the workers has failed: \(reason)")
+  }
+}
