@@ -39,6 +39,8 @@ final class KubernetesCluster {
     let output = Pipe()
     daemons.executableURL = Self.script
     daemons.arguments = ["run", ProgramRun.program.path, directory]
+    // After Ctrl-C, `scripts/test` would kill the script before it has removed its control groups.
+    daemons.environment = Self.variables.filter { $0.key != "TEST_RUN" }
     daemons.standardInput = lifeline
     daemons.standardOutput = output
     try daemons.run()
@@ -55,7 +57,7 @@ final class KubernetesCluster {
     daemons.waitUntilExit()
   }
 
-  /// Creates a `restricted` namespace with a quota of six CPUs, and a user who has rights only there.
+  /// Creates a `restricted` namespace with a quota for six pods, and a user who has rights only there.
   func makeUser() throws -> KubernetesUser {
     let namespace = "heatsweep-test-\(UInt32.random(in: 0...UInt32.max))"
     namespaces.append(namespace)

@@ -24,15 +24,16 @@ extension EndToEndTests {
       try GeneratedScans.writeWeights(to: sandbox.root.appending(path: "start.safetensors"))
       try sandbox.succeed("check", "photos", "--model", "compact")
       let draft = sandbox.text("photos.yaml").replacing("size: [32, 32]", with: "size: [64, 64]")
-      try sandbox.write(draft + "weights: start.safetensors\ntrainable_layers: all\nepochs: 12\n", to: "photos.yaml")
+      try sandbox.write(draft + "weights: start.safetensors\ntrainable_layers: all\nepochs: 24\n", to: "photos.yaml")
     }
 
     @Test func `study of a folder has the weights of a local run, whatever happens to its pods`() throws {
       try printManifestsOfGuide()
-      // The study cannot end before it is stopped.
-      try setTrialCount(200)
+      // Slow workers cannot finish these trials. More would have longer IDs, which the files of weights contain.
+      try setTrialCount(99)
       try failToStart()
-      let messages = try detach("heatsweep run output --kubernetes 6 \(Self.image) --without patch")
+      let slow = try patch("workers", "resources: {requests: {cpu: 100m}, limits: {cpu: 100m}}")
+      let messages = try detach("heatsweep run output --kubernetes 6 \(Self.image) \(slow)")
       #expect(messages.contains("has room for 5 of 6 workers"), "\(messages)")
       try deletePods()
       try watchAndStop()
@@ -112,6 +113,7 @@ extension EndToEndTests {
         ("heatsweep", patch("workers", "securityContext: {runAsUser: 0}"), "violates PodSecurity"),
         ("heatsweep", "--device gpu", "the job of the workers has failed: exit code 1"),
         (otherBuild(), "", "and this program is build"),
+        ("heatsweep", patch("coordinator", "args: [pod, coordinator, --build, x]"), "coordinator has failed: "),
       ]
       // The quota of one namespace has no room for all of them.
       let users = [user, try cluster.makeUser()]
@@ -132,10 +134,10 @@ extension EndToEndTests {
     /// On the cluster of the tests, three workers and the coordinator fill the nodes, and two workers are pending.
     private func deletePods() throws {
       let worker = try user.run("\(Self.runningPods("workers")) | sed -n 1p").trimmingCharacters(in: .newlines)
-      let inside = try user.run(
-        "kubectl exec \(worker) -- sh -c 'echo /keys/* /var/run/secrets/*; heatsweep doctor; :'")
-      #expect(inside.contains("/keys/worker.key /var/run/secrets/*\n") && !inside.contains("coordinator.key"))
-      #expect(inside.contains(/memory: [12]\.\d GB available/), "\(inside)")
+      let secrets = try user.run("kubectl exec \(worker) -- sh -c 'echo /keys/* /var/run/secrets/*'")
+      #expect(secrets == "/keys/worker.key /var/run/secrets/*\n")
+      let doctor = try user.run("kubectl exec $(\(Self.runningPods("coordinator"))) -- heatsweep doctor || true")
+      #expect(doctor.contains(/memory: [12]\.\d GB available/), "\(doctor)")
       try user.wait(for: "kubectl logs \(worker)") { $0.contains("starting ") }
       try user.run("kubectl delete \(worker)")
 
@@ -148,10 +150,10 @@ extension EndToEndTests {
     }
 
     private func watchAndStop() throws {
-      try user.wait(for: "heatsweep logs output") { $0.contains(/(?s)stopping.*photos: 200 trials.* done in/) }
+      try user.wait(for: "heatsweep logs output") { $0.contains(/(?s)stopping.*photos: 99 trials.* done in/) }
       let status = try user.run("heatsweep status output")
       #expect(status.contains("photos: running") && status.contains("Kubernetes: workers, job "), "\(status)")
-      #expect(try user.run("heatsweep cancel output 199").contains("199: cancelled"))
+      #expect(try user.run("heatsweep cancel output 98").contains("98: cancelled"))
       #expect(try user.run("heatsweep run output --local", code: 1).contains("in Kubernetes's queue already"))
       #expect(try user.run("heatsweep stop output").contains("photos: stopped"))
       try user.wait(for: Self.allObjects, until: \.isEmpty)

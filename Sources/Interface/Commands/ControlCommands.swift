@@ -25,6 +25,7 @@ struct StopCommand: ParsableCommand {
   func run() throws {
     // Throws if the directory contains no study.
     _ = try StudyDirectory.status(of: results.url)
+    try KubernetesSession.fetchIfEnded(results.url)
     if afterRunning, try results.forwardToKubernetes("stop", ["--after-running"]) { return }
     guard try StudyControl(directory: results.url).send(afterRunning ? .stopAfterRunningTrials : .stop) else {
       try stopWithoutCoordinator()
@@ -88,6 +89,7 @@ struct CancelCommand: ParsableCommand {
   func run() throws {
     let control = StudyControl(directory: results.url)
     try control.requireOwner()
+    try KubernetesSession.fetchIfEnded(results.url)
     if try results.forwardToKubernetes("cancel", arm.map { ["--arm=\($0)"] } ?? ["--"] + trials) { return }
     let study = try results.read()
     let chosen = try unfinishedTrials(of: study)
@@ -125,7 +127,6 @@ struct CancelCommand: ParsableCommand {
 extension ResultsArgument {
   /// Runs a command in the coordinator's pod, and prints its output. Returns `false` unless the study is on Kubernetes.
   fileprivate func forwardToKubernetes(_ command: String, _ arguments: [String]) throws -> Bool {
-    try KubernetesSession.fetchIfEnded(url)
     let jobs = KubernetesJobs(directory: url)
     guard try jobs.submission != nil else { return false }
     print(try jobs.execute([command, PodFiles.study.path] + arguments), terminator: "")

@@ -1,29 +1,42 @@
 import Cluster
 import Datasets
+import Files
 import Foundation
+import Images
 import Studies
 
 /// A study on a volume of Kubernetes. It keeps the paths of the user's machine, so that its results work there. Its
 /// images and weights are found by their digests.
 extension StudyRun {
+  private static let volumeImages = PodFiles.volume.appending(path: PodFiles.imageFolder)
+
   /// No images are prepared on the volume, so that the build does not matter.
-  private static let volumeCache = DatasetCache(url: PodFiles.volume.appending(path: PodFiles.imageFolder)) { "" }
+  private static let volumeCache = DatasetCache(url: volumeImages) { "" }
 
   /// Returns the study of this pod's volume.
   package static func onVolume() throws -> StudyRun {
-    try StudyRun(storedIn: PodFiles.study, datasets: DatasetStore(cache: volumeCache))
+    var run = try StudyRun(storedIn: PodFiles.study, datasets: DatasetStore(cache: volumeCache))
+    run.generatedImages = volumeImages
+    return run
   }
 
   /// Returns the prepared images and the pretrained weights, by their paths relative to the volume.
   package func volumeInputs() throws -> [String: Data] {
     var inputs: [String: Data] = [:]
-    for dataset in study.experiments.compactMap(\.source.customDataset) {
-      let name = URL(filePath: Self.volumeCache.path(digest: dataset.fileDigest)).lastPathComponent
-      inputs["\(PodFiles.imageFolder)/\(name)"] = try dataset.load(from: datasets).file
+    // Demos are generated here too, since some start from downloaded files.
+    for source in trials.map(ImageSets.Source.init) {
+      let cached = source.imageSource.customDataset.map { URL(filePath: Self.volumeCache.path(digest: $0.fileDigest)) }
+      let path = "\(PodFiles.imageFolder)/\(cached?.lastPathComponent ?? source.fileName)"
+      if inputs[path] == nil { inputs[path] = try source.encodedImages(from: datasets).bytes }
     }
     for weights in Set(trials.compactMap(\.arm.weights)) {
       inputs["\(PodFiles.dataFolder)/\(weights.pathOfCopy)"] = try weights.contents()
     }
     return inputs
   }
+}
+
+extension ImageSets.Source {
+  /// The name of the file with the generated images.
+  var fileName: String { sha256(Data(name.utf8)) }
 }

@@ -29,6 +29,9 @@ package struct StudyRun: Sendable {
   /// The study file, for commands in messages; `nil` if the study is resumed from its directory.
   package var file: String?
 
+  /// The folder with the images of demos that another machine has generated; `nil` to generate them here.
+  var generatedImages: URL?
+
   /// The numbers of the trials that other shards train; `nil` for the same ones as in the previous run.
   private let otherShards: Set<Int>?
 
@@ -178,6 +181,9 @@ package struct StudyRun: Sendable {
     return { name in
       if let source = images[name] {
         do {
+          if source.imageSource.generator != nil, let file = generatedImages?.appending(path: source.fileName) {
+            return (try Data(contentsOf: file, options: .alwaysMapped), file.path)
+          }
           return try source.encodedImages(from: datasets)
         } catch {
           throw HeatsweepError("\(error)", kind: error.isDiskFull ? .diskFull : .other)

@@ -99,6 +99,7 @@ struct KubernetesSession {
     defer { progress.update(nil) }
     let kubectl = try Kubectl(context: options.context, namespace: options.namespace)
     try kubectl.requireRights()
+    progress.update("Preparing images and weights")
     let inputs = try session.studyRun.volumeInputs()
     return KubernetesJobs.Request(
       kubectl: kubectl, manifests: try manifests(inputs: inputs),
@@ -164,7 +165,6 @@ struct KubernetesSession {
     let report: StudyReport
     do {
       if let error = status.error { throw HeatsweepError(error) }
-      Logger.console.info("\(status.trials.summary); the results are in \(directory.relativePath)")
       report = try Self.concluding(directory) { try session.writeReport().report }
     } catch {
       if announces { session.announce(StudyEnding(state: .failed, trials: status.trials, verdict: "\(error)")) }

@@ -38,7 +38,7 @@ package struct KubernetesJobs: BatchJobs {
 
   /// The failure that the volume has until a coordinator ends in an orderly way, or knows a better one.
   private static let unexplainedEnd =
-    "the jobs have ended before the study: they were deleted, or their pods kept failing, as from a lack of memory"
+    "the jobs have ended before the study: they were deleted, or their pods have failed; a new run shows why"
 
   package let system = BatchSystem.kubernetes
   package let directory: URL

@@ -53,7 +53,7 @@ package struct KubernetesObjects {
   }
 
   /// Returns the name of a running pod; `nil` if there is none.
-  package func runningPod(of component: Component) -> String? {
+  func runningPod(of component: Component) -> String? {
     pods(of: component).first(where: \.isRunning)?.name
   }
 
@@ -106,7 +106,7 @@ package struct KubernetesObjects {
     all.filter { $0.kind == kind && $0.metadata.labels?[KubernetesManifests.componentLabel] == component.rawValue }
   }
 
-  func lacksPods(_ component: Component) -> Bool {
+  private func lacksPods(_ component: Component) -> Bool {
     !hasEnded(component) && activeCount(of: component) < job(component)?.spec?.parallelism ?? 1
   }
 

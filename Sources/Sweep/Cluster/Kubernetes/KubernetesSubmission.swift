@@ -29,7 +29,7 @@ package struct KubernetesSubmission: Codable, Equatable {
     "job/\(name)-\(component)"
   }
 
-  package func objects() throws -> KubernetesObjects {
+  func objects() throws -> KubernetesObjects {
     let own = try list(["jobs,pods,persistentvolumeclaims", selector])
     let objects = KubernetesObjects(own)
     guard objects.needsEvents else { return objects }

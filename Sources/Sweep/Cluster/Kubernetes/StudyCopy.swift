@@ -8,6 +8,7 @@ package struct StudyCopy {
   /// The name under which the store is sent. It gets its own name when all files that it refers to have arrived.
   private static let storeName = ".received.sqlite"
 
+  /// The file `search.json` has the answers to the queries of trials.
   private static let roots = [
     "models", "logs", "tensorboard", "search.json", "\(BatchSystem.kubernetes.folderName)/failure",
   ]
