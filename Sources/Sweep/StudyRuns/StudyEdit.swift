@@ -23,9 +23,12 @@ extension StudyRun {
     return hasMovedFiles ? "the files of the study were moved, and are unchanged" : edit.summary
   }
 
+  /// Whether the output directory has this study as it is.
+  package var isStored: Bool { (try? StoreHeader(directory: directory)).map { !isEdit(of: $0) } ?? false }
+
   /// Whether the output directory has this study as it is, with the results of all its trials, also of other shards.
   package func isComplete() throws -> Bool {
-    guard let header = try? StoreHeader(directory: directory), !isEdit(of: header) else { return false }
+    guard isStored else { return false }
     let status = try StudyStatus(directory: directory) { _ in nil }
     return status.state == .complete && status.trials.otherShards == nil
   }

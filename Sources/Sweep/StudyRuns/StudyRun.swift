@@ -29,6 +29,9 @@ package struct StudyRun: Sendable {
   /// The study file, for commands in messages; `nil` if the study is resumed from its directory.
   package var file: String?
 
+  /// The folder with the images of demos that another machine has generated; `nil` to generate them here.
+  var generatedImages: URL?
+
   /// The numbers of the trials that other shards train; `nil` for the same ones as in the previous run.
   private let otherShards: Set<Int>?
 
@@ -74,6 +77,16 @@ package struct StudyRun: Sendable {
     for trial in trials {
       _ = try cache.weights(for: trial)
     }
+  }
+
+  /// The study of an output directory as it is, without looking for its images and weights.
+  package init(storedIn directory: URL, datasets: DatasetStore) throws {
+    self.directory = directory
+    self.datasets = datasets
+    otherShards = nil
+    sweep = try StoredStudy(directory: directory).sweep
+    study = try StudyDirectory.study(of: sweep, in: directory)
+    trials = try sweep.trials.map { try Trial(payload: $0.payload) }
   }
 
   /// Stores what reports say about the user's own images in the output directory, which must exist, and returns it.
@@ -167,6 +180,9 @@ package struct StudyRun: Sendable {
     return { name in
       if let source = images[name] {
         do {
+          if source.imageSource.generator != nil, let file = generatedImages?.appending(path: source.fileName) {
+            return (try Data(contentsOf: file, options: .alwaysMapped), file.path)
+          }
           return try source.encodedImages(from: datasets)
         } catch {
           throw HeatsweepError("\(error)", kind: error.isDiskFull ? .diskFull : .other)
@@ -293,8 +309,7 @@ package struct StudyRun: Sendable {
 extension WeightsFile {
   /// The data that workers request (see `CoordinatorOptions.loadData`); `nil` if the file is missing or has changed.
   var dataForWorkers: (bytes: Data, path: String?)? {
-    guard let bytes = try? WeightsFile.contents(of: path), sha256(bytes) == digest else { return nil }
-    return (bytes: bytes, path: nil)
+    (try? contents()).map { (bytes: $0, path: nil) }
   }
 }
 
