@@ -1,4 +1,6 @@
 import Cluster
+import Files
+import Foundation
 import Testing
 
 /// What heatsweep makes of the objects of a study. `KubernetesTests` has a real cluster.
@@ -25,6 +27,23 @@ import Testing
     #expect(try objects(coordinator, job("workers", is: "Failed")).hasEnded)
     #expect(try objects(coordinator).hasEnded)
     #expect(try objects(job("coordinator", is: "Complete"), object("Job")).hasEnded)
+  }
+
+  @Test func `annotation of a claim creates nothing but a Job`() throws {
+    let binding = #"{"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "RoleBinding"}"#
+    let job = #"{"apiVersion": "batch/v1", "kind": "Job", "items": [\#(binding)]}"#
+    #expect(KubernetesManifests.transferJob(in: binding) == nil)
+    #expect(KubernetesManifests.transferJob(in: "\(job)\n---\n\(binding)") == nil)
+    #expect(KubernetesManifests.transferJob(in: job)?.contains("RoleBinding") == false)
+  }
+
+  @Test func `links in a directory are not followed to the cluster`() throws {
+    let url = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
+    defer { try? FileManager.default.removeItem(at: url) }
+    try url.appending(path: "private").makeDirectory()
+    #expect(try StudyCopy(of: url).size == 0)
+    symlink("private", url.appending(path: "logs").path)
+    #expect(throws: HeatsweepError.self) { try StudyCopy(of: url).size }
   }
 
   @Test func `full nodes are worth waiting for`() throws {

@@ -35,6 +35,7 @@ extension EndToEndTests {
       let slow = try patch("workers", "resources: {requests: {cpu: 100m}, limits: {cpu: 100m}}")
       let messages = try detach("heatsweep run output --kubernetes 6 \(Self.image) \(slow)")
       #expect(messages.contains("has room for 5 of 6 workers"), "\(messages)")
+      #expect(sandbox.text("output/launch-options.json").contains(/(?s)"context".*"namespace"/))
       try deletePods()
       try watchAndStop()
 
@@ -133,6 +134,7 @@ extension EndToEndTests {
 
     /// On the cluster of the tests, three workers and the coordinator fill the nodes, and two workers are pending.
     private func deletePods() throws {
+      try user.wait(for: Self.runningPods("workers")) { !$0.isEmpty }
       let worker = try user.run("\(Self.runningPods("workers")) | sed -n 1p").trimmingCharacters(in: .newlines)
       let secrets = try user.run("kubectl exec \(worker) -- sh -c 'echo /keys/* /var/run/secrets/*'")
       #expect(secrets == "/keys/worker.key /var/run/secrets/*\n")

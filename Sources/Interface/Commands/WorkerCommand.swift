@@ -93,6 +93,10 @@ struct WorkerCommand: ParsableCommand {
     switch try worker.run() {
     case .drained: if batchJob != nil || isPod, worker.wasTerminated { throw ExitCode(EX_TEMPFAIL) }
     case .rejected(let reason): throw HeatsweepError("rejected by \(connect): \(reason)")
+    case .coordinatorLost where isPod && !worker.hasJoined:
+      Logger.console.error("\(connect): no answer; check that network policies allow this port and DNS")
+      // The Job counts this exit code, and does not replace the pod for ever.
+      throw ExitCode(EX_UNAVAILABLE)
     case .coordinatorLost:
       Logger.console.error("\(connect): lost contact with the coordinator")
       // This exit code tells batch systems to retry, since the coordinator may still be waiting in their queue.

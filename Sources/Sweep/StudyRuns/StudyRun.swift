@@ -84,8 +84,9 @@ package struct StudyRun: Sendable {
     self.directory = directory
     self.datasets = datasets
     otherShards = nil
-    sweep = try StoredStudy(directory: directory).sweep
-    study = try StudyDirectory.study(of: sweep, in: directory)
+    let stored = try StoredStudy(directory: directory)
+    sweep = stored.sweep
+    study = try StudyDirectory.study(of: stored.header, in: directory)
     trials = try sweep.trials.map { try Trial(payload: $0.payload) }
   }
 

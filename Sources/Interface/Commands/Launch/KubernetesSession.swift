@@ -179,9 +179,10 @@ struct KubernetesSession {
 }
 
 extension BatchQueue {
-  /// Whether no worker runs, and one is pending for a known reason.
+  /// Whether no worker runs or is starting, and one is pending for a known reason.
   fileprivate var waitsForRoom: Bool {
     let workers = entries.filter { $0.role == .workers }
-    return !workers.contains { $0.state == "running" } && workers.contains { $0.state == "pending" && $0.reason != nil }
+    let pending = workers.filter { $0.state == "pending" }
+    return !workers.contains { $0.state == "running" } && !pending.isEmpty && pending.allSatisfy { $0.reason != nil }
   }
 }

@@ -13,9 +13,9 @@ package struct Kubectl: Codable, Equatable, CustomStringConvertible {
   ]
 
   /// The context and the namespace are empty in a pod, where `kubectl` needs no configuration.
-  private let context: String
+  package let context: String
 
-  private let namespace: String
+  package let namespace: String
 
   /// - Parameters:
   ///   - context: `nil` for the current one.
@@ -77,17 +77,17 @@ package struct Kubectl: Codable, Equatable, CustomStringConvertible {
   /// Throws `HeatsweepError` with all rights that the user lacks. Without the right to delete, a study would start and
   /// leave its volume behind.
   package func requireRights() throws {
-    let questions = try Self.rights.flatMap { resource, verbs in
-      let words = resource.replacing("/", with: " --subresource=").components(separatedBy: " ")
-      return try verbs.map { ("\($0) \(resource)", try Self.start(options + ["auth", "can-i", $0] + words)) }
-    }
     var missing: [String] = []
-    for (right, question) in questions {
-      do {
-        try question.wait()
-      } catch {
-        guard question.output.starts(with: "no".utf8) else { throw error }
-        missing.append(right)
+    for (resource, verbs) in Self.rights {
+      let words = resource.replacing("/", with: " --subresource=").components(separatedBy: " ")
+      let questions = try verbs.map { try Self.start(options + ["auth", "can-i", $0] + words) }
+      for (verb, question) in zip(verbs, questions) {
+        do {
+          try question.wait()
+        } catch {
+          guard question.output.starts(with: "no".utf8) else { throw error }
+          missing.append("\(verb) \(resource)")
+        }
       }
     }
     guard !missing.isEmpty else { return }

@@ -75,7 +75,6 @@ package struct KubernetesJobs: BatchJobs {
         record.isOnVolume = true
         try write(record)
         try request.kubectl.create(rendered.jobs)
-        try submission.tieJobs()
       } catch {
         // The workers are suspended, so that the volume has nothing new.
         try? remove(record)
@@ -206,7 +205,12 @@ package struct KubernetesJobs: BatchJobs {
       if let reason = objects.failure(of: .coordinator) ?? objects.failure(of: .workers) {
         try DurableFile.write(Data(reason.utf8), to: failurePath)
       }
-      try remove(record)
+      do {
+        try remove(record)
+      } catch let error as HeatsweepError {
+        Logger.console.warning(
+          "\(error); the results are here. To delete the volume, run: heatsweep stop \(directory.path.shellWord)")
+      }
       return true
     }
   }
@@ -217,6 +221,9 @@ package struct KubernetesJobs: BatchJobs {
       guard let record = try record() else { return true }
       if record.isOnVolume {
         let objects = try record.submission.objects()
+        guard objects.hasEnded || isOriginal(of: record) else {
+          throw HeatsweepError("\(directory.path): is a copy; stop the study in \(record.path.firstLine)")
+        }
         if !objects.hasEnded { try record.submission.stopWorkers(progress: progress) }
         try fetch(record, objects, progress)
       }
@@ -266,7 +273,7 @@ package struct KubernetesJobs: BatchJobs {
     var record = record
     record.isOnVolume = false
     try write(record)
-    if record.path == directory.path || record.inode == inode {
+    if isOriginal(of: record) {
       try record.submission.deleteAll()
     } else {
       Logger.console.notice(
@@ -286,6 +293,10 @@ package struct KubernetesJobs: BatchJobs {
     var status = stat()
     stat(directory.path, &status)
     return UInt64(status.st_ino)
+  }
+
+  private func isOriginal(of record: Record) -> Bool {
+    record.path == directory.path || record.inode == inode
   }
 
   private func record() throws -> Record? {

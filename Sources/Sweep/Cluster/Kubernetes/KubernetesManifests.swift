@@ -70,14 +70,26 @@ package struct KubernetesManifests {
       {"metadata": {"name": "\(name)-transfer", \(labels)},
        "spec": {"backoffLimit": 0, "activeDeadlineSeconds": 86400, "ttlSecondsAfterFinished": 60, "template": {
          "metadata": {\(labels)}, "spec": {"containers": [{"name": "heatsweep", "args": ["pod", "wait"]}]}}}}
-      """, to: rendered.jobs[0])
+      """, to: rendered.jobs[0], format: "json")
     let annotation = Self.json(["metadata": ["annotations": [Self.transferAnnotation: transfer]]])
-    return [try Self.applying(annotation, to: rendered.resources[0])] + rendered.resources.dropFirst()
+    return [try Self.applying(annotation, to: rendered.resources[0], format: "yaml")] + rendered.resources.dropFirst()
   }
 
-  private static func applying(_ patch: String, to manifest: String) throws -> String {
+  /// Returns the Job of a claim's annotation; `nil` if it is any other object. Everybody in the namespace can change
+  /// the annotation, and must not get objects created with this user's rights.
+  package static func transferJob(in annotation: String) -> String? {
+    guard let object = try? JSONSerialization.jsonObject(with: Data(annotation.utf8)) as? [String: Any],
+      object["apiVersion"] as? String == "batch/v1", object["kind"] as? String == "Job"
+    else { return nil }
+    // With a field `items`, it would be read as a list.
+    let job = object.filter { ["apiVersion", "kind", "metadata", "spec"].contains($0.key) }
+    let json = try? JSONSerialization.data(withJSONObject: job, options: .withoutEscapingSlashes)
+    return json.map { String(decoding: $0, as: UTF8.self) }
+  }
+
+  private static func applying(_ patch: String, to manifest: String, format: String) throws -> String {
     try Kubectl.withFile(of: [manifest]) {
-      try Kubectl.start(["patch", "--local", $0, "--patch=\(patch)", "--output=yaml"]).wait()
+      try Kubectl.start(["patch", "--local", $0, "--patch=\(patch)", "--output=\(format)"]).wait()
     }
   }
 

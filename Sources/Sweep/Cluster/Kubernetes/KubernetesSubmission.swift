@@ -54,7 +54,7 @@ package struct KubernetesSubmission: Codable, Equatable {
 
   /// Makes each Job the owner of the other. Kubernetes deletes a Job soon after it has ended, and then deletes what it
   /// owns. So no pod outlives the study, although no pod has any right and the user's machine may be off.
-  func tieJobs() throws {
+  private func tieJobs() throws {
     let objects = try objects()
     for (component, other) in [(Component.workers, Component.coordinator), (.coordinator, .workers)] {
       guard let owner = objects.job(other), let uid = owner.metadata.uid else { continue }
@@ -68,6 +68,7 @@ package struct KubernetesSubmission: Codable, Equatable {
   /// There are no more workers than the quota allows. Otherwise, one would take the coordinator's part of the quota
   /// when that is replaced.
   func startWorkers(count: Int, progress: Progress) throws {
+    try tieJobs()
     let started = try wait(for: .coordinator, progress) { objects, _ in
       objects.hasEnded || objects.runningPod(of: .coordinator) != nil
     }
@@ -97,7 +98,8 @@ package struct KubernetesSubmission: Codable, Equatable {
 
   /// Calls `body` with the name of a pod that has the volume. The coordinator must not be running.
   func withTransferPod(progress: Progress, _ body: (String) throws -> Void) throws {
-    guard let manifest = try objects().claim?.metadata.annotations?[KubernetesManifests.transferAnnotation] else {
+    let annotation = try objects().claim?.metadata.annotations?[KubernetesManifests.transferAnnotation]
+    guard let manifest = annotation.flatMap(KubernetesManifests.transferJob) else {
       throw HeatsweepError("\(kubectl): the volume \(name)-volume has no Job for transfers")
     }
     try kubectl.create([manifest])

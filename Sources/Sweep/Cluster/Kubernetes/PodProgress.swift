@@ -13,7 +13,8 @@ package struct PodProgress: JSONRepresentable {
   /// - Parameter trial: the ID of the trial whose log is read; `nil` for that of the study.
   package init(_ status: StudyStatus, trial: String?, offset: UInt64) throws {
     self.status = status
-    hasTrialEnded = status.storedTrials.contains { $0.id == trial && $0.state.isFinal }
+    let trials = trial == nil ? [] : try StudyReader(directory: PodFiles.study).changedTrials()
+    hasTrialEnded = trials.contains { $0.id == trial && $0.state.isFinal }
     let logs = StudyLogs(of: PodFiles.study)
     let file = FileHandle(forReadingAtPath: trial.map(logs.path) ?? logs.studyPath)
     try file?.seek(toOffset: offset)

@@ -45,6 +45,7 @@ package struct StudyCopy {
 
   /// Replaces the directory's study. If the copy is interrupted, the directory keeps its former store.
   package func receive(from stream: FileStream, progress: FileStream.Progress = { _, _ in }) throws {
+    let former = try Self.roots.flatMap(paths)
     let received = try stream.receive(into: directory, roots: Self.roots + [Self.storeName], progress: progress)
     // The write-ahead log of the former store would damage the new one.
     unlink("\(storePath)-wal")
@@ -52,7 +53,7 @@ package struct StudyCopy {
     try DurableFile.rename(directory.appending(path: Self.storeName).path, to: storePath)
     _ = try StoredStudy(directory: directory)
     // Other files that the sender lacks may be the user's.
-    for path in try Self.roots.flatMap(paths) where !received.contains(path) {
+    for path in former where !received.contains(path) {
       guard path.contains(/\/checkpoint[^\/]*$|\.partial$|-jobs\/failure$/) else { continue }
       unlink(directory.appending(path: path).path)
     }
@@ -62,9 +63,13 @@ package struct StudyCopy {
   private func paths(below path: String) throws -> [String] {
     let location = directory.appending(path: path).path
     var status = stat()
-    guard stat(location, &status) == 0 else {
+    guard lstat(location, &status) == 0 else {
       if errno == ENOENT { return [] }
       throw FileError(path: location, action: "read", code: errno)
+    }
+    // In a directory from someone else, a link could lead to any file of the user.
+    guard status.st_mode & S_IFMT != S_IFLNK else {
+      throw HeatsweepError("\(location): is a symbolic link, which is not followed; remove it, or put a copy there")
     }
     guard status.st_mode & S_IFMT == S_IFDIR else { return status.st_mode & S_IFMT == S_IFREG ? [path] : [] }
     let names = try FileManager.default.contentsOfDirectory(atPath: location)

@@ -81,6 +81,9 @@ package final class Worker {
   /// Whether SIGTERM has asked the worker to exit.
   package private(set) var wasTerminated = false
 
+  /// Whether any coordinator has answered.
+  package var hasJoined: Bool { stateMachine.welcome != nil }
+
   private var exit: WorkerExit?
   private let start = ContinuousClock.now
 
