@@ -174,6 +174,21 @@ import Testing
     }
   }
 
+  @Test func `rare class of alike images does not hide the copies of other classes`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for number in 0..<20 {
+        let name = number < 16 ? ["a", "b"][number % 2] : "rare"
+        for copy in 0..<(number < 17 ? 4 : 1) {
+          let image = texture(number).prefix(64 * 64).map { Double($0) + Double(copy) }
+          try write(image, 64, to: "\(name)/\(number + 10)\(copy).png", in: folder)
+        }
+      }
+      let prepared = try folder.prepare("folder: .")
+      #expect(dividedCount(prepared) { $0.hasPrefix("rare") ? $0 : String($0.prefix(4)) } == 0)
+    }
+  }
+
   @Test func `copies that are rotated by any angle are one case`() throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, [])

@@ -110,6 +110,7 @@ import Testing
   @Test(arguments: [
     ("cat/1.txt", "0 0.5 0.5 0.4 0.4", "the annotations of 1 image are not used"),
     ("labels/cat/1.txt", "0 0.5 0.5 0.4 0.4", "photos/labels` to `data`"),
+    ("annotations.json", "{\"images\": [", "annotations are not used: "),
     ("drawn.csv", "file,bbox\ncat/1.jpg,1 1 9 9", "drawn.csv seems to have boxes"),
   ])
   func `annotations that a study does not use are named`(path: String, text: String, expected: String) throws {

@@ -275,18 +275,30 @@ extension LayoutProposal {
     let files = names.filter(AnnotationFiles.hasExtension).sorted().prefix(maxTriedFiles).map { "\(folder)/\($0)" }
     // The folder of a table may contain much else, which is not searched without a reason.
     let searchesFolder = !layout.images.isEmpty || manifest.entries.evenSample(of: 200).contains(where: hasSidecar)
+    var problem: String?
     for candidate in settingsWithMasks(settings, folder: folder, others: (searchesFolder ? [folder] : []) + files) {
       var applied = candidate
       var annotated = manifest
-      guard (try? applied.applyAnnotations(to: &annotated)) != nil,
-        let path = candidate.maskFolder ?? candidate.annotations
-      else { continue }
+      guard let path = candidate.maskFolder ?? candidate.annotations else { continue }
+      do {
+        try applied.applyAnnotations(to: &annotated)
+      } catch {
+        // Files with other names may be anything.
+        if maskNames.contains(where: { path == "\(folder)/\($0)" }) { problem = problem ?? "\(error)" }
+        continue
+      }
       let field = candidate.maskFolder == nil ? "annotations" : "masks"
       let count = annotated.entries.count { $0.mask != nil }
       return """
         the \(field) of \(count.counted("image")) are not used. To use them, add `\(field): \(YAMLText.scalar(path))` \
         to `data`; otherwise, `masks: none`
         """
+    }
+    if let problem { return "annotations are not used: \(problem). To do without them, add `masks: none` to `data`" }
+    var searching = layout
+    searching.recognizesMasks = true
+    if !layout.recognizesMasks, (try? Self(listing: DatasetSettings(source: .files(searching))))?.hasMasks == true {
+      return "files that are named like masks are not used. To use them, add `masks: auto` to `data`"
     }
     return tables(in: folder).first(where: TableSuggestion.seemsToHaveBoxes).map { path in
       """

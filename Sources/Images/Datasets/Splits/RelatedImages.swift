@@ -66,10 +66,12 @@ struct RelatedImages {
       counts[sets.representative(of: index), default: 0] += 1
     }
     let classSizes = Dictionary(grouping: samples, by: \.classIndex).mapValues(\.count)
-    let isCommon = counts.contains { representative, count in
+    let common = counts.filter { representative, count in
       2 * count > classSizes[samples[representative].classIndex, default: 0]
     }
-    return isCommon ? [] : pairs
+    // A rare class says nothing about the others.
+    guard 10 * common.values.reduce(0, +) < samples.count else { return [] }
+    return pairs.filter { common[sets.representative(of: $0.0)] == nil }
   }
 
   /// Assigns related images to a common patient, unless the dataset names the patients, or there are too few groups for

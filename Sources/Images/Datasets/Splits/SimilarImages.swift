@@ -221,6 +221,7 @@ extension ImageDataset {
   /// Returns for each image the index of one of `originals` that it is a copy of, perhaps resized, compressed,
   /// mirrored or turned; `nil` if there is none. Blank images do not count as copies.
   package func copies(of originals: ImageDataset) -> [Int?] {
+    guard originals.count > 0 else { return Array(repeating: nil, count: count) }
     let exact = Dictionary((0..<originals.count).map { (originals.fingerprint(of: $0), $0) }) { first, _ in first }
 
     @Sendable func thumbnail(_ index: Int) -> Thumbnail {
@@ -229,12 +230,16 @@ extension ImageDataset {
 
     let descriptors = ImageDescriptors(count: count + originals.count, thumbnail: thumbnail)
     let known = Array(descriptors.whole[count...])
+    let buckets = ImageDescriptors.Buckets(known)
     let hasDetails = min(format.height, format.width) >= SimilarImageFinder.minSide
     return concurrentMap(count, threads: AvailableCores.count) { index -> Int? in
       guard !isBlank(index) else { return nil }
       if let original = exact[fingerprint(of: index)] { return original }
       for turn in SliceTurn.all {
-        guard let (nearest, similarity) = known.nearest(to: descriptors.turned(index, turn).whole),
+        let descriptor = descriptors.turned(index, turn).whole
+        let candidates = turn.movesPixels ? buckets.members(nearestTo: descriptor) : Array(known.indices)
+        let similarities = candidates.lazy.map { (index: $0, value: known[$0].dot(descriptor)) }
+        guard let (nearest, similarity) = similarities.max(by: { $0.value < $1.value }),
           similarity > SimilarImageFinder.minDescriptorSimilarity
         else { continue }
         let turned = turn.apply(to: bytes(of: index), rows: format.height, columns: format.width)

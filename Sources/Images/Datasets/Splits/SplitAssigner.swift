@@ -76,10 +76,11 @@ struct SplitAssigner {
     guard let first = divided.first else { return }
     let names = first.splits.map { $0?.rawValue ?? randomSplits.map(\.rawValue).joined(separator: " or ") }
     let others = divided.map(\.patient).uniqued().dropFirst().map(\.description)
+    let listed = others.count > 20 ? Array(others.prefix(20)) + ["others"] : others
     throw DatasetError(
       location,
       "images of \(first.patient.description) are in several splits: \(names.list("and"))"
-        + (others.isEmpty ? "" : ". So are those of \(others.count) more: \(others.list("and"))")
+        + (others.isEmpty ? "" : ". So are those of \(others.count) more: \(listed.list("and"))")
         + ". Keep each in one split, or describe the images without their splits")
   }
 
