@@ -93,7 +93,7 @@ extension EndToEndTests {
         let new = results(of: "\(arm)-mean", in: "new", tested)
         try expectAllAgree(["--arm", arm], on: "new/images.csv", with: new)
         // The new patients are like the training patients.
-        #expect(2 * new.count { $0["unfamiliar"] == "false" } > new.count, "\(arm)")
+        #expect(2 * new.count { $0["out_of_distribution"] == "false" } > new.count, "\(arm)")
       }
     }
 
@@ -151,7 +151,7 @@ extension EndToEndTests {
       // Otherwise, a model that ignores the images would pass.
       #expect(Set(expected.map { $0["probability_malignant"] }).count > expected.count / 2, "\(what)")
       let columns =
-        ["probability_malignant", "predicted", "unfamiliar"]
+        ["probability_malignant", "predicted", "out_of_distribution"]
         + (withPatients ? ["patient_probability", "patient_predicted"] : [])
       for row in found {
         let other = try #require(expected.first { name($0) == name(row) }, "\(what): \(row)")

@@ -24,8 +24,9 @@ struct PredictCommand: ParsableCommand {
       file. Without images, uses the first test images of one of the study's models.
       Probabilities are calibrated: of the images with a probability of 0.9, about nine of ten should be of that class \
       if they are like the study's. The predicted class is the one above its threshold, which for a rare class is far \
-      below 0.5. 'disagreement' is the standard deviation of the probability among the models. 'unfamiliar' marks \
-      images that are unlike the training images, and by chance about one in a hundred others.
+      below 0.5. 'disagreement' is the standard deviation of the probability among the models. \
+      'out_of_distribution' marks images that are unlike the training images, and by chance about one in a hundred \
+      others.
       The slices of a volume are classified together, and so are the images of a patient who is known from a table's \
       column `patient`, from paths like those of the training images, or from --pattern. If the model needs patients \
       or views and cannot get them, that is an error. \
@@ -213,7 +214,7 @@ struct PredictCommand: ParsableCommand {
       Logger.console.warning("\(first)\(others)")
     }
     try write(PredictionTable(rows, classes: predictor.pipeline.classes))
-    if predictor.familiarity.isUnfamiliar { Logger.console.warning("\(SetFamiliarity.adviceToTest)") }
+    if predictor.shift.isOutOfDistribution { Logger.console.warning("\(DistributionShift.adviceToTest)") }
   }
 
   private func write(_ table: PredictionTable) throws {

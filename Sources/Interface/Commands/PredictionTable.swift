@@ -21,7 +21,7 @@ struct PredictionTable {
     let disagreement: Double?
 
     /// Whether the image is unlike the training images; `nil` if the model cannot tell.
-    var isUnfamiliar: Bool?
+    var isOutOfDistribution: Bool?
 
     var heatmaps: [Heatmap] = []
 
@@ -59,7 +59,7 @@ struct PredictionTable {
       case file, predicted, probability, probabilities, disagreement, heatmaps, patient
 
       case patientDisagreement = "patient_disagreement"
-      case isUnfamiliar = "unfamiliar"
+      case isOutOfDistribution = "out_of_distribution"
       case trueClass = "class"
       case regionArea = "region_area"
       case regionPicture = "region"
@@ -108,7 +108,8 @@ struct PredictionTable {
     ]
     columns += classes.map { name in ("probability_\(name)", { "\($0.probabilities[name, default: 0])" }) }
     columns += [
-      ("disagreement", { $0.disagreement.map { "\($0)" } }), ("unfamiliar", { $0.isUnfamiliar.map { "\($0)" } }),
+      ("disagreement", { $0.disagreement.map { "\($0)" } }),
+      ("out_of_distribution", { $0.isOutOfDistribution.map { "\($0)" } }),
       ("patient", \.patient), ("patient_predicted", \.patientPredicted),
       ("patient_probability", { $0.patientProbability.map { "\($0)" } }),
       ("patient_disagreement", { $0.patientDisagreement.map { "\($0)" } }),
@@ -135,25 +136,25 @@ struct PredictionTable {
     let images = cells([
       ("file", \.file), ("class", \.trueClass), ("predicted", \.predicted),
       ("probability", { rounded($0.probability) }), ("disagreement", { rounded($0.disagreement) }),
-      ("unfamiliar", { $0.isUnfamiliar.map { $0 ? "yes" : "no" } }),
+      ("out_of_distribution", { $0.isOutOfDistribution.map { $0 ? "yes" : "no" } }),
       ("region", { $0.regionArea.map(Self.text(ofArea:)) }),
       ("heatmap inside the mask", { rounded($0.heatmaps.first?.metrics["inside"]) }),
       ("heatmap", { $0.heatmaps.first.map { $0.overlay ?? "empty" } }),
     ])
     let byPatient = Dictionary(grouping: rows, by: \.patient)
     let hasDisagreement = rows.contains { $0.patientDisagreement != nil }
-    let hasMarks = rows.contains { $0.isUnfamiliar != nil }
+    let hasMarks = rows.contains { $0.isOutOfDistribution != nil }
     let patients = rows.compactMap(\.patient).uniqued().compactMap { patient -> [String]? in
       guard let members = byPatient[patient] else { return nil }
       let first = members[0]
       let texts = [
         patient, first.patientPredicted, rounded(first.patientProbability), rounded(first.patientDisagreement),
       ]
-      let marked = hasMarks ? ["\(members.count { $0.isUnfamiliar == true })"] : []
+      let marked = hasMarks ? ["\(members.count { $0.isOutOfDistribution == true })"] : []
       return texts.compactMap(\.self) + ["\(members.count)"] + marked
     }
     var header = ["patient", "predicted", "probability"] + (hasDisagreement ? ["disagreement"] : [])
-    header += hasMarks ? ["images", "unfamiliar"] : ["images"]
+    header += hasMarks ? ["images", "out_of_distribution"] : ["images"]
     let tables = [images] + (patients.isEmpty || patients.count == rows.count ? [] : [[header] + patients])
     return tables.map { TextTable($0, textColumns: 2).description }.joined(separator: "\n\n")
   }

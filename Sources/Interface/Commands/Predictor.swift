@@ -20,8 +20,8 @@ struct Predictor {
   /// The heatmaps to write; `nil` for none.
   var pictures: Pictures?
 
-  /// How familiar the images of all calls of `rows` are as a whole.
-  private(set) var familiarity = SetFamiliarity()
+  /// The shift of the images of all calls of `rows` as a whole.
+  private(set) var shift = DistributionShift()
 
   init(pipeline: Pipeline) {
     self.pipeline = pipeline
@@ -51,10 +51,10 @@ struct Predictor {
     for (image, name) in images.patientNames.enumerated() where !name.isEmpty {
       rows[image].setPatient(name, all.patients[image], classes: pipeline.classes)
     }
-    for (image, familiarity) in all.familiarities.enumerated() {
-      rows[image].isUnfamiliar = familiarity == .unfamiliar
+    for (image, oodLevel) in all.oodLevels.enumerated() {
+      rows[image].isOutOfDistribution = oodLevel == .outOfDistribution
     }
-    familiarity.add(all.familiarities, patients: images.imagesByPatient)
+    shift.add(all.oodLevels, patients: images.imagesByPatient)
     return rows
   }
 

@@ -154,10 +154,11 @@ struct TestCommand: ParsableCommand {
       return [name, text(estimate.value), interval ?? ""]
     }
     print(TextTable([["metric", "value", "95 % interval"]] + rows))
-    guard !all.familiarities.isEmpty else { return }
-    print("unfamiliar: \(all.familiarities.count { $0 == .unfamiliar }) of \(images.count.counted("image"))")
-    if SetFamiliarity(all.familiarities, patients: images.imagesByPatient).isUnfamiliar {
-      Logger.console.warning("\(folder): \(SetFamiliarity.testSetWarning)")
+    guard !all.oodLevels.isEmpty else { return }
+    print(
+      "out-of-distribution: \(all.oodLevels.count { $0 == .outOfDistribution }) of \(images.count.counted("image"))")
+    if DistributionShift(all.oodLevels, patients: images.imagesByPatient).isOutOfDistribution {
+      Logger.console.warning("\(folder): \(DistributionShift.testSetWarning)")
     }
   }
 }

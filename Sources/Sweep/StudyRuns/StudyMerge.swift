@@ -120,7 +120,7 @@ package struct StudyMerge {
           guard own.images == others.images else { return all }
           all.logits.merge(others.logits) { first, _ in first }
           all.patientDecisions.merge(others.patientDecisions) { first, _ in first }
-          all.familiarities.merge(others.familiarities) { first, _ in first }
+          all.oodLevels.merge(others.oodLevels) { first, _ in first }
           return all
         }
       }

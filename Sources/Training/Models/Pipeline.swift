@@ -70,9 +70,9 @@ package struct Pipeline: Codable, Sendable {
     /// The decision on the patient of each image. A patient with a single image is decided like that image.
     package let patients: [Decision]
 
-    /// How familiar each image is; empty if the pipeline cannot tell. The first model says so for all, since the rate
-    /// of false alarms is known for it, but not for a mean.
-    package let familiarities: [Familiarity]
+    /// How far each image is out-of-distribution; empty if the pipeline cannot tell. The first model says so for all,
+    /// since the rate of false alarms is known for it, but not for a mean.
+    package let oodLevels: [OODLevel]
   }
 
   /// Classifies prepared images and their patients.
@@ -85,15 +85,15 @@ package struct Pipeline: Codable, Sendable {
       try fitted.network.requireMemory(imageCount: min(images.count, ImageBatch.size))
     }
     var byImage: [Decision] = []
-    var familiarities: [Familiarity] = []
+    var oodLevels: [OODLevel] = []
     let all = try Predictions.all(of: models, for: BatchedImages(images)) { batch, range, byModel in
       let decisions = Decision.means(of: byModel)
       byImage += decisions
-      familiarities += try models[0].familiarities(in: batch)
+      oodLevels += try models[0].oodLevels(in: batch)
       try inspect(batch, range, decisions)
     }
     let byPatient = images.hasPatients ? Decision.means(of: all.map(\.patients)) : byImage
-    return Decisions(images: byImage, patients: byPatient, familiarities: familiarities)
+    return Decisions(images: byImage, patients: byPatient, oodLevels: oodLevels)
   }
 
   /// Returns a heatmap for each class in each request, averaged over the models.

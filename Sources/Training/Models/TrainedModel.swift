@@ -21,9 +21,9 @@ package struct TrainedModel: Codable, Sendable {
   /// then decided like images.
   package var patientRule: DecisionRule?
 
-  /// Marks unfamiliar images by the features of `firstNetwork`; `nil` if the model had too few patients, or comes from
-  /// another program.
-  package var noveltyDetector: NoveltyDetector?
+  /// Marks out-of-distribution images by the features of `firstNetwork`; `nil` if the model had too few patients, or
+  /// comes from another program.
+  package var oodDetector: OODDetector?
 
   /// The model's outputs for one image, from which the decisions on the image and on its patient are computed.
   package struct Observation: Sendable {
@@ -65,9 +65,9 @@ package struct TrainedModel: Codable, Sendable {
     try observations(of: batch).map { rule($0.logits) }
   }
 
-  /// Returns how familiar each image is; empty if the model cannot tell.
-  package func familiarities(in batch: ImageBatch) throws -> [Familiarity] {
-    try noveltyDetector?.familiarities(in: batch, by: firstNetwork) ?? []
+  /// Returns how far each image is out-of-distribution; empty if the model cannot tell.
+  package func oodLevels(in batch: ImageBatch) throws -> [OODLevel] {
+    try oodDetector?.oodLevels(in: batch, by: firstNetwork) ?? []
   }
 
   /// The network that sees each image first, and so sees all of it.
@@ -139,7 +139,7 @@ package struct TrainedModel: Codable, Sendable {
         && (format.channels == 1 || network.imageChannels == format.channels)
     }
     let hasBranches = !branches.isEmpty && branches.allSatisfy { $0.isValid(classCount: classCount) }
-    return hasBranches && takesImages && noveltyDetector?.fits(firstNetwork.network) != false
+    return hasBranches && takesImages && oodDetector?.fits(firstNetwork.network) != false
       && [rule, patientRule].allSatisfy { $0?.isValid(classCount: classCount) != false }
   }
 }

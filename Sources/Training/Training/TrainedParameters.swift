@@ -64,7 +64,7 @@ extension Trial {
   package var maxWeightsFileSize: Int {
     let network = network
     let layersSize = network.layers.reduce(0) { $0 + Self.layerDescriptionSize + 4 * $1.name.utf8.count }
-    let detectorSize = NoveltyDetector.maxBytesPerFeature * (PooledFeatures(of: network)?.count ?? 0)
+    let detectorSize = OODDetector.maxBytesPerFeature * (PooledFeatures(of: network)?.count ?? 0)
     let commonSize = maxFileSize(copies: 1) + layersSize + detectorSize + 100 * network.classCount + 50_000
     let addsStep = branches.contains { $0.arm.mitigations.contains(where: \.type.addsStep) }
     guard experiment.source.customDataset != nil || addsStep else { return commonSize }

@@ -58,7 +58,7 @@ package struct TrialTrainer {
       let fit = try ModelFitting(trial: trial, images: images, features: features).fit(&runs)
       try completeLastEpoch(of: &runs[0].state, with: fit, features, shared)
       var model = fit.model
-      model.noveltyDetector = try NoveltyFitting(
+      model.oodDetector = try OODDetectorFitting(
         trial: trial, images: images, features: features, isCancelled: isCancelled
       ).detector(for: model)
       result = try test(model, features, shared, preparation: runs[0].preparation)

@@ -103,7 +103,8 @@ package struct ArmComparison: Sendable {
     self.role = role
     // The best configurations of two searches may be of different rounds.
     let replicates = [arm, reference].map { Set($0.records.map(\.trial.replicate)) }
-    let areOfOtherRounds = arm.counts.pending + reference.counts.pending == 0 && replicates[0].isDisjoint(with: replicates[1])
+    let areOfOtherRounds =
+      arm.counts.pending + reference.counts.pending == 0 && replicates[0].isDisjoint(with: replicates[1])
     isMatched = experiment.areMatched(arm.settings, reference.settings) && !areOfOtherRounds
     unreliability = arm.unreliability(of: metric) ?? reference.unreliability(of: metric)
     guard unreliability == nil else {

@@ -48,8 +48,8 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     /// The decisions on the patients by trial ID; see `TrialResult.patientDecisions`.
     package var patientDecisions: [String: PatientDecisions] = [:]
 
-    /// How familiar each image is, by the trial IDs of the models that can tell.
-    package var familiarities: [String: [Familiarity]] = [:]
+    /// How far each image is out-of-distribution, by the trial IDs of the models that can tell.
+    package var oodLevels: [String: [OODLevel]] = [:]
 
     /// The indices of the images that are no evidence, since the models may have learned from them or since they are
     /// listed twice.
@@ -70,11 +70,12 @@ package struct ExternalTest: Codable, Sendable, Equatable {
       return trueClasses.indices.filter { !excluded.contains($0) }
     }
 
-    /// Whether the images that count as evidence are unfamiliar as a whole to most of the models that can tell.
-    package var isUnfamiliarSet: Bool {
+    /// Whether the images that count as evidence are out-of-distribution as a whole to most of the models that can
+    /// tell.
+    package var isOutOfDistribution: Bool {
       let patients = Array(Dictionary(grouping: evidence) { images.patients.isEmpty ? $0 : images.patients[$0] }.values)
-      let count = familiarities.values.count { SetFamiliarity($0, patients: patients).isUnfamiliar }
-      return 2 * count > familiarities.count
+      let count = oodLevels.values.count { DistributionShift($0, patients: patients).isOutOfDistribution }
+      return 2 * count > oodLevels.count
     }
   }
 
@@ -119,7 +120,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
       modelDigests[id] = nil
       predictions[record.trial.experiment.name]?.logits[id] = nil
       predictions[record.trial.experiment.name]?.patientDecisions[id] = nil
-      predictions[record.trial.experiment.name]?.familiarities[id] = nil
+      predictions[record.trial.experiment.name]?.oodLevels[id] = nil
     }
   }
 }

@@ -18,7 +18,7 @@ package struct ImageTable: Sendable {
 
   private let hasPatients: Bool
   private let hasSites: Bool
-  private let hasFamiliarities: Bool
+  private let hasOODLevels: Bool
 
   /// - Parameter means: for each arm, the models whose mean is its model.
   package init(_ records: some Sequence<TrialRecord>, testSets: TestSets = TestSets(), means: [[TrialRecord]] = []) {
@@ -48,9 +48,9 @@ package struct ImageTable: Sendable {
       || testSets.external.contains {
         $0.predictions.values.contains { !$0.patientDecisions.isEmpty }
       }
-    hasFamiliarities = testSets.external.contains { $0.predictions.values.contains { !$0.familiarities.isEmpty } }
+    hasOODLevels = testSets.external.contains { $0.predictions.values.contains { !$0.oodLevels.isEmpty } }
     let patientColumns = hasPatients ? ["patient_predicted", "patient_probability"] : []
-    header = imageColumns + probabilities + patientColumns + (hasFamiliarities ? ["unfamiliar"] : []) + mapColumns
+    header = imageColumns + probabilities + patientColumns + (hasOODLevels ? ["out_of_distribution"] : []) + mapColumns
   }
 
   package var isEmpty: Bool { records.isEmpty }
@@ -80,7 +80,7 @@ package struct ImageTable: Sendable {
         of: trial, trueClass: classPair.0, predicted: classPair.1, result.logits?[index] ?? [])
       let mapFields = mapMetrics.map { result.imageMetrics[$0.method]?.text($0.quantity, image: index) ?? "" }
       let image = names + imageFields(testSet: "internal", ownColumns, index)
-      return image + prediction + patientFields(of: trial, patients, index) + familiarityFields([], index) + mapFields
+      return image + prediction + patientFields(of: trial, patients, index) + oodFields([], index) + mapFields
     }
     return (own + externalRows(meanOf: [record], as: names)).map(CSVWriter.line).joined()
   }
@@ -92,7 +92,7 @@ package struct ImageTable: Sendable {
     return testSets.external.flatMap { test -> [[String]] in
       guard let set = testSets.allImages(of: test, meanOf: records) else { return [] }
       // As in a `Pipeline`, the first model marks the images for all.
-      let familiarities = test.predictions[trial.experiment.name]?.familiarities[trial.id] ?? []
+      let oodLevels = test.predictions[trial.experiment.name]?.oodLevels[trial.id] ?? []
       let predictions = set.predictions
       let columns = columns(of: set.images)
       return predictions.trueClasses.indices.map { index -> [String] in
@@ -101,7 +101,7 @@ package struct ImageTable: Sendable {
           predictions.logits(of: index))
         let image = names + imageFields(testSet: set.name ?? "", columns, index)
         let patient = patientFields(of: trial, set.patientPredictions, index)
-        return image + prediction + patient + familiarityFields(familiarities, index) + noMapMetrics
+        return image + prediction + patient + oodFields(oodLevels, index) + noMapMetrics
       }
     }
   }
@@ -127,9 +127,9 @@ package struct ImageTable: Sendable {
     return [trial.experiment.source.format.classes[predicted], "\(probability)"]
   }
 
-  private func familiarityFields(_ familiarities: [Familiarity], _ index: Int) -> [String] {
-    guard familiarities.indices.contains(index) else { return hasFamiliarities ? [""] : [] }
-    return ["\(familiarities[index] == .unfamiliar)"]
+  private func oodFields(_ oodLevels: [OODLevel], _ index: Int) -> [String] {
+    guard oodLevels.indices.contains(index) else { return hasOODLevels ? [""] : [] }
+    return ["\(oodLevels[index] == .outOfDistribution)"]
   }
 
   private func predictionFields(

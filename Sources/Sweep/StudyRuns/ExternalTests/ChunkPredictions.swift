@@ -7,8 +7,8 @@ package struct ChunkPredictions: Codable, Sendable {
   let logits: ClassLogits?
   let patientDecisions: PatientDecisions?
 
-  /// How familiar each image is; empty if the model cannot tell.
-  let familiarities: [Familiarity]
+  /// How far each image is out-of-distribution; empty if the model cannot tell.
+  let oodLevels: [OODLevel]
 
   /// The overlaps of predicted regions and masks, one per image; empty unless the model predicts regions.
   let regionOverlaps: [RegionOverlap]
@@ -20,10 +20,10 @@ package struct ChunkPredictions: Codable, Sendable {
     of models: [TrainedModel], for images: ImageDataset, progress: (Int) throws -> Void
   ) throws -> [ChunkPredictions] {
     var overlaps = models.map { _ in [RegionOverlap]() }
-    var familiarities = models.map { _ in [Familiarity]() }
+    var oodLevels = models.map { _ in [OODLevel]() }
     let all = try Predictions.all(of: models, for: BatchedImages(images)) { batch, range, _ in
       for (index, model) in models.enumerated() {
-        familiarities[index] += try model.familiarities(in: batch)
+        oodLevels[index] += try model.oodLevels(in: batch)
         overlaps[index] += zip(try model.regions(in: batch) ?? [], range).map { region, image in
           RegionOverlap([region], of: images.subset([image]))
         }
@@ -33,7 +33,7 @@ package struct ChunkPredictions: Codable, Sendable {
     return all.enumerated().map { index, predictions in
       ChunkPredictions(
         logits: ClassLogits(of: predictions.images), patientDecisions: PatientDecisions(predictions.patients),
-        familiarities: familiarities[index], regionOverlaps: overlaps[index])
+        oodLevels: oodLevels[index], regionOverlaps: overlaps[index])
     }
   }
 
@@ -51,7 +51,7 @@ package struct ChunkPredictions: Codable, Sendable {
     let fractions: [Double] = regionOverlaps.flatMap { [$0.dice ?? 0, $0.missingFraction] }
     let hasPatients = fits(patientDecisions?.logits) && patientDecisions?.isValid == true
     return fits(logits) && (images.hasPatients ? hasPatients : patientDecisions == nil)
-      && [regionOverlaps.count, familiarities.count].allSatisfy([0, images.count].contains)
+      && [regionOverlaps.count, oodLevels.count].allSatisfy([0, images.count].contains)
       && fractions.allSatisfy { (0...1).contains($0) }
   }
 
@@ -81,8 +81,8 @@ extension ChunkPredictions {
     }
     let decisions = parts.map { $0.patientDecisions?.all ?? [] }
     patientDecisions = PatientDecisions(places.compactMap { decisions[$0.part].dropFirst($0.row).first })
-    let hasFamiliarities = parts.allSatisfy { !$0.familiarities.isEmpty }
-    familiarities = hasFamiliarities ? places.map { parts[$0.part].familiarities[$0.row] } : []
+    let hasOODLevels = parts.allSatisfy { !$0.oodLevels.isEmpty }
+    oodLevels = hasOODLevels ? places.map { parts[$0.part].oodLevels[$0.row] } : []
     let hasRegions = parts.allSatisfy { !$0.regionOverlaps.isEmpty }
     regionOverlaps = hasRegions ? places.map { parts[$0.part].regionOverlaps[$0.row] } : []
   }

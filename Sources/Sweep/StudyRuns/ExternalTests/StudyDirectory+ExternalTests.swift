@@ -112,7 +112,7 @@ extension ExternalTest {
       let predictions = ChunkPredictions(joining: chunks.map { $0[index] }, of: work.chunks)
       stored.logits[trial.id] = predictions.logits
       stored.patientDecisions[trial.id] = predictions.patientDecisions
-      if !predictions.familiarities.isEmpty { stored.familiarities[trial.id] = predictions.familiarities }
+      if !predictions.oodLevels.isEmpty { stored.oodLevels[trial.id] = predictions.oodLevels }
       guard let overlap = predictions.regionOverlap else { continue }
       regionOverlaps[trial.id] = overlap
       guard shownArms.insert(trial.arm.name).inserted else { continue }
@@ -124,7 +124,9 @@ extension ExternalTest {
       regionExamples[trial.id] = try examples.encoded(format: images.format)
     }
     add(stored, of: work.experiment, records: work.records)
-    let warnings = [work.models.viewWarning(for: images), stored.isUnfamiliarSet ? SetFamiliarity.testSetWarning : nil]
+    let warnings = [
+      work.models.viewWarning(for: images), stored.isOutOfDistribution ? DistributionShift.testSetWarning : nil,
+    ]
     omissions = (omissions + work.external.omissions + warnings.compactMap(\.self).map { DatasetWarning($0) }).uniqued()
     unusableFiles = (unusableFiles + work.external.unusableFiles.lines).uniqued()
   }

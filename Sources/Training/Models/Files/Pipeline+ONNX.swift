@@ -12,7 +12,7 @@ extension Pipeline {
   private enum Key {
     static let preprocessing = "heatsweep_preprocessing"
     static let operatingPoint = "heatsweep_operating_point"
-    static let noveltyDetector = "heatsweep_novelty_detector"
+    static let oodDetector = "heatsweep_ood_detector"
     static let warnings = "heatsweep_warnings"
   }
 
@@ -36,7 +36,7 @@ extension Pipeline {
     metadata[Key.preprocessing] = try json(preprocessing.withoutPaths)
     metadata[Key.operatingPoint] = try json(operatingPoint)
     // The layers of the first model keep their names in the mean network.
-    metadata[Key.noveltyDetector] = try models[0].noveltyDetector.map(json)
+    metadata[Key.oodDetector] = try models[0].oodDetector.map(json)
     metadata[Key.warnings] = try json(
       warnings + (models.contains(where: \.hasPatientSteps) ? [Self.patientWarning] : []))
     return ONNXModel(
@@ -101,7 +101,7 @@ extension Pipeline {
     model.rule = DecisionRule(
       Calibration(classCount: classes.count),
       try decoded(Key.operatingPoint) ?? OperatingPoint(classCount: classes.count))
-    model.noveltyDetector = try decoded(Key.noveltyDetector)
+    model.oodDetector = try decoded(Key.oodDetector)
     self.init(preprocessing: preprocessing ?? Preprocessing(nil, format: format), models: [model])
     guard model.fits(self.preprocessing.format) else {
       throw NetworkError("\(name): the metadata do not fit the network")

@@ -17,7 +17,7 @@ package struct TrialWork {
   /// The images in the validations of all epochs.
   package private(set) var validated = 0
 
-  /// The images of the dataset that the completed model classifies: for its calibration, its novelty detector and its
+  /// The images of the dataset that the completed model classifies: for its calibration, its OOD detector and its
   /// test.
   package private(set) var classified = 0
 
@@ -58,7 +58,7 @@ package struct TrialWork {
     trained = fitCount * (arm.isSolved ? Self.solverIterations : arm.epochs) * counts.training
     validated = (arm.isSolved ? 1 : arm.epochs) * counts.validation
     explained = min(counts.validation, Tester.thresholdImagesPerClass * classCount) + counts.test
-    let sampleSize = PooledFeatures(of: network).map(NoveltyFitting.sampleSize) ?? 0
+    let sampleSize = PooledFeatures(of: network).map(OODDetectorFitting.sampleSize) ?? 0
     classified = counts.validation + min(counts.training, sampleSize) + min(counts.validation, sampleSize) + explained
 
     let plan = trial.experiment.evaluation

@@ -6,7 +6,7 @@ import Statistics
 /// principal components of the training images' features, and blank ones, whose features may be quite ordinary.
 ///
 /// It holds only statistics over many patients, and no features of any of them.
-package struct NoveltyDetector: Codable, Sendable {
+package struct OODDetector: Codable, Sendable {
   /// What the detector sees of an image.
   package struct Observation {
     let features: [Float]
@@ -50,13 +50,13 @@ package struct NoveltyDetector: Codable, Sendable {
   private let source: PooledFeatures
   private let subspace: PrincipalSubspace
 
-  /// The distance above which an image is `Familiarity.unusual`.
+  /// The distance above which an image is `OODLevel.unusual`.
   private let unusualDistance: Float
 
-  /// The distance above which an image is `Familiarity.unfamiliar`.
-  private let unfamiliarDistance: Float
+  /// The distance above which an image is `OODLevel.outOfDistribution`.
+  private let oodDistance: Float
 
-  /// The contrast below which an image is blank, and so `Familiarity.unfamiliar`.
+  /// The contrast below which an image is blank, and so `OODLevel.outOfDistribution`.
   private let minContrast: Float
 
   /// `minContrast` is this fraction of a low contrast of the study's images: the 3rd percentile, since a few of them
@@ -101,10 +101,10 @@ package struct NoveltyDetector: Codable, Sendable {
     self.source = source
     subspace = PrincipalSubspace(of: rows, componentCount: componentCount)
     unusualDistance = limit(0.05)
-    unfamiliarDistance = limit(0.01)
+    oodDistance = limit(0.01)
     let contrasts = samples.map(\.observation.contrast).sorted()
     minContrast = Self.blankFraction * contrasts[max(1, 3 * contrasts.count / 100)]
-    guard subspace.distance(to: rows[0]).isFinite, unfamiliarDistance.isFinite else { return nil }
+    guard subspace.distance(to: rows[0]).isFinite, oodDistance.isFinite else { return nil }
   }
 
   /// Returns the distances, scaled so that each class has the median of the farthest class.
@@ -121,17 +121,17 @@ package struct NoveltyDetector: Codable, Sendable {
     return heldOut.map { $0.distance * farthest / medians[$0.sample.classIndex, default: farthest] }
   }
 
-  /// Features that are not finite are unfamiliar.
-  package func familiarity(of observation: Observation) -> Familiarity {
-    guard observation.contrast >= minContrast else { return .unfamiliar }
+  /// Features that are not finite are out-of-distribution.
+  package func oodLevel(of observation: Observation) -> OODLevel {
+    guard observation.contrast >= minContrast else { return .outOfDistribution }
     let distance = Float(subspace.distance(to: observation.features))
-    if distance <= unusualDistance { return .familiar }
-    return distance <= unfamiliarDistance ? .unusual : .unfamiliar
+    if distance <= unusualDistance { return .inDistribution }
+    return distance <= oodDistance ? .unusual : .outOfDistribution
   }
 
   /// - Precondition: the detector `fits` the network.
-  func familiarities(in batch: ImageBatch, by network: FittedNetwork) throws -> [Familiarity] {
-    try Observation.all(in: batch, of: source, by: network).map(familiarity(of:))
+  func oodLevels(in batch: ImageBatch, by network: FittedNetwork) throws -> [OODLevel] {
+    try Observation.all(in: batch, of: source, by: network).map(oodLevel(of:))
   }
 
   /// Whether the detector, which may come from a file, can be applied to the features of a network.

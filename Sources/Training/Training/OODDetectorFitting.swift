@@ -6,8 +6,8 @@ import Models
 import Randomness
 import Studies
 
-/// Fits the `NoveltyDetector` of a trial's model to some of its training and validation images.
-struct NoveltyFitting {
+/// Fits the `OODDetector` of a trial's model to some of its training and validation images.
+struct OODDetectorFitting {
   let trial: Trial
   let images: TrialImages
   let features: StoredFeatures
@@ -27,14 +27,14 @@ struct NoveltyFitting {
 
   /// Returns `nil` if there are too few patients, or if the network has no features.
   /// - Throws: `CancellationError`.
-  func detector(for model: TrainedModel) throws -> NoveltyDetector? {
+  func detector(for model: TrainedModel) throws -> OODDetector? {
     let network = model.firstNetwork
     guard let source = PooledFeatures(of: network.network) else { return nil }
     let sets = images.withWholeVolumes
     // New volumes have all their slices, and the training volumes only those that show the region.
     let hasAllSlices = sets.validation.count == images.validation.count
     let maxCount = Self.sampleSize(for: source)
-    var samples: [NoveltyDetector.Sample] = []
+    var samples: [OODDetector.Sample] = []
     for split in [DatasetSplit.training, .validation] {
       let standsForNewImages = split == .validation || (trial.arm.trainableLayers == .head && hasAllSlices)
       // Otherwise, the features of all training images would be computed and stored for the sake of a few.
@@ -45,15 +45,15 @@ struct NoveltyFitting {
       for range in ImageBatch.ranges(chosen.count) {
         if range.upperBound.isMultiple(of: Self.imagesPerCheck), isCancelled() { throw CancellationError() }
         let batch = input.batch(chosen[range].map(\.image))
-        samples += zip(try NoveltyDetector.Observation.all(in: batch, of: source, by: network), chosen[range]).map {
-          NoveltyDetector.Sample(
+        samples += zip(try OODDetector.Observation.all(in: batch, of: source, by: network), chosen[range]).map {
+          OODDetector.Sample(
             $0, patient: firstPatient + $1.patient, classIndex: sets[split].classIndices[$1.image],
             standsForNewImage: standsForNewImages)
         }
       }
     }
     try DefaultDevice.current?.throwPendingError()
-    return NoveltyDetector(samples, of: source)
+    return OODDetector(samples, of: source)
   }
 
   /// Returns random images of as many patients as possible. Patients are numbered from 0.

@@ -4,7 +4,7 @@ import Randomness
 import Testing
 
 extension EndToEndTests {
-  @Suite struct UnfamiliarImageTests {
+  @Suite struct OutOfDistributionTests {
     private static let side = 64
     private let sandbox: StudySandbox
     private var random = RandomGenerator(seed: 1)
@@ -56,22 +56,22 @@ extension EndToEndTests {
         data: "folder: scans", arms: "{name: plain}",
         settings: "model: compact\nepochs: 3\nbatch_size: 8\ntrials_per_arm: 1")
       try sandbox.succeed("export", "output", "--output", "model.onnx")
-      let sentence = "These images as a whole are unfamiliar"
+      let sentence = "These images as a whole are out-of-distribution"
       for model in ["output", "model.onnx"] {
         let odd = try sandbox.succeed("predict", model, "odd", "--output", "p.csv").errors
-        let marks = try sandbox.rows("p.csv").map { $0["unfamiliar"] }
+        let marks = try sandbox.rows("p.csv").map { $0["out_of_distribution"] }
         #expect(marks == Array(repeating: "true", count: 5), "\(model)")
         #expect(odd.contains(sentence) && odd.contains("`heatsweep test`"), "\(odd)")
         let twin = try sandbox.succeed("predict", model, "twin", "--output", "p.csv").errors
-        let familiarCount = try sandbox.rows("p.csv").count { $0["unfamiliar"] == "false" }
-        #expect(familiarCount >= 9 && !twin.contains(sentence), "\(twin)")
+        let inDistributionCount = try sandbox.rows("p.csv").count { $0["out_of_distribution"] == "false" }
+        #expect(inDistributionCount >= 9 && !twin.contains(sentence), "\(twin)")
       }
 
       let ofFile = try sandbox.succeed("test", "model.onnx", "odd")
-      #expect(ofFile.output.contains("unfamiliar: 5 of 5 images") && ofFile.errors.contains(sentence))
+      #expect(ofFile.output.contains("out-of-distribution: 5 of 5 images") && ofFile.errors.contains(sentence))
       let ofStudy = try sandbox.succeed("test", "output", "odd")
       let rows = try sandbox.rows("output/images.csv").filter { $0["test_set"] != "internal" }
-      #expect(rows.map { $0["unfamiliar"] } == Array(repeating: "true", count: 5))
+      #expect(rows.map { $0["out_of_distribution"] } == Array(repeating: "true", count: 5))
       #expect(ofStudy.errors.contains(sentence), "\(ofStudy.errors)")
     }
   }

@@ -6,7 +6,7 @@ import Studies
 import TestKit
 import Testing
 
-@Suite struct NoveltyTests {
+@Suite struct OODDetectorTests {
   /// From NumPy's `linalg.svd`.
   @Test func `distance is what the principal components do not explain`() {
     let rows = (0..<43).map { row in
@@ -26,45 +26,47 @@ import Testing
     #expect(subspace.distance(to: [1, 0, 2]) == 0 && subspace.distance(to: [1, 1, 2]) > 1)
   }
 
-  private func image(_ features: [Float], contrast: Float = 0.2) -> NoveltyDetector.Observation {
-    NoveltyDetector.Observation(features: features, contrast: contrast)
+  private func image(_ features: [Float], contrast: Float = 0.2) -> OODDetector.Observation {
+    OODDetector.Observation(features: features, contrast: contrast)
   }
 
   /// Fits a detector to patients whose images are nearly equal.
   private func detector(patientCount: Int, imagesPerPatient: Int = 1, heldOutCount: Int = .max, blankCount: Int = 0)
     throws
-    -> NoveltyDetector?
+    -> OODDetector?
   {
     var random = RandomGenerator(seed: 1)
     let samples = (0..<patientCount).flatMap { patient in
       let own = random.normals(64, deviation: 1)
       return (0..<imagesPerPatient).map { _ in
-        NoveltyDetector.Sample(
+        OODDetector.Sample(
           image(zip(own, random.normals(64, deviation: 0.05)).map(+), contrast: patient < blankCount ? 0 : 0.2),
           patient: patient, classIndex: 0, standsForNewImage: patient < heldOutCount)
       }
     }
-    return NoveltyDetector(samples, of: try #require(PooledFeatures(of: .compact)))
+    return OODDetector(samples, of: try #require(PooledFeatures(of: .compact)))
   }
 
   /// Limits from the images that the components were fitted to would mark most new patients.
-  @Test func `new patients are familiar although the training patients have many similar images`() throws {
+  @Test func `new patients are in-distribution although the training patients have many similar images`() throws {
     let detector = try #require(try detector(patientCount: 24, imagesPerPatient: 5))
     var random = RandomGenerator(seed: 2)
-    let new = (0..<200).map { _ in detector.familiarity(of: image(random.normals(64, deviation: 1))) }
-    #expect(new.count { $0 == .unfamiliar } < 30)
-    #expect(!SetFamiliarity(new, patients: new.indices.map { [$0] }).isUnfamiliar)
-    #expect(detector.familiarity(of: image(random.normals(64, deviation: 4))) == .unfamiliar)
-    #expect(detector.familiarity(of: image(Array(repeating: .nan, count: 64))) == .unfamiliar)
+    let new = (0..<200).map { _ in detector.oodLevel(of: image(random.normals(64, deviation: 1))) }
+    #expect(new.count { $0 == .outOfDistribution } < 30)
+    #expect(!DistributionShift(new, patients: new.indices.map { [$0] }).isOutOfDistribution)
+    #expect(detector.oodLevel(of: image(random.normals(64, deviation: 4))) == .outOfDistribution)
+    #expect(detector.oodLevel(of: image(Array(repeating: .nan, count: 64))) == .outOfDistribution)
   }
 
   /// A ResNet's features of a blank image are closer to the components than those of many real images.
-  @Test(arguments: [0, 1, 20]) func `blank image is unfamiliar unless many training images are`(blankCount: Int) throws
-  {
+  @Test(arguments: [0, 1, 20]) func `blank image is out-of-distribution unless many training images are`(
+    blankCount: Int
+  ) throws {
     let detector = try #require(try detector(patientCount: 60, blankCount: blankCount))
     let features = [Float](repeating: 0, count: 64)
-    #expect(detector.familiarity(of: image(features, contrast: 0.1)) == .familiar)
-    #expect(detector.familiarity(of: image(features, contrast: 0)) == (blankCount < 20 ? .unfamiliar : .familiar))
+    #expect(detector.oodLevel(of: image(features, contrast: 0.1)) == .inDistribution)
+    #expect(
+      detector.oodLevel(of: image(features, contrast: 0)) == (blankCount < 20 ? .outOfDistribution : .inDistribution))
   }
 
   /// With one limit for both classes, the 1 % of all images that exceed it would be 8 % of the ill.
@@ -72,15 +74,15 @@ import Testing
     var random = RandomGenerator(seed: 3)
     let samples = (0..<400).map { patient in
       let isIll = patient.isMultiple(of: 8)
-      return NoveltyDetector.Sample(
+      return OODDetector.Sample(
         image(random.normals(64, deviation: isIll ? 2 : 1)), patient: patient, classIndex: isIll ? 1 : 0,
         standsForNewImage: true)
     }
     let source = try #require(PooledFeatures(of: .compact))
-    let detector = try #require(NoveltyDetector(samples, of: source))
-    let ill = (0..<2000).map { _ in detector.familiarity(of: image(random.normals(64, deviation: 2))) }
-    #expect(ill.count { $0 == .unfamiliar } <= 60)
-    #expect(detector.familiarity(of: image(random.normals(64, deviation: 4))) == .unfamiliar)
+    let detector = try #require(OODDetector(samples, of: source))
+    let ill = (0..<2000).map { _ in detector.oodLevel(of: image(random.normals(64, deviation: 2))) }
+    #expect(ill.count { $0 == .outOfDistribution } <= 60)
+    #expect(detector.oodLevel(of: image(random.normals(64, deviation: 4))) == .outOfDistribution)
   }
 
   @Test func `too few patients give no detector`() throws {
@@ -96,18 +98,23 @@ import Testing
     }
   }
 
-  @Test func `set is unfamiliar if most of several patients are unusual, however many slices they have`() {
-    func isUnfamiliar(_ patients: [Familiarity]...) -> Bool {
-      var set = SetFamiliarity()
+  @Test func `set is out-of-distribution if most of several patients are unusual, however many slices they have`() {
+    func isOutOfDistribution(_ patients: [OODLevel]...) -> Bool {
+      var set = DistributionShift()
       for images in patients {
         set.add(images, patients: [Array(images.indices)])
       }
-      return set.isUnfamiliar
+      return set.isOutOfDistribution
     }
 
-    #expect(isUnfamiliar([.unusual], [.unfamiliar], [.familiar]) && !isUnfamiliar([.unusual], [.unfamiliar]))
-    #expect(!isUnfamiliar([.unusual], [.unfamiliar], [.familiar], [.familiar]))
-    #expect(!isUnfamiliar(Array(repeating: .unfamiliar, count: 100), [.familiar], [.familiar]))
-    #expect(isUnfamiliar(Array(repeating: .familiar, count: 100), [.unusual], [.unusual, .unusual, .familiar]))
+    #expect(
+      isOutOfDistribution([.unusual], [.outOfDistribution], [.inDistribution])
+        && !isOutOfDistribution([.unusual], [.outOfDistribution]))
+    #expect(!isOutOfDistribution([.unusual], [.outOfDistribution], [.inDistribution], [.inDistribution]))
+    #expect(
+      !isOutOfDistribution(Array(repeating: .outOfDistribution, count: 100), [.inDistribution], [.inDistribution]))
+    #expect(
+      isOutOfDistribution(
+        Array(repeating: .inDistribution, count: 100), [.unusual], [.unusual, .unusual, .inDistribution]))
   }
 }
