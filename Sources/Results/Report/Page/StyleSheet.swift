@@ -65,11 +65,11 @@ enum StyleSheet {
     html { font: 16px/1.5 system-ui, -apple-system, "Segoe UI", Roboto, "Helvetica Neue", "Liberation Sans",
       Arial, sans-serif;
       color: var(--text); background: var(--background); -webkit-text-size-adjust: 100%; }
-    body { max-width: 1160px; margin: 0 auto; padding: 26px 24px 80px; }
+    body { max-width: 1160px; margin: 0 auto; padding: 16px 24px 80px; }
     .overline { margin: 0; color: var(--muted); font-size: 0.9rem; }
     h1 { font-size: 1.85rem; line-height: 1.25; margin: 4px 0 8px; overflow-wrap: anywhere; text-wrap: pretty; }
     h1:has(+ .lead) { font-size: 1.55rem; }
-    .lead { margin: 0 0 6px; font-size: 1.2rem; font-weight: 600; max-width: none; }
+    .lead { margin: 0 0 6px; font-size: 1.15rem; line-height: 1.3; font-weight: 600; max-width: none; }
     .subtitle { margin: 0; color: var(--muted); max-width: 120ch; }
     h2 { font-size: 1.35rem; line-height: 1.3; margin: 44px 0 10px; overflow-wrap: anywhere; }
     h3 { font-size: 1.05rem; margin: 26px 0 6px; overflow-wrap: anywhere; }
@@ -128,6 +128,7 @@ enum StyleSheet {
     #verdict table { font-size: 1rem; }
     #verdict th, #verdict td { padding: 6px 22px 6px 0; }
     #verdict caption { caption-side: bottom; padding: 8px 0 0; }
+    #groups .table, #groups + section figure { margin-top: 8px; }
     #groups caption { caption-side: bottom; padding: 6px 0 0; }
     #groups table { min-width: min(100%, 52rem); }
     .shade { display: inline-block; min-width: 5.2em; margin: -3px -6px -3px 0; padding: 3px 6px; border-radius: 3px; }
