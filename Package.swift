@@ -360,10 +360,10 @@ let package = Package(
 )
 
 // `scripts/run` and `scripts/test` build with -Onone, which saves minutes. These modules are optimized in every build,
-// since they loop over pixels, tensors or simulated events. Such loops do not belong in other modules.
+// since they loop over pixels, tensors, rows or simulated events. Such loops do not belong in other modules.
 let optimized = [
   "Attribution", "Autodiff", "Coordination", "Datasets", "Demos", "Images", "Masking", "Microkernels", "Mitigations",
-  "Models", "Parallelism", "PyTorch", "Randomness", "Search", "Statistics", "Training",
+  "Models", "Parallelism", "PyTorch", "Randomness", "SQLite", "Search", "Statistics", "Training",
   // Tests that generate images, simulate clusters or compute their expected results.
   "CardiacMRITests", "KernelsTests", "RandomnessTests", "StatisticsTests", "StudyTestKit", "TestKit",
 ]

@@ -306,10 +306,13 @@ show_progress() {
 
 # Prints the size of the source code in bytes and the name of every module of the program: a folder per module, in a folder per group.
 source_sizes() {
-  local folder
+  local folder linked
+  # Dependencies have many modules that are not built. The build plan lists the object files of the others.
+  linked=$(grep -s -A 2 "\"C.heatsweep-$(uname -m).*exe\":" "${scratch:-$root/.build}/release.yaml" | grep -o '/[^/]*\.build/' | sort -u) || true
   for folder in "$root"/Sources/*/*/ "$root"/Sources/heatsweep/ "${scratch:-$root/.build}"/checkouts/*/Sources/*/; do
     # Folders within a program's module, and the sources that two modules link to.
     case $folder in "$root"/Sources/heatsweep*/?*/ | */MicrokernelSources/ | *Test*/ | *'*'*) continue ;; esac
+    [[ $folder == "$root"/Sources/* || $linked == *"/$(basename "$folder").build/"* ]] || continue
     echo "$(find -L "$folder" -name '*.swift' -exec cat {} + | wc -c) $(basename "$folder")"
   done
 }

@@ -33,6 +33,8 @@ enum SpreadsheetText {
   private static let apostrophe = UInt8(ascii: "'")
 
   private static func isFormula(_ cell: String) -> Bool {
+    // Most cells are settled by their first byte.
+    guard strspn(cell, "'=@\t\r+-") > 0 else { return false }
     let text = cell.utf8.drop { $0 == apostrophe }
     switch text.first {
     case UInt8(ascii: "="), UInt8(ascii: "@"), UInt8(ascii: "\t"), UInt8(ascii: "\r"): return true

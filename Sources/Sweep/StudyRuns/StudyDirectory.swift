@@ -4,7 +4,6 @@ import Coordination
 import Documents
 import Files
 import Foundation
-import Parallelism
 import Processes
 import Report
 import Studies
@@ -29,9 +28,7 @@ package struct StudyDirectory: Sendable {
     guard trials.count == storedTrials.count else {
       throw HeatsweepError("\(url.path): contains \(storedTrials.count) trials, but its study has \(trials.count)")
     }
-    // Decoding the results takes seconds if there are thousands.
-    let threads = trials.count < 100 ? 1 : AvailableCores.count
-    records = concurrentMap(trials.count, threads: threads) { TrialRecord(trials[$0], storedTrials[$0]) }
+    records = mapTrials(trials.count) { TrialRecord(trials[$0], storedTrials[$0]) }
   }
 
   package static func containsStudy(_ url: URL) -> Bool {

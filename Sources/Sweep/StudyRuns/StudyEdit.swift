@@ -96,8 +96,8 @@ package struct StudyEdit {
         """
       )
     }
-    let storedTrials = try matching.storedNumbers.map { number in
-      try number.map { try Trial(payload: stored.allTrials[$0].plan.payload) }
+    let storedTrials = try mapTrials(edited.trials.count) { [numbers = matching.storedNumbers] index in
+      try numbers[index].map { try Trial(payload: stored.allTrials[$0].plan.payload) }
     }
     self.edited = edited
     self.stored = stored

@@ -48,10 +48,13 @@ package struct StudyRun: Sendable {
     self.directory = directory
     trials = study.trials()
     otherShards = try shard?.otherTrials(among: trials) ?? []
+    let planned = try mapTrials(trials.count) { [trials] index in
+      let trial = trials[index]
+      return PlannedTrial(id: trial.id, payload: try trial.payload(), identity: trial.identity)
+    }
     sweep = try Sweep(
       name: study.name, studyText: text, resolvedStudy: try JSONEncoder.stable.encode(study),
-      analysisPlan: try JSONEncoder.stable.encode(AnalysisPlan(study)),
-      trials: trials.map { PlannedTrial(id: $0.id, payload: try $0.payload(), identity: $0.identity) })
+      analysisPlan: try JSONEncoder.stable.encode(AnalysisPlan(study)), trials: planned)
   }
 
   /// The study of an output directory, to be resumed.
@@ -67,7 +70,7 @@ package struct StudyRun: Sendable {
     otherShards = nil
     let stored = snapshot.sweep
     study = relocation.relocated(try StudyDirectory.study(of: snapshot.header, in: directory))
-    let storedTrials = try stored.trials.map { try Trial(payload: $0.payload) }
+    let storedTrials = try mapTrials(stored.trials.count) { try Trial(payload: stored.trials[$0].payload) }
     trials = storedTrials.map(relocation.relocated)
     hasMovedFiles = trials != storedTrials
     sweep = hasMovedFiles ? try stored.moved(to: study, trials: trials) : stored
@@ -301,9 +304,11 @@ package struct StudyRun: Sendable {
       let machine: MachineInfo
     }
 
-    return ((try? StudyReader(directory: directory).changedTrials()) ?? []).compactMap { trial in
-      trial.result.flatMap { try? JSONDecoder().decode(Origin.self, from: $0) }.map { (trial.number, $0.machine) }
+    let stored = (try? StudyReader(directory: directory).changedTrials()) ?? []
+    let origins = mapTrials(stored.count) { index in
+      stored[index].result.flatMap { try? JSONDecoder().decode(Origin.self, from: $0) }
     }
+    return zip(stored, origins).compactMap { trial, origin in origin.map { (trial.number, $0.machine) } }
   }
 }
 

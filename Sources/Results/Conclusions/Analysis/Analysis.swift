@@ -40,7 +40,7 @@ package struct Analysis: Sendable {
         ArmAnalysis(
           arm, legend: ArmAnalysis.Legend(title: title, styleIndex: styleIndices[arm.name, default: 0]), in: experiment,
           records: sorted.filter { $0.trial.experiment.name == experiment.name && $0.trial.arm.name == arm.name },
-          metrics: metrics, testSets: testSets)
+          testSets: testSets)
       }
       return ExperimentAnalysis(
         leaderboard, arms: arms, metrics: metrics, planned: planned, areDefaults: study.comparisons.isEmpty, plan: plan)

@@ -1,7 +1,6 @@
 import Attribution
 import Statistics
 import Studies
-import Synchronization
 
 /// The trials of an arm, and the values of its included models.
 package struct ArmAnalysis: Sendable {
@@ -23,23 +22,22 @@ package struct ArmAnalysis: Sendable {
   /// The trials whose models are compared.
   package let included: [TrialRecord]
 
+  /// The trial IDs of `included`.
+  package let includedIDs: [String]
+
   package let counts: TrialCounts
   package let testSets: TestSets
   private let source: ImageSource
 
-  /// The results of `values(of:)` for the reported metrics, which every table and figure asks for.
-  private var reportedValues: [Metric: [Double]] = [:]
-
-  /// The estimates that were asked for. Each takes passes over all models, and often over all patients.
-  private final class Estimates: Sendable {
-    let byMetric = Mutex<[Metric: Estimate?]>([:])
-  }
-
-  private let estimates = Estimates()
+  // Many tables and figures ask for the same values. Each takes a pass over all models, or over all patients.
+  private let modelValues = MetricCache<[Double?]>()
+  private let finiteValues = MetricCache<[Double]>()
+  private let means = MetricCache<Double?>()
+  private let estimates = MetricCache<Estimate?>()
 
   package init(
-    _ arm: Arm, legend: Legend, in experiment: Experiment, records: [TrialRecord], metrics: [Metric] = [],
-    testSets: TestSets, testSet: String? = nil
+    _ arm: Arm, legend: Legend, in experiment: Experiment, records: [TrialRecord], testSets: TestSets,
+    testSet: String? = nil
   ) {
     self.testSets = testSets
     source = experiment.source
@@ -48,18 +46,27 @@ package struct ArmAnalysis: Sendable {
     self.testSet = testSet
     self.records = records
     included = records.filter(\.isIncluded)
+    includedIDs = included.map { $0.trial.id }
     counts = TrialCounts(records, planned: experiment.trialsPerArm)
-    for metric in metrics {
-      reportedValues[metric] = values(of: metric)
-    }
   }
 
   package var name: String { settings.name }
 
   /// Values of the included models; empty if `unreliability(of:)` returns a reason.
   package func values(of metric: Metric) -> [Double] {
-    if let values = reportedValues[metric] { return values }
-    return unreliability(of: metric) == nil ? included.compactMap { metric.value(of: $0) }.filter(\.isFinite) : []
+    finiteValues.value(for: metric) {
+      unreliability(of: metric) == nil ? valuesByModel(of: metric).compactMap { $0 } : []
+    }
+  }
+
+  /// Returns a value for each model of `included`, which is `nil` if it is undefined or not finite.
+  package func valuesByModel(of metric: Metric) -> [Double?] {
+    modelValues.value(for: metric) {
+      included.map { record in
+        guard let value = metric.value(of: record), value.isFinite else { return nil }
+        return value
+      }
+    }
   }
 
   /// Returns the number of included models without a value for the metric.
@@ -90,20 +97,23 @@ package struct ArmAnalysis: Sendable {
   /// Returns the arm's value of a metric, which all sentences, tables and figures show: the mean of all its included
   /// models. It is `nil` if `values(of:)` is empty.
   package func mean(of metric: Metric) -> Double? {
-    values(of: metric).isEmpty ? nil : included.mean { metric.value(of: $0) }
+    means.value(for: metric) {
+      values(of: metric).isEmpty ? nil : included.scores(valuesByModel(of: metric)).mean()?.value
+    }
   }
 
   /// Returns `mean(of:)` with its 95 % interval: over the patients if they count as evidence, else over the models.
   package func estimate(of metric: Metric) -> Estimate? {
-    if let known = estimates.byMetric.withLock({ $0[metric] }) { return known }
-    let estimate = mean(of: metric).map { Estimate(value: $0, interval: interval(of: metric)) }
-    estimates.byMetric.withLock { $0[metric] = .some(estimate) }
-    return estimate
+    estimates.value(for: metric) {
+      mean(of: metric).map { Estimate(value: $0, interval: interval(of: metric)) }
+    }
   }
 
   private func interval(of metric: Metric) -> ConfidenceInterval? {
     guard source.countsPatients(in: metric) else {
-      return included.estimate(within: metric.quantity.range) { metric.value(of: $0) }?.interval
+      var models = included.scores(valuesByModel(of: metric))
+      models.range = metric.quantity.range
+      return models.intervalOverModels
     }
     if let interval = scores(of: metric).mean()?.interval { return interval }
     // If the patients are unknown, a single model still has its interval over the images.

@@ -101,21 +101,24 @@ struct StripPlot {
   }
 
   private func row(_ arm: ArmAnalysis, top: Double, _ scale: Scale, _ plot: Plot) -> Markup {
-    let models = arm.included.filter { metric.value(of: $0)?.isFinite ?? false }
-    let values = models.compactMap { metric.value(of: $0) }
-    let positions = values.map(scale.position)
+    let points = zip(arm.includedIDs, arm.valuesByModel(of: metric)).compactMap { id, value in
+      value.map { (id: id, value: $0) }
+    }
+    let positions = points.map { scale.position($0.value) }
+    let unit = metric.quantity.unit
+    let style = arm.style
     let beeswarm = Beeswarm(positions, diameter: 6, maxOffset: 10)
     return group {
       plot.rowLabel(arm, y: top + 14)
-      for (index, record) in models.enumerated() {
-        arm.style.mark(
+      for (index, point) in points.enumerated() {
+        style.mark(
           x: positions[index], y: top + 13 + beeswarm.offsets[index], radius: beeswarm.diameter / 2 - 0.2,
-          title: "\(record.trial.id): \(metric.quantity.unit.text(values[index]))")
+          title: "\(point.id): \(unit.text(point.value))")
       }
       if let mean = arm.estimate(of: metric) {
         let x = scale.position(mean.value)
-        Plot.interval(mean.interval, y: top + 28, scale, arm.style)
-        Plot.line(from: (x, top + 24), to: (x, top + 32), style: "mean \(arm.style.stroke)")
+        Plot.interval(mean.interval, y: top + 28, scale, style)
+        Plot.line(from: (x, top + 24), to: (x, top + 32), style: "mean \(style.stroke)")
       }
     }
   }
@@ -124,8 +127,9 @@ struct StripPlot {
     DataTable(
       columns: ["trial_id", "arm"] + metrics.map(\.name),
       rows: arms.flatMap { arm in
-        arm.included.map { record in
-          [record.trial.id, arm.name] + metrics.map { DataTable.number($0.value(of: record)) }
+        let columns = metrics.map(arm.valuesByModel)
+        return arm.includedIDs.enumerated().map { index, id in
+          [id, arm.name] + columns.map { DataTable.number($0[index]) }
         }
       })
   }

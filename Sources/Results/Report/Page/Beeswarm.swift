@@ -10,8 +10,9 @@ package struct Beeswarm {
   ///   - positions: pixel positions along the axis.
   ///   - maxOffset: maximum distance from the center line.
   package init(_ positions: [Double], diameter: Double, maxOffset: Double) {
+    let order = positions.indices.sorted { positions[$0] < positions[$1] }
     for factor in [1, 0.85, 0.7, 0.55] {
-      if let offsets = Self.offsets(positions, diameter: diameter * factor, maxOffset: maxOffset) {
+      if let offsets = Self.offsets(positions, order: order, diameter: diameter * factor, maxOffset: maxOffset) {
         self.offsets = offsets
         self.diameter = diameter * factor
         return
@@ -23,7 +24,8 @@ package struct Beeswarm {
   }
 
   /// Returns `nil` if the points don't fit.
-  private static func offsets(_ positions: [Double], diameter: Double, maxOffset: Double) -> [Double]? {
+  /// - Parameter order: the indices of the positions, from left to right.
+  private static func offsets(_ positions: [Double], order: [Int], diameter: Double, maxOffset: Double) -> [Double]? {
     var offsets = [Double](repeating: 0, count: positions.count)
     var placed: [Int] = []
     // The candidates are 0, +1, -1, +2, -2, ... thirds of a diameter; each point gets the free one closest to the
@@ -32,7 +34,6 @@ package struct Beeswarm {
     for offset in stride(from: diameter / 3, through: maxOffset, by: diameter / 3) {
       candidates += [offset, -offset]
     }
-    let order = positions.indices.sorted { (positions[$0], $0) < (positions[$1], $1) }
     for index in order {
       let near = placed.filter { abs(positions[$0] - positions[index]) < diameter }
       let free = candidates.first { candidate in

@@ -64,15 +64,16 @@ package struct MapMetrics: Codable, Sendable, Equatable {
 
   package init(from decoder: any Decoder) throws {
     let container = try decoder.container(keyedBy: ResultKey.self)
-    self.init(
-      imageCount: try container.decode(Int.self, forKey: .imageCount),
-      emptyCount: try container.decode(Int.self, forKey: .emptyCount))
-    for quantity in container.quantities {
-      let key = ResultKey(quantity)
-      guard container.contains(key) else { continue }
-      means[quantity] = try container.decode(Double.self, forKey: key)
-      let other = key.excludingEmpty
-      if container.contains(other) { meansExcludingEmpty[quantity] = try container.decode(Double.self, forKey: other) }
+    imageCount = try container.decode(Int.self, forKey: .imageCount)
+    emptyCount = try container.decode(Int.self, forKey: .emptyCount)
+    means = [:]
+    meansExcludingEmpty = [:]
+    for key in container.allKeys {
+      if let quantity = key.quantity {
+        means[quantity] = try container.decode(Double.self, forKey: key)
+      } else if let quantity = key.includingEmpty?.quantity {
+        meansExcludingEmpty[quantity] = try container.decode(Double.self, forKey: key)
+      }
     }
   }
 
@@ -122,15 +123,15 @@ package struct ImageMetrics: Codable, Sendable, Equatable {
   }
 
   package func text(_ quantity: Metric.Quantity, image index: Int) -> String {
-    guard self[quantity].indices.contains(index), let value = self[quantity][index] else { return "" }
+    guard let values = values[quantity], index < values.count, let value = values[index] else { return "" }
     return quantity.isBoolean ? "\(value == 1)" : "\(value)"
   }
 
   package init(from decoder: any Decoder) throws {
     let container = try decoder.container(keyedBy: ResultKey.self)
     self.init()
-    for quantity in container.quantities {
-      let key = ResultKey(quantity)
+    for key in container.allKeys {
+      guard let quantity = key.quantity else { continue }
       if quantity.isBoolean {
         let hits = try container.decodeIfPresent([Bool?].self, forKey: key)
         values[quantity] = hits?.map { isHit in isHit.map { $0 ? 1 : 0 } }
@@ -152,14 +153,6 @@ package struct ImageMetrics: Codable, Sendable, Equatable {
   }
 }
 
-extension KeyedDecodingContainer<ResultKey> {
-  /// The quantities of heatmaps that the container can have, including the quantities for the regions that its keys
-  /// name.
-  fileprivate var quantities: [Metric.Quantity] {
-    Metric.Quantity.mapQuantities(regions: allKeys.compactMap(\.regionName))
-  }
-}
-
 /// A key of stored metrics. The key of a quantity is its name in camel case, such as `wrongReasons`.
 private struct ResultKey: CodingKey {
   static let imageCount = ResultKey(stringValue: "imageCount")
@@ -169,14 +162,23 @@ private struct ResultKey: CodingKey {
 
   var intValue: Int? { nil }
 
-  var excludingEmpty: ResultKey { ResultKey(stringValue: stringValue + "ExcludingEmpty") }
+  private static let suffix = "ExcludingEmpty"
 
-  /// The region that a key such as `onHair` names; `nil` for other keys.
-  var regionName: String? {
-    guard stringValue.hasPrefix("on") else { return nil }
+  var excludingEmpty: ResultKey { ResultKey(stringValue: stringValue + Self.suffix) }
+
+  /// The key whose `excludingEmpty` this is; `nil` if there is none.
+  var includingEmpty: ResultKey? {
+    guard stringValue.hasSuffix(Self.suffix) else { return nil }
+    return ResultKey(stringValue: String(stringValue.dropLast(Self.suffix.count)))
+  }
+
+  /// The quantity with this key, which may name a region, as `onHair` does; `nil` for other keys.
+  var quantity: Metric.Quantity? {
+    if let quantity = Self.quantities[stringValue] { return quantity }
+    guard stringValue.hasPrefix("on"), !stringValue.hasSuffix(Self.suffix) else { return nil }
     let word = stringValue.dropFirst(2)
-    guard word.first?.isUppercase == true, !word.dropFirst().contains(where: \.isUppercase) else { return nil }
-    return word.lowercased()
+    guard word.first?.isUppercase == true, !word.dropFirst().contains(where: { $0.isUppercase }) else { return nil }
+    return .onRegion(word.lowercased())
   }
 
   init(stringValue: String) {
@@ -188,14 +190,12 @@ private struct ResultKey: CodingKey {
   }
 
   init(_ quantity: Metric.Quantity) {
-    stringValue = Self.names[quantity] ?? Self.name(of: quantity)
+    let words = quantity.rawValue.split(separator: "_").map(String.init)
+    stringValue = words[0] + words.dropFirst().map { $0.prefix(1).uppercased() + String($0.dropFirst()) }.joined()
   }
 
-  /// The key name of each quantity. The names are computed once, since each result has hundreds of keys.
-  private static let names = Dictionary(uniqueKeysWithValues: Metric.Quantity.mapQuantities.map { ($0, name(of: $0)) })
-
-  private static func name(of quantity: Metric.Quantity) -> String {
-    let words = quantity.rawValue.split(separator: "_").map(String.init)
-    return words[0] + words.dropFirst().map { $0.prefix(1).uppercased() + String($0.dropFirst()) }.joined()
+  /// The quantities by their keys, which are computed once, since each result has hundreds of keys.
+  private static let quantities = Dictionary(Metric.Quantity.mapQuantities.map { (ResultKey($0).stringValue, $0) }) {
+    first, _ in first
   }
 }

@@ -102,7 +102,7 @@ package struct Metric: Sendable, Hashable {
     if let method { return test[method]?.value(of: quantity) }
     if let variant = quantity.variant {
       let outcome = result.variantResults?[variant]
-      return quantity == .accuracy(on: variant) ? outcome?.accuracy : outcome?.flipRate
+      return quantity.isFlipRate ? outcome?.flipRate : outcome?.accuracy
     }
     let robustness = result.robustness
     return switch quantity {

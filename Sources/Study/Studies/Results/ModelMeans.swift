@@ -5,28 +5,19 @@ import Statistics
 extension [TrialRecord] {
   /// Returns the mean of a value over models of one experiment; `nil` if none has a value.
   package func mean(of value: (TrialRecord) -> Double?) -> Double? {
-    scores(by: value).mean()?.value
+    scores(map(value)).mean()?.value
   }
 
-  /// Returns the mean with its 95 % interval over the models, limited to the values that are possible.
-  package func estimate(within range: ClosedRange<Double>, of value: (TrialRecord) -> Double?) -> Estimate? {
-    var models = scores(by: value)
-    models.range = range
-    guard let mean = models.mean() else { return nil }
-    return Estimate(value: mean.value, interval: models.intervalOverModels)
-  }
-
-  private func scores(by value: (TrialRecord) -> Double?) -> ModelScores {
+  /// Returns the scores of models of one experiment, from a value per record.
+  package func scores(_ values: [Double?]) -> ModelScores {
     let foldCount = first?.trial.experiment.source.foldCount
-    let period = foldCount ?? 1
-    var values: [Int: Double] = [:]
-    // A record takes kilobytes to copy, which `enumerated()` would do several times.
+    var numbered: [Int: Double] = [:]
     for index in indices {
-      guard let number = value(self[index]), number.isFinite else { continue }
+      guard let value = values[index], value.isFinite else { continue }
       // Models of different arms share their replicates, so each gets a number of its own in the same fold.
-      values[index * period + self[index].trial.replicate % period] = number
+      numbered[foldCount.map { index * $0 + self[index].trial.replicate % $0 } ?? index] = value
     }
-    return ModelScores(values: values, foldCount: foldCount)
+    return ModelScores(values: numbered, foldCount: foldCount)
   }
 }
 

@@ -30,6 +30,9 @@ extension Quantity {
   /// The variant of the test images on which the quantity is measured; `nil` for all other quantities.
   package var variant: ImageVariant? { Self.variantsByQuantity[self] }
 
+  /// Whether the quantity is the flip rate on its `variant`, and not the accuracy.
+  var isFlipRate: Bool { rawValue.hasPrefix("flip_rate_") }
+
   private static let variantsByQuantity = Dictionary(
     uniqueKeysWithValues: ImageSource.allVariants.flatMap { variant in ofVariants([variant]).map { ($0, variant) } })
 

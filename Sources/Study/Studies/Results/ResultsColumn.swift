@@ -60,7 +60,8 @@ extension ResultsColumn {
 
   /// The metrics of patients and of external test sets that any model has.
   static func scoped(of records: [TrialRecord]) -> [ResultsColumn] {
-    Metric.scoped.filter { metric in records.contains { metric.value(of: $0) != nil } }.map { metric in
+    let known = Set(records.flatMap { $0.scopedMetrics.keys })
+    return Metric.scoped.filter(known.contains).map { metric in
       ResultsColumn(metric.name, number: { metric.value(of: $0) })
     }
   }

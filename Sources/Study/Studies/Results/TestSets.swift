@@ -178,13 +178,13 @@ package struct TestSets: Sendable {
 
     var metrics: [Metric: Double] = [:]
     let tests = externalTests(of: record.trial.experiment.name)
-    for quantity in Metric.Quantity.predictionQuantities {
+    for quantity in Metric.Quantity.predictionQuantities where !tests.isEmpty {
       metrics[Metric(quantity, scope: .external)] = mean(
         tests.map { $0.metrics[record.trial.id]?.overall[quantity]?.value })
     }
     for scope: Metric.Scope in [.patients, [.external, .patients]] {
       let sets = tested(record, scope: scope)
-      for quantity in Metric.Quantity.predictionQuantities {
+      for quantity in Metric.Quantity.predictionQuantities where !sets.isEmpty {
         metrics[Metric(quantity, scope: scope)] = mean(sets.map { $0.predictions.linearized(quantity)?.value })
       }
     }

@@ -30,14 +30,15 @@ extension Trial {
     let counts = [("training", images.training), ("validation", images.validation), ("test", images.test)]
     let arm = armWithLearningRate
     let settings = ArmSetting.all.map { setting in
-      let texts = setting.columns.compactMap { column in column.valueInArm(arm).map { (column.field, "\($0)") } }
-      return TrainingInput(setting.name, setting.identity(arm), texts: texts)
+      TrainingInput(setting.name, setting.identity(arm)) {
+        setting.columns.compactMap { column in column.valueInArm(arm).map { (column.field, "\($0)") } }
+      }
     }
     let others = [
       TrainingInput("seed", [seed, imageSeed]),
       imageSourceInput,
       TrainingInput("group", groupDigest),
-      TrainingInput("images", images, texts: counts.map { ("images.\($0)", "\($1)") }),
+      TrainingInput("images", images) { counts.map { ("images.\($0)", "\($1)") } },
       TrainingInput("precision", experiment.usesBFloat16),
       TrainingInput("instruction_set", instructionSet),
       TrainingInput("learning_rate", SearchSpace(of: self.arm)),
@@ -72,12 +73,12 @@ private struct TrainingInput {
 
   private let value: any Encodable
 
-  /// The parts of the value as texts for messages, by the paths of their fields; empty if it has no such texts.
-  private let texts: [(field: String, text: String)]
+  /// Returns the parts of the value as texts for messages, by the paths of their fields; empty if it has no such texts.
+  private let texts: () -> [(field: String, text: String)]
 
   private static let maxTextLength = 24
 
-  init(_ field: String, _ value: any Encodable, texts: [(field: String, text: String)] = []) {
+  init(_ field: String, _ value: any Encodable, texts: @escaping () -> [(field: String, text: String)] = { [] }) {
     self.field = field
     self.value = value
     self.texts = texts
@@ -98,8 +99,8 @@ private struct TrainingInput {
 
   /// Returns the parts whose texts differ from those of an earlier value, or else the name of the whole field.
   func changes(since old: TrainingInput) -> [String] {
-    let changes = texts.compactMap { field, text -> String? in
-      guard let oldText = old.texts.first(where: { $0.field == field })?.text, oldText != text else { return nil }
+    let changes = texts().compactMap { field, text -> String? in
+      guard let oldText = old.texts().first(where: { $0.field == field })?.text, oldText != text else { return nil }
       return max(oldText.count, text.count) <= Self.maxTextLength ? "\(field) (\(oldText), now \(text))" : field
     }
     return changes.isEmpty ? [field] : changes

@@ -137,17 +137,16 @@ extension StudyStore {
   private func renumber(_ numbers: [(old: Int, new: Int)]) throws {
     let columns = [("trial", "number", true)] + Self.tablesOfTrials.map { ($0, "trial", $1) }
     let changed = numbers.filter { $0.old != $0.new }
-    // Uses negative numbers at first, since a new number may still belong to another trial.
-    let toTemporary = changed.map { (old: $0.old, new: -1 - $0.old) }
-    let fromTemporary = changed.map { (old: -1 - $0.old, new: $0.new) }
-    for (old, new) in toTemporary + fromTemporary {
-      for (table, column, hasChecksum) in columns {
-        let statement = "UPDATE \(table) SET \(column) = ?2 WHERE \(column) = ?1"
-        if hasChecksum {
-          try database.writeRows(of: table, statement, [old, new])
-        } else {
-          try database.execute(statement, [old, new])
-        }
+    for (table, column, hasChecksum) in columns {
+      // Uses negative numbers at first, since a new number may still belong to another trial.
+      for (old, new) in changed {
+        try database.execute("UPDATE \(table) SET \(column) = ?2 WHERE \(column) = ?1", [old, -1 - new])
+      }
+      let statement = "UPDATE \(table) SET \(column) = -1 - \(column) WHERE \(column) < 0"
+      if hasChecksum {
+        try database.writeRows(of: table, statement)
+      } else {
+        try database.execute(statement)
       }
     }
   }
