@@ -114,22 +114,18 @@ extension Database {
 }
 
 extension Row {
-  /// SHA-256 of all columns that are not null, except `checksum` itself and the `row_id` that `writeRows` adds.
+  /// BLAKE2b of all columns that are not null, except `checksum` itself and the `row_id` that `writeRows` adds.
   fileprivate var checksum: String {
-    var hash = SHA256()
-
-    func add(_ name: String, _ kind: String, _ bytes: Data) {
-      hash.update("\(name) \(kind) \(bytes.count)\n")
-      hash.update(bytes)
-    }
-
+    var hash = BLAKE2b()
     for (name, value) in zip(names, values) where name != "checksum" && name != "row_id" {
       switch value {
       case .null: break
-      case .integer(let number): add(name, "integer", Data("\(number)".utf8))
-      case .real(let number): add(name, "real", Data("\(number.bitPattern)".utf8))
-      case .text(let text): add(name, "text", Data(text.utf8))
-      case .blob(let data): add(name, "blob", data)
+      case .integer(let number): hash.update("\(name) integer \(number)\n")
+      case .real(let number): hash.update("\(name) real \(number.bitPattern)\n")
+      case .text(let text): hash.update("\(name) text \(text.utf8.count)\n\(text)")
+      case .blob(let data):
+        hash.update("\(name) blob \(data.count)\n")
+        hash.update(data)
       }
     }
     return hash.hexDigest

@@ -13,7 +13,7 @@ package final class StudyStore {
   ///
   /// Raise it if the tables, a stored type or the format of model files change, or if a study would get other results.
   /// `FormatVersionTests` notices most such changes.
-  package static let formatVersion = 9
+  package static let formatVersion = 10
 
   let database: Database
   let path: String
@@ -37,6 +37,8 @@ package final class StudyStore {
       let database = try Database(path: path)
       // With these settings, a commit is durable once it returns.
       try database.execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL")
+      // An edit may rewrite all rows. With a cache of 64 MiB, each page is written to the log only once.
+      try database.execute("PRAGMA cache_size = -65536")
       if let maxPages { try database.execute("PRAGMA max_page_count = \(maxPages)") }
       return database
     }
