@@ -152,6 +152,22 @@ import Testing
     }
   }
 
+  @Test func `transparency is named unless the training files had some`() throws {
+    // A gray PNG file of 32 x 32 pixels, whose upper half is transparent.
+    let text = """
+      iVBORw0KGgoAAAANSUhEUgAAACAAAAAgCAQAAADZc7J/AAAAKklEQVR42mNcwEAZYGIYNWDUgFEDhokB\
+      LAz/RwNx1IBRA0YNYGBgYGAAADIoAeFAuHnbAAAAAElFTkSuQmCC
+      """
+    let transparent = try #require(Data(base64Encoded: text))
+    let opaque = try Self.png(Self.gray)
+    for (files, count) in [([opaque], 1), ([opaque, opaque, transparent], 0)] {
+      try withModel(trainedOn: files, "png") { model in
+        let lines = try model.read(transparent, "png").remarks.lines
+        #expect(lines.count { $0.hasSuffix("they become black") } == count)
+      }
+    }
+  }
+
   @Test func `colors become gray, with a remark, if the training files were gray in three channels`() throws {
     try withModel(trainedOn: [Self.png(Self.gray.flatMap { [$0, $0, $0] })], "png") { model in
       let new = try model.read(Self.png(Self.colored), "png")

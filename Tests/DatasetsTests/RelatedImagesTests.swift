@@ -189,15 +189,17 @@ import Testing
     }
   }
 
-  @Test func `copies that are rotated by any angle are one case`() throws {
+  @Test(arguments: [false, true])
+  func `copies that are rotated by any angle are one case`(keepsCorners: Bool) throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, [])
       for number in 0..<8 {
         let large = waves(seed: UInt64(number), count: 12, maxFrequency: 0.15, side: 320)
         for (index, angle) in [0, 0.3, 2.2].enumerated() {
+          let step: Double = keepsCorners ? 3 * (abs(cos(angle)) + abs(sin(angle))) : 3
           let copy = (0..<64 * 64).map { (pixel: Int) -> Double in
-            let x = 3 * (Double(pixel % 64) - 31.5)
-            let y = (index == 2 ? -3 : 3) * (Double(pixel / 64) - 31.5)
+            let x = step * (Double(pixel % 64) - 31.5)
+            let y = (index == 2 ? -step : step) * (Double(pixel / 64) - 31.5)
             let column: Double = x * cos(angle) - y * sin(angle)
             let row: Double = x * sin(angle) + y * cos(angle)
             let position = Int(row + 160) * 320 + Int(column + 160)

@@ -111,6 +111,8 @@ import Testing
     ("cat/1.txt", "0 0.5 0.5 0.4 0.4", "the annotations of 1 image are not used"),
     ("labels/cat/1.txt", "0 0.5 0.5 0.4 0.4", "photos/labels` to `data`"),
     ("annotations.json", "{\"images\": [", "annotations are not used: "),
+    ("via.json", #"{"1.jpg": {"regions": [{"shape_attributes": {}}]}}"#, "via.json seems to have annotations"),
+    ("metadata.jsonl", #"{"file_name": "cat/1.jpg", "objects": {"bbox": []}}"#, "jsonl seems to have annotations"),
     ("drawn.csv", "file,bbox\ncat/1.jpg,1 1 9 9", "drawn.csv seems to have boxes"),
   ])
   func `annotations that a study does not use are named`(path: String, text: String, expected: String) throws {
@@ -120,6 +122,7 @@ import Testing
       }
 
       try folder.write("A caption.", to: "cat/2.txt")
+      try folder.write(#"{"license": "CC BY"}"#, to: "info.json")
       #expect(try note() == nil)
       try folder.write(text, to: path)
       #expect(try note()?.contains(expected) == true)

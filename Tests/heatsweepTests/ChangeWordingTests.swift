@@ -36,6 +36,14 @@ import Testing
       ])
   }
 
+  @Test func `another seed hides no other edit, and its new splits are none`() throws {
+    var wording = ChangeWording(datasets: datasets)
+    let old = try version()
+    #expect(wording.changes(from: old, to: try version(settings: "seed: 7")) == ["seed (not set, now 7)"])
+    let changes = wording.changes(from: old, to: try version(data: ", size: [40, 40]", settings: "seed: 7"))
+    #expect(changes == ["seed (not set, now 7)", "data.size (not set, now [40, 40])"])
+  }
+
   @Test func `corrected labels and removed images are counted and named`() throws {
     let old = try version()
     let photos = sandbox.root.appending(path: "photos")

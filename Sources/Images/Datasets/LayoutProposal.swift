@@ -300,6 +300,13 @@ extension LayoutProposal {
     if !layout.recognizesMasks, (try? Self(listing: DatasetSettings(source: .files(searching))))?.hasMasks == true {
       return "files that are named like masks are not used. To use them, add `masks: auto` to `data`"
     }
+    let documents = names.filter { $0.contains(/(?i)\.(\w*json|jsonl|xml)$/) }.sorted().prefix(maxTriedFiles)
+    if let path = documents.map({ "\(folder)/\($0)" }).first(where: seemsToHaveShapes) {
+      return """
+        \(path) seems to have annotations, which are not used. To use them, export them for these images as \
+        \(AnnotationFiles.formats); otherwise, add `masks: none` to `data`
+        """
+    }
     return tables(in: folder).first(where: TableSuggestion.seemsToHaveBoxes).map { path in
       """
       \(path) seems to have boxes, which are not used. To use them, give it the columns `image`, `label`, `xmin`, \
@@ -310,6 +317,15 @@ extension LayoutProposal {
 
   /// The number of files directly in a folder that are tried as its annotations.
   private static let maxTriedFiles = 10
+
+  /// Returns whether a JSON or XML file of any format begins with fields that describe boxes or outlines.
+  private static func seemsToHaveShapes(_ path: String) -> Bool {
+    guard let data = try? DocumentFile.data(path: path, expected: "annotations", maxBytes: 200_000_000) else {
+      return false
+    }
+    let fields = /(?i)["<](bbox|bndbox|bounding_?box|box2d|coordinates|polygon|shape_attributes)(e?s)?[">]/
+    return String(decoding: data.prefix(16_384), as: UTF8.self).contains(fields)
+  }
 
   /// Returns whether an image has a file such as `1.xml` beside `1.jpg`.
   private static func hasSidecar(_ entry: ManifestEntry) -> Bool {

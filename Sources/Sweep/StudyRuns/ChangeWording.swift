@@ -40,10 +40,11 @@ package struct ChangeWording {
   package mutating func changes(from old: Version, to new: Version) -> [String] {
     let before = old.trial.experiment.source.customDataset
     let after = new.trial.experiment.source.customDataset
-    let changes = new.trial.trainingChanges(since: old.trial)
+    var changes = new.trial.trainingChanges(since: old.trial)
+    if old.trial.seed != new.trial.seed { changes += Self.editsBesideSeed(from: old, to: new) }
     // The numbers of images, and defaults such as that of `batch_size`, follow from `data`.
     let causes = changes.filter { change in
-      let field = String(change.prefix { $0 != " " && $0 != "." })
+      let field = Self.field(of: change)
       return !changes.contains("data") || field == "data" || old.value(of: field) != nil || new.value(of: field) != nil
     }
     return causes.flatMap { change -> [String] in
@@ -54,6 +55,20 @@ package struct ChangeWording {
       if field == "data", let before, let after { return ["data (\(imageChange(from: before, to: after)))"] }
       guard ["weights", "data.group"].contains(field), let name = new.value(of: field)?.text else { return [change] }
       return ["\(field) (the contents of \(name) have changed)"]
+    }
+  }
+
+  private static func field(of change: String) -> String {
+    String(change.prefix { $0 != " " && $0 != "." })
+  }
+
+  /// Another seed changes splits and sampled values too, so that only the files show what else was edited.
+  private static func editsBesideSeed(from old: Version, to new: Version) -> [String] {
+    var reseeded = old.trial
+    reseeded.seed = new.trial.seed
+    reseeded.imageSeed = new.trial.imageSeed
+    return new.trial.trainingChanges(since: reseeded).filter { change in
+      old.value(of: field(of: change))?.flowText != new.value(of: field(of: change))?.flowText
     }
   }
 

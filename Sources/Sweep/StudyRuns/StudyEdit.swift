@@ -134,7 +134,7 @@ package struct StudyEdit {
     let subject = arms.count == 1 ? "arm \(first) has" : "arm \(first) and \(arms.count - 1) more have"
     let choice: String
     if changes.contains(where: { $0.hasPrefix("seed") }) {
-      choice = "restore the seed, or choose another directory with --output"
+      choice = "restore the \(changes.count == 1 ? "seed" : "settings"), or choose another directory with --output"
     } else if changes.contains(where: { $0.hasPrefix("data (") }) {
       choice = "to train on the images as they are now, choose another directory with --output"
     } else {

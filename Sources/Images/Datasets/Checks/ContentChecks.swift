@@ -59,6 +59,7 @@ extension DatasetChecks {
       dark.peaks.upperBound < bright.peaks.lowerBound
     else { return }
     warn(
+      isSerious: true,
       """
       Each file is scaled by its own percentiles, which hides that most of \(dark.name) reach \(dark.peaks.text), and \
       most of \(bright.name) \(bright.peaks.text).

@@ -20,6 +20,9 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
   /// The fractions of the pixels of a file that are not gray.
   let colorFractions: ClosedRange<Double>
 
+  /// The backdrop of the first transparent file; `nil` if no file is transparent.
+  let backdrop: Backdrop?
+
   /// The kinds of intensities, the most frequent one first.
   let intensities: [IntensityProfile]
 
@@ -39,6 +42,7 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
     isAlwaysOriented = stacks.allSatisfy { $0.orientation != nil }
     hasOnlyIdentities = stacks.allSatisfy { $0.grid?.affine.isIdentity == true }
     colorFractions = images.files.map(\.colorFraction).bounds ?? 0...0
+    backdrop = stacks.compactMap(\.backdrop).first
     intensities = IntensityProfile.all(of: images.files, settings)
     spacings = stacks.flatMap(\.distances).bounds
     rows = stacks.map(\.fullSize.rows).bounds ?? 0...0

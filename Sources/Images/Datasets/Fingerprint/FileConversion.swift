@@ -25,6 +25,7 @@ struct FileConversion {
     self.settings = settings
     comparePlanes(file.stack, fingerprint)
     convertColors(file, fingerprint)
+    compareTransparency(file.stack, fingerprint)
     convertIntensities(file, fingerprint)
     compareSpacings(file.stack, fingerprint)
     compareSizes(file.stack, fingerprint)
@@ -80,6 +81,11 @@ struct FileConversion {
       let channels = file.stack.channels == 1 ? "1 channel" : "3 channels that are equal in almost all pixels"
       remark(.channels, "the file is gray (\(channels)), and all training files are in color (3 channels)")
     }
+  }
+
+  private mutating func compareTransparency(_ stack: PixelStack, _ fingerprint: DatasetFingerprint) {
+    guard let backdrop = stack.backdrop, fingerprint.backdrop == nil else { return }
+    remark(.transparency, "has transparent parts, which no training file has; they become \(backdrop)")
   }
 
   private mutating func convertIntensities(_ file: SourceFile, _ fingerprint: DatasetFingerprint) {

@@ -4,7 +4,7 @@ import Images
 /// A fact about a file that users should know, since it can change what a model sees.
 package struct FileRemark: Sendable, Equatable {
   enum Topic {
-    case header, maskHeader, slicing, orientation, plane, channels, color, spacing, size
+    case header, maskHeader, slicing, orientation, plane, channels, color, transparency, spacing, size
     case intensities, window, singleImage, padding
     case ignoredChannel, lostContrast, lostContent
   }

@@ -15,12 +15,42 @@ struct CentralDisc {
   /// The radius in columns and in rows, which differ if the image was stretched.
   private let radii: (x: Float, y: Float)
 
-  /// - Parameter gray: the image, resized to at least 2 x 2 pixels.
-  init(gray: [Float], size: PixelSize, of sample: Sample) {
+  /// - Parameters:
+  ///   - gray: the image, resized to at least 2 x 2 pixels.
+  ///   - scale: the size of the disc relative to the largest one.
+  init(gray: [Float], size: PixelSize, of sample: Sample, scale: Float) {
     self.gray = gray
     self.size = size
     let ratio = Float(sample.file.stack.fullSize.aspectRatio)
-    radii = (Float(size.columns) / 2 / max(ratio, 1), Float(size.rows) / 2 * min(ratio, 1))
+    radii = (scale * Float(size.columns) / 2 / max(ratio, 1), scale * Float(size.rows) / 2 * min(ratio, 1))
+  }
+
+  /// The difference from the color of the padding, in 256 gray levels, that the ringing of JPEG rarely exceeds.
+  private static let paddingTolerance: Float = 32
+
+  /// The radius of the largest disc within the padding, which has the color of the first pixel; `nil` if there is none.
+  /// Programs pad pictures to make them square, or to keep their corners in a rotation.
+  var radiusWithoutPadding: Float? {
+    var outline: [(x: Float, y: Float)] = []
+    var reachesEdge = false
+    for row in 0..<size.rows {
+      let isPicture = { (column: Int) in abs(gray[row * size.columns + column] - gray[0]) > Self.paddingTolerance }
+      let columns = 0..<size.columns
+      guard let first = columns.first(where: isPicture), let last = columns.last(where: isPicture) else { continue }
+      for column in [first, last] {
+        let x = Float(column) - Float(size.columns - 1) / 2
+        let y = Float(row) - Float(size.rows - 1) / 2
+        reachesEdge = reachesEdge || abs(x) > 0.47 * Float(size.columns) || abs(y) > 0.47 * Float(size.rows)
+        outline.append((x / radii.x, y / radii.y))
+      }
+    }
+    // Otherwise, this is an object on a plain background.
+    guard reachesEdge else { return nil }
+    let extents = (0..<180).map { degrees in
+      let direction = (x: cos(Float(degrees) * .pi / 180), y: sin(Float(degrees) * .pi / 180))
+      return outline.reduce(0) { max($0, abs($1.x * direction.x + $1.y * direction.y)) }
+    }
+    return extents.min().flatMap { (0.3..<0.97).contains($0) ? $0 : nil }
   }
 
   /// The interpolated brightness at a position relative to the center.

@@ -49,31 +49,49 @@ struct SimilarImageFinder: Sendable {
     return (found.flatMap(\.self) + rotatedPairs()).sorted { $0 < $1 }
   }
 
-  /// Returns the pairs whose central parts are the same after a rotation. Their corners are lost or filled.
+  /// Returns the pairs whose central parts are the same after a rotation. Their corners are lost or padded.
   private func rotatedPairs() -> [(Int, Int)] {
-    let spectra = concurrentMap(samples.count, threads: AvailableCores.count) { index in
-      let size = PixelSize(rows: Thumbnail.side, columns: Thumbnail.side)
-      return RingSpectrum(CentralDisc(gray: thumbnail(of: index).pixels, size: size, of: samples[index]))
-    }
-    let magnitudes = spectra.map(\.magnitudes)
+    let centers = concurrentMap(samples.count, threads: AvailableCores.count, centers(of:)).flatMap(\.self)
+    let magnitudes = centers.map(\.spectrum.magnitudes)
     let buckets = ImageDescriptors.Buckets(magnitudes)
-    let found = concurrentMap(samples.count, threads: AvailableCores.count) { index -> [(Int, Int)] in
+    let found = concurrentMap(centers.count, threads: AvailableCores.count) { index -> [(Int, Int)] in
+      let center = centers[index]
       let own = magnitudes[index]
       // Each copy looks among the earlier images, which connects any number of them.
-      let candidates = buckets.members(nearestTo: own).prefix { $0 < index }
+      let candidates = buckets.members(nearestTo: own).prefix { centers[$0].image < center.image }
         .map { (similarity: own.dot(magnitudes[$0]), index: $0) }
         .filter { $0.similarity > RingSpectrum.minCorrelation }.sorted { $0 > $1 }.prefix(Self.maxCandidates)
-      return candidates.compactMap { _, other in
-        guard let rotation = spectra[index].rotation(to: spectra[other]) else { return nil }
-        let correlation = disc(of: index).square(rotation).correlation(with: disc(of: other).square())
-        return correlation >= Self.minContradictingCorrelation ? (other, index) : nil
+      return candidates.compactMap { candidate in
+        let other = centers[candidate.index]
+        guard let rotation = center.spectrum.rotation(to: other.spectrum) else { return nil }
+        let rotated = disc(of: center.image, scale: center.scale).square(rotation)
+        let correlation = rotated.correlation(with: disc(of: other.image, scale: other.scale).square())
+        return correlation >= Self.minContradictingCorrelation ? (other.image, center.image) : nil
       }
     }
     return found.flatMap(\.self)
   }
 
-  private func disc(of index: Int) -> CentralDisc {
-    CentralDisc(gray: pixels.gray(of: samples[index]), size: pixels.size, of: samples[index])
+  /// A central disc of an image, without its pixels.
+  private struct Center {
+    let image: Int
+    let scale: Float
+    let spectrum: RingSpectrum
+  }
+
+  /// Returns the largest disc of an image and, if it seems to be padded, also the largest one within the padding.
+  private func centers(of index: Int) -> [Center] {
+    let thumbnail = thumbnail(of: index)
+    let size = PixelSize(rows: Thumbnail.side, columns: Thumbnail.side)
+    let unpadded = thumbnail.hasEqualCorners ? disc(of: index, scale: 1).radiusWithoutPadding : nil
+    return [1, unpadded].compactMap(\.self).map { scale in
+      let disc = CentralDisc(gray: thumbnail.pixels, size: size, of: samples[index], scale: scale)
+      return Center(image: index, scale: scale, spectrum: RingSpectrum(disc))
+    }
+  }
+
+  private func disc(of index: Int, scale: Float) -> CentralDisc {
+    CentralDisc(gray: pixels.gray(of: samples[index]), size: pixels.size, of: samples[index], scale: scale)
   }
 
   private func minCorrelation(_ first: Sample, _ second: Sample) -> Float {

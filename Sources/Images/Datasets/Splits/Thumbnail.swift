@@ -31,6 +31,11 @@ struct Thumbnail: Sendable {
     self.side = side
   }
 
+  /// Whether all four corners are equally bright, as they are in a padded picture.
+  var hasEqualCorners: Bool {
+    [side - 1, side * (side - 1), side * side - 1].allSatisfy { abs(pixels[$0] - pixels[0]) < 0.2 }
+  }
+
   /// The mean brightness of 8 x 8 parts.
   func pattern(border: Int) -> ImageDescriptors.Descriptor {
     let size = PixelSize(rows: side - 2 * border, columns: side - 2 * border)

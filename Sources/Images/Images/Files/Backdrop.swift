@@ -1,5 +1,5 @@
 /// The color that shows through the transparent part of an image.
-package enum Backdrop: String, Sendable, CaseIterable {
+package enum Backdrop: String, Codable, Sendable, CaseIterable {
   case black
 
   /// The backdrop of images that would vanish on black, such as drawings and signatures.
