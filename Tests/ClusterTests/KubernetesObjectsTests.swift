@@ -79,5 +79,7 @@ import Testing
     let pod = object("Pod", status: #""phase": "Failed", "containerStatuses": [{"state": {"terminated": {\#(end)}}}]"#)
     let all = try objects(job("workers", is: "Failed"), pod)
     #expect(all.failure(of: .workers) == "the job of the workers has failed: \(reason)")
+    let queue = try objects(object("Job", "coordinator"), object("Job"), pod).queue
+    #expect(queue.failure(ofWorkers: 1) == reason && queue.failure(ofWorkers: 2) == nil)
   }
 }

@@ -113,6 +113,7 @@ extension EndToEndTests {
         ("heatsweep", "--namespace default", "you may not create jobs"),
         ("heatsweep", patch("workers", "securityContext: {runAsUser: 0}"), "violates PodSecurity"),
         ("heatsweep", "--device gpu", "the job of the workers has failed: exit code 1"),
+        ("heatsweep", patch("workers", "command: [sh, -c, exit 9]"), "the job of the workers has failed: exit code 9"),
         (otherBuild(), "", "and this program is build"),
         ("heatsweep", patch("coordinator", "args: [pod, coordinator, --build, x]"), "coordinator has failed: "),
       ]

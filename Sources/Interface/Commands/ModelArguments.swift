@@ -1,4 +1,5 @@
 import ArgumentParser
+import Cluster
 import Documents
 import Files
 import Foundation
@@ -43,6 +44,9 @@ extension StudyDirectory {
   /// - Parameter part: a phrase for what is used of it.
   func announce(_ part: String) {
     Logger.console.info("using the study \(study.name) in \(url.relativePath): \(part)")
+    guard (try? KubernetesJobs(directory: url).submission) != nil else { return }
+    let command = "heatsweep report \(url.relativePath.shellWord)"
+    Logger.console.warning("the study is on Kubernetes, where it may have more models; to fetch them, run: \(command)")
   }
 }
 

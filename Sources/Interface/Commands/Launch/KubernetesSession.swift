@@ -66,9 +66,10 @@ struct KubernetesSession {
       let checkInterruption = {
         guard signals.receiveSignals().isEmpty else { throw Interrupted() }
       }
+      let isNew = try KubernetesJobs(directory: directory).submission == nil
       try start(checkInterruption)
       followerLock = try KubernetesJobs(directory: directory).lockAsFollower()
-      display = try follow(isFirst: followerLock != nil, checkInterruption)
+      display = try follow(isFirst: followerLock != nil, isNew: isNew, checkInterruption)
     } catch is Interrupted {
       Logger.console.info("stopping, and fetching the results so far (press Ctrl-C again to exit immediately)")
       try KubernetesJobs(directory: directory).cancel()
@@ -123,13 +124,16 @@ struct KubernetesSession {
   }
 
   /// Shows the coordinator's messages and the changes of the queue, until the Jobs have ended.
-  /// - Parameter isFirst: whether no other command follows the study.
+  /// - Parameters:
+  ///   - isFirst: whether no other command follows the study.
+  ///   - isNew: whether this command has submitted it, and so knows if a worker has ever joined.
   /// - Returns: the display, for the last messages, which arrive with the results.
-  private func follow(isFirst: Bool, _ checkInterruption: () throws -> Void) throws -> FollowerDisplay {
+  private func follow(isFirst: Bool, isNew: Bool, _ checkInterruption: () throws -> Void) throws -> FollowerDisplay {
     let jobs = KubernetesJobs(directory: directory)
     let submission = try jobs.submission
     var display = FollowerDisplay(directory: directory)
     var isDetaching = launch.options.unattended.detach
+    var awaitsFirstWorker = isNew
     defer { display.clear() }
     while try jobs.submission == submission {
       // The study goes on while the cluster cannot be reached.
@@ -137,6 +141,13 @@ struct KubernetesSession {
       guard !queue.isEmpty else { break }
       let status = queue.error == nil ? try? jobs.progress().status : nil
       display.show(queue, status)
+      if status?.workers.isEmpty == false { awaitsFirstWorker = false }
+      // Kubernetes would replace such workers for twelve minutes.
+      if awaitsFirstWorker, status?.isRunning == true, let reason = queue.failure(ofWorkers: workerCount) {
+        display.clear()
+        try jobs.fail(reason: "the job of the workers has failed: \(reason)")
+        break
+      }
       let areWorkersStarting = status?.workers.isEmpty != false && !queue.waitsForRoom
       if isDetaching, !areWorkersStarting {
         display.clear()

@@ -47,6 +47,13 @@ package struct BatchQueue: Codable, Sendable, Equatable {
     self.error = error
   }
 
+  /// Returns the most frequent reason for which workers have failed; `nil` if fewer than `count` have.
+  package func failure(ofWorkers count: Int) -> String? {
+    let failed = entries.filter { $0.role == .workers && $0.state == "failed" }
+    guard failed.reduce(0, { $0 + $1.count }) >= count else { return nil }
+    return failed.max { $0.count < $1.count }?.reason
+  }
+
   /// Whether the system has answered that no job is left.
   package var isEmpty: Bool { entries.isEmpty && error == nil }
 

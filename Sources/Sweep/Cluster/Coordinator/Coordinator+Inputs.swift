@@ -91,7 +91,8 @@ extension Coordinator {
       isInterrupted = true
       // A second Ctrl-C exits immediately. A second SIGTERM does not, because Slurm may send several.
       signals.restore(SIGINT)
-      notice("stopping; workers are saving checkpoints (press Ctrl-C again to exit immediately)")
+      let hint = number == SIGINT ? " (press Ctrl-C again to exit immediately)" : ""
+      notice("stopping; workers are saving checkpoints\(hint)")
       let reason = Self.stopReason
       if number == SIGTERM, options.endpoint != nil, launchers.allSatisfy(\.keepsWorkersOnTermination) {
         // A system such as Slurm may restart this process elsewhere, so other workers keep running.

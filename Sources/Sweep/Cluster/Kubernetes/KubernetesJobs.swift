@@ -65,7 +65,12 @@ package struct KubernetesJobs: BatchJobs {
     ]
     let rendered = try manifests.render(keys: keyFiles.compactMapValues(SecretFile.read))
     // An invalid patch is found before the images are copied.
-    try request.kubectl.create(rendered.jobs, options: ["--dry-run=server"])
+    do {
+      try request.kubectl.create(rendered.jobs, options: ["--dry-run=server"])
+    } catch let error as HeatsweepError where !manifests.patches.isEmpty {
+      let files = manifests.patches.joined(separator: ", ")
+      throw HeatsweepError("\(error); check --patch \(files), in which the container is called `heatsweep`")
+    }
     var record = Record(submission: submission, path: directory.path, inode: inode)
     try withLock { progress in
       try write(record)
@@ -89,7 +94,7 @@ package struct KubernetesJobs: BatchJobs {
     do {
       try startWorkers(count: workerCount)
     } catch let error as HeatsweepError {
-      _ = try? cancel()
+      try? fail(reason: error.description)
       throw error
     }
   }
@@ -231,6 +236,12 @@ package struct KubernetesJobs: BatchJobs {
       try remove(record)
       return true
     }
+  }
+
+  /// Cancels the Jobs, and keeps the reason for `status`.
+  package func fail(reason: String) throws {
+    try cancel()
+    try DurableFile.write(Data(reason.sanitized(maxLength: 1000).utf8), to: failurePath)
   }
 
   package func requireEnded() throws {

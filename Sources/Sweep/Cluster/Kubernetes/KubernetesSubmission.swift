@@ -63,7 +63,7 @@ package struct KubernetesSubmission: Codable, Equatable {
     }
   }
 
-  /// Sets the number of workers once the coordinator runs, and waits until they run or wait for a node.
+  /// Sets the number of workers once the coordinator runs, and waits until they have started or wait for a node.
   ///
   /// There are no more workers than the quota allows. Otherwise, one would take the coordinator's part of the quota
   /// when that is replaced.
@@ -82,7 +82,8 @@ package struct KubernetesSubmission: Codable, Equatable {
         return true
       }
       let areCreated = objects.pods(of: .workers).count >= count && obstacle?.kind != .quota
-      let isSettled = objects.runningPod(of: .workers) != nil || obstacle?.kind == .temporary
+      let hasStarted = objects.pods(of: .workers).contains { $0.isRunning || $0.failure != nil }
+      let isSettled = hasStarted || obstacle?.kind == .temporary
       return objects.hasEnded || (areCreated && isSettled)
     }
     guard allowedCount < count else { return }
