@@ -221,9 +221,10 @@ extension EndToEndTests {
       }
       try sandbox.expectMatchesReference()
       let results = try sandbox.results()
-      for (worker, process) in workers {
-        #expect(results[process.trial]?["attempts"] == (worker == steady ? "1" : "2"), "\(process.trial)")
-      }
+      let attempts = workers.mapValues { results[$0.trial]?["attempts"] ?? "" }
+      #expect(attempts[steady] == "1")
+      // Slurm continues a paused worker before it ends it, so that one at the end of its trial may still finish that.
+      #expect(Set(attempts.values) == ["1", "2"], "\(attempts)")
       let interrupted = Set(workers.values.map(\.trial))
       for (key, row) in results where !interrupted.contains(key) {
         #expect(row["attempts"] == "1", "\(key)")

@@ -24,8 +24,11 @@ struct RelatedImages {
   /// - Parameter usesHeaders: whether the headers of DICOM files relate images that have no patient.
   init(_ samples: [Sample], usesHeaders: Bool, pixels: StoredPixels) {
     let descriptors = ImageDescriptors(pixels, samples)
-    let allPairs = SimilarImageFinder(pixels: pixels, samples: samples, descriptors: descriptors).pairs()
-    let similarPairs = Self.distinctive(allPairs, samples)
+    let finder = SimilarImageFinder(pixels: pixels, samples: samples, descriptors: descriptors)
+    let rotatedPairs = finder.rotatedPairs()
+    // The edges of a common padding can make whole images similar, while their centers still tell them apart.
+    let similarPairs = [finder.pairs() + rotatedPairs, rotatedPairs].flatMap { Self.distinctive($0, samples) }
+      .sorted { $0 < $1 }
     var originals = DuplicateFinder(pixels: pixels).originals(of: samples)
     for (first, second) in similarPairs where originals[second] == nil {
       originals[second] = first

@@ -30,9 +30,11 @@ struct SimilarImageFinder: Sendable {
   let samples: [Sample]
   let descriptors: ImageDescriptors
 
-  /// Pairs of similar images, as indices in `samples`, in ascending order.
+  private var hasDetails: Bool { min(pixels.size.rows, pixels.size.columns) >= Self.minSide }
+
+  /// Pairs of similar images, as indices in `samples`, the smaller one first.
   func pairs() -> [(Int, Int)] {
-    guard min(pixels.size.rows, pixels.size.columns) >= Self.minSide else { return [] }
+    guard hasDetails else { return [] }
     let buckets = ImageDescriptors.Buckets(descriptors.whole)
     let found = concurrentMap(samples.count, threads: AvailableCores.count) { index -> [(Int, Int)] in
       let candidates = SliceTurn.all.flatMap { turn in
@@ -46,11 +48,12 @@ struct SimilarImageFinder: Sendable {
       }
       return similar.map { (min(index, $0.other), max(index, $0.other)) }
     }
-    return (found.flatMap(\.self) + rotatedPairs()).sorted { $0 < $1 }
+    return found.flatMap(\.self)
   }
 
   /// Returns the pairs whose central parts are the same after a rotation. Their corners are lost or padded.
-  private func rotatedPairs() -> [(Int, Int)] {
+  func rotatedPairs() -> [(Int, Int)] {
+    guard hasDetails else { return [] }
     let centers = concurrentMap(samples.count, threads: AvailableCores.count, centers(of:)).flatMap(\.self)
     let magnitudes = centers.map(\.spectrum.magnitudes)
     let buckets = ImageDescriptors.Buckets(magnitudes)
