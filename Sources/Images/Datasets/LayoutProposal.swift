@@ -318,7 +318,7 @@ extension LayoutProposal {
   /// The number of files directly in a folder that are tried as its annotations.
   private static let maxTriedFiles = 10
 
-  /// Returns whether a JSON or XML file of any format begins with fields that describe boxes or outlines.
+  /// Returns whether a JSON or XML file has fields for boxes or outlines in its first 16 KiB.
   private static func seemsToHaveShapes(_ path: String) -> Bool {
     guard let data = try? DocumentFile.data(path: path, expected: "annotations", maxBytes: 200_000_000) else {
       return false

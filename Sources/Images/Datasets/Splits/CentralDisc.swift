@@ -1,7 +1,7 @@
 import DatasetSources
 import Foundation
 
-/// The largest disc in an image, which a rotation around the center keeps whole. Its radius is 1.
+/// A disc around the center of an image, which a rotation keeps whole. Its radius is 1.
 struct CentralDisc {
   /// A map from the direction `a` to `angle + a`, or to `angle - a` if it mirrors; in radians.
   struct Rotation {
@@ -50,6 +50,7 @@ struct CentralDisc {
       let direction = (x: cos(Float(degrees) * .pi / 180), y: sin(Float(degrees) * .pi / 180))
       return outline.reduce(0) { max($0, abs($1.x * direction.x + $1.y * direction.y)) }
     }
+    // A smaller disc has too few details, and a larger one hardly differs from that of the whole image.
     return extents.min().flatMap { (0.3..<0.97).contains($0) ? $0 : nil }
   }
 

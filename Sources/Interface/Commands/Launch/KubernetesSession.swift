@@ -142,7 +142,7 @@ struct KubernetesSession {
       let status = queue.error == nil ? try? jobs.progress().status : nil
       display.show(queue, status)
       if status?.workers.isEmpty == false { awaitsFirstWorker = false }
-      // Kubernetes would replace such workers for twelve minutes.
+      // Otherwise, Kubernetes would retry workers that cannot join for about twelve minutes.
       if awaitsFirstWorker, status?.isRunning == true, let reason = queue.failure(ofWorkers: workerCount) {
         display.clear()
         try jobs.fail(reason: "the job of the workers has failed: \(reason)")
