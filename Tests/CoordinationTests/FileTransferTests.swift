@@ -210,6 +210,33 @@ struct FileTransferTests {
     let actions = machine.receive(offer(file("1", size: 31)), from: a, at: .zero)
     #expect(receipt(actions) == .notNeeded)
     #expect(actions.messages.contains { if case .notice = $0.message { true } else { false } })
+    let warning = "warning: refused a checkpoint of t0 from a: it has 31 bytes, but the trial can produce at most 30"
+    #expect(actions.events == [.notice(warning)])
+    #expect(machine.receive(offer(file("2", size: 32)), from: a, at: .zero).events == [], "one warning per trial")
+  }
+
+  @Test func `user is warned of a file with an invalid name`() {
+    var machine = coordinator()
+    let actions = machine.receive(offer(artifact("1"), kind: .checkpoint), from: a, at: .zero)
+    #expect(actions.events == [.notice("warning: refused a checkpoint of t0 from a: its name is invalid")])
+  }
+
+  @Test func `user is warned of a file that arrives damaged`() throws {
+    var machine = coordinator()
+    _ = machine.receive(offer(file("1")), from: a, at: .zero)
+    let upload = try finishedUpload(machine.receive(chunk(file("1"), 0, 10), from: a, at: .zero))
+    let actions = machine.step(.uploadFinished(upload, from: a, isIntact: false), at: .zero)
+    let warning = "warning: refused a checkpoint of t0 from a: it has not arrived intact; the worker sends it again"
+    #expect(actions.events == [.notice(warning)])
+  }
+
+  @Test func `user is warned of a result of an attempt that is not valid`() {
+    var machine = coordinator()
+    let report = ResultReport(
+      attempt: TrialAttempt(trialNumber: 0, number: 2), requestNumber: 1, digest: "d", isDiverged: false,
+      payload: Data())
+    let actions = machine.receive(.result(report), from: a, at: .zero)
+    #expect(actions.events == [.notice("warning: refused a result of t0 from a: its attempt is no longer valid")])
   }
 
   private func largeResult(_ digest: String = "d") -> ResultReport {

@@ -42,7 +42,10 @@ package struct Upload: Sendable, Equatable {
 /// checkpoints by the coordinator. An interrupted upload continues where it stopped, even after a restart.
 extension CoordinatorStateMachine {
   mutating func handle(_ offer: FileOffer, from identity: PeerIdentity) {
-    let isValid = hasValidToken(offer.attempt, from: identity) && offer.hasValidName
+    let hasToken = hasValidToken(offer.attempt, from: identity)
+    let refusal = Refusal(.file(offer.kind), of: offer.attempt)
+    if hasToken, !offer.hasValidName { warn(of: refusal, from: identity, because: "its name is invalid") }
+    let isValid = hasToken && offer.hasValidName
     if isValid, offer.kind == .shared { return handle(shared: offer, from: identity) }
     guard isValid, let trial = trials.find(offer.attempt.trialNumber), trial.needs(offer.kind, of: offer.attempt) else {
       cancelUpload(from: identity)
@@ -57,8 +60,8 @@ extension CoordinatorStateMachine {
     }
     let maxSize = configuration.maxFileSize(trial.number, offer.kind)
     guard offer.file.size <= maxSize else {
-      let file = "\(offer.file.publishedName) of \(trial.id) has \(offer.file.size) bytes"
-      send(.notice(Notice(text: "\(file), but the trial can produce at most \(maxSize)")), to: identity)
+      let reason = "it has \(offer.file.size) bytes, but the trial can produce at most \(maxSize)"
+      warn(of: refusal, from: identity, because: reason)
       return sendReceipt(for: offer.attempt, offer.file, .notNeeded, to: identity)
     }
     begin(Upload(offer: offer), from: identity)
@@ -130,6 +133,11 @@ extension CoordinatorStateMachine {
     let offer = upload.offer
     let isCurrent = uploads[identity]?.offer == upload.offer
     if isCurrent { uploads[identity] = nil }
+    // In a shared directory, a newer checkpoint may have replaced the file. A payload is checked as a result.
+    if !isIntact, isCurrent, !offer.isInSharedDirectory, upload.result == nil {
+      let refusal = Refusal(.file(offer.kind), of: offer.attempt)
+      warn(of: refusal, from: identity, because: "it has not arrived intact; the worker sends it again")
+    }
     guard isIntact, let trial = trials.find(offer.attempt.trialNumber) else { return }
     guard offer.kind != .shared else {
       let status: Receipt.Status = recordShared(offer, from: identity) ? .stored : .notNeeded

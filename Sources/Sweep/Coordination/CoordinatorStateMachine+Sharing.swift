@@ -65,7 +65,12 @@ extension CoordinatorStateMachine {
   mutating func needsUpload(ofShared offer: FileOffer, from worker: WorkerEntry) -> Bool {
     guard sharesFiles(offer.attempt.trialNumber) else { return false }
     let key = offer.file.name
-    guard var stored = sharedFiles[key] else { return hasRoom(forSharedBytes: offer.file.size) }
+    guard var stored = sharedFiles[key] else {
+      if hasRoom(forSharedBytes: offer.file.size) { return true }
+      let reason = "they exceed the limit of the cache; each host computes its own"
+      warn(of: Refusal(.file(.shared), of: offer.attempt), from: worker.identity, because: reason)
+      return false
+    }
     if stored.file != offer.file {
       dispute(stored, reason: "\(worker.domain.name) and \(stored.domain.name) computed different features")
     } else if needsVerification(key, by: worker) {

@@ -189,6 +189,11 @@ extension CoordinatorStateMachine {
   /// Accepts the first valid result, whichever attempt it is from, and compares later results with it.
   mutating func handle(_ report: ResultReport, from identity: PeerIdentity) {
     guard let worker = workers[identity], hasValidToken(report.attempt, from: identity) else {
+      // A worker repeats its report until it is acknowledged, which is no news.
+      let isNew = workers[identity].map { report.requestNumber >= $0.requestNumber } ?? false
+      if isNew, trials.find(report.attempt.trialNumber)?.state.isFinal == false {
+        warn(of: Refusal(.result, of: report.attempt), from: identity, because: "its attempt is no longer valid")
+      }
       return acknowledge(report.attempt, .unknownTrial, to: identity)
     }
     let trial = trials[report.attempt.trialNumber]
@@ -205,6 +210,10 @@ extension CoordinatorStateMachine {
       }
     } else if let reason = rejectionReason(of: report, for: trial) {
       status = .attemptFailed
+      // Otherwise, the failure is shown.
+      if trial.state.isFinal || report.attempt.number <= trial.stored.lastFailedAttempt {
+        warn(of: Refusal(.result, of: report.attempt), from: identity, because: reason)
+      }
       recordFailure(of: report.attempt, on: worker, reason: "invalid result: \(reason)")
     } else if trial.stored.resultDigest != nil {
       status = .mismatch

@@ -122,6 +122,9 @@ package struct CoordinatorStateMachine: Sendable {
   /// The warnings about each machine that were passed on.
   var warnings: [FailureDomain: Set<String>] = [:]
 
+  /// The refusals of which the user was warned.
+  var refusals: Set<Refusal> = []
+
   /// The longest time so far from the assignment of a trial to its result.
   var longestDuration: Duration = .zero
 
