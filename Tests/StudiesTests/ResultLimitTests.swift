@@ -169,7 +169,7 @@ final class TrialFileLimitTests {
     }
     _ = try trainer.run()
     let largest = try #require(checkpointSizes.max())
-    #expect(largest <= trial.maxCheckpointSize && trial.maxCheckpointSize < 2 * largest + 100_000)
+    #expect((largest..<2 * largest + 100_000).contains(Checkpoint.maxSize(for: trial)))
     let weights = try Data(contentsOf: file).count
     #expect(weights <= trial.maxWeightsFileSize && trial.maxWeightsFileSize < 2 * weights + 100_000)
   }

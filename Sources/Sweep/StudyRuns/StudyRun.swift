@@ -137,7 +137,10 @@ package struct StudyRun: Sendable {
     options.subset = study.subset?.description
     options.loadData = loadData
     options.answerQuery = { query, trialID in try search?.answer(to: query, for: trialID) }
-    options.maxFileSize = { trial, kind in maxFileSize(of: trials[trial.number], kind) }
+    options.maxFileSize = { planned, kind in
+      let trial = trials[planned.number]
+      return maxFileSize(of: search?.hyperparameters(for: trial.id).map(trial.applying) ?? trial, kind)
+    }
     options.rejectionReason = { _, report, files in
       // The reason may quote names from the worker's files.
       rejectionReason(of: report, files: files, search)?.sanitized(maxLength: MessageLimits.longTextLength)
@@ -221,7 +224,7 @@ package struct StudyRun: Sendable {
   /// The size in bytes of the largest file that a trial can produce.
   private func maxFileSize(of trial: Trial, _ kind: FileOffer.Kind) -> Int {
     switch kind {
-    case .checkpoint: trial.maxCheckpointSize
+    case .checkpoint: Checkpoint.maxSize(for: trial)
     case .artifact: max(trial.maxWeightsFileSize, TrialExamples.maxFileSize(for: trial.experiment.source.format))
     // Shared files are limited by `FileSharing.maxBytes` instead.
     case .shared: 0

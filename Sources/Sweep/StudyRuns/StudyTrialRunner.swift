@@ -18,6 +18,9 @@ package struct StudyTrialRunner: TrialRunner {
   private let warnings: MachineWarnings
   private let chunkRunner = ChunkRunner()
 
+  /// The function that is called on the trainer's thread between all batches, for tests that interrupt a trial there.
+  package var didFinishBatch: @Sendable (TrialSession) -> Void = { _ in }
+
   /// - Parameter build: see `CurrentExecutable.buildID`.
   package init(
     datasets: DatasetStore = DatasetStore(), features: FeatureCache, device: TrainingDevice = .cpu, build: String,
@@ -73,7 +76,7 @@ package struct StudyTrialRunner: TrialRunner {
     trainer.artifactDirectory = session.artifactDirectory
     trainer.featureCache = features
     features.share(through: session.fileExchange)
-    trainer.warn = { session.log("warning: \($0)") }
+    trainer.warn = session.warnAboutMachine
     let progress = ProgressRelay { progress in
       session.report(
         fraction: progress.fraction, description: progress.description, setupFraction: progress.setupFraction)
@@ -82,9 +85,11 @@ package struct StudyTrialRunner: TrialRunner {
     // The trainer asks between all batches.
     trainer.isCancelled = {
       progress.didAdvance()
+      didFinishBatch(session)
       return session.isCancelled
     }
     trainer.didSaveCheckpoint = { try session.didSaveCheckpoint($0) }
+    trainer.didLoadCheckpoint = { session.log("continuing from \($0)") }
     // A study for CPUs may have workers that could use a GPU.
     let device = trial.requiredDevice == .cpu ? .cpu : device
     var result = try device.run(trainer.run)

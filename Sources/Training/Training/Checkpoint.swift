@@ -46,6 +46,14 @@ package struct Checkpoint {
     self.url = url
   }
 
+  /// Returns the size in bytes that the checkpoints of a trial cannot exceed.
+  package static func maxSize(for trial: Trial) -> Int {
+    let branch = trial.branches[0]
+    // The weights and two moments of the optimizer, then the weights of the best epoch and the moving average.
+    let copies = 3 + (branch.arm.keep == .best ? 1 : 0) + (branch.arm.averageDecay > 0 ? 1 : 0)
+    return branch.maxFileSize(copies: copies) + branch.arm.epochs * 2000
+  }
+
   package func save(_ state: TrainingState, of trial: Trial) throws {
     let metadata = Metadata(
       trialID: trial.id, identity: trial.identity, optimizerSteps: state.optimizer.state.steps, random: state.random,

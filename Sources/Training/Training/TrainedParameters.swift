@@ -76,10 +76,8 @@ extension Trial {
     return 2 * commonSize + 5 * layersSize + 8 * branches.count * patientValues + fingerprintsSize + 1_000_000
   }
 
-  /// The maximum size of a checkpoint in bytes: the weights, and two numbers per weight for the optimizer.
-  package var maxCheckpointSize: Int { maxFileSize(copies: 3) + arm.epochs * 2000 }
-
-  private func maxFileSize(copies: Int) -> Int {
+  /// Returns the maximum size in bytes of a file with some tensors for each parameter of the network.
+  func maxFileSize(copies: Int) -> Int {
     let tensorSizes = network.parameterDeclarations.map { declaration in
       declaration.shape.count * MemoryLayout<Float>.size + declaration.name.utf8.count + Self.tensorHeaderSize
     }

@@ -28,6 +28,9 @@ package struct TrialTrainer {
   /// Receives the file name of each new checkpoint, and of those that existed before.
   package var didSaveCheckpoint: (String) throws -> Void = { _ in }
 
+  /// Receives the file name of the checkpoint from which the training continues.
+  package var didLoadCheckpoint: (String) -> Void = { _ in }
+
   package var warn: (String) -> Void = { _ in }
   package var checkpointInterval: Duration = .seconds(30)
 
@@ -105,6 +108,7 @@ package struct TrialTrainer {
   private func latestState(of branch: Trial, _ weights: PretrainedWeights?) throws -> TrainingState? {
     let checkpoints = Checkpoints(directory: directory)
     let state = try checkpoints.load(branch, pretrained: weights, warn: warn)
+    if state != nil, let latest = checkpoints.all.first { didLoadCheckpoint(latest.url.lastPathComponent) }
     // The previous attempt may have ended before it could report its latest checkpoint.
     for checkpoint in checkpoints.all.reversed() {
       try didSaveCheckpoint(checkpoint.url.lastPathComponent)

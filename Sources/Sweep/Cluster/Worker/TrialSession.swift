@@ -287,6 +287,7 @@ package final class TrialSession: Sendable {
       try fetch(file.digest, size: file.size, from: partial.size) { try partial.append($0) }
       // If the checkpoint is damaged or missing, tries the previous one.
       if try partial.finish() { return }
+      warnAboutMachine("\(file.name) of \(trialID) is damaged or missing on the coordinator; continuing without it")
     }
   }
 
