@@ -29,8 +29,10 @@ struct CheckCommand: ParsableCommand {
   @Option(help: .value("directory", "Output directory (default: heatsweep-data-NAME)."), completion: .directory)
   var output: String?
 
+  @OptionGroup var cache: CacheOptions
+
   func run() throws {
-    let datasets = DatasetStore.standard()
+    let datasets = cache.makeDatasetStore()
     let study = try study.load(draft: draft.options, datasets: datasets).study
     let items = try study.loadExperimentImages(from: datasets)
     let directory = URL(filePath: output ?? "heatsweep-data-\(study.name)")

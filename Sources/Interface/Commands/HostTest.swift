@@ -17,6 +17,9 @@ struct HostTest {
 
   let keys: KeyDirectory
 
+  /// The `--cache-limit` of the workers; `nil` for their default.
+  let cacheLimit: Double?
+
   /// - Throws: `Stopped` after Ctrl-C or `heatsweep stop`.
   func run(of results: StudyDirectory, on dataset: ExternalDataset, datasets: DatasetStore) throws {
     var finished: ExternalRun?
@@ -40,7 +43,8 @@ struct HostTest {
     options.resumeCommand =
       "cd \(FileManager.default.currentDirectoryPath.shellWord) && \(CurrentExecutable.commandLine)"
     run.configure(&options)
-    let launcher = try SSHLauncher(hostFile: hostFile, device: .cpu, directory: run.directory, keys: keys)
+    let launcher = try SSHLauncher(
+      hostFile: hostFile, device: .cpu, cacheLimit: cacheLimit, directory: run.directory, keys: keys)
     let observers: [any StudyObserver] = [
       PlainDisplay(write: StudyLogs(of: run.directory).appendToStudy), TrialLogWriter(directory: run.directory),
       makeDisplay(),

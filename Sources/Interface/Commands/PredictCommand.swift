@@ -118,7 +118,8 @@ struct PredictCommand: ParsableCommand {
     // In a cross-validation, the other models have learned from the test images of each.
     let trial = members[0].trial
     var predictor = try predictor(for: results.pipeline(of: trial.fold == nil ? members : [members[0]]))
-    let test = try ImageSets(ImageSets.Source(of: trial), from: .standard()).test
+    let datasets = try CacheOptions.ofLastLaunch(in: results.url).makeDatasetStore()
+    let test = try ImageSets(ImageSets.Source(of: trial), from: datasets).test
     // All images of a patient are taken, so that the patient is classified as in the study.
     let first = 0..<min(count, test.count)
     let shown =

@@ -37,7 +37,7 @@ struct StudyArgument: ParsableArguments {
     _ subset: SubsetOptions? = nil, draft: StudyDraft.Options = StudyDraft.Options(), output: String? = nil,
     datasets: DatasetStore
   ) throws -> StudyRun {
-    let file = try studyFile(draft: draft).subset(trials: subset?.trials, images: subset?.images)
+    let file = try studyFile(draft: draft, datasets: datasets).subset(trials: subset?.trials, images: subset?.images)
     try WeightsDownload.fetchMissing(for: file)
     let study = try resolve(file, with: datasets)
     try checkExternalFiles(of: study, datasets: datasets)
@@ -80,14 +80,16 @@ struct StudyArgument: ParsableArguments {
   }
 
   /// The study file, which is written first if the argument is a folder of images.
-  /// - Parameter withMadeMasks: whether the study of a folder is to use the masks that `heatsweep masks` has made.
+  /// - Parameters:
+  ///   - withMadeMasks: whether the study of a folder is to use the masks that `heatsweep masks` has made.
+  ///   - datasets: the store for the images of a folder, if its arms depend on them.
   func studyFile(
-    draft options: StudyDraft.Options = StudyDraft.Options(), withMadeMasks: Bool = true
+    draft options: StudyDraft.Options = StudyDraft.Options(), withMadeMasks: Bool = true, datasets: DatasetStore
   ) throws -> StudyFile {
-    try StudyFile(path: path(draft: options, withMadeMasks: withMadeMasks))
+    try StudyFile(path: path(draft: options, withMadeMasks: withMadeMasks, datasets: datasets))
   }
 
-  private func path(draft options: StudyDraft.Options, withMadeMasks: Bool) throws -> String {
+  private func path(draft options: StudyDraft.Options, withMadeMasks: Bool, datasets: DatasetStore) throws -> String {
     let url = URL(filePath: study)
     guard FileManager.default.fileExists(atPath: study) else { return study }
     guard isFolder else {
@@ -116,12 +118,15 @@ struct StudyArgument: ParsableArguments {
       throw HeatsweepError(
         "\(study): this is the output directory of a study; to resume it, run: heatsweep run \(study.shellWord)")
     }
-    return try path(of: url, options, masks: withMadeMasks ? MadeMasks.latest(for: url, in: .currentDirectory()) : nil)
+    let masks = withMadeMasks ? try MadeMasks.latest(for: url, in: .currentDirectory()) : nil
+    return try path(of: url, options, masks: masks, datasets: datasets)
   }
 
   /// The study file for a folder of images: the one that an earlier run wrote to the current directory, or else a new
   /// one.
-  private func path(of folder: URL, _ options: StudyDraft.Options, masks: MadeMasks?) throws -> String {
+  private func path(
+    of folder: URL, _ options: StudyDraft.Options, masks: MadeMasks?, datasets: DatasetStore
+  ) throws -> String {
     let directory = URL(filePath: FileManager.default.currentDirectoryPath)
     let (name, oldText) = nameOfStudy(for: folder, options, in: directory)
     let path = "\(name).yaml"
@@ -152,7 +157,7 @@ struct StudyArgument: ParsableArguments {
     if draft.dependsOnSurroundings { draft.surroundings = .unchecked }
     if draft.dependsOnColumns { draft.group = .unchecked }
     if draft.dependsOnSurroundings || draft.dependsOnColumns {
-      let images = try images(of: draft, path: path)
+      let images = try images(of: draft, path: path, datasets: datasets)
       if draft.dependsOnSurroundings { draft.surroundings = surroundings(in: images) }
       if draft.dependsOnColumns { draft.group = group(in: images) }
     }
@@ -182,10 +187,10 @@ struct StudyArgument: ParsableArguments {
     return (name, nil)
   }
 
-  /// Prepares the images, which the study then finds in the cache. If the download fails or the user interrupts it, no
+  /// Prepares the images, which the study then finds in the store. If the download fails or the user interrupts it, no
   /// file is left that the next run would take for the whole study.
   /// - Parameter path: if the images do not fit the draft, it is written here, since the remedy may be a setting.
-  private func images(of draft: StudyDraft, path: String) throws -> PreparedDataset? {
+  private func images(of draft: StudyDraft, path: String, datasets: DatasetStore) throws -> PreparedDataset? {
     func writingDraftOnError<Value>(_ work: () throws -> Value) throws -> Value {
       do {
         return try work()
@@ -198,7 +203,6 @@ struct StudyArgument: ParsableArguments {
     let directory = URL(filePath: FileManager.default.currentDirectoryPath, directoryHint: .isDirectory)
     let file = try writingDraftOnError { try StudyFile(text: draft.text, name: path, directory: directory) }
     try WeightsDownload.fetchMissing(for: file)
-    let datasets = DatasetStore.standard()
     let study = try writingDraftOnError { try resolve(file, with: datasets) }
     return try study.experiments[0].source.customDataset?.load(from: datasets)
   }

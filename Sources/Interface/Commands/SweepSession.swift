@@ -76,7 +76,9 @@ struct SweepSession {
     let device = try options.device.setting(for: study.device)
     let localWorkers = try options.localWorkers(launch.localWorkers, on: device)
     let launcher = try hostFile.map {
-      try SSHLauncher(hostFile: $0, device: device, directory: directory, keys: options.keys.directory)
+      try SSHLauncher(
+        hostFile: $0, device: device, cacheLimit: options.cache.givenLimit, directory: directory,
+        keys: options.keys.directory)
     }
     let dashboard = try webAddress.flatMap(makeDashboard)
     defer { dashboard?.close() }
@@ -325,8 +327,9 @@ struct SweepSession {
     // A port that the user has chosen is still in use, and a firewall may block all others. Workers reach a loopback
     // address through ssh.
     let loopback = endpoint.map { _ in Endpoint(.tcp(host: "127.0.0.1", port: 0)) }
-    try HostTest(hostFile: current, endpoint: loopback, keys: options.keys.directory)
-      .run(of: results, on: dataset, datasets: studyRun.datasets)
+    let test = HostTest(
+      hostFile: current, endpoint: loopback, keys: options.keys.directory, cacheLimit: options.cache.givenLimit)
+    try test.run(of: results, on: dataset, datasets: studyRun.datasets)
   }
 
   /// Logs which trials have no result, and how to get one.

@@ -80,15 +80,17 @@ struct TestCommand: ParsableCommand {
   }
 
   private func test(_ results: StudyDirectory) throws {
+    let cache = try CacheOptions.ofLastLaunch(in: results.url)
+    let datasets = cache.makeDatasetStore()
     guard let hostFile = try hosts.hostFile() else {
-      try results.test(on: dataset, datasets: .standard(), warn: { Logger.console.warning("\($0)") })
+      try results.test(on: dataset, datasets: datasets, warn: { Logger.console.warning("\($0)") })
       return
     }
     // Like a study, the test outlives its terminal.
     signal(SIGHUP, SIG_IGN)
     do {
-      try HostTest(hostFile: hostFile, endpoint: hosts.endpoint(), keys: keys.directory)
-        .run(of: results, on: dataset, datasets: .standard())
+      try HostTest(hostFile: hostFile, endpoint: hosts.endpoint(), keys: keys.directory, cacheLimit: cache.givenLimit)
+        .run(of: results, on: dataset, datasets: datasets)
     } catch is HostTest.Stopped {
       Logger.console.info("stopped; progress is saved. To resume, run: \(CurrentExecutable.commandLine)")
       throw ExitCode(StudyState.stopped)

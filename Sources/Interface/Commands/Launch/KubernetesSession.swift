@@ -28,7 +28,8 @@ struct KubernetesSession {
   static func fetchIfEnded(_ directory: URL) throws {
     guard try KubernetesJobs(directory: directory).fetchIfEnded(), try StudyDirectory.status(of: directory).isComplete
     else { return }
-    let studyRun = try StudyRun(storedIn: directory, datasets: .standard())
+    let datasets = try CacheOptions.ofLastLaunch(in: directory).makeDatasetStore()
+    let studyRun = try StudyRun(storedIn: directory, datasets: datasets)
     let session = SweepSession(studyRun: studyRun, launch: try Launch(LaunchOptions.parse([])))
     _ = try concluding(directory, session.testAndWriteReport)
   }

@@ -45,7 +45,8 @@ struct CounterexamplesCommand: ParsableCommand {
   }
 
   func run() throws {
-    let original = try DerivedStudy(study.studyFile(), experiment: nil)
+    let datasets = try CacheOptions.ofLastLaunch(in: StudyDirectory(ofStudy: study.study).url).makeDatasetStore()
+    let original = try DerivedStudy(study.studyFile(datasets: datasets), experiment: nil)
     let records = try StudyDirectory(StudyDirectory.defaultURL(study: original.name)).records.filter {
       $0.trial.experiment.name == original.experiment && $0.trial.arm.name == original.plainArm
         && $0.result?.test != nil
@@ -54,7 +55,7 @@ struct CounterexamplesCommand: ParsableCommand {
       throw HeatsweepError(
         "\(study.study): needs a study of image files with trained models; first run: heatsweep run \(study.study)")
     }
-    let pictures = try misclassified(records)
+    let pictures = try misclassified(records, from: datasets)
     guard !pictures.isEmpty else {
       print("No test image is classified wrongly. Use images from elsewhere: --counterexamples FOLDER")
       return
@@ -96,9 +97,8 @@ struct CounterexamplesCommand: ParsableCommand {
   }
 
   /// The test images that at least one model gets wrong.
-  private func misclassified(_ records: [TrialRecord]) throws -> [Picture] {
+  private func misclassified(_ records: [TrialRecord], from datasets: DatasetStore) throws -> [Picture] {
     var pictures: [String: Picture] = [:]
-    let datasets = DatasetStore.standard()
     for record in records {
       let images = try ImageSets(ImageSets.Source(of: record.trial), from: datasets).test
       for (image, prediction) in (record.result?.predictions ?? []).enumerated()

@@ -59,7 +59,8 @@ struct MasksCommand: ParsableCommand {
   }
 
   func run() throws {
-    var file = try study.studyFile(withMadeMasks: false)
+    let datasets = cache.makeDatasetStore()
+    var file = try study.studyFile(withMadeMasks: false, datasets: datasets)
     try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
     let name = try DerivedStudy(file, experiment: experiment).name
     let url = URL(filePath: output ?? MadeMasks.directoryPrefix + name)
@@ -70,7 +71,7 @@ struct MasksCommand: ParsableCommand {
     Threads.setCount(AvailableCores.count)
     let progress = ProgressLine()
     defer { progress.update(nil) }
-    let (sets, experiment) = try images(of: try DerivedStudy(file, experiment: experiment))
+    let (sets, experiment) = try images(of: try DerivedStudy(file, experiment: experiment), datasets: datasets)
     let source = experiment.source
     let maskFiles = MaskFiles(
       directory: url, sets: sets, files: try source.imageFiles(),
@@ -116,9 +117,7 @@ struct MasksCommand: ParsableCommand {
   }
 
   /// The images in the size from which masks are made, and their experiment.
-  private func images(of study: DerivedStudy) throws -> (ImageSets, Experiment) {
-    let datasets = cache.makeDatasetStore()
-
+  private func images(of study: DerivedStudy, datasets: DatasetStore) throws -> (ImageSets, Experiment) {
     func read(_ data: DerivedStudy.Data) throws -> Trial {
       let text = study.text(name: "masks", heading: [], arms: [(name: "baseline", mitigation: "none")], data: data)
       let file = try StudyFile(text: text, name: "masks", directory: study.directory)

@@ -32,6 +32,9 @@ struct AgentConfiguration: Codable, Equatable {
   var python: String
   var environment: [String: String]
 
+  /// The `--cache-limit` of the workers; `nil` for their default.
+  var cacheLimit: Double?
+
   /// The hours in which workers may run; see `LaunchHost` for this and the following settings.
   var hours: WorkingHours?
 

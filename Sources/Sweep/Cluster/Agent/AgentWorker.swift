@@ -64,11 +64,12 @@ final class AgentWorker {
     _ settings: AgentConfiguration.Worker, _ configuration: AgentConfiguration, key keyFile: String, at now: Duration
   ) throws {
     let identity = slot.makeIdentity()
-    let command = [
+    var command = [
       AgentConfiguration.programPath, "worker", "--connect", configuration.endpoint, "--threads",
       "\(configuration.threads)", "--device", configuration.device.rawValue, "--python", configuration.python, "--name",
       slot.name, "--identity", identity.description, "--directory", directory.path, "--key", keyFile,
     ]
+    if let limit = configuration.cacheLimit { command += ["--cache-limit", "\(limit)"] }
     // Backtraces need a program of the Swift toolchain, which is not copied to hosts.
     let environment = ["SWIFT_BACKTRACE": "enable=no"].merging(configuration.environment) { $1 }
     // The shell waits for a line of input before it executes the worker, since the next agent would not find a worker

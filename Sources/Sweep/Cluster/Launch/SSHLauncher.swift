@@ -49,6 +49,9 @@ package final class SSHLauncher: Launcher {
   /// The device that the study requests. With `auto`, the host file decides.
   private let device: DeviceSetting
 
+  /// The `--cache-limit` of the workers; `nil` for their default.
+  private let cacheLimit: Double?
+
   private let bundle: ProgramBundle
   private let directory: URL
   private var studyDirectoryName = ""
@@ -68,9 +71,12 @@ package final class SSHLauncher: Launcher {
   private var nextFileCheck: Duration = .zero
   private var isStopping = false
 
-  package init(hostFile: HostFile, device: DeviceSetting, directory: URL, keys: KeyDirectory) throws {
+  package init(
+    hostFile: HostFile, device: DeviceSetting, cacheLimit: Double? = nil, directory: URL, keys: KeyDirectory
+  ) throws {
     self.hostFile = hostFile
     self.device = device
+    self.cacheLimit = cacheLimit
     self.directory = directory
     self.keyDirectory = keys
     bundle = try ProgramBundle.current()
@@ -324,7 +330,8 @@ package final class SSHLauncher: Launcher {
         let size = try? FileManager.default.attributesOfItem(atPath: logPath(of: name))[.size] as? UInt64
         return .init(number: index + 1, name: name, logOffset: size ?? 0)
       }, threads: settings.threads, device: settings.device, python: settings.python, environment: settings.environment,
-      hours: settings.hours, isIdleOnly: settings.isIdleOnly, nice: settings.nice, share: host.state.share)
+      cacheLimit: cacheLimit, hours: settings.hours, isIdleOnly: settings.isIdleOnly, nice: settings.nice,
+      share: host.state.share)
     try startSSH(host, .agent, forward: count > 0 ? route.forwardedPort.map { ($0, route.forwardTarget) } : nil)
     host.process?.write(try JSONEncoder().encode(configuration) + Data("\n".utf8))
   }
