@@ -240,6 +240,9 @@ let tests: [Target] = [
     name: "sweep-fixture",
     dependencies: ["Cluster", "Coordination", "Files", "Processes", "ZeroMQ"],
     path: "Tests/Fixtures/SweepFixture"),
+  .executableTarget(
+    name: "pausing-worker", dependencies: ["Cluster", "Kernels", "Studies", "StudyRuns", "Training", logging],
+    path: "Tests/Fixtures/PausingWorker"),
   .executableTarget(name: "library-fixture", dependencies: ["HeatsweepKit"], path: "Tests/Fixtures/LibraryFixture"),
   // The example is a package of its own, but building it as one would compile all modules a second time.
   .executableTarget(name: "heatsweep-example", dependencies: ["HeatsweepKit"], path: "cluster/example/Sources"),
@@ -291,7 +294,9 @@ let tests: [Target] = [
   .testTarget(name: "DocumentsTests", dependencies: ["Documents"]),
   .testTarget(
     name: "DatasetsTests",
-    dependencies: ["DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Randomness", "TestKit"],
+    dependencies: [
+      "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Randomness", "StudyTestKit", "TestKit",
+    ],
     resources: [.copy("Golden")]),
   .testTarget(
     name: "StudiesTests",
@@ -336,7 +341,7 @@ let tests: [Target] = [
       "ModelExchange", "Models", "Networks", "Processes", "PyTorch", "Randomness", "Report", "SQLite", "Statistics",
       "Studies", "StudyRuns", "StudyTestKit", "TensorBoard", "TestKit", "Training", "ZeroMQ", logging, protobuf,
       // The programs that the tests run.
-      "heatsweep", "heatsweep-dicom", "heatsweep-example", "library-fixture",
+      "heatsweep", "heatsweep-dicom", "heatsweep-example", "library-fixture", "pausing-worker",
     ],
     resources: [.copy("Golden")]),
 ]

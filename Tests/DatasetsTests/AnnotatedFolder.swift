@@ -2,6 +2,7 @@ import DatasetSources
 import Datasets
 import Foundation
 import Images
+import StudyTestKit
 
 /// Images of 40 x 48 pixels of two classes in a table, to which a test adds annotations or masks.
 struct AnnotatedFolder {

@@ -1,6 +1,7 @@
 import Datasets
 import Foundation
 import Images
+import StudyTestKit
 import Testing
 
 @Suite struct BitDepthTests {

@@ -1,6 +1,7 @@
 import Datasets
 import Foundation
 import Images
+import StudyTestKit
 import Testing
 
 /// Images of two classes in a table, whose files the tests write.

@@ -2,6 +2,7 @@ import Datasets
 import Foundation
 import Images
 import Randomness
+import StudyTestKit
 import Testing
 
 @Suite struct ArrayErrorTests {

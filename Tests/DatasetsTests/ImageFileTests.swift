@@ -1,6 +1,7 @@
 import Datasets
 import Foundation
 import Images
+import StudyTestKit
 import Testing
 
 /// Six images of two classes in a table, with masks. Images and masks have 32 x 40 pixels by default.

@@ -4,6 +4,7 @@ import Files
 import Foundation
 import Images
 import Randomness
+import StudyTestKit
 import Testing
 
 @Suite struct CropTests {

@@ -1,6 +1,7 @@
 import Datasets
 import Foundation
 import Images
+import StudyTestKit
 import Testing
 
 /// NumPy archives with separate arrays for each split, as in MedMNIST.

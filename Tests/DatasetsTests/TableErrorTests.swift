@@ -2,6 +2,7 @@ import DatasetSources
 import Datasets
 import Foundation
 import Images
+import StudyTestKit
 import Testing
 
 /// A folder of small images, for which each test writes a table.

@@ -2,20 +2,20 @@ import Foundation
 import Images
 
 extension NumPyWriter {
-  static func npy(shape: [Int], uint8 values: [UInt8]) -> Data {
+  package static func npy(shape: [Int], uint8 values: [UInt8]) -> Data {
     npy(shape: shape, type: "|u1", Data(values))
   }
 
-  static func npy(shape: [Int], uint16 values: [UInt16]) -> Data {
+  package static func npy(shape: [Int], uint16 values: [UInt16]) -> Data {
     npy(shape: shape, type: "<u2", bytes(values))
   }
 
-  static func npy(shape: [Int], int64 values: [Int64]) -> Data {
+  package static func npy(shape: [Int], int64 values: [Int64]) -> Data {
     npy(shape: shape, type: "<i8", bytes(values))
   }
 
   /// An archive of arrays, not compressed, as specified by PKWARE's APPNOTE 6.3.
-  static func npz(_ arrays: [(name: String, npy: Data)]) -> Data {
+  package static func npz(_ arrays: [(name: String, npy: Data)]) -> Data {
     var body = Data()
     var directory = Data()
     for (name, contents) in arrays {

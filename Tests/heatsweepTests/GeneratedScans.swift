@@ -83,6 +83,11 @@ struct GeneratedScans {
       try PNGWriter.encode(values, width: Self.side, height: Self.side, as: .gray).write(to: file)
       return
     }
+    try Self.volume(values, width: Self.side, height: Self.side, sliceCount: sliceCount).write(to: file)
+  }
+
+  /// Returns a NIfTI file.
+  static func volume(_ values: [UInt8], width: Int, height: Int, sliceCount: Int) -> Data {
     var header = Data(count: 352)
 
     func set<Value: BitwiseCopyable>(_ fields: [Value], at offset: Int) {
@@ -91,11 +96,11 @@ struct GeneratedScans {
 
     // The fields of NIfTI-1: sizeof_hdr, dim, datatype and bitpix, pixdim and vox_offset, magic.
     set([Int32(348)], at: 0)
-    set([3, Self.side, Self.side, sliceCount, 1, 1, 1, 1].map { Int16($0) }, at: 40)
+    set([3, width, height, sliceCount, 1, 1, 1, 1].map { Int16($0) }, at: 40)
     set([2, 8] as [Int16], at: 70)
     set([1, 1, 1, 1, 1, 1, 1, 1, 352] as [Float], at: 76)
     set(Array("n+1".utf8), at: 344)
-    try (header + values).write(to: file)
+    return header + values
   }
 }
 
