@@ -87,7 +87,8 @@ struct DataSection {
   let id: String
   let item: DataReport.Item
 
-  private static let imagesPerClass = 6
+  /// The most images that are shown of a split. With a thousand classes, the page would take minutes to write.
+  private static let maxImageCount = 120
 
   func sections() throws -> [Section] {
     var blocks: [Block] = [.paragraph(RichText(item.source.description.explanation)), .table(counts)]
@@ -121,8 +122,11 @@ struct DataSection {
   }
 
   private func figure(_ split: String, _ images: ImageDataset) throws -> Figure? {
-    let panels = try images.format.classes.indices.compactMap { classIndex -> Panel? in
-      let shown = (0..<images.count).filter { images.classIndices[$0] == classIndex }.prefix(Self.imagesPerClass)
+    let classes = images.format.classes.indices.prefix(Self.maxImageCount)
+    let imagesPerClass = min(6, Self.maxImageCount / classes.count)
+    let subject = classes.count < images.format.classes.count ? "the first \(classes.count) classes" : "each class"
+    let panels = try classes.compactMap { classIndex -> Panel? in
+      let shown = (0..<images.count).filter { images.classIndices[$0] == classIndex }.prefix(imagesPerClass)
       guard !shown.isEmpty else { return nil }
       let items = try shown.map { index in
         try PictureGrid.Item(
@@ -138,7 +142,7 @@ struct DataSection {
     return Figure(
       name: "\(id)-\(split)", title: "Images, \(split)",
       caption: """
-        First \(split) images of each class after preprocessing, with the mask’s outline in white and its fraction of \
+        First \(split) images of \(subject) after preprocessing, with the mask’s outline in white and its fraction of \
         the area.
         """,
       panels: panels,

@@ -81,17 +81,19 @@ package struct ClassifierPredictions: Sendable {
       predictedClasses: indices.map { predictedClasses[$0] }, logits: indices.flatMap(logits(of:)))
   }
 
-  private func ranking(of classIndex: Int) -> ScoreRanking? {
-    ScoreRanking(
-      scores: trueClasses.indices.map { logOdds(of: classIndex, logits: logits(of: $0)) },
-      isPositive: trueClasses.map { $0 == classIndex })
+  /// Returns the ranking of each of some classes against all others; `nil` if it has no observations, or all.
+  private func rankings(of classIndices: Range<Int>) -> [ScoreRanking?] {
+    let odds = trueClasses.indices.map { logOdds(logits: logits(of: $0)) }
+    return classIndices.map { classIndex in
+      ScoreRanking(scores: odds.map { $0[classIndex] }, isPositive: trueClasses.map { $0 == classIndex })
+    }
   }
 
   /// The rankings of the classes over which `RankingMetric.overall` is the mean.
-  private var overallRankings: [ScoreRanking] { (classCount == 2 ? 1..<2 : 0..<classCount).compactMap(ranking) }
+  private var overallRankings: [ScoreRanking] { rankings(of: classCount == 2 ? 1..<2 : 0..<classCount).compactMap(\.self) }
 
   private func rankingMetric(_ metric: (ScoreRanking) -> LinearizedMetric) -> RankingMetric {
-    let metrics = (0..<classCount).map { ranking(of: $0).map(metric) }
+    let metrics = rankings(of: 0..<classCount).map { $0.map(metric) }
 
     func estimate(_ metric: LinearizedMetric) -> Estimate {
       metric.estimate(indicesByClass: indicesByClass, range: 0...1)

@@ -96,7 +96,7 @@ package struct Preprocessing: Codable, Sendable {
   ) throws -> NewImages {
     let hasMasks = list.entries.contains { $0.mask != nil }
     let target = TargetFormat(self, hasMasks: hasMasks, allowsMismatch: allowsMismatch)
-    let draft = DatasetDraft(file: nil) { try DatasetStore.checkMemory(for: $0, location: "the new images") }
+    let draft = DatasetDraft(file: nil, checkSpace: DatasetStore.memoryCheck(location: "the new images"))
     let reader = DatasetReader(
       settings: target.settings, classes: format.classes, entries: list.entries, unusable: list.unusableFiles,
       draft: draft, target: target)

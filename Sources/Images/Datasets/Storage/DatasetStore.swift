@@ -71,7 +71,7 @@ package final class DatasetStore: Sendable {
   ) throws -> PreparedDataset {
     let cached = try fromCache { try $0.dataset(key: key($0.build()), progress: progress, write: write) }
     if let cached { return cached }
-    let draft = DatasetDraft(file: nil) { try Self.checkMemory(for: $0, location: location) }
+    let draft = DatasetDraft(file: nil, checkSpace: Self.memoryCheck(location: location))
     try write(draft)
     guard let dataset = PreparedDataset(file: try draft.data()) else {
       preconditionFailure("a dataset that was just written is valid")
@@ -85,7 +85,7 @@ package final class DatasetStore: Sendable {
   ) throws -> PreparedDataset? {
     var dataset = try fromCache { try $0.dataset(digest: digest, progress: progress, remote: remote) }
     if dataset == nil {
-      try Self.checkMemory(for: remote.size, location: "images of the study")
+      try Self.memoryCheck(location: "images of the study")(remote.size)
       dataset = PreparedDataset(file: try remote.contents())
     }
     if let dataset { keep(dataset, for: nil) }
@@ -110,8 +110,14 @@ package final class DatasetStore: Sendable {
 
   private static let maxMemoryFraction = 0.5
 
-  static func checkMemory(for size: Int, location: String) throws {
+  /// Returns a function that throws if images of some bytes do not fit into the memory. It may be called for each
+  /// image, whereas finding the size of the memory takes longer than reading a small one.
+  static func memoryCheck(location: String) -> @Sendable (Int) throws -> Void {
     let memory = Double(AvailableMemory().total)
+    return { try check($0, fitsInto: memory, location: location) }
+  }
+
+  private static func check(_ size: Int, fitsInto memory: Double, location: String) throws {
     guard Double(size) > maxMemoryFraction * memory else { return }
 
     func gigabytes(_ bytes: Double) -> String {
