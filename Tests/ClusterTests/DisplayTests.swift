@@ -235,7 +235,7 @@ struct DisplayTests {
     #expect(lines.allSatisfy { !$0.contains("\u{1B}") })
   }
 
-  @Test func `plain display counts shared features at growing intervals, and then reports rarely`() {
+  @Test func `plain display counts shared features at growing intervals, and then reports every minute`() {
     var lines: [String] = []
     let display = PlainDisplay { lines.append($0) }
     var status = StudyStatus(study: "s", generation: 1, trials: Self.trials(3), time: 0)
@@ -259,7 +259,7 @@ struct DisplayTests {
       display.refresh(status)
       if lines.count > times.count { times.append(second) }
     }
-    #expect(times == [10, 30, 70, 370])
+    #expect(times == [10, 30, 70, 130, 190, 250, 310, 370])
     #expect(lines.first == "0/3 trials finished, 3 running: features, 10/128 images (1 min 58 s left in this step)")
     #expect(lines.last == "0/3 trials finished, 3 running: evaluating (30 s left)")
   }

@@ -51,6 +51,18 @@ import Testing
     #expect(output.dequeue() == "")
   }
 
+  @Test func `log is never silent for more than a minute`() {
+    let output = Output()
+    let line = output.line(isLive: false)
+    line.update("Writing the report")
+    let times = (1...300).filter { second in
+      output.time.withLock { $0 = .seconds(second) }
+      line.refresh()
+      return !output.dequeue().isEmpty
+    }
+    #expect(times == [2, 12, 32, 72, 132, 192, 252])
+  }
+
   @Test func `terminal line is replaced and finally removed`() {
     let output = Output()
     let line = output.line(isLive: true)

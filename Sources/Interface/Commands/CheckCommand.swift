@@ -1,4 +1,5 @@
 import ArgumentParser
+import Cluster
 import Datasets
 import Documents
 import Foundation
@@ -36,7 +37,9 @@ struct CheckCommand: ParsableCommand {
     let study = try study.load(draft: draft.options, datasets: datasets).study
     let items = try study.loadExperimentImages(from: datasets)
     let directory = URL(filePath: output ?? "heatsweep-data-\(study.name)")
-    let page = try DataReport(study: study.name, items: items).write(to: directory)
+    let page = try ProgressLine.showing("Writing the page of examples") {
+      try DataReport(study: study.name, items: items).write(to: directory)
+    }
     for (item, experiment) in zip(items, study.experiments) {
       print("Experiment \(item.name): \(item.source.description.explanation)\n")
       print(item.summary?.text ?? "\(imageCounts(of: item))\n")

@@ -251,7 +251,7 @@ struct MergeCommand: ParsableCommand {
     let directory = URL(filePath: output)
     let mergeWarnings = try StudyMerge(of: directories.map { URL(filePath: $0) }).write(to: directory)
     StudyRegistry().add(directory)
-    let (report, file, reportWarnings) = try StudyDirectory(directory).writeReport()
+    let (report, file, reportWarnings) = try StudyDirectory(directory).writeReportShowingProgress()
     for warning in mergeWarnings + reportWarnings {
       Logger.console.warning("\(warning)")
     }

@@ -28,7 +28,7 @@ struct ReportCommand: ParsableCommand {
     try KubernetesSession.fetchIfEnded(results.url)
     let jobs = KubernetesJobs(directory: results.url)
     if try jobs.submission != nil { try jobs.fetchSnapshot() }
-    let (_, file, warnings) = try results.read().writeReport(format: format)
+    let (_, file, warnings) = try results.read().writeReportShowingProgress(format: format)
     for warning in warnings {
       Logger.console.warning("\(warning)")
     }

@@ -9,6 +9,7 @@ import Images
 import Logging
 import ModelExchange
 import Networks
+import Report
 import Studies
 import StudyRuns
 import Training
@@ -293,13 +294,20 @@ struct ResultsArgument: ParsableArguments {
   var url: URL { URL(filePath: directory) }
 
   func read() throws -> StudyDirectory {
-    try StudyDirectory(url)
+    try ProgressLine.showing("Reading the results") { try StudyDirectory(url) }
   }
 }
 
 extension StudyDirectory {
   static func defaultURL(study name: String) -> URL {
     URL(filePath: "heatsweep-output-\(name)")
+  }
+
+  /// Calls `writeReport`, which takes minutes for thousands of trials or classes.
+  func writeReportShowingProgress(
+    format: StudyReport.Format = .html
+  ) throws -> (report: StudyReport, file: URL, warnings: [String]) {
+    try ProgressLine.showing("Writing the report") { try writeReport(format: format) }
   }
 
   /// - Parameter path: the output directory, or the study file or folder of images that was run.

@@ -129,11 +129,6 @@ struct SweepSession {
     return nil
   }
 
-  /// Names a step that takes seconds, if the study is large enough for that.
-  private func logSlowStep(_ step: String) {
-    if studyRun.sweep.trials.count >= 500 { Logger.console.info("\(step)") }
-  }
-
   private func logDashboardAdvice() {
     Logger.console.info("\(StudyOverview.dashboardAdvice(directory: directory.relativePath))")
   }
@@ -154,11 +149,11 @@ struct SweepSession {
   func prepareDirectory() throws -> Bool {
     try StudyDirectory.checkForUnrelatedFiles(in: directory)
     guard StudyDirectory.containsStudy(directory) else { return true }
-    logSlowStep("checking the stored trials")
     let lock = try StudyStore.lock(directory)
     defer { withExtendedLifetime(lock) {} }
     do {
-      if let changes = try studyRun.adaptDirectory() { Logger.console.info("\(changes)") }
+      let changes = try ProgressLine.showing("Checking the stored trials", during: studyRun.adaptDirectory)
+      if let changes { Logger.console.info("\(changes)") }
       return false
     } catch let conflict as StudyEdit.Conflict {
       guard movesOldResults else { throw HeatsweepError("\(directory.path): \(conflict.message)") }
@@ -279,8 +274,7 @@ struct SweepSession {
 
   /// Runs the external tests that are due, and writes the report.
   func testAndWriteReport() throws -> (report: StudyReport, file: URL) {
-    logSlowStep("reading the results")
-    let results = try StudyDirectory(directory)
+    let results = try ProgressLine.showing("Reading the results") { try StudyDirectory(directory) }
     for dataset in results.dueExternalTests {
       // The study is complete without these tests, which can be repeated.
       do {
@@ -292,8 +286,7 @@ struct SweepSession {
         Logger.console.warning("\(error)")
       }
     }
-    logSlowStep("writing the report")
-    let (report, file, warnings) = try results.writeReport()
+    let (report, file, warnings) = try results.writeReportShowingProgress()
     for warning in warnings {
       Logger.console.warning("\(warning)")
     }

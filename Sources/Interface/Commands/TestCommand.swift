@@ -73,7 +73,7 @@ struct TestCommand: ParsableCommand {
       }
       results.announce("all models that it compares")
       try test(results)
-      let (report, file, _) = try results.writeReport()
+      let (report, file, _) = try results.writeReportShowingProgress()
       print(report.summary(directory: results.url.relativePath).joined(separator: "\n"))
       print("\nreport: \(file.path)")
     }

@@ -95,7 +95,7 @@ extension StudyStatus {
 /// longest interval.
 package final class PlainDisplay: StudyObserver {
   /// The longest time without a line while workers run trials, in seconds.
-  private static let maxSilence = 300.0
+  private static let maxSilence = ProgressLine.maxSilence / .seconds(1)
 
   private let write: (String) -> Void
   private var latestOutput = 0.0

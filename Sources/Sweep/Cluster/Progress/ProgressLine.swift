@@ -4,8 +4,11 @@ import Synchronization
 /// Shows the progress of a long step outside a study.
 ///
 /// A terminal gets a line that is redrawn. A log gets a line after two seconds, and further lines at intervals that
-/// double from ten seconds to five minutes. If there was no update, the line says for how long.
+/// double from ten seconds to a minute. If there was no update, the line says for how long.
 package final class ProgressLine: Sendable {
+  /// The longest time without a line in a log, while heatsweep works.
+  static let maxSilence = Duration.seconds(60)
+
   private struct State {
     var screen: Screen
 
@@ -47,6 +50,14 @@ package final class ProgressLine: Sendable {
     }
   }
 
+  /// Shows a line, such as `Writing the report`, during work that cannot tell how far it has come.
+  package static func showing<Value>(_ line: String, during work: () throws -> Value) rethrows -> Value {
+    let progress = ProgressLine()
+    progress.update(line)
+    defer { progress.update(nil) }
+    return try work()
+  }
+
   /// - Parameter line: `nil` at the end of the step.
   package func update(_ line: String?) {
     state.withLock { state in
@@ -72,7 +83,7 @@ package final class ProgressLine: Sendable {
       } else {
         write(state.isLogged ? "\(line) (+\((time - state.lineStart).components.seconds) s)\n" : line + "\n")
         state.isLogged = true
-        state.logInterval = min(state.logInterval * 2, .seconds(300))
+        state.logInterval = min(state.logInterval * 2, Self.maxSilence)
       }
     }
   }
