@@ -41,6 +41,10 @@ extension Arm {
   /// Returns why a mitigation that predicts regions does not fit the other settings, and how to fix it; `nil` if it
   /// does, or if there is none.
   func locatorError(in backbone: Network, format: ImageFormat) -> String? {
+    let unmasked = mitigations.first { $0.type.predictsRegions && $0.maskFraction == 0 }
+    if let unmasked, !format.segments.isEmpty {
+      return "`\(unmasked.type.name)` learns the region from masks, and `mask_fraction` is 0; raise it"
+    }
     if let ensemble = mitigations.first(where: { !$0.type.branches.isEmpty }) {
       guard isPretrained, trainableLayers == .head else {
         return "`\(ensemble.type.name)` trains heads on a frozen network; set `weights` and `trainable_layers: head`"

@@ -4,12 +4,14 @@ extension TrialResult {
   /// The maximum duration in seconds, about thirty years.
   package static let maxSeconds = 1e9
 
-  /// The reason to reject this result from another machine: the first value that `trial` cannot produce.
-  package func rejectionReason(for trial: Trial, files: [String]) -> String? {
-    guard (hyperparameters != nil) == trial.arm.learningRate.isChosenBySearch else {
+  /// The reason to reject this result from another machine: the first value that a trial cannot produce.
+  /// - Parameter planned: the trial before a search has chosen its values.
+  package func rejectionReason(for planned: Trial, files: [String]) -> String? {
+    guard (hyperparameters != nil) == planned.arm.learningRate.isChosenBySearch else {
       return "hyperparameters: expected \(hyperparameters == nil ? "those chosen by the search" : "none")"
     }
-    if let error = hyperparameters.map(trial.applying)?.rejectionReason { return "hyperparameters: \(error)" }
+    let trial = hyperparameters.map(planned.applying) ?? planned
+    if hyperparameters != nil, let error = trial.rejectionReason { return "hyperparameters: \(error)" }
     guard (divergence != nil) != (test != nil) else { return "expected either divergence or test" }
     let isComplete = test != nil
     guard epochs.count <= trial.arm.epochs, !isComplete || trial.arm.isComplete(after: epochs) else {
