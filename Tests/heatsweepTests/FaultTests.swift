@@ -73,29 +73,8 @@ struct WorkerProcess {
   }
 }
 
-/// Trials that move to a worker without access to the files of the previous one. The results must be bit-identical.
-@Suite struct TrialMigrationTests {
-  /// The trial of a killed worker is reassigned after its lease, that of a drained worker immediately.
-  @Test(arguments: [SIGTERM, SIGKILL]) func `trial resumes on another machine`(signal: Int32) throws {
-    let sandbox = try StudySandbox(tinyStudy: TinyStudy.firstRound)
-    let coordinator = try startCoordinator(sandbox)
-    let first = try startWorker("first", sandbox)
-    let trial = try pauseWhileTraining(first, sandbox)
-    first.signal(signal)
-    first.signal(SIGCONT)
-    #expect(try first.waitForExit() == (signal == SIGTERM ? 0 : -SIGKILL), "\(first.errors)")
-    try FileManager.default.removeItem(at: sandbox.root.appending(path: "first"))
-    let second = try startWorker("second", sandbox)
-    #expect(try coordinator.waitForExit() == 0, "\(coordinator.errors)")
-    #expect(try second.waitForExit() == 0, "\(second.errors)")
-    try sandbox.expectMatchesReference()
-    let row = try #require(try sandbox.results()[trial])
-    #expect(row["attempts"] == "2" && row["worker"] == "second")
-    for key in TinyStudy.keys {
-      #expect(sandbox.checkpoints(key) == [], "\(key)")
-    }
-  }
-
+/// Workers with their own directories, whose coordinator is replaced. The results must be bit-identical.
+@Suite struct CoordinatorReplacementTests {
   /// Ctrl-C also stops the workers; after SIGTERM, they wait for the next coordinator.
   @Test(arguments: [SIGINT, SIGTERM]) func `workers finish the study with a restarted coordinator`(signal: Int32) throws
   {

@@ -94,6 +94,20 @@ extension EndToEndTests {
       #expect(dismissed.output.contains("Dismissed: `ruler`"), "\(dismissed.output)")
     }
 
+    /// The arms of a folder with masks or columns depend on its images, which are thus prepared before its study.
+    @Test(arguments: [["--cache-limit", "0"], ["--cache", "elsewhere"]])
+    func `images of a folder are kept only where the options say`(options: [String]) throws {
+      let rows = try GeneratedScans().write(0..<24, to: sandbox.root.appending(path: "scans"))
+      let lines = rows.enumerated().map { "\($1[0]),\($1[1]),\($1[4]),\($0 % 3)\n" }
+      try sandbox.write("image,label,mask,scanner\n" + lines.joined(), to: "scans/images.csv")
+      let run = try sandbox.start(
+        ["run", "scans", "--model", "compact", "--epochs", "1", "--trials", "1", "--workers", "1"] + options)
+      try #require(try run.waitForExit() == 0, "\(run.errors)")
+      try sandbox.succeed("predict", "scans")
+      let names = try FileManager.default.contentsOfDirectory(atPath: sandbox.root.path)
+      #expect(!names.contains("cache") && names.contains("elsewhere") == options.contains("elsewhere"))
+    }
+
     @Test func `launch takes a folder and its options`() throws {
       let (sandbox, environment) = try FakeHosts.sandbox(hosts: "  - {host: here, device: cpu}\n  - refuses")
       try sandbox.writePhotos()

@@ -19,7 +19,7 @@ extension EndToEndTests {
         external: new/images.csv
         experiments: [{name: scans, data: {table: scans/images.csv}, arms: [{name: a}]}]
         """, to: "tiny.yaml")
-      let launch = try sandbox.start(FakeHosts.arguments, environment: environment)
+      let launch = try sandbox.start(FakeHosts.arguments + ["--cache-limit", "0"], environment: environment)
       try eventually("a chunk is finished: \(launch.errors)") { launch.errors.contains("scans-chunk-0 done") }
       launch.signal(SIGINT)
       #expect(try launch.waitForExit() == 0)
@@ -35,6 +35,8 @@ extension EndToEndTests {
       try sandbox.succeed("test", "output", "new/images.csv")
       let isEqual = onHosts == sandbox.text("output/external.json")
       #expect(isEqual && !onHosts.isEmpty)
+      // The hosts have the environment of the sandbox, and so the same default cache.
+      #expect(!FileManager.default.fileExists(atPath: sandbox.root.appending(path: "cache").path))
     }
   }
 }

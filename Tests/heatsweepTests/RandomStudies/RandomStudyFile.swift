@@ -1,0 +1,294 @@
+import Attribution
+import Foundation
+import Kernels
+import Mitigations
+import ModelExchange
+import Networks
+import Randomness
+
+/// A study file whose fields are drawn from all that the reference lists, and the files that it names.
+///
+/// Most combinations that the manual rules out are not drawn. `heatsweep check` refuses the others.
+struct RandomStudyFile {
+  enum Images {
+    case custom(RandomDataset)
+
+    /// Synthetic hearts.
+    case hearts
+
+    /// Decoys on a folder in the format of MNIST.
+    case digits
+  }
+
+  private enum Start {
+    case random, safetensors, onnx
+  }
+
+  private(set) var images = Images.hearts
+  private(set) var study: YAMLFields = ["name": "random"]
+  private(set) var experiment: YAMLFields = ["name": "discs"]
+  private(set) var arms: [YAMLFields] = []
+  private(set) var mitigations: [YAMLFields] = []
+  private(set) var augmentations: [YAMLFields] = []
+  private var layers: [String] = []
+  private var start = Start.random
+  private var draw: Draw
+
+  var dataset: RandomDataset? {
+    guard case .custom(let dataset) = images else { return nil }
+    return dataset
+  }
+
+  var text: String {
+    let armLines = arms.map { "      - \($0)" }
+    let experimentLines = experiment.lines.enumerated().map { ($0 == 0 ? "  - " : "    ") + $1 }
+    return (study.lines + ["experiments:"] + experimentLines + ["    arms:"] + armLines + [""]).joined(separator: "\n")
+  }
+
+  /// The rows, columns and channels of the images, before they are resized, and the number of classes.
+  private var format: (shape: Shape, classCount: Int) {
+    switch images {
+    case .custom(let dataset): ([dataset.rows, dataset.columns, dataset.preparedChannels], dataset.classCount)
+    case .hearts: ([105, 135, 1], 4)
+    case .digits: ([28, 28, 1], 10)
+    }
+  }
+
+  init(seed: UInt64) {
+    draw = Draw(seed: seed)
+    drawImages(seed: seed)
+    drawNetwork()
+    let count = draw.one(of: [1, 1, 2])
+    arms = ["first", "second"].prefix(count).map { drawArm(named: $0) }
+    drawExperiment()
+    drawStudy()
+  }
+
+  private mutating func drawImages(seed: UInt64) {
+    if draw.chance(0.88) {
+      let dataset = RandomDataset(&draw, seed: seed)
+      images = .custom(dataset)
+      experiment["data"] = "\(dataset.data)"
+      return
+    }
+    let scenario = draw.one(of: ["size", "marker", "marker", "corner", "edge", "near", "decoy", "decoy", "clean"])
+    experiment["scenario"] = scenario
+    if ["marker", "decoy"].contains(scenario) {
+      draw.some(of: ["shortcut_strength": ["0.7", "1"]], 0.5, into: &experiment)
+    }
+    experiment["images"] = "{training: 16, validation: 8, test: 8}"
+    guard ["decoy", "clean"].contains(scenario) else { return }
+    images = .digits
+    experiment["dataset"] = "digits"
+    experiment["images"] = "{training: 40, validation: 20, test: 20}"
+  }
+
+  private mutating func drawNetwork() {
+    let stride = format.shape[0] > 100 ? " stride 3" : ""
+    // A wide layer makes checkpoints large, compared to the margins of their limits.
+    let head = draw.one(of: [
+      ["global average"], ["global average"], ["pool"], ["pool", "dense 64"], ["average 2", "dense 64", "dropout 0.3"],
+    ])
+    layers = ["conv 3x3x8\(stride)"] + draw.one(of: [[], ["batchnorm"]]) + ["pool", "conv 3x3x16 padding 1"]
+    layers += head + ["dense \(format.classCount)"]
+    start = draw.one(of: [.random, .random, .random, .safetensors, .safetensors, .onnx])
+    study["model"] = start == .onnx ? "{onnx: start.onnx}" : "{layers: \(yamlList(layers))}"
+    if start == .safetensors { study["weights"] = "start.safetensors" }
+    if start == .random, dataset != nil, draw.chance(0.08) { study["model"] = "compact" }
+  }
+
+  private mutating func drawArm(named name: String) -> YAMLFields {
+    var arm: YAMLFields = ["name": name]
+    let isFrozen = start != .random && draw.chance(0.6)
+    let isProbe = isFrozen && layers[layers.count - 2] == "global average" && draw.chance(0.6)
+    let values: KeyValuePairs = [
+      "preprocessing": ["unit", "none", "inception", "{mean: [0.4], std: [0.3]}"],
+      "target_layers": start == .onnx ? ["conv2"] : ["conv1", "[conv1, conv2]"],
+      "class_weights": ["none", "balanced", yamlList(Array(1...format.classCount))],
+    ]
+    draw.some(of: values, 0.12, into: &arm)
+    if isProbe {
+      draw.some(of: ["optimizer": ["lbfgs"]], 0.5, into: &arm)
+      if dataset?.hasFolds == true { draw.some(of: ["refit": ["true", "false"]], 0.5, into: &arm) }
+    } else {
+      drawGradientDescent(into: &arm)
+    }
+    if isFrozen { arm["trainable_layers"] = isProbe ? "head" : draw.one(of: ["head", "head", "conv2"]) }
+    arm["mitigation"] = drawMitigations(isProbe: isProbe)
+    return arm
+  }
+
+  private mutating func drawGradientDescent(into arm: inout YAMLFields) {
+    arm["epochs"] = draw.one(of: ["2", "3", "3", "4"])
+    arm["batch_size"] = draw.one(of: format.classCount > 10 ? ["32"] : ["2", "7", "8", "12"])
+    draw.some(of: ["keep": ["best", "best", "last"], "ema": ["0.5", "0.99"]], 0.25, into: &arm)
+    let values: KeyValuePairs = [
+      "classification_loss": ["cross_entropy", "sigmoid_cross_entropy", "mse"],
+      "trainable_layers": ["all", "head", "conv2"],
+      "last_layer_init": ["near_zero", "uniform"],
+      "batch_norm": ["batch", "frozen"],
+      "optimizer": ["adam", "adamw", "sgd", "sgd", "[adam, sgd]"],
+      "lr_multipliers": ["{all: 0.5, head: 1}", "{all: 0.1, conv2: 0.3}"],
+      "lr_schedule": ["constant", "{warmup_ratio: 0.2, decay: cosine}", "{decay: linear}"],
+      "max_grad_norm": ["0.5"],
+      "patience": ["1", "2", "none"],
+      "batch_size": ["1"],
+    ]
+    draw.some(of: values, 0.13, into: &arm)
+    if arm["classification_loss"] == nil { draw.some(of: ["label_smoothing": ["0.1"]], 0.13, into: &arm) }
+    if ["adamw", "sgd"].contains(arm["optimizer"]) { draw.some(of: ["weight_decay": ["0", "0.1"]], 0.5, into: &arm) }
+    draw.some(of: ["learning_rate": ["0.003", "0.01", "0.01", "0.01", "10"]], 0.6, into: &arm)
+    if draw.chance(0.2) { arm["augmentation"] = drawAugmentation() }
+    if draw.chance(0.3) { drawSearch(into: &arm) }
+  }
+
+  private mutating func drawAugmentation() -> String {
+    var fields: YAMLFields = [:]
+    let values: KeyValuePairs = [
+      "flip": ["horizontal", "vertical", "[horizontal, vertical]"], "shift": ["0.2", "0.5"], "rotation": ["20", "180"],
+      "noise": ["0.1"],
+    ]
+    draw.some(of: values, 0.5, into: &fields)
+    augmentations.append(fields)
+    return fields.names.isEmpty ? "none" : "\(fields)"
+  }
+
+  private mutating func drawSearch(into arm: inout YAMLFields) {
+    let sampler = draw.one(of: ["random", "sobol", "bayesian", "bayesian", "grid"])
+    let rates = sampler == "grid" ? "values: [1e-3, 1e-2]" : "low: 1e-4, high: 1e-2"
+    if draw.chance(0.7) { arm["learning_rate"] = "{sampler: \(sampler), \(rates)}" }
+
+    func range(_ low: Double, _ high: Double) -> String {
+      "{sampler: \(sampler == "grid" ? "sobol" : sampler), low: \(low.formatted()), high: \(high.formatted())}"
+    }
+
+    let values: KeyValuePairs = [
+      "epochs": [range(2, 5)], "batch_size": [range(4, 12)], "ema": [range(0, 0.9)], "patience": [range(1, 3)],
+      "max_grad_norm": [range(0.1, 2)], "augmentation": ["{shift: \(range(0, 0.2))}"],
+      "lr_schedule": ["{decay: cosine, warmup_ratio: \(range(0, 0.5))}"],
+    ]
+    draw.some(of: values, 0.25, into: &arm)
+  }
+
+  private mutating func drawMitigations(isProbe: Bool) -> String? {
+    var kinds: [MitigationKind] = []
+    if dataset?.hasMasks != false {
+      // Losses are no settings of a linear probe, unless they are quadratic in its weights.
+      let suitable = MitigationKind.allCases.filter { kind in
+        let needsOtherData = ["group_adjustment", "last_layer_retraining"].contains(kind.name)
+        return !needsOtherData && (isProbe ? kind.loss == nil : !kind.penalizesHead)
+      }
+      kinds = (0..<draw.one(of: [0, 1, 1, 1, 2])).map { _ in draw.one(of: suitable) }
+    }
+    var chosen = kinds.map { drawMitigation($0, isProbe: isProbe) }
+    if dataset?.data["group"] != nil, draw.chance(0.5) { chosen.append(["type": "group_adjustment"]) }
+    if dataset?.data["counterexamples"] != nil, draw.chance(0.7) { chosen.append(["type": "last_layer_retraining"]) }
+    if !kinds.isEmpty, draw.chance(0.08) { return "recommended" }
+    if !kinds.isEmpty, !isProbe, draw.chance(0.08) {
+      chosen[0] = ["formula": draw.one(of: ["\"mean(abs(contrast) * outside)\"", "\"sum(gradient^2 * outside)\""])]
+    }
+    mitigations += chosen
+    return chosen.isEmpty ? nil : yamlList(chosen)
+  }
+
+  private mutating func drawMitigation(_ kind: MitigationKind, isProbe: Bool) -> YAMLFields {
+    var fields: YAMLFields = ["type": kind.name]
+    var values: [KeyValuePairs<String, [String]>] = [["mask_fraction": ["0.5", "0.5", "0"]]]
+    if kind.usesActivationMaps { values.append(["method": ["hirescam", "gradcam"], "target_layers": ["[conv1]"]]) }
+    if kind.usesActivationMaps, !kind.explainsContrast { values.append(["target_class": TargetClass.names]) }
+    if kind.defaultFill != nil { values.append(["fill": RegionFill.names]) }
+    if kind.penalizesInputGradients { values.append(["scale": ["automatic", "none"]]) }
+    if kind.weightMeaning != .unused { values.append(["weight": ["0", "0.5", "1", "{low: 0.1, high: 1}"]]) }
+    if !kind.predictsRegions { values.append(["mask": MaskKind.names]) }
+    if !kind.predictsRegions, !isProbe { values.append(["start_epoch": ["1"]]) }
+    for table in values {
+      draw.some(of: table, 0.22, into: &fields)
+    }
+    return fields
+  }
+
+  private mutating func drawExperiment() {
+    let isLarge = format.classCount > 10 || dataset?.hasFolds == true
+    experiment["trials_per_arm"] = isLarge ? "1" : draw.one(of: ["1", "1", "2"])
+    // A Bayesian search begins with the values that were planned, and learns from results only after some trials.
+    if !isLarge, arms.count == 1, "\(arms[0])".contains("bayesian"), draw.chance(0.5) {
+      experiment["trials_per_arm"] = "10"
+    }
+    let values: KeyValuePairs = [
+      "precision": ["float32", "bfloat16", "auto"], "min_selection_accuracy": ["0", "0.6"],
+      "min_validation_accuracy": ["0", "0.6"],
+    ]
+    draw.some(of: values, 0.08, into: &experiment)
+    let method = draw.one(of: AttributionMethodKind.forAllNetworks)
+    var evaluation: YAMLFields = ["methods": "[\(method.rawValue)]", "slow_method_images": "0"]
+    if method.isSlow { evaluation["slow_method_images"] = "1" }
+    if method.isSlow, isLarge || dataset == nil { evaluation = [:] }
+    let options: KeyValuePairs = [
+      "robustness": ["false"], "variants": ["false"], "swap_test": ["always", "always", "never", "auto"],
+    ]
+    draw.some(of: options, 0.25, into: &evaluation)
+    if format.classCount == 2 { draw.some(of: ["sensitivity": ["0.9", "1"]], 0.2, into: &evaluation) }
+    if !evaluation.names.isEmpty { experiment["evaluation"] = "\(evaluation)" }
+  }
+
+  private mutating func drawStudy() {
+    study["seed"] = "\(draw.one(of: Array(0..<1000)))"
+    let values: KeyValuePairs = [
+      "question": ["Does <b>it</b> & its mask help?"], "equivalence_margin": ["0.1"],
+      "subset": ["{trials_per_arm: 1}", "{images_per_split: 20}"], "instruction_set": ["native", "avx2"],
+      "device": ["auto", "cpu", "any"], "verify": ["0.5"], "max_time": ["{trial: 1 h}", "{trial: 1 h, study: 1 d}"],
+    ]
+    draw.some(of: values, 0.08, into: &study)
+    if let dataset, dataset.hasFiles, dataset.labels == .names, dataset.masks != .presence {
+      draw.some(of: ["external": ["external/images.csv"]], 0.3, into: &study)
+    }
+    guard arms.count == 2 else { return }
+    let groups = "reference: {arm: first, models: 5, mean: 0.5}, treatment: {arm: second, models: 5, mean: 0.9}"
+    let plans: KeyValuePairs = [
+      "comparisons": ["[{reference: second, arms: [first], metrics: [balanced_accuracy]}]"],
+      "published": ["[{experiment: discs, metric: test_accuracy, \(groups), p: 0.01}]"],
+    ]
+    draw.some(of: plans, 0.2, into: &study)
+  }
+
+  /// Writes `study.yaml` and all that it names.
+  func write(to directory: URL) throws {
+    try Data(text.utf8).write(to: directory.appending(path: "study.yaml"))
+    switch images {
+    case .custom(let dataset): try dataset.write(to: directory, hasExternalSet: study["external"] != nil)
+    case .digits: try writeDigits(to: directory.appending(path: "digits"))
+    case .hearts: break
+    }
+    // Random weights stand for pretrained ones.
+    let network = try Network.sequential("layers", inputShape: format.shape, layers: layers)
+    let parameters = network.initialParameters(seed: 3)
+    switch start {
+    case .random: break
+    case .safetensors: try parameters.safetensors().write(to: directory.appending(path: "start.safetensors"))
+    case .onnx:
+      try ONNXModel(network, parameters, classNames: (0..<network.classCount).map(String.init), preprocessing: "")
+        .write(to: directory.appending(path: "start.onnx"))
+    }
+  }
+
+  private func writeDigits(to folder: URL) throws {
+    func header(_ sizes: [UInt8]) -> Data {
+      Data([0, 0, 8, UInt8(sizes.count)] + sizes.flatMap { [0, 0, 0, $0] })
+    }
+
+    try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+    var random = RandomGenerator(seed: 1)
+    for (name, count) in [("train", 80), ("t10k", 30)] as [(String, UInt8)] {
+      let labels = (0..<count).map { $0 % 10 }
+      let pixels = labels.flatMap { label in
+        random.uniforms(28 * 28, in: 0...Double(25 * label + 25)).map { UInt8($0) }
+      }
+      try (header([count, 28, 28]) + pixels).write(to: folder.appending(path: "\(name)-images-idx3-ubyte"))
+      try (header([count]) + labels).write(to: folder.appending(path: "\(name)-labels-idx1-ubyte"))
+    }
+  }
+}
+
+extension CaseIterable where Self: RawRepresentable<String> {
+  fileprivate static var names: [String] { allCases.map(\.rawValue) }
+}

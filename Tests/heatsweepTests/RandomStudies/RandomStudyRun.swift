@@ -1,0 +1,318 @@
+import Documents
+import Foundation
+import Images
+import Models
+import Networks
+import Processes
+import Randomness
+import Studies
+import StudyRuns
+import TestKit
+import Testing
+import Training
+
+/// A guarantee that a study does not keep.
+struct Violation: Error, CustomStringConvertible {
+  let description: String
+}
+
+/// A random study that `heatsweep check` accepts, and the checks of the guarantees on it.
+final class RandomStudyRun {
+  private typealias Row = [String: String]
+
+  let file: RandomStudyFile
+
+  /// The errors with which `check` has refused the earlier files of this seed.
+  let refusals: [String]
+
+  private let sandbox: StudySandbox
+  private var draw: Draw
+
+  /// The options that say where images and features may be written.
+  private let cacheOptions: [String]
+
+  /// The paths of the files that the study has begun with.
+  private let inputs: Set<String>
+
+  /// The difference between probabilities that rounding explains. With a learning rate that is meant to diverge, logits
+  /// reach millions, of which Float32 has few decimal places.
+  private var tolerance: Double { file.arms.contains { $0["learning_rate"] == "10" } ? 1e-2 : 1e-4 }
+
+  /// Draws study files until `check` accepts one.
+  init(seed: Int) throws {
+    draw = Draw(seed: UInt64(seed))
+    cacheOptions = draw.one(of: [[], ["--cache", "elsewhere"], ["--cache-limit", "0"]])
+    var refusals: [String] = []
+    for attempt in 0..<20 {
+      let file = RandomStudyFile(seed: RandomGenerator.derive(UInt64(seed), "\(attempt)"))
+      let sandbox = try StudySandbox()
+      try file.write(to: sandbox.root)
+      let inputs = try Self.files(in: sandbox.root)
+      let check = try sandbox.start(["check", "study.yaml", "--output", "checked"] + cacheOptions)
+      let code = try check.waitForExit()
+      if code == 0 {
+        (self.file, self.sandbox, self.inputs, self.refusals) = (file, sandbox, inputs, refusals)
+        return
+      }
+      guard code == 1, let error = check.errorLines.first(where: { $0.hasPrefix("Error: ") }) else {
+        throw Violation(description: "`check` exits with \(code): \(check.errors)\n\(file.text)")
+      }
+      refusals.append(String(error))
+    }
+    throw Violation(description: "`check` accepts no study: \(refusals)")
+  }
+
+  /// - Throws: the first `Violation`.
+  func checkGuarantees() throws {
+    let records = try requireCompletion()
+    let trained = records.filter { $0.state == .done }
+    if !trained.isEmpty {
+      try requireOnePath(for: draw.one(of: trained).trial)
+      try requireResumption(of: records)
+    }
+    try requireFilesOnlyWhereAllowed()
+  }
+
+  /// Copies the study and its results, which are otherwise removed.
+  func copyFiles(to directory: URL) throws {
+    try? FileManager.default.removeItem(at: directory)
+    try FileManager.default.copyItem(at: sandbox.root, to: directory)
+  }
+
+  private func require(_ condition: Bool, _ problem: @autoclosure () -> String) throws {
+    if !condition { throw Violation(description: problem()) }
+  }
+
+  @discardableResult private func succeed(_ arguments: [String]) throws -> ProgramRun {
+    let run = try sandbox.start(arguments)
+    let code = try run.waitForExit()
+    try require(code == 0, "`\(arguments.joined(separator: " "))` exits with \(code): \(run.errors)")
+    return run
+  }
+
+  // MARK: The study completes
+
+  private func requireCompletion() throws -> [TrialRecord] {
+    let run = try succeed(["run", "study.yaml", "--workers", "1", "--output", "output"] + cacheOptions)
+    try require(!run.errors.contains(/warning: refused|failed on/), "the coordinator refuses or retries: \(run.errors)")
+    try require(sandbox.exists("report.html"), "there is no report: \(run.errors)")
+    let records = try StudyDirectory(sandbox.output).records
+    try require(records.allSatisfy { [.done, .diverged].contains($0.state) }, "a trial has no result: \(run.errors)")
+    return records
+  }
+
+  // MARK: Predictions and exported files give the probabilities of images.csv
+
+  private func requireOnePath(for trial: Trial) throws {
+    let all = try sandbox.rows("output/images.csv")
+    let own = all.filter { $0["trial_id"] == trial.id && $0["test_set"] == "internal" }
+    let shown = try predictions(["output", "--count", "10000", "--trial", trial.id])
+    try require(shown.count == own.count, "`predict` has \(shown.count) test images, instead of \(own.count)")
+    try requireEqual(Array(zip(shown, own)), "predict")
+    let models = try exportedModels(["--trial", trial.id])
+    // A stamp is drawn on the test images, and not on their files.
+    if file.dataset?.data["stamp"] == nil {
+      let (path, expected) = try testFiles(of: trial, own.filter { $0["group"] != "counterexamples" })
+      for model in models {
+        try requirePredictions(by: model, of: path, expected)
+      }
+    }
+    guard file.study["external"] != nil else { return }
+    let external = all.filter { $0["trial_id"] == trial.id && $0["test_set"] != "internal" }
+    try requirePredictions(by: draw.one(of: models), of: "external/images.csv", external)
+    let mean = all.filter { $0["trial_id"] == "discs-\(trial.arm.name)-mean" }
+    guard !mean.isEmpty else { return }
+    for model in try exportedModels(["--arm", trial.arm.name]) {
+      try requirePredictions(by: model, of: "external/images.csv", mean)
+    }
+  }
+
+  /// Exports a model in all formats that can hold it.
+  /// - Returns: the arguments with which `predict` applies the study's model, and each file.
+  private func exportedModels(_ choice: [String]) throws -> [[String]] {
+    var models = [["output"] + choice]
+    for format in ["heatsweep", "onnx", "safetensors"] {
+      let export = try sandbox.start(["export", "output", "--output", "exported.\(format)"] + choice)
+      if try export.waitForExit() != 0 {
+        try require(export.errors.contains(/cannot hold a model with a second pass|holds one network/), export.errors)
+      } else if format == "safetensors" {
+        try requireSameWeights()
+      } else {
+        models.append(["exported.\(format)"])
+      }
+    }
+    return models
+  }
+
+  /// Returns the path of files that include the test images, and the rows of these with the names of the files.
+  private func testFiles(of trial: Trial, _ rows: [Row]) throws -> (path: String, rows: [Row]) {
+    guard file.dataset?.hasFiles != true else { return ("data/images.csv", rows) }
+    var names: [String] = []
+    if file.dataset == nil {
+      let images = try ImageSets(ImageSets.Source(of: trial), from: .init()).test
+      let folder = sandbox.root.appending(path: "generated")
+      try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+      names = (0..<images.count).map { "\($0).png" }
+      for (index, name) in names.enumerated() {
+        try PNGWriter.encode(
+          images.bytes(of: index), width: images.format.width, height: images.format.height, as: .gray
+        )
+        .write(to: folder.appending(path: name))
+      }
+    } else {
+      // The name of an image in an array ends with its index.
+      let files = try sandbox.rows("data/images.csv").map { $0["image"] ?? "" }
+      names = rows.map { row in row["file"]?.matches(of: /\d+/).last.flatMap { Int($0.0) }.map { files[$0] } ?? "" }
+    }
+    let renamed = zip(rows, names).map { $0.merging(["file": $1]) { $1 } }
+    return (file.dataset == nil ? "generated" : "data/images.csv", renamed)
+  }
+
+  private func predictions(_ arguments: [String]) throws -> [Row] {
+    try succeed(["predict"] + arguments + ["--output", "predicted.csv"])
+    return try sandbox.rows("predicted.csv")
+  }
+
+  private func requirePredictions(by model: [String], of path: String, _ expected: [Row]) throws {
+    func name(_ row: Row) -> Substring {
+      row["file"]?.split(separator: "/").last ?? ""
+    }
+
+    let found = Dictionary(try predictions([model[0], path] + model.dropFirst()).map { (name($0), $0) }) { $1 }
+    let pairs = try expected.map { row in
+      guard let other = found[name(row)] else { throw Violation(description: "\(model) leaves out \(name(row))") }
+      return (other, row)
+    }
+    // An ONNX file classifies single images.
+    try requireEqual(pairs, "\(model) on \(path)", withPatients: model[0] != "exported.onnx")
+  }
+
+  private func requireEqual(_ pairs: [(Row, Row)], _ subject: String, withPatients: Bool = true) throws {
+    try require(!pairs.isEmpty, "\(subject): no test images")
+    let probabilities = pairs[0].1.keys.filter { $0.hasPrefix("probability_") }.sorted()
+    try require(probabilities.count > 1, "images.csv has no probabilities")
+    var columns = probabilities + ["out_of_distribution", "patient_probability", "predicted", "patient_predicted"]
+    // A model that has learned nothing has all images on its threshold, where rounding decides.
+    let values = pairs.compactMap { $0.1[probabilities[0]].flatMap(Double.init) }
+    if values.allSatisfy({ abs($0 - values[0]) < 10 * tolerance }) { columns.removeLast(2) }
+    for (found, expected) in pairs {
+      for column in columns where withPatients || !column.hasPrefix("patient_") {
+        guard let text = expected[column], !text.isEmpty, found[column] != text else { continue }
+        let numbers = column.contains("probability") ? [text, found[column] ?? ""].compactMap(Double.init) : []
+        try require(
+          numbers.count == 2 && abs(numbers[0] - numbers[1]) < tolerance,
+          "\(subject): \(column) of \(expected["file"] ?? "") is \(found[column] ?? "missing"), not \(text)")
+      }
+    }
+  }
+
+  /// PyTorch applies a safetensors file, so that its weights are compared with those of the network in the ONNX file.
+  private func requireSameWeights() throws {
+    let pipeline = try Pipeline(contentsOf: sandbox.root.appending(path: "exported.heatsweep"))
+    guard let mean = try pipeline.meanNetwork() else { throw Violation(description: "the model is no single network") }
+    let exported = try Safetensors(contentsOf: sandbox.root.appending(path: "exported.safetensors"))
+    for stored in mean.network.pyTorchTensors() {
+      let values = exported[stored.name].map { stored.toNetworkLayout($0).array }
+      try require(values == mean.parameters[stored.parameterName].array, "safetensors: \(stored.name) differs")
+    }
+  }
+
+  // MARK: An interrupted trial continues on any worker
+
+  /// Runs the study again, and interrupts it at a chosen batch. No two workers share a directory.
+  private func requireResumption(of records: [TrialRecord]) throws {
+    try succeed(["keys", "make", "attic", "--keys", "keys"])
+    let coordinator = try sandbox.start(
+      ["coordinator", "study.yaml", "--bind", "tcp://127.0.0.1:0", "--keys", "keys", "--output", "moved"] + cacheOptions
+    )
+    let endpoint = try wait(for: /listening on (\S+)\n/, in: coordinator)
+    let key = "keys/workers/attic.key"
+    let earlierTrials = draw.one(of: [0, 1 % records.count, records.count - 1])
+    let first = try ProgramRun(
+      [endpoint, key, "first", try CurrentExecutable.buildID(of: ProgramRun.program.path), "\(earlierTrials)"]
+        + ["\(draw.fraction())"],
+      in: sandbox.root, program: ProgramRun.program.deletingLastPathComponent().appending(path: "pausing-worker"))
+    let directory = URL(filePath: try wait(for: /paused in (\S+)\n/, in: first), relativeTo: sandbox.root)
+    let id = directory.lastPathComponent
+    let checkpoint = try interrupt(first, in: directory, coordinator)
+    let second = try sandbox.start(
+      ["worker", "--connect", endpoint, "--key", key, "--directory", "second", "--name", "second"] + cacheOptions)
+    _ = try wait(for: try Regex("(\(id) (?:done|diverged) in .* on second|\(id) failed|refused)"), in: coordinator)
+    for run in [second, coordinator] {
+      run.signal(SIGKILL)
+      try run.waitForExit()
+    }
+    try require(!coordinator.errors.contains(/warning: refused|failed on/), coordinator.errors)
+    if let checkpoint {
+      let log = try String(contentsOf: sandbox.root.appending(path: "moved/logs/trials/\(id).log"), encoding: .utf8)
+      try require(log.contains("continuing from \(checkpoint)"), "\(id) does not continue from \(checkpoint): \(log)")
+    }
+    let weights = ["output", "moved"].map {
+      try? Data(contentsOf: sandbox.root.appending(path: "\($0)/models/\(id)/weights.safetensors"))
+    }
+    try require(
+      weights[0] == weights[1], "\(id) has other weights after it continued from \(checkpoint ?? "the start")")
+    let results = try ["output", "moved"].map { name in
+      try StudyDirectory(sandbox.root.appending(path: name)).records.first { $0.trial.id == id }?.result?
+        .reproduciblePart
+    }
+    try require(
+      results[0] == results[1], "\(id) has another result after it continued from \(checkpoint ?? "the start")")
+  }
+
+  /// Ends a paused worker, and removes its files.
+  /// - Returns: the name of the trial's last checkpoint; `nil` if it has none.
+  private func interrupt(_ worker: ProgramRun, in directory: URL, _ coordinator: ProgramRun) throws -> String? {
+    var latest: String? { Checkpoints(directory: directory).all.first?.url.lastPathComponent }
+
+    // The coordinator takes seconds to notice a killed worker.
+    if draw.chance(0.15) {
+      let models = sandbox.root.appending(path: "moved/models/\(directory.lastPathComponent)")
+      try eventually("the coordinator stores the checkpoint") {
+        Checkpoints(directory: models).all.first?.url.lastPathComponent == latest
+          || coordinator.errors.contains("refused")
+      }
+      worker.signal(SIGKILL)
+    } else {
+      worker.signal(SIGTERM)
+    }
+    try worker.waitForExit()
+    defer { try? FileManager.default.removeItem(at: sandbox.root.appending(path: "first")) }
+    return latest
+  }
+
+  /// Returns the first group of an expression, once a running program has written it.
+  private func wait(for expression: some RegexComponent, in run: ProgramRun) throws -> String {
+    var text: Substring?
+    try eventually("the program writes \(expression); it wrote: \(run.errors)") {
+      let isRunning = run.isRunning
+      text = run.errors.firstMatch(of: Regex<AnyRegexOutput>(expression.regex))?[1].substring
+      try require(isRunning || text != nil, "a process has ended early: \(run.errors)")
+      return text != nil
+    }
+    return String(text ?? "")
+  }
+
+  // MARK: Images and features are written only where the options say
+
+  private func requireFilesOnlyWhereAllowed() throws {
+    let cache = cacheOptions.isEmpty ? ["cache/"] : cacheOptions[0] == "--cache" ? ["elsewhere/"] : []
+    let named = ["checked/", "output/", "moved/", "second/", "keys/", "exported.", "predicted.csv", "generated/"]
+    let allowed = cache + named
+    for path in try Self.files(in: sandbox.root).subtracting(inputs) where !allowed.contains(where: path.hasPrefix) {
+      // What the programs have printed, and records such as the list of studies, which are too small for an image.
+      let size = try Data(contentsOf: sandbox.root.appending(path: path)).count
+      try require(
+        path.hasSuffix(".out") || path.hasSuffix(".err") || size < 500, "\(path) is written with \(cacheOptions)")
+    }
+  }
+
+  private static func files(in directory: URL) throws -> Set<String> {
+    let paths = try FileManager.default.subpathsOfDirectory(atPath: directory.path)
+    return Set(
+      try paths.filter {
+        try FileManager.default.attributesOfItem(atPath: "\(directory.path)/\($0)")[.type] as? FileAttributeType
+          == .typeRegular
+      })
+  }
+}
