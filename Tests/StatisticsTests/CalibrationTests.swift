@@ -13,7 +13,7 @@ import Testing
     #expect(zip(found, expected).allSatisfy { abs($0 - $1) < 1e-3 }, "\(found.prefix(5))")
   }
 
-  /// From SciPy's `minimize` for the same likelihood.
+  /// From SciPy's `minimize` for the same likelihood and prior.
   @Test func `three classes get the slope and the intercepts of the highest likelihood`() {
     let classes = (0..<40).map { $0 % 3 }
     let logits = (0..<40).map { index in
@@ -23,7 +23,7 @@ import Testing
       }
     }
     let found = logits.flatMap(Calibration(logits: logits, classes: classes).probabilities)
-    let expected: [Float] = [0.838_356, 0.078_668, 0.082_976, 0.158_794, 0.821_502, 0.019_704]
+    let expected: [Float] = [0.868_350, 0.063_719, 0.067_931, 0.137_328, 0.848_878, 0.013_795]
     #expect(zip(found, expected).allSatisfy { abs($0 - $1) < 1e-3 }, "\(found.prefix(6))")
   }
 
@@ -83,6 +83,41 @@ import Testing
     #expect(recalls.allSatisfy { abs($0 - recalls[0]) < 0.08 && $0 > 0.75 }, "\(recalls)")
     let meanProbability = logits.reduce(0) { $0 + rule($1).probabilities[1] } / 1300
     #expect(abs(meanProbability - 1 / Float(9 + classCount)) < 0.01)
+  }
+
+  /// Returns logits whose calibration is known: they are three times those of the true probabilities, plus a bias per
+  /// class. The classes take turns, so that the last ones are missing if there are fewer observations.
+  /// - Parameter separation: by how many standard deviations the true class stands out.
+  private static func knownSample(
+    count: Int, classCount: Int, separation: Double, seed: UInt64
+  ) -> (logits: [[Float]], classes: [Int], truth: [[Float]]) {
+    var random = RandomGenerator(seed: seed)
+    let classes = (0..<count).map { $0 % classCount }
+    let biases = (0..<classCount).map { 4 * sin(Float($0)) }
+    let truth = classes.map { own in
+      (0..<classCount).map { Float(separation * (random.normal() + ($0 == own ? separation : 0))) }
+    }
+    return (truth.map { zip($0, biases).map { 3 * $0 + $1 } }, classes, truth)
+  }
+
+  @Test(arguments: [
+    (2, 600, 2.0), (2, 200, 9), (10, 400, 2.5), (100, 200, 9), (100, 400, 3), (300, 300, 4), (1000, 500, 9),
+    (1000, 600, 4.5),
+  ])
+  func `probabilities are calibrated with any number of classes`(classCount: Int, count: Int, separation: Double) {
+    let fitted = Self.knownSample(count: count, classCount: classCount, separation: separation, seed: 1)
+    let rule = DecisionRule(logits: fitted.logits, classes: fitted.classes)
+    let new = Self.knownSample(count: 200, classCount: classCount, separation: separation, seed: 2)
+    // Unlike the frequency of right predictions, their true probability is known for each observation.
+    let pairs = zip(new.logits, new.truth).map { logits, truth in
+      let decision = rule(logits)
+      let truth = probabilities(logits: truth)
+      return (stated: decision.probabilities[decision.classIndex], right: truth[decision.classIndex], best: truth.max())
+    }
+    let overconfidence = pairs.reduce(0) { $0 + $1.stated - $1.right } / 200
+    let error = pairs.reduce(0) { $0 + abs($1.stated - $1.right) } / 200
+    let lostAccuracy = pairs.reduce(0) { $0 + ($1.best ?? 1) - $1.right } / 200
+    #expect(abs(overconfidence) < 0.04 && error < 0.07 && lostAccuracy < 0.03, "\(overconfidence), \(error)")
   }
 
   @Test func `threshold for a sensitivity keeps it on new positives`() throws {

@@ -24,6 +24,9 @@ package struct Calibration: Codable, Sendable, Equatable {
 
   /// Finds the calibration with the highest likelihood of the true classes. The labels are smoothed as in Platt's
   /// method, so that a classifier without errors on a few observations stays uncertain.
+  ///
+  /// With many classes, each intercept has few observations or none. It would fit their noise, and the slope would grow
+  /// with that. The intercepts therefore have a normal prior, whose precision rises from 0 for two classes towards 1.
   /// - Parameters:
   ///   - logits: a row of finite numbers per observation, which the classifier was not trained on; at least one row.
   ///   - classes: the true class of each.
@@ -31,40 +34,28 @@ package struct Calibration: Codable, Sendable, Equatable {
   package init(logits: [[Float]], classes: [Int], offsets: [[Float]] = []) {
     let classCount = logits[0].count
     let (rows, means, scale) = Self.standardized(logits)
-    let targets = Self.smoothedLabels(classes, classCount: classCount)
-    let noOffsets = logits.map { $0.map { _ in Float(0) } }
-    let terms: [([[Float]], Double)] =
-      offsets.isEmpty ? [(noOffsets, 1)] : [(offsets, 1), (noOffsets, Self.weightWithoutOffsets)]
+    var likelihood = CalibrationLikelihood(logits: rows, classes: classes)
+    if !offsets.isEmpty { likelihood.addObservations(weight: 1, offsets: offsets) }
+    likelihood.addObservations(weight: offsets.isEmpty ? 1 : Self.weightWithoutOffsets)
+    let precision = max(1 - 2 / Double(classCount), 0)
+    // In this unit, the loss is about as curved in an intercept as in the slope, which saves iterations.
+    let unit = (Double(classCount) / 2).squareRoot()
+    let count = Double(rows.count)
+
     /// The values are the logarithm of the slope above its minimum, followed by the intercepts.
     func loss(_ values: [Float]) -> LBFGS.Evaluation {
       let excess = exp(Double(values[0]))
-      var loss = 0.0
-      var gradient = [Double](repeating: 0, count: values.count)
-      for (offsets, weight) in terms {
-        for ((row, offset), trueClass) in zip(zip(rows, offsets), classes) {
-          let scaled = row.indices.map { (Self.minSlope + excess) * row[$0] + Double(values[1 + $0] + offset[$0]) }
-          // The smoothed labels are those of the logits without offsets, and are shifted with them.
-          let labels = offset.enumerated().map { index, own -> Double in
-            let target = index == trueClass ? targets[trueClass].own : targets[trueClass].other
-            return weight * target * exp(Double(own - offset[trueClass]))
-          }
-          let total = labels.reduce(0, +)
-          for (index, logarithm) in logSoftmax(scaled).enumerated() {
-            let error = total * exp(logarithm) - labels[index]
-            loss -= labels[index] * logarithm
-            gradient[0] += error * row[index] * excess
-            gradient[1 + index] += error
-          }
-        }
-      }
-      let count = Double(rows.count)
-      return (Float(loss / count), gradient.map { Float($0 / count) })
+      let intercepts = values.dropFirst().map { unit * Double($0) }
+      let loss = likelihood.loss(slope: Self.minSlope + excess, intercepts: intercepts)
+      let penalty = precision / 2 * intercepts.reduce(0) { $0 + $1 * $1 }
+      let gradient = [loss.slope * excess] + zip(loss.intercepts, intercepts).map { unit * ($0 + precision * $1) }
+      return (Float((loss.value + penalty) / count), gradient.map { Float($0 / count) })
     }
 
     let solution = LBFGS.minimum(from: Array(repeating: 0, count: 1 + classCount), maxIterations: 100, of: loss)
     let slope = (Self.minSlope + exp(Double(solution[0]))) / scale
     self.slope = slope
-    intercepts = zip(solution.dropFirst(), means).map { Double($0) - slope * $1 }
+    intercepts = zip(solution.dropFirst(), means).map { unit * Double($0) - slope * $1 }
   }
 
   /// Returns the calibrated logit of each class.
@@ -89,14 +80,5 @@ package struct Calibration: Codable, Sendable, Equatable {
     // Equal logits have no scale.
     let scale = meanSquare > 1e-18 ? meanSquare.squareRoot() : 1
     return (rows.map { row in row.map { $0 / scale } }, means, scale)
-  }
-
-  /// Returns two target probabilities for each true class: one for the class itself, and one for each other class.
-  private static func smoothedLabels(_ classes: [Int], classCount: Int) -> [(own: Double, other: Double)] {
-    var counts = [Double](repeating: 0, count: classCount)
-    for index in classes {
-      counts[index] += 1
-    }
-    return counts.map { (own: ($0 + 1) / ($0 + 2), other: 1 / ($0 + 2) / Double(max(classCount - 1, 1))) }
   }
 }

@@ -44,7 +44,14 @@ package struct OperatingPoint: Codable, Sendable, Hashable {
     let prevalences = probabilities[0].indices.map { index in
       max(probabilities.reduce(0) { $0 + Double($1[index]) } / Double(probabilities.count), 1e-12)
     }
-    guard prevalences.count == 2, Set(classes).count == 2 else {
+    guard prevalences.count <= 2 else {
+      // A class without observations gets hardly any probability, and such a cutoff would make it win too often.
+      let cutoffs = prevalences.map { max($0, 1 / Double(classes.count)) }
+      let total = cutoffs.reduce(0, +)
+      self.init(cutoffs: cutoffs.map { $0 / total })
+      return
+    }
+    guard Set(classes).count == 2 else {
       self.init(cutoffs: prevalences)
       return
     }
