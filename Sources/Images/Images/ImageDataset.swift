@@ -149,6 +149,10 @@ package struct ImageDataset: Sendable {
   /// The view or phase of each image, such as `ED`, or an empty text if it is unknown; empty if the dataset has none.
   package var viewNames: [String] { metadata.viewNames ?? [] }
 
+  /// The hashes by which each image is recognized in another dataset, whatever its name and its size there; empty
+  /// unless the images were read from files.
+  package var hashes: [[UInt64]] { metadata.hashes ?? [] }
+
   /// The indices of each patient's images, in the order of the patients' numbers.
   package var imagesByPatient: [[Int]] {
     guard !patientIndices.isEmpty else { return (0..<count).map { [$0] } }

@@ -30,13 +30,16 @@ package struct SplitMetadata: Codable, Sendable {
   /// The splits that each image is used for; `nil` if all images are used for every split.
   package var uses: [ImageUses]?
 
+  /// The hashes by which each image is recognized in another dataset; `nil` unless the images were read from files.
+  package var hashes: [[UInt64]]?
+
   /// The digest of the images; `nil` until it is computed.
   package var digest: String?
 
   package init(
     intensityPositions: [Int], maskPositions: [Int], classIndices: [Int], hasMask: [Bool], names: [String],
     groupIndices: [Int], foldIndices: [Int] = [], patientIndices: [Int] = [], patientNames: [String]? = nil,
-    viewNames: [String]? = nil, uses: [ImageUses]? = nil, isForValidation: [Bool]? = nil
+    viewNames: [String]? = nil, uses: [ImageUses]? = nil, isForValidation: [Bool]? = nil, hashes: [[UInt64]]? = nil
   ) {
     self.intensityPositions = intensityPositions
     self.maskPositions = maskPositions
@@ -50,6 +53,7 @@ package struct SplitMetadata: Codable, Sendable {
     self.viewNames = viewNames
     self.isForValidation = isForValidation
     self.uses = uses
+    self.hashes = hashes
   }
 
   func subset(_ indices: some Collection<Int>) -> SplitMetadata {
@@ -63,7 +67,7 @@ package struct SplitMetadata: Codable, Sendable {
       groupIndices: selected(groupIndices), foldIndices: selected(foldIndices),
       patientIndices: selected(patientIndices), patientNames: patientNames.map(selected),
       viewNames: viewNames.map(selected), uses: uses.map(selected),
-      isForValidation: isForValidation.map(selected))
+      isForValidation: isForValidation.map(selected), hashes: hashes.map(selected))
   }
 
   func appending(_ other: SplitMetadata) -> SplitMetadata {
@@ -74,7 +78,8 @@ package struct SplitMetadata: Codable, Sendable {
       foldIndices: foldIndices + other.foldIndices, patientIndices: patientIndices + other.patientIndices,
       patientNames: patientNames.map { $0 + (other.patientNames ?? []) },
       viewNames: viewNames.map { $0 + (other.viewNames ?? []) }, uses: uses.map { $0 + (other.uses ?? []) },
-      isForValidation: isForValidation.map { $0 + (other.isForValidation ?? []) })
+      isForValidation: isForValidation.map { $0 + (other.isForValidation ?? []) },
+      hashes: hashes.map { $0 + (other.hashes ?? []) })
   }
 
   /// - Parameter pixelsEnd: the position in the file before which all pixels must be.
@@ -89,7 +94,7 @@ package struct SplitMetadata: Codable, Sendable {
     let count = classIndices.count
     guard hasMask.count == count, names.count == count, (uses?.count ?? count) == count,
       [patientNames, viewNames].allSatisfy({ ($0?.count ?? count) == count }),
-      (isForValidation?.count ?? count) == count,
+      (isForValidation?.count ?? count) == count, (hashes?.count ?? count) == count,
       groupIndices.count == (format.groups == nil ? 0 : count),
       [foldIndices, patientIndices].allSatisfy({ $0.isEmpty || $0.count == count })
     else { return false }

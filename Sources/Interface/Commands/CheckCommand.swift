@@ -43,7 +43,9 @@ struct CheckCommand: ParsableCommand {
       }
     }
     print(study.planLines(cores: AvailableCores.count).joined(separator: "\n") + "\n")
-    for warning in [study.powerWarning].compactMap(\.self) + study.modelWarnings + study.untrainedValueWarnings {
+    let leaks = try study.datasetRecords(from: datasets).flatMap(\.leaks).map(\.text).uniqued()
+    let warnings = [study.powerWarning].compactMap(\.self) + study.modelWarnings + study.untrainedValueWarnings
+    for warning in warnings + leaks {
       print("warning: \(warning)\n")
     }
     print("report: \(page.path)")

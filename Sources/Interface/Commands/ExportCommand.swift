@@ -139,6 +139,7 @@ struct ExportCommand: ParsableCommand {
     let preprocessing = pipeline.preprocessing
     let normalization = network.inputNormalization ?? .inception
     var metadata = metadata.merging(normalization.metadata) { $1 }
+    metadata.merge(pipeline.trainingImages.metadata) { $1 }
     metadata["model"] = network.name
     metadata["classes"] = String(decoding: try JSONEncoder().encode(pipeline.classes), as: UTF8.self)
     metadata["preprocessing"] = normalization.expression(

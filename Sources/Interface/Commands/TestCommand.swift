@@ -96,12 +96,16 @@ struct TestCommand: ParsableCommand {
   }
 
   private func images(for pipeline: Pipeline) throws -> ImageDataset {
-    let external = try ExternalImages(
+    var external = try ExternalImages(
       dataset, preprocessing: pipeline.preprocessing, progress: { _ in }, warn: { Logger.console.warning("\($0)") })
+    external.exclude(pipeline.trainingImages)
     let omissions =
       external.omissions.map { "\(folder): \($0.text)" } + external.unusableFiles.lines.map { "left out \($0)" }
     for line in pipeline.warnings + omissions {
       Logger.console.warning("\(line)")
+    }
+    guard !external.evidence.isEmpty else {
+      throw HeatsweepError("\(folder): \(model.path) has learned from all of these images; test it on new ones")
     }
     return external.images.subset(external.evidence)
   }

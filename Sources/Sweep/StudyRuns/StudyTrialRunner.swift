@@ -71,6 +71,7 @@ package struct StudyTrialRunner: TrialRunner {
     var trainer = TrialTrainer(
       trial: trial, images: images, pretrained: pretrainedWeights, directory: session.directory)
     trainer.artifactDirectory = session.artifactDirectory
+    trainer.inheritedImages = try weightsCache.trainingImages(for: trial, remoteData: session.remoteData)
     trainer.featureCache = features
     features.share(through: session.fileExchange)
     trainer.warn = { session.log("warning: \($0)") }

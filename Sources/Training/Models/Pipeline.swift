@@ -41,14 +41,21 @@ package struct Pipeline: Codable, Sendable {
     guard !models.isEmpty, models.allSatisfy({ $0.fits(preprocessing.format) }) else {
       throw WeightsError("\(name): the networks do not fit the images or the classes")
     }
+    // The file does not say which of its models has learned from an image.
+    models[0].trainingImages = try ImageHashes(metadata: file.metadata, of: name)
   }
 
   /// Writes a safetensors file with all weights, which needs nothing else on another machine.
   package func write(to url: URL) throws {
     var portable = Pipeline(preprocessing: preprocessing.withoutPaths, models: models)
     portable.warnings = warnings
-    try TensorTable.file(of: portable, omitting: nil).withDigest.write(to: url)
+    var file = try TensorTable.file(of: portable, omitting: nil)
+    file.metadata.merge(trainingImages.metadata) { $1 }
+    try file.withDigest.write(to: url)
   }
+
+  /// The images that any of the models has learned from.
+  package var trainingImages: ImageHashes { ImageHashes(unionOf: models.map(\.trainingImages)) }
 
   package var classes: [String] { preprocessing.format.classes }
 

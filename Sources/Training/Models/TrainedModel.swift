@@ -25,6 +25,14 @@ package struct TrainedModel: Codable, Sendable {
   /// comes from another program.
   package var oodDetector: OODDetector?
 
+  /// The images that the model or its initial weights were trained on. Files have them in their metadata, where a
+  /// study finds them if it only reads the weights.
+  package var trainingImages = ImageHashes()
+
+  private enum CodingKeys: CodingKey {
+    case branches, sliceLocator, rule, patientRule, oodDetector
+  }
+
   /// The model's outputs for one image, from which the decisions on the image and on its patient are computed.
   package struct Observation: Sendable {
     /// The outputs, one per branch.

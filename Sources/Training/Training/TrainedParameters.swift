@@ -15,6 +15,7 @@ extension Trial {
   func safetensors(of model: TrainedModel, pretrained: PretrainedWeights?) throws -> Safetensors {
     var file = try TensorTable.file(of: model, omitting: omitsFrozenLayers ? pretrained : nil)
     file.metadata.merge(["trial": id, "model": network.name]) { $1 }
+    file.metadata.merge(model.trainingImages.metadata) { $1 }
     file.metadata.merge((network.inputNormalization ?? .inception).metadata) { $1 }
     return file
   }
@@ -27,10 +28,11 @@ extension Trial {
   ) throws -> TrainedModel {
     let file = try Safetensors(contentsOf: url)
     let pretrained = omitsFrozenLayers ? try WeightsCache.shared.weights(for: self, remoteData: remoteData) : nil
-    let model = try TensorTable.model(TrainedModel.self, in: file, name: url.path, pretrained: pretrained)
+    var model = try TensorTable.model(TrainedModel.self, in: file, name: url.path, pretrained: pretrained)
     guard hasOwnLayers(model), model.fits(experiment.source.format) else {
       throw WeightsError("\(url.path): not a model of the trial \(id)")
     }
+    model.trainingImages = try ImageHashes(metadata: file.metadata, of: url.path)
     return model
   }
 
@@ -67,12 +69,15 @@ extension Trial {
     let detectorSize = OODDetector.maxBytesPerFeature * (PooledFeatures(of: network)?.count ?? 0)
     let commonSize = maxFileSize(copies: 1) + layersSize + detectorSize + 100 * network.classCount + 50_000
     let addsStep = branches.contains { $0.arm.mitigations.contains(where: \.type.addsStep) }
-    guard experiment.source.customDataset != nil || addsStep else { return commonSize }
+    // The count comes from a stored study, and must not cause an overflow.
+    let inheritedSize = ImageHashes.maxBytesPerHash * min(max(arm.weights?.imageHashCount ?? 0, 0), 1 << 32)
+    guard experiment.source.customDataset != nil || addsStep else { return commonSize + inheritedSize }
     // Each branch may have a classifier of patients, and a step and the slices may have two locators each, with the
     // fingerprints of all images. Pretrained layers under a trained network are stored once more.
     let patientValues = PatientFormat.maxViewCount * network.headInputShape.count * (network.classCount + 1)
     let counts = experiment.images
-    let fingerprintsSize = 200 * (counts.training + counts.validation + counts.test)
+    let bytesPerImage = 200 + 2 * ImageHashes.maxBytesPerHash
+    let fingerprintsSize = bytesPerImage * (counts.training + counts.validation + counts.test) + inheritedSize
     return 2 * commonSize + 5 * layersSize + 8 * branches.count * patientValues + fingerprintsSize + 1_000_000
   }
 

@@ -20,6 +20,9 @@ package struct TrialTrainer {
   /// The directory for the trained weights and the example heatmaps.
   package var artifactDirectory: URL
 
+  /// The images that the pretrained weights were trained on.
+  package var inheritedImages = ImageHashes()
+
   package var featureCache = FeatureCache(directory: nil)
 
   package var reportProgress: (TrialProgress) -> Void = { _ in }
@@ -58,6 +61,7 @@ package struct TrialTrainer {
       let fit = try ModelFitting(trial: trial, images: images, features: features).fit(&runs)
       try completeLastEpoch(of: &runs[0].state, with: fit, features, shared)
       var model = fit.model
+      model.trainingImages = trainingImages
       model.oodDetector = try OODDetectorFitting(
         trial: trial, images: images, features: features, isCancelled: isCancelled
       ).detector(for: model)
@@ -77,6 +81,12 @@ package struct TrialTrainer {
     result.evaluationSeconds = max(result.evaluationSeconds - editedSeconds, 0)
     result.featureSeconds = runs.reduce(editedSeconds) { $0 + $1.state.featureSeconds }
     return result
+  }
+
+  /// The images that the model learns from. Validation images only calibrate it, unless its head is refitted.
+  private var trainingImages: ImageHashes {
+    let own = [images.training, images.counterexamples?.training, trial.arm.refit ? images.validation : nil]
+    return ImageHashes(unionOf: own.compactMap { $0.map(ImageHashes.init(of:)) } + [inheritedImages])
   }
 
   private func makeRun(

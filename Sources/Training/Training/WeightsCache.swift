@@ -1,5 +1,6 @@
 import Files
 import Foundation
+import Models
 import Networks
 import Studies
 import Synchronization
@@ -11,9 +12,14 @@ package final class WeightsCache: Sendable {
     let channels: Int
   }
 
+  private struct Contents {
+    let weights: PretrainedWeights
+    let trainingImages: ImageHashes
+  }
+
   static let shared = WeightsCache()
 
-  private let latest = Mutex<(key: Key, weights: PretrainedWeights)?>(nil)
+  private let latest = Mutex<(key: Key, contents: Contents)?>(nil)
 
   package init() {}
 
@@ -22,18 +28,31 @@ package final class WeightsCache: Sendable {
   package func weights(
     for trial: Trial, remoteData: (_ name: String) throws -> RemoteData? = { _ in nil }
   ) throws -> PretrainedWeights? {
+    try contents(for: trial, remoteData: remoteData)?.weights
+  }
+
+  /// Returns the images that `weights(for:remoteData:)` were trained on.
+  package func trainingImages(
+    for trial: Trial, remoteData: (_ name: String) throws -> RemoteData?
+  ) throws -> ImageHashes {
+    try contents(for: trial, remoteData: remoteData)?.trainingImages ?? ImageHashes()
+  }
+
+  private func contents(for trial: Trial, remoteData: (_ name: String) throws -> RemoteData?) throws -> Contents? {
     guard let file = trial.arm.weights else { return nil }
     let network = trial.backbone
     let key = Key(file: file, model: trial.arm.model, channels: network.imageChannels)
-    if let weights = latest.withLock({ $0?.key == key ? $0?.weights : nil }) { return weights }
-    let weights: PretrainedWeights
+    if let contents = latest.withLock({ $0?.key == key ? $0?.contents : nil }) { return contents }
+    let contents: Contents
     do {
-      weights = try file.read(for: network)
+      contents = Contents(weights: try file.read(for: network), trainingImages: try file.trainingImages())
     } catch let error as WeightsError {
       guard let data = try remoteData(file.name)?.contents(), sha256(data) == file.digest else { throw error }
-      weights = try WeightsFile.weights(of: network, data: data, path: file.path)
+      contents = Contents(
+        weights: try WeightsFile.weights(of: network, data: data, path: file.path),
+        trainingImages: try file.trainingImages(in: data))
     }
-    latest.withLock { $0 = (key, weights) }
-    return weights
+    latest.withLock { $0 = (key, contents) }
+    return contents
   }
 }

@@ -106,7 +106,7 @@ package struct Preprocessing: Codable, Sendable {
     let metadata = SplitMetadata(
       intensityPositions: samples.map(\.pixelPosition), maskPositions: samples.map { $0.maskPosition ?? emptyMask },
       classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.maskPosition != nil },
-      names: samples.map(\.name), groupIndices: [])
+      names: samples.map(\.name), groupIndices: [], hashes: samples.map(\.hashes))
     var images = ImageDataset(format: target.format, file: try draft.data(), metadata: metadata)
     let hasPatients = samples.contains { $0.file.stack.isVolume || $0.patient.name.map(Patient.named) == $0.patient }
     let names = samples.patientNames

@@ -1,5 +1,6 @@
 import DatasetSources
 import Documents
+import Files
 import Foundation
 import Images
 import Parallelism
@@ -134,6 +135,7 @@ extension DatasetReader {
   private func images(of entries: ArraySlice<ManifestEntry>, _ format: StoredFormat?) throws -> StoredImages {
     let first = entries[entries.startIndex]
     var stack = try target?.readStack(first) ?? settings.readStack(first)
+    let hash = try stack.hash(of: first)
     stack.turn(to: planes)
     // A wrong slice number does not affect the other slices of the volume.
     var usable: [ManifestEntry] = []
@@ -151,7 +153,7 @@ extension DatasetReader {
     masks.add(stack)
     stack.masks = self.masks(of: stack)
     stack.lostMaskValues = Set(converted([Array(stack.lostMaskValues)])[0])
-    let file = SourceFile(first.pixels, stack, keepsDetail: settings.resolution == nil)
+    let file = SourceFile(first.pixels, stack, hash: hash, keepsDetail: settings.resolution == nil)
     let conversion = try target?.conversion(of: file, location: first.location) ?? FileConversion(settings)
     let preparation = try ImagePreparation(
       conversion.settings.resolving(assumptions.maskEncoding), stack, location: first.location)
@@ -218,17 +220,46 @@ extension DatasetReader {
     let (pixelPosition, digests) = try intensities.withUnsafeBytes { bytes in
       (try draft.add(bytes), DuplicateFinder.digests(bytes, size: format.size))
     }
+    // The slices of different volumes may be equal, such as empty ones.
+    let hashes = [file.hash] + (file.stack.isVolume ? [] : [intensities.withUnsafeBytes { shortHash(of: $0) }])
     return Sample(
       pixelPosition: pixelPosition, maskPosition: try image.mask?.withUnsafeBytes { try draft.add($0) },
       maskContent: image.maskContent, maskLoss: image.maskLoss, insideFraction: image.insideFraction,
       // Only new images can lack a class.
       classIndex: classes.firstIndex(of: entry.label) ?? 0, patient: entry.patient, split: entry.split,
       group: entry.group, view: entry.view, site: entry.site, cells: entry.cells,
-      name: file.stack.name(of: entry, slice: slice), digests: digests, file: file)
+      name: file.stack.name(of: entry, slice: slice), digests: digests, hashes: hashes, file: file)
   }
 }
 
+private func shortHash(of bytes: UnsafeRawBufferPointer) -> UInt64 {
+  let hash = BLAKE2b()
+  hash.update(bytes)
+  return hash.shortDigest
+}
+
+extension BLAKE2b {
+  fileprivate var shortDigest: UInt64 { digest.prefix(8).reduce(0) { $0 << 8 | UInt64($1) } }
+}
+
 extension PixelStack {
+  /// Returns a hash of the image or volume that depends on no name and no setting.
+  /// - Precondition: the stack is as it was read for the entry.
+  fileprivate func hash(of entry: ManifestEntry) throws -> UInt64 {
+    // The pixels of an image file depend on `size`, since it may be reduced while it is decoded.
+    if case .image(let url) = entry.pixels, dicomFrames.isEmpty {
+      guard let data = try? Data(contentsOf: url) else {
+        throw DatasetError(entry.location, "cannot read the file").caused(by: .missingFile)
+      }
+      return data.withUnsafeBytes { shortHash(of: $0) }
+    }
+    let hash = BLAKE2b()
+    for slice in slices {
+      slice.withUnsafeBytes { hash.update($0) }
+    }
+    return hash.shortDigest
+  }
+
   /// Rejects the number of a slice that the file does not have.
   func checkSlice(of entry: ManifestEntry) throws {
     guard let slice = entry.slice else { return }

@@ -86,6 +86,10 @@ struct Sample {
   /// The digests by which duplicates are found; see `DuplicateFinder`.
   var digests: [Int]
 
+  /// The `SourceFile.hash` and, unless the image is a slice, the hash of its prepared pixels. The first stays the same
+  /// if the image is prepared in another way, and the second if its file is saved again without loss.
+  var hashes: [UInt64]
+
   var file: SourceFile
 }
 
@@ -128,8 +132,12 @@ final class SourceFile: Sendable {
 
   let byteCount: Int
 
+  /// See `PixelStack.hash(of:)`.
+  let hash: UInt64
+
   /// - Parameter keepsDetail: `false` if the images are reduced before they are enlarged.
-  init(_ pixels: PixelSource, _ stack: PixelStack, keepsDetail: Bool) {
+  init(_ pixels: PixelSource, _ stack: PixelStack, hash: UInt64, keepsDetail: Bool) {
+    self.hash = hash
     var emptyStack = stack
     emptyStack.slices = []
     emptyStack.masks = stack.masks.map { _ in [] }

@@ -67,7 +67,8 @@ struct DatasetBuilder {
         names: samples.map(\.name), groupIndices: [], foldIndices: samples.compactMap(\.fold),
         patientIndices: patientIndices, patientNames: namesPatients || !volumeNames.isEmpty ? patientNames : nil,
         viewNames: hasViews ? samples.map { $0.view ?? "" } : nil, uses: hasOtherUses ? versions.map(\.uses) : nil,
-        isForValidation: settings.folds == .sites ? samples.compactMap(\.isForValidation) : nil)
+        isForValidation: settings.folds == .sites ? samples.compactMap(\.isForValidation) : nil,
+        hashes: samples.map(\.hashes))
     }
     let (codings, unscreened) = ColumnCoding.all(
       of: images.samples, classes: images.samples.map(\.classIndex), names: manifest.columnNames)

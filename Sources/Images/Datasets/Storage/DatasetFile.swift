@@ -80,7 +80,7 @@ struct DatasetMetadata: Codable {
 /// header of 128 bytes: lines with the name of the format and the position of the JSON, and spaces.
 enum DatasetFile {
   static let headerSize = 128
-  private static let formatName = "heatsweep dataset 8"
+  private static let formatName = "heatsweep dataset 9"
 
   static func header(metadataPosition: Int) -> Data {
     let text = "\(formatName)\n\(metadataPosition)\n"

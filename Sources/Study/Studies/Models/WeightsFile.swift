@@ -3,6 +3,7 @@ import Files
 import Foundation
 import Images
 import ModelExchange
+import Models
 import Networks
 
 /// A file of pretrained weights, identified by its digest, so that all workers use the same ones.
@@ -13,6 +14,9 @@ package struct WeightsFile: Codable, Sendable, Hashable {
 
   /// SHA-256 in hexadecimal digits; empty if no files were read.
   package var digest: String
+
+  /// The number of `trainingImages()`; 0 unless heatsweep has trained the weights on images from files.
+  package private(set) var imageHashCount = 0
 
   /// The name by which workers request the file from the coordinator.
   package var name: String { "weights \(digest)" }
@@ -32,7 +36,12 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   package init(contentsOf url: URL, for network: Network) throws {
     let data = try Self.contents(of: url.path)
     _ = try Self.weights(of: network, data: data, path: url.path)
-    self.init(path: url.path, digest: sha256(data))
+    try self.init(path: url.path, contents: data)
+  }
+
+  init(path: String, contents data: Data) throws {
+    self.init(path: path, digest: sha256(data))
+    imageHashCount = try trainingImages(in: data).count
   }
 
   /// The path of a copy that was brought to a machine with the study, relative to `UserDirectory.data`.
@@ -52,6 +61,16 @@ package struct WeightsFile: Codable, Sendable, Hashable {
 
   package func read(for network: Network) throws -> PretrainedWeights {
     try Self.weights(of: network, data: contents(), path: localPath)
+  }
+
+  /// Returns the images that the weights were trained on, as far as the file knows them.
+  package func trainingImages() throws -> ImageHashes {
+    imageHashCount > 0 ? try trainingImages(in: contents()) : ImageHashes()
+  }
+
+  /// - Parameter data: the contents of the file.
+  package func trainingImages(in data: Data) throws -> ImageHashes {
+    try ImageHashes(metadata: Self.metadata(of: data, path: path), of: path)
   }
 
   /// Throws `WeightsError` if the file is missing or has changed.

@@ -12,6 +12,9 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
 
   package var warnings: [DatasetWarning]
 
+  /// The warnings about initial weights that were trained on test or validation images.
+  package var leaks: [DatasetWarning] = []
+
   /// The files that `--skip-damaged` has left out.
   package var unusableFiles = UnusableFiles()
 
@@ -64,7 +67,8 @@ package struct TestImages: Codable, Sendable, Equatable {
 
 extension Study {
   /// Returns a record for each experiment on the user's own images.
-  /// - Throws: `DatasetError` or `ImageError` if the images cannot be read or have changed.
+  /// - Throws: `DatasetError` or `ImageError` if the images cannot be read or have changed; `WeightsError` if initial
+  ///   weights have.
   package func datasetRecords(from store: DatasetStore) throws -> [DatasetRecord] {
     try experiments.compactMap { experiment in
       guard let dataset = experiment.source.customDataset else { return nil }
@@ -72,11 +76,16 @@ extension Study {
       let foldCount = prepared.foldCount ?? 1
       let screening = prepared.summary.screening.reported
       let columns = prepared.columns.filter { column in screening.columns.contains { $0.name == column.name } }
-      let folds = (0..<foldCount).map { fold in
-        let sets = prepared.sets.fold(fold, of: foldCount)
-        let count = min(sets.test.count, subset?.imagesPerSplit ?? .max)
-        var images = TestImages(sets.test.subset(0..<count))
-        images.columns = columns.map { $0.subset(sets.positions(of: .test).prefix(count)) }
+      let setsByFold = (0..<foldCount).map { prepared.sets.fold($0, of: foldCount) }
+
+      func used(_ images: ImageDataset) -> ImageDataset {
+        images.subset(0..<min(images.count, subset?.imagesPerSplit ?? .max))
+      }
+
+      let folds = setsByFold.map { sets in
+        let test = used(sets.test)
+        var images = TestImages(test)
+        images.columns = columns.map { $0.subset(sets.positions(of: .test).prefix(test.count)) }
         return images
       }
       let weightsClasses = experiment.arms.allSatisfy { $0.classWeights != .equal }
@@ -86,6 +95,8 @@ extension Study {
         folds: folds)
       record.unusableFiles = prepared.summary.unusableFiles
       record.screening = screening
+      record.leaks = try experiment.leaks(
+        test: setsByFold.map { used($0.test) }, validation: setsByFold.map { used($0.validation) })
       return record
     }
   }

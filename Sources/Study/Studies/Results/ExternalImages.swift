@@ -2,6 +2,7 @@ import DatasetSources
 import Datasets
 import Documents
 import Images
+import Models
 
 /// The prepared images of an external test set, and which of them are no evidence about the models of an experiment.
 package struct ExternalImages {
@@ -31,7 +32,7 @@ package struct ExternalImages {
     excludeImages(of: prepared)
   }
 
-  /// Reads the images for a model whose training images are unknown.
+  /// Reads the images for a model without its study.
   package init(
     _ dataset: ExternalDataset, preprocessing: Preprocessing, progress: (String) -> Void, warn: (String) -> Void
   ) throws {
@@ -66,6 +67,14 @@ package struct ExternalImages {
     stored.excludedImages = excluded.sorted()
     stored.fingerprints = fingerprints
     return stored
+  }
+
+  /// Excludes the patients of the images that some models or their initial weights were trained on.
+  package mutating func exclude(_ trainingImages: ImageHashes) {
+    let known = Set(trainingImages.indices(in: images))
+    exclude(
+      Array(images.imagesByPatient.filter { !known.isDisjoint(with: $0) }.joined()),
+      because: "they or other images of their patients were training images of the model or its initial weights")
   }
 
   /// Excludes the patients that a model may have learned from. In a cross-validation, these are all of the study.

@@ -13,7 +13,7 @@ package final class StudyStore {
   ///
   /// Raise it if the tables, a stored type or the format of model files change, or if a study would get other results.
   /// `FormatVersionTests` notices most such changes.
-  package static let formatVersion = 10
+  package static let formatVersion = 11
 
   let database: Database
   let path: String

@@ -51,7 +51,8 @@ extension StudyDirectory {
       let included = records.filter { $0.isIncluded && $0.trial.experiment.name == experiment.name }
       guard !included.isEmpty else { return nil }
       let models = try included.map(model(of:))
-      let images = try ExternalImages(dataset.withAbsolutePath, for: experiment, datasets: datasets, warn: warn)
+      var images = try ExternalImages(dataset.withAbsolutePath, for: experiment, datasets: datasets, warn: warn)
+      images.exclude(ImageHashes(unionOf: models.map(\.trainingImages)))
       return ExternalWork(experiment, external: images, models: models, records: included)
     }
     guard !works.isEmpty else { throw HeatsweepError("\(url.path): no trained model is included in the comparisons") }

@@ -30,7 +30,7 @@ extension Pipeline {
       String(decoding: try JSONEncoder.stable.encode(value), as: UTF8.self)
     }
 
-    var metadata = metadata
+    var metadata = metadata.merging(trainingImages.metadata) { $1 }
     metadata[ModelFormat.key] = ModelFormat.version
     metadata["threshold"] = operatingPoint.threshold.map { "\($0)" }
     metadata[Key.preprocessing] = try json(preprocessing.withoutPaths)
@@ -102,6 +102,7 @@ extension Pipeline {
       Calibration(classCount: classes.count),
       try decoded(Key.operatingPoint) ?? OperatingPoint(classCount: classes.count))
     model.oodDetector = try decoded(Key.oodDetector)
+    model.trainingImages = try ImageHashes(metadata: properties, of: name)
     self.init(preprocessing: preprocessing ?? Preprocessing(nil, format: format), models: [model])
     guard model.fits(self.preprocessing.format) else {
       throw NetworkError("\(name): the metadata do not fit the network")

@@ -1,4 +1,3 @@
-import Files
 import Foundation
 import Images
 import ModelExchange
@@ -71,7 +70,11 @@ enum ModelSetting {
           "\(url.path): the network takes images of \(network.imageChannels) channels, found \(format.channels)")
       }
       let name = url.deletingPathExtension().lastPathComponent
-      return (.described(Network.Description(network, name: name)), WeightsFile(path: url.path, digest: sha256(data)))
+      do {
+        return (.described(Network.Description(network, name: name)), try WeightsFile(path: url.path, contents: data))
+      } catch let error as WeightsError {
+        throw NetworkError(error.description)
+      }
     }
   }
 }

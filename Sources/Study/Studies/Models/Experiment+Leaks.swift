@@ -1,0 +1,42 @@
+import Datasets
+import Documents
+import Images
+import Models
+
+extension Experiment {
+  /// Returns a warning for each file of initial weights that was trained on test or validation images.
+  /// - Parameters:
+  ///   - test: the test images of each fold.
+  ///   - validation: the validation images of each fold.
+  /// - Throws: `WeightsError` if such a file is missing or has changed.
+  func leaks(test: [ImageDataset], validation: [ImageDataset]) throws -> [DatasetWarning] {
+    try arms.compactMap(\.weights).uniqued().compactMap { file -> DatasetWarning? in
+      let learned = try file.trainingImages()
+
+      func phrase(_ folds: [ImageDataset], _ noun: String) -> String? {
+        let count = folds.reduce(0) { $0 + learned.indices(in: $1).count }
+        return count > 0 ? "\(count) of the \(folds.reduce(0) { $0 + $1.count }.counted(noun))" : nil
+      }
+
+      let users = arms.filter { $0.weights == file }.map { $0.baseName.isEmpty ? $0.name : $0.baseName }.uniqued()
+      let isShared = arms.allSatisfy { $0.weights == file }
+      let weights = "the initial weights \(file.title)\(isShared ? "" : " of \(users.list("and"))")"
+      if let images = phrase(test, "test image") {
+        return DatasetWarning(
+          "The results may be far too good: \(weights) were trained on \(images).",
+          details: """
+            Models may know these images by heart. Test on images that the weights have never seen, or start from \
+            other weights.
+            """, canOverturnConclusion: true)
+      }
+      return phrase(validation, "validation image").map { images in
+        DatasetWarning(
+          "Probabilities may be too confident: \(weights) were trained on \(images).",
+          details: """
+            These images also choose thresholds, epochs and settings. Validate on images that the weights have never \
+            seen, or start from other weights.
+            """, canOverturnConclusion: true)
+      }
+    }
+  }
+}

@@ -1,0 +1,61 @@
+import Foundation
+import Images
+import Networks
+
+/// The hashes of the images that a model has learned from, by which they are recognized among later test images.
+///
+/// They are sorted, so that they disclose neither the order nor the classes of the images.
+package struct ImageHashes: Sendable, Hashable {
+  /// The key of the hashes in the metadata of all kinds of model files.
+  package static let key = "heatsweep_training_images"
+
+  /// The bytes of a hash in a file, rounded up. JSON may add a backslash to each character of Base64.
+  package static let maxBytesPerHash = 22
+
+  /// Eight little-endian bytes per hash.
+  private let bytes: Data
+
+  package init() {
+    bytes = Data()
+  }
+
+  package init(of images: ImageDataset) {
+    self.init(Set(images.hashes.joined()))
+  }
+
+  package init(unionOf all: [ImageHashes]) {
+    self.init(Set(all).reduce(into: Set<UInt64>()) { $0.formUnion($1.values) })
+  }
+
+  /// Reads the metadata of a file. Those of other programs have no hashes.
+  /// - Parameter name: the name of the file, for the message.
+  package init(metadata: [String: String], of name: String) throws {
+    guard let bytes = Data(base64Encoded: metadata[Self.key] ?? ""), bytes.count.isMultiple(of: 8) else {
+      throw WeightsError("\(name): invalid `\(Self.key)`; export the model again")
+    }
+    self.bytes = bytes
+  }
+
+  private init(_ values: Set<UInt64>) {
+    bytes = values.sorted().map(\.littleEndian).withUnsafeBytes { Data($0) }
+  }
+
+  /// The entries for the metadata of a file.
+  package var metadata: [String: String] { bytes.isEmpty ? [:] : [Self.key: bytes.base64EncodedString()] }
+
+  package var count: Int { bytes.count / 8 }
+
+  /// Returns the indices of the images that have one of these hashes.
+  package func indices(in images: ImageDataset) -> [Int] {
+    let known = Set(values)
+    let hashes = images.hashes
+    return hashes.indices.filter { !known.isDisjoint(with: hashes[$0]) }
+  }
+
+  private var values: [UInt64] {
+    let count = count
+    return bytes.withUnsafeBytes { bytes in
+      (0..<count).map { UInt64(littleEndian: bytes.loadUnaligned(fromByteOffset: 8 * $0, as: UInt64.self)) }
+    }
+  }
+}

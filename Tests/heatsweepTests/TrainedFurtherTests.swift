@@ -1,0 +1,98 @@
+import Datasets
+import Foundation
+import Images
+import Studies
+import StudyRuns
+import TestKit
+import Testing
+
+extension EndToEndTests {
+  /// A model of heatsweep knows its training images, in whichever file it comes back.
+  @Suite struct TrainedFurtherTests {
+    private static let layers = "model: {layers: [conv 3x3x4, conv 3x3x4, global average, dense 2]}"
+
+    private let sandbox: StudySandbox
+
+    /// Writes the folders `old` and `new` with other images, and `renamed` with those of `old`.
+    init() throws {
+      sandbox = try StudySandbox()
+      let root = sandbox.root
+      let rows = try GeneratedScans().write(0..<20, to: root.appending(path: "old"), hasMasks: false)
+      try GeneratedScans().write(20..<40, to: root.appending(path: "new"), hasMasks: false)
+      for (number, row) in rows.reversed().enumerated() {
+        let folder = root.appending(path: "renamed/\(row[1])")
+        try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
+        try FileManager.default.copyItem(
+          at: root.appending(path: "old/\(row[0])"), to: folder.appending(path: "\(100 + number).png"))
+      }
+    }
+
+    /// Writes a study and runs a command on it.
+    /// - Returns: all that it prints, without line breaks within sentences.
+    private func text(of command: String, _ name: String, start: String, data: String) throws -> String {
+      try sandbox.write(
+        """
+        name: \(name)
+        \(start)
+        epochs: 1
+        trials_per_arm: 1
+        evaluation: {methods: [hirescam]}
+        experiments: [{name: scans, data: {\(data)}, arms: [{name: plain}]}]
+
+        """, to: "\(name).yaml")
+      let run = try sandbox.succeed(command, "\(name).yaml", "--output", name)
+      return (run.output + run.errors).replacing("\n  ", with: " ")
+    }
+
+    /// Returns the names of a study's patients, which those of the files contain, and some pixels of each image.
+    private func secrets(of results: StudyDirectory) throws -> [Data] {
+      let dataset = try #require(results.study.experiments[0].source.customDataset)
+      let images = try dataset.load(from: DatasetStore(cache: nil)).sets.all
+      return (0..<images.count).flatMap { image -> [Data] in
+        let values = images.pixels(of: image, channels: 1).prefix(12)
+        return [
+          Data(images.patientNames[image].utf8), Data(images.bytes(of: image).prefix(12)),
+          values.withUnsafeBytes { Data($0) },
+        ]
+      }
+    }
+
+    @Test func `training images of a model are named among later test images`() throws {
+      _ = try text(of: "run", "first", start: Self.layers, data: "table: old/images.csv")
+      let first = try StudyDirectory(sandbox.root.appending(path: "first"))
+      let trainingCount = first.study.experiments[0].images.training
+      let leak = "were trained on \(trainingCount) of the 20 test images."
+      let files = ["first.onnx", "first.heatsweep", "first.safetensors"]
+      for file in files {
+        try sandbox.succeed("export", "first", "--output", file)
+      }
+      let secrets = try secrets(of: first)
+      for file in files + [first.weightsFile(of: first.records[0].trial).path] {
+        // At this size, the files are reduced while they are decoded.
+        let size = file.hasSuffix("onnx") ? "" : ", size: 8"
+        let start = file.hasSuffix("onnx") ? "model: {onnx: \(file)}" : "\(Self.layers)\nweights: \(file)"
+        let check = try text(of: "check", "check", start: start, data: "folder: renamed, split: {folds: 4}\(size)")
+        #expect(check.contains(leak), "\(file): \(check)")
+        let contents = try Data(
+          contentsOf: file.hasPrefix("/") ? URL(filePath: file) : sandbox.root.appending(path: file))
+        #expect(secrets.allSatisfy { contents.range(of: $0) == nil }, "\(file)")
+      }
+      for file in files.prefix(2) {
+        let test = try sandbox.succeed("test", file, "renamed")
+        #expect(test.errors.contains("\(trainingCount) of 20 images do not count"), "\(test.errors)")
+      }
+
+      let second = try text(of: "run", "second", start: "model: {onnx: first.onnx}", data: "folder: new")
+      #expect(!second.contains("were trained on"), "\(second)")
+      let external = try sandbox.succeed("test", "second", "renamed")
+      #expect(external.errors.contains("\(trainingCount) of 20 images do not count"), "\(external.errors)")
+
+      try sandbox.succeed("export", "second", "--output", "second.onnx")
+      let third = try text(
+        of: "run", "third", start: "model: {onnx: second.onnx}", data: "folder: old, split: {folds: 3}")
+      #expect(third.contains("caveat: The results may be far too good: the initial weights second.onnx \(leak)"))
+      let report = try String(contentsOf: sandbox.root.appending(path: "third/report.html"), encoding: .utf8)
+      #expect(report.contains(leak))
+    }
+  }
+}
