@@ -130,6 +130,28 @@ import Testing
     #expect(report.summary().contains(line) && report.findings.statusSentences(hasVerdict: true).contains(line))
   }
 
+  @Test func `pairs that differ in instruction set or build are named, unlike replicates that do`() {
+    func caveats(machine: (_ arm: Int, _ replicate: Int) -> MachineInfo) -> [String] {
+      var study = PatientStudy(.init(patientCount: 40))
+      for index in study.records.indices {
+        study.records[index].result?.machine = machine(index / 5, index % 5)
+      }
+      return study.report().unwrappedSummary().filter { $0.contains("pairs were trained") }
+    }
+
+    func machine(isWide: Bool, build: String = "a1") -> MachineInfo {
+      MachineInfo(cpu: "A CPU", instructionSet: isWide ? "avx512" : "avx2", threads: 1, build: build)
+    }
+
+    #expect(caveats { _, replicate in machine(isWide: replicate < 2, build: "\(replicate)") } == [])
+    #expect(
+      caveats { arm, replicate in machine(isWide: arm == 1 && replicate < 2) }
+        == ["caveat: The models of 2 of 5 pairs were trained with different instruction sets, avx2 and avx512."])
+    #expect(
+      caveats { arm, _ in machine(isWide: true, build: "a\(arm)") }
+        == ["caveat: The models of 5 of 5 pairs were trained by different builds of heatsweep, a0 and a1."])
+  }
+
   @Test func `heatmaps that pooling confines are not credited to a loss`() {
     var study = PatientStudy(.init())
     study.study.experiments[0].arms[1].mitigations = [MitigationSettings(.camVariance)]

@@ -32,6 +32,11 @@ import Testing
     var betterArms: [String] { verdicts[0].arms.filter { $0.outcome == "better" }.map(\.arm) }
     var followedValues: [String] { columns.flatMap(\.effects).filter(\.followed).map(\.value) }
     var bestRate: Double? { conclusions[0].choice?.settings["learning_rate"]?.number }
+    var hasShortfall: Bool {
+      conclusions[0].choice?.shortfall != nil
+        || conclusions[0].caveats.contains { if case .shortfall = $0 { true } else { false } }
+    }
+
     var reliesOnSurroundings: Bool { conclusions[0].shortcuts.contains { $0.target == .surroundings } }
   }
 
@@ -57,9 +62,10 @@ import Testing
   @Test func `without an effect, each claim is made in at most 7 percent, and no position wins too often`() throws {
     let all = try outcomes(of: .nothing, count: 2_000)
     let compared = all.filter { [.namedArms, .list].contains($0.study.variation) }
-    let better = rate(among: compared) { !$0.claims.betterArms.isEmpty }
+    let better = rate(among: compared) { !$0.claims.betterArms.isEmpty || $0.claims.hasShortfall }
     let followed = rate(among: all) { !$0.claims.followedValues.isEmpty }
     #expect(better <= 0.07)
+    #expect(rate(among: compared) { $0.claims.hasShortfall } <= 0.01)
     #expect(followed <= 0.07)
     #expect(rate(among: all) { $0.claims.reliesOnSurroundings } <= 0.07)
     for variation in [RandomStudy.Variation.list, .grid] {

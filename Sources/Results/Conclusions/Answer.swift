@@ -30,6 +30,9 @@ package enum Answer: Codable, Sendable, Equatable {
   /// The chosen arm cures a shortcut.
   case cure(cure: Cure)
 
+  /// The arm that would have been used fails, so that another one is chosen.
+  case shortfall(shortfall: Shortfall)
+
   /// The reference relies on the surroundings, and no arm clearly helps. This other arm does best in the swap test.
   case noCure(arm: String, accuracy: Double)
 
@@ -70,6 +73,7 @@ extension Assessment {
   fileprivate var answerAboutShortcut: Answer? {
     guard !verdict.isExternal else { return nil }
     if let cure = choice?.cure { return .cure(cure: cure) }
+    if let shortfall = choice?.shortfall { return .shortfall(shortfall: shortfall) }
     guard isDecidedBySwap, study.comparisons.isEmpty else { return nil }
     let best = swapTests.dropFirst().max { $0.reliance.swapAccuracy < $1.reliance.swapAccuracy }
     return best.map { .noCure(arm: $0.arm.name, accuracy: $0.reliance.swapAccuracy) }

@@ -10,7 +10,9 @@ extension Assessment {
   package func caveats(for answer: Answer) -> [Caveat] {
     let source = experiment.source
     let lists: [[Caveat?]] = [
+      dataset?.leaks.map(Caveat.leak) ?? [],
       [source.stampedClass.map(Caveat.plantedLetter), source.preprocessing.needsMasks ? .needsMasks : nil],
+      [choice?.shortfall.map(Caveat.exploratoryChoice), remainingShortfall.map(Caveat.shortfall)],
       [worseThanGuessing(despite: answer), missingFolds(for: answer)], omissions, harms(besides: answer),
       [untestedModels, hostsDisagree, verdict.rows.contains(where: \.comparison.isExploratory) ? .exploratory : nil],
       [neglectedClasses], externalLosses(of: chosenArm),
@@ -18,6 +20,9 @@ extension Assessment {
       [swapCaveat, unprovenAdjustment], datasetWarnings,
       [experiment.settings.evaluation.skipsRobustness ? nil : reliance(besides: answer)],
       verdict.metric.method == nil ? [] : [pooledHeatmaps, emptyMaps], [mixedDevices, betterModelsExcluded],
+      // The instruction set does not affect a model that a GPU has trained.
+      [mixedPairs { $0.gpu == nil ? $0.instructionSet : nil }.map(Caveat.mixedInstructionSets)],
+      [mixedPairs { $0.build }.map(Caveat.mixedBuilds)],
     ]
     return lists.joined().compactMap(\.self)
   }
@@ -31,6 +36,8 @@ extension Assessment {
   private var records: [TrialRecord] { experiment.arms.flatMap(\.records) }
 
   private var testSets: TestSets { experiment.mainReference.testSets }
+
+  private var dataset: DatasetRecord? { testSets.datasets.first { $0.experiment == experiment.name } }
 
   private func worseThanGuessing(despite answer: Answer) -> Caveat? {
     guard let measure = verdict.chanceLevel?.measure,
@@ -109,7 +116,8 @@ extension Assessment {
     guard isFinished, !verdict.isExternal else { return nil }
     guard let (arm, reliance) = swapTests.first else { return swapObstacle == .noObjects ? .noObjects : nil }
     if reliance.finding == .undecided { return .possibleReliance(arm: arm.name, reliance: reliance) }
-    return choice?.cure?.target == .surroundings ? .swapIsNoEstimate : nil
+    let hasChosen = choice?.cure?.target == .surroundings || choice?.shortfall?.metric == .swapAccuracy
+    return hasChosen ? .swapIsNoEstimate : nil
   }
 
   private var unprovenAdjustment: Caveat? {
@@ -122,8 +130,7 @@ extension Assessment {
   /// A problem of the study's own images does not affect an answer about an external test set.
   private var datasetWarnings: [Caveat] {
     guard !verdict.isExternal else { return [] }
-    let warnings = testSets.datasets.filter { $0.experiment == experiment.name }.flatMap(\.warnings)
-    return warnings.filter(\.canOverturnConclusion).map(Caveat.dataset)
+    return (dataset?.warnings ?? []).filter(\.canOverturnConclusion).map(Caveat.dataset)
   }
 
   /// Returns whether the chosen arm relies on the irrelevant region, unless the findings say so or settle it.
@@ -160,6 +167,23 @@ extension Assessment {
     let replicates = Dictionary(grouping: records.filter { $0.result?.machine != nil }, by: \.trial.replicate)
     let count = replicates.values.count { Set($0.map { $0.result?.machine?.gpu != nil }).count > 1 }
     return count > 0 ? .mixedDevices(replicateCount: count) : nil
+  }
+
+  /// Returns the pairs of compared models whose machines differ in a property; `nil` if there are none.
+  /// - Parameter property: returns `nil` if the property does not matter for a machine.
+  private func mixedPairs(by property: (MachineInfo) -> String?) -> Caveat.MixedPairs? {
+    var seen: Set<Set<String>> = []
+    let comparisons = (experiment.comparisons + experiment.unplannedComparisons).filter {
+      $0.isMatched && seen.insert([$0.arm.name, $0.reference.name]).inserted
+    }
+    let pairs = comparisons.flatMap { comparison in
+      Dictionary(grouping: comparison.arm.included + comparison.reference.included, by: \.trial.replicate).values
+        .filter { $0.count == 2 }
+    }
+    let values = pairs.map { pair in Set(pair.compactMap { $0.result?.machine.flatMap(property) }) }
+    let mixed = values.filter { $0.count > 1 }
+    guard !mixed.isEmpty else { return nil }
+    return Caveat.MixedPairs(count: mixed.count, total: pairs.count, values: Set(mixed.joined()).sorted())
   }
 
   private var betterModelsExcluded: Caveat? {

@@ -22,6 +22,9 @@ package struct Assessment: Sendable {
   /// The choice; `nil` if no arm has a model.
   package private(set) var choice: Choice?
 
+  /// The largest shortfall of the chosen arm; `nil` unless the other arms fail, too.
+  private(set) var remainingShortfall: Shortfall?
+
   /// The arm that beats the chosen one, on the latest external test set on which any does.
   private(set) var contradiction: Difference?
 
@@ -39,7 +42,23 @@ package struct Assessment: Sendable {
     swapTests = isFinished ? Self.swapTests(in: experiment) : []
     guard isFinished else { return }
     if let cure { choice = Choice(cure.arm, because: .cure(cure: cure), from: experiment.leaderboard) }
+    replaceFailingChoice()
     contradiction = verdicts.dropFirst().compactMap { $0.contradiction(of: chosenArm) }.last
+  }
+
+  /// Chooses another arm if the model fails where that arm's does not, whichever comparisons were planned.
+  private mutating func replaceFailingChoice() {
+    guard let planned = choice else { return }
+    // Ordinary test images can reward a shortcut, so that a cure is not given up for an arm that relies on it.
+    let relying = planned.cure.map { cure in
+      let followers = columns.filter { cure.target == .column(name: $0.column.name) }.flatMap(\.followers)
+      return Set(followers.map(\.name) + [cure.reference]).subtracting([cure.arm])
+    }
+    let search = ShortfallSearch(in: experiment, excluding: relying ?? [])
+    if let (arm, shortfall) = search.remedy(for: planned.arm) {
+      choice = Choice(arm, because: .shortfall(shortfall: shortfall), from: experiment.leaderboard)
+    }
+    remainingShortfall = search.shortfall(of: chosenArm.name)
   }
 
   private static func swapTests(in experiment: ExperimentAnalysis) -> [(ArmAnalysis, SurroundingsReliance)] {

@@ -15,11 +15,29 @@ package enum Caveat: Codable, Sendable, Equatable {
     package let fraction: Double
   }
 
+  /// The pairs of compared models that differ in a property of their machines.
+  package struct MixedPairs: Codable, Sendable, Equatable {
+    package let count: Int
+    package let total: Int
+
+    /// The values of the property in these pairs, in alphabetical order.
+    package let values: [String]
+  }
+
   case unreadableDatasets(error: String)
   case unreadableExternalTests(file: String)
 
   /// A letter was planted on the training images of a class.
   case plantedLetter(className: String)
+
+  /// Initial weights were trained on test or validation images.
+  case leak(warning: DatasetWarning)
+
+  /// No planned comparison has chosen the model, but the failure of another arm.
+  case exploratoryChoice(shortfall: Shortfall)
+
+  /// The chosen arm fails, but no other arm is a remedy.
+  case shortfall(shortfall: Shortfall)
 
   /// The test images were cropped around their masks.
   case needsMasks
@@ -76,6 +94,12 @@ package enum Caveat: Codable, Sendable, Equatable {
 
   /// Models that are compared in pairs were trained on different kinds of devices.
   case mixedDevices(replicateCount: Int)
+
+  /// The two models of some pairs were trained on CPUs with different instruction sets.
+  case mixedInstructionSets(pairs: MixedPairs)
+
+  /// The two models of some pairs were trained by different builds of the program.
+  case mixedBuilds(pairs: MixedPairs)
 
   /// The threshold on validation images, which share the shortcuts of the training, has excluded the better models.
   case betterModelsExcluded(excludedAccuracy: Double, includedAccuracy: Double)

@@ -3,8 +3,8 @@ import Studies
 /// The model that `predict`, `export` and Python use unless another one is named: the best configuration of one arm.
 ///
 /// Small test sets cannot choose between methods, so that an arm is fixed before any test image is read. Only a
-/// significant result on the study's own test images replaces it. External test sets never do: they would no longer be
-/// a test of the chosen model.
+/// significant result on the study's own test images replaces it, or a `Shortfall` there. External test sets never do:
+/// they would no longer be a test of the chosen model.
 package struct Choice: Codable, Sendable, Equatable {
   package enum Reason: Codable, Sendable, Equatable {
     /// No arm is shown to be better than the reference.
@@ -23,6 +23,9 @@ package struct Choice: Codable, Sendable, Equatable {
     case better
 
     case cure(cure: Cure)
+
+    /// The model that would have been used fails where that of another arm does not.
+    case shortfall(shortfall: Shortfall)
   }
 
   package let arm: String
@@ -61,6 +64,8 @@ package struct Choice: Codable, Sendable, Equatable {
   }
 
   package var cure: Cure? { if case .cure(let cure) = reason { cure } else { nil } }
+
+  package var shortfall: Shortfall? { if case .shortfall(let shortfall) = reason { shortfall } else { nil } }
 
   /// Returns the arm that is chosen without test images: the recommended one, or else the reference.
   private static func fixedArm(in experiment: ExperimentAnalysis) -> (arm: ArmAnalysis, reason: Reason)? {

@@ -25,7 +25,7 @@ package func rateInterval(_ count: Int, of total: Int, confidence: Double = 0.95
 }
 
 /// Wilson's score interval of a rate, for a number of observations that need not be an integer.
-func wilsonInterval(_ rate: Double, observations n: Double, confidence: Double = 0.95) -> ConfidenceInterval {
+package func wilsonInterval(_ rate: Double, observations n: Double, confidence: Double = 0.95) -> ConfidenceInterval {
   let z = -NormalDistribution.quantile((1 - confidence) / 2)
   let center = (rate + z * z / (2 * n)) / (1 + z * z / n)
   let halfWidth = z * (rate * (1 - rate) / n + z * z / (4 * n * n)).squareRoot() / (1 + z * z / n)

@@ -34,6 +34,18 @@ extension ConclusionText {
         It is on the training images of \(name.inQuotes), and on the test images of the other classes, where models \
         that read it are wrong.
         """)
+    case .leak(let warning): return CaveatText(warning.problem, warning.details)
+    case .exploratoryChoice(let shortfall):
+      return CaveatText(
+        "The choice of the model is exploratory: no planned comparison shows that \(shortfall.arm.inQuotes) fails.",
+        """
+        The finding is about these models, whose \(figures(of: shortfall)). Before you conclude anything about the \
+        methods, confirm it with a new study that has another seed and plans this comparison.
+        """)
+    case .shortfall(let shortfall):
+      return CaveatText(
+        "Exploratory: models of \(shortfall.arm.inQuotes) fail: \(figures(of: shortfall)).",
+        "No other arm is clearly a better choice, since those that do better there fail on other test images.")
     case .needsMasks:
       return CaveatText(
         "These results hold only for new images that come with masks.",
@@ -106,6 +118,14 @@ extension ConclusionText {
       return CaveatText(
         "The models of \(count.counted("replicate")) were trained partly on GPUs and partly on CPUs.",
         "Differences between arms may be due to rounding.")
+    case .mixedInstructionSets(let pairs):
+      return CaveatText(
+        "The models of \(pairs.text) were trained with different instruction sets, \(pairs.valueText).",
+        "Differences between arms may be due to rounding. With `instruction_set: avx2`, all CPUs round alike.")
+    case .mixedBuilds(let pairs):
+      return CaveatText(
+        "The models of \(pairs.text) were trained by different builds of heatsweep, \(pairs.valueText).",
+        "Differences between arms may be due to changes in the program. To rule that out, run the study again.")
     case .betterModelsExcluded(let excluded, let included):
       return CaveatText(
         """
@@ -128,4 +148,10 @@ extension ConclusionText {
     let arms = differences.map { "\($0.arm.inQuotes) by \($0.amount)" }
     return CaveatText("Worse\(heading ?? ""): \(arms.joined(separator: ", ")).")
   }
+}
+
+extension Caveat.MixedPairs {
+  fileprivate var text: String { "\(count) of \(total.counted("pair"))" }
+
+  fileprivate var valueText: String { values.enumeration ?? "" }
 }

@@ -54,6 +54,9 @@ extension ConclusionText {
     case .reliance(let reliance):
       return [source.shortcut, "a shortcut"].map { reliance.sentence(about: "Models", shortcut: $0) }
     case .cure(let cure): return [wording(of: cure)]
+    case .shortfall(let shortfall):
+      let chosen = conclusion.choice?.arm ?? shortfall.otherArm
+      return ["Use \(chosen.inQuotes), since \(shortfall.arm.inQuotes) fails: its \(figures(of: shortfall))."]
     case .noCure(let arm, let accuracy):
       let value = NumberText.percent(accuracy)
       return ["No arm is shown to help: \(arm.inQuotes) gets \(value) right in another class’s surroundings."]
@@ -97,6 +100,14 @@ extension ConclusionText {
       """
   }
 
+  /// Returns the two accuracies as a clause that begins with the metric.
+  func figures(of shortfall: Shortfall) -> String {
+    let (own, other) = MetricUnit.fraction.texts(shortfall.accuracy, shortfall.otherAccuracy)
+    let bound = shortfall.isUpperBound ? "at most " : ""
+    let owner = shortfall.otherArm == conclusion.choice?.arm ? "" : " for \(shortfall.otherArm.inQuotes)"
+    return "\(shortfall.metric.phrase(in: source)) is \(bound)\(own), against \(bound)\(other)\(owner)"
+  }
+
   /// The words after the chosen arm that say why it is chosen.
   private var reason: String {
     switch conclusion.choice?.reason {
@@ -105,6 +116,7 @@ extension ConclusionText {
     case .lostModels(let arm): ", since \(arm.inQuotes) lost many models"
     case .better: ", the best internally"
     case .cure: ", which resists the shortcut"
+    case .shortfall(let shortfall): ", since \(shortfall.arm.inQuotes) fails internally"
     case .reference, nil: ""
     }
   }

@@ -43,7 +43,8 @@ extension StudyReport {
   /// The warnings about the images, except those that a caveat has in full.
   private var datasetNotes: [String] {
     let caveats = conclusions.flatMap(\.caveats)
-    return dataWarnings.filter { $0.warning.testSetBias != nil || !caveats.contains(.dataset(warning: $0.warning)) }
+    return dataWarnings.filter { !caveats.contains(.leak(warning: $0.warning)) }
+      .filter { $0.warning.testSetBias != nil || !caveats.contains(.dataset(warning: $0.warning)) }
       .map(study.text)
   }
 

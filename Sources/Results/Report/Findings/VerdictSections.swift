@@ -139,6 +139,9 @@ extension Assessment {
     if choice?.cure != nil, !verdict.isExternal, !blocks.isEmpty {
       blocks.append(.note("The choice does not follow this table: ordinary test images can reward the shortcut."))
     }
+    if let shortfall = choice?.shortfall, !verdict.isExternal, !blocks.isEmpty {
+      blocks.append(.note("The choice does not follow this table, since \(shortfall.arm.inQuotes) fails."))
+    }
     if let table = ModelTable(self)?.table { blocks.append(.table(table)) }
     return blocks
   }

@@ -29,6 +29,7 @@ extension StudyReport {
       ("ZeroMQ", versions.zeroMQ), ("SQLite", versions.sqlite), ("CPU that created this report", versions.cpuModel),
       ("CPUs that ran trials", machines.map { "\($0.cpu), \($0.instructionSet)" }.uniqued().joined(separator: "; ")),
       ("GPUs that ran trials", machines.compactMap(\.gpu).uniqued().joined(separator: "; ")),
+      ("builds that ran trials", machines.map(\.build).filter { !$0.isEmpty }.uniqued().joined(separator: "; ")),
       ("total time of all workers", results.isEmpty ? "" : time),
     ]
     return Table(
