@@ -62,7 +62,7 @@ extension RandomDataset {
     var scan = Scan(patient: patient, classIndex: classIndex, view: views[view], path: path)
     let center = (row: 13 + random.uniform(below: rows - 25), column: 13 + random.uniform(below: columns - 25))
     scan.corner = (center.column - Self.radius, center.row - Self.radius)
-    let period = Double(3 + 2 * (hasArbitraryLabels ? random.uniform(below: 4) : classIndex % 5))
+    let period = Double(3 + 2 * (classIndex % 5))
     let phase = random.uniform(in: 0.0...6.0)
     let brightness = random.uniform(in: 70.0...130.0)
     let noise = random.normals((sliceCount ?? 1) * rows * columns * channels, deviation: 18)

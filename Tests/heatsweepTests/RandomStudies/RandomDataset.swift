@@ -50,9 +50,6 @@ struct RandomDataset {
 
   private(set) var views = ["front"]
 
-  /// Whether the stripes are independent of the class.
-  let hasArbitraryLabels: Bool
-
   private(set) var data: YAMLFields = [:]
 
   var patientCount: Int { classCount * (classCount > 4 ? 7 : 12) }
@@ -78,7 +75,6 @@ struct RandomDataset {
       layout != .acdc && draw.chance(0.06) ? draw.one(of: [12, 12, 40, 260]) : draw.one(of: [2, 2, 2, 3, 4])
     (rows, columns) = draw.one(of: [(32, 32), (32, 40), (37, 33)])
     channels = draw.one(of: [1, 3])
-    hasArbitraryLabels = draw.chance(0.15)
     if layout == .acdc || ([.patterns, .table].contains(layout) && classCount < 5 && draw.chance(0.3)) {
       sliceCount = 3
       channels = 1

@@ -67,7 +67,9 @@ final class RandomStudyRun {
     let records = try requireCompletion()
     let trained = records.filter { $0.state == .done }
     if !trained.isEmpty {
-      try requireOnePath(for: draw.one(of: trained).trial)
+      let trial = draw.one(of: trained).trial
+      try requireOnePath(for: trial)
+      if file.dataset != nil { try requireNoLeak(in: trial) }
       try requireResumption(of: records)
     }
     try requireFilesOnlyWhereAllowed()
@@ -214,6 +216,23 @@ final class RandomStudyRun {
     for stored in mean.network.pyTorchTensors() {
       let values = exported[stored.name].map { stored.toNetworkLayout($0).array }
       try require(values == mean.parameters[stored.parameterName].array, "safetensors: \(stored.name) differs")
+    }
+  }
+
+  // MARK: A model knows its training images by their hashes, and has not seen its test patients
+
+  private func requireNoLeak(in trial: Trial) throws {
+    let weights = sandbox.file("models/\(trial.id)/weights.safetensors")
+    let learned = try trial.model(contentsOf: weights).trainingImages
+    let sets = try ImageSets(ImageSets.Source(of: trial), from: .init())
+    try require(learned.indices(in: sets.training).count == sets.training.count, "training images lack hashes")
+    try require(learned.indices(in: sets.test).isEmpty, "\(trial.id) has learned from its test images")
+    let patients = [sets.training, sets.test].map { Set($0.names.compactMap { $0.firstMatch(of: /patient\d+/)?.0 }) }
+    try require(patients[0].isDisjoint(with: patients[1]), "\(trial.id) has learned from its test patients")
+    for url in [weights] + ["heatsweep", "onnx", "safetensors"].map({ sandbox.root.appending(path: "exported.\($0)") })
+    {
+      let hasName = (try? Data(contentsOf: url))?.range(of: Data("patient0".utf8)) != nil
+      try require(!hasName, "\(url.lastPathComponent) names a patient")
     }
   }
 
