@@ -98,10 +98,10 @@ import Testing
 
   @Test func `adjusted arm is not chosen if no model follows its column, unless it is compared`() throws {
     var shape = Self.shape()
-    shape.skills = [0.5, 4]
+    shape.skills = [2, 4]
     shape.markEffects = [0, 0]
     var study = PatientStudy(shape)
-    shape.skills = [0.5]
+    shape.skills = [2]
     shape.hasAdjustedArm = false
     #expect(study.report().finding == PatientStudy(shape).report().finding)
     #expect(try study.report().mainVerdict().arms.isEmpty)

@@ -40,9 +40,9 @@ import Testing
     }
   }
 
-  @Test func `loss that the control shares is no reliance`() {
+  @Test func `loss that the control shares is no reliance, but still a failure`() {
     let conclusion = photographs([[0.625, 0.5625], [1, 1]]).report().conclusions[0]
-    #expect(conclusion.shortcuts.isEmpty && conclusion.choice?.arm == "arm0")
+    #expect(conclusion.shortcuts.isEmpty && conclusion.choice?.shortfall?.metric == .swapAccuracy)
   }
 
   @Test func `photographs without objects get a caveat and no finding`() {

@@ -106,7 +106,12 @@ import Testing
 
   @Test(arguments: [1, 2, 3])
   func `few models per arm are underpowered`(count: Int) throws {
-    let report = SyntheticStudy(trials: [count]).report()
+    var study = SyntheticStudy(trials: [count])
+    // With a larger gap, the models of the reference would fail, however few they are.
+    for index in 0..<count {
+      study.records[index].result?.robustness?.misledAccuracy = .measured(0.84 + 0.003 * Double(index))
+    }
+    let report = study.report()
     #expect(
       report.findings.sentences.last?.hasPrefix("Undecided: “heatmap” leads “cce” by ") == true, "\(report.title)")
     #expect(try report.mainVerdict().arms.map(\.needs) == ["about 7 models per arm"])
@@ -132,6 +137,7 @@ import Testing
     for index in study.records.indices {
       study.records[index].result?.test?[.hirescam]?.inside = index == 0 ? .nan : 0.5
       study.records[index].trial.learningRate = 1e-3
+      study.records[index].result?.robustness = nil
       study.records[index].result?.epochs = [
         EpochResult(trainingLoss: .nan, trainingAccuracy: 1, validationLoss: .infinity, validationAccuracy: 1)
       ]

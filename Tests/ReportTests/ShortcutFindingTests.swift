@@ -227,7 +227,12 @@ import Testing
   }
 
   @Test func `terminal has the further experiments that fit, and counts the others`() throws {
-    let report = SyntheticStudy.evidence(trials: 6).report()
+    var study = SyntheticStudy.evidence(trials: 6)
+    // The failure of a model would add a caveat, which takes the room of a further experiment.
+    for index in study.records.indices where study.records[index].trial.experiment.name == "size" {
+      study.records[index].result?.robustness?.misledAccuracy = .measured(0.85)
+    }
+    let report = study.report()
     let lines = report.unwrappedSummary()
     let shown = ["marker", "weak", "strong", "weights"].count { name in
       lines.contains { $0.hasPrefix("Experiment “\(name)”: ") }

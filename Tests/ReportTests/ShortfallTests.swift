@@ -2,6 +2,7 @@ import Conclusions
 import Foundation
 import Report
 import Studies
+import TestKit
 import Testing
 
 /// A model that fails where that of another arm does not is never recommended.
@@ -9,7 +10,7 @@ import Testing
   @Test(arguments: BrokenArmStudy.Defect.allCases)
   func `broken model is never chosen, whatever the plan and the external tests`(defect: BrokenArmStudy.Defect) throws {
     var replacedCount = 0
-    for seed in UInt64(1)...25 {
+    for seed in UInt64(1)...(isThorough ? 150 : 12) {
       let study = BrokenArmStudy(seed: seed, defect: defect)
       let report = study.report(isTestedExternally: false)
       let choice = try #require(report.conclusions[0].choice)
@@ -17,7 +18,8 @@ import Testing
       guard let shortfall = choice.shortfall else { continue }
       replacedCount += 1
       #expect(study.brokenArms.contains(shortfall.arm), "seed \(seed)")
-      #expect(report.title.contains("Use “\(choice.arm)”, since “\(shortfall.arm)” fails"), "seed \(seed)")
+      let advice = "Use “\(choice.arm)”, since “\(shortfall.arm)” fails (exploratory)"
+      #expect(report.title.contains(advice) || report.conclusions[0].metric == .hirescamInside, "seed \(seed)")
       #expect(report.summary().contains { $0.hasPrefix("caveat: The choice of the model is exploratory") })
       #expect(study.report(isTestedExternally: true).conclusions[0].choice == choice, "seed \(seed)")
     }

@@ -136,6 +136,7 @@ import Testing
     let chosen = conclusion.choice?.arm
     let worse = verdict.arms.filter { $0.outcome == "worse" && $0.arm != chosen }
     if let advised = title.firstMatch(of: /^(?:Use|Keep) “(\w+)”/) { #expect(String(advised.1) == chosen, "\(title)") }
+    if case .shortfall = conclusion.answer { return }
     if case .contradicted(let difference) = conclusion.answer {
       #expect(difference.reference == chosen && title.hasSuffix("`--arm \(difference.arm)`."), "\(title)")
       return

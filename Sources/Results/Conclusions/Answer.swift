@@ -73,7 +73,10 @@ extension Assessment {
   fileprivate var answerAboutShortcut: Answer? {
     guard !verdict.isExternal else { return nil }
     if let cure = choice?.cure { return .cure(cure: cure) }
-    if let shortfall = choice?.shortfall { return .shortfall(shortfall: shortfall) }
+    // A planned result about heatmaps recommends no model, and so it remains the answer.
+    if let shortfall = choice?.shortfall {
+      return (verdict.metric.method == nil ? nil : improvement) ?? .shortfall(shortfall: shortfall)
+    }
     guard isDecidedBySwap, study.comparisons.isEmpty else { return nil }
     let best = swapTests.dropFirst().max { $0.reliance.swapAccuracy < $1.reliance.swapAccuracy }
     return best.map { .noCure(arm: $0.arm.name, accuracy: $0.reliance.swapAccuracy) }

@@ -75,7 +75,7 @@ extension Conclusion {
     let doubts = caveats.filter { caveat in
       switch caveat {
       case .harm, .hostsDisagree, .dataset, .emptyMaps, .mixedDevices, .betterModelsExcluded: true
-      case .leak, .exploratoryChoice, .shortfall, .mixedInstructionSets, .mixedBuilds: true
+      case .leak, .shortfall, .mixedInstructionSets, .mixedBuilds: true
       default: false
       }
     }

@@ -17,10 +17,13 @@ struct ArmAccuracies {
     self.arm = arm
     source = experiment.source
     let numbers = Set(experiment.members(of: arm).map(\.trial.number))
-    members = arm.included.filter { numbers.contains($0.trial.number) }
+    let members = arm.included.filter { numbers.contains($0.trial.number) }
+    self.members = members
     let byFold = Dictionary(grouping: members) { $0.trial.fold ?? 0 }
-    let all = metrics.map { metric in
-      byFold.compactMapValues { records in records.mean { Self.accuracy(metric, of: $0) } }
+    let all = metrics.map { metric -> [Int: Double] in
+      // If most models could not be tested in this way, the edited images of the others are doubtful, too.
+      guard 2 * members.count(where: { Self.accuracy(metric, of: $0) != nil }) > members.count else { return [:] }
+      return byFold.compactMapValues { records in records.mean { Self.accuracy(metric, of: $0) } }
     }
     accuracies = Dictionary(uniqueKeysWithValues: zip(metrics, all))
     worstAccuracy = all.compactMap(Self.mean).min() ?? 0

@@ -56,7 +56,8 @@ extension ConclusionText {
     case .cure(let cure): return [wording(of: cure)]
     case .shortfall(let shortfall):
       let chosen = conclusion.choice?.arm ?? shortfall.otherArm
-      return ["Use \(chosen.inQuotes), since \(shortfall.arm.inQuotes) fails: its \(figures(of: shortfall))."]
+      let start = "Use \(chosen.inQuotes), since \(shortfall.arm.inQuotes) fails (exploratory)"
+      return ["\(start): its \(figures(of: shortfall)).", "\(start) in \(name(shortfall.metric))."]
     case .noCure(let arm, let accuracy):
       let value = NumberText.percent(accuracy)
       return ["No arm is shown to help: \(arm.inQuotes) gets \(value) right in another class’s surroundings."]

@@ -140,7 +140,7 @@ extension Assessment {
       blocks.append(.note("The choice does not follow this table: ordinary test images can reward the shortcut."))
     }
     if let shortfall = choice?.shortfall, !verdict.isExternal, !blocks.isEmpty {
-      blocks.append(.note("The choice does not follow this table, since \(shortfall.arm.inQuotes) fails."))
+      blocks.append(.note("The choice follows from the exploratory finding that \(shortfall.arm.inQuotes) fails."))
     }
     if let table = ModelTable(self)?.table { blocks.append(.table(table)) }
     return blocks
