@@ -68,8 +68,8 @@ extension EndToEndTests {
       }
       let secrets = try secrets(of: first)
       for file in files + [first.weightsFile(of: first.records[0].trial).path] {
-        // At this size, the files are reduced while they are decoded.
-        let size = file.hasSuffix("onnx") ? "" : ", size: [16, 16]"
+        // An ONNX file fixes the size of the images.
+        let size = file.hasSuffix("onnx") ? "" : ", size: [32, 32]"
         let start = file.hasSuffix("onnx") ? "model: {onnx: \(file)}" : "\(Self.layers)\nweights: \(file)"
         let check = try text(of: "check", "check", start: start, data: "folder: renamed, split: {folds: 4}\(size)")
         #expect(check.contains(leak), "\(file): \(check)")
