@@ -36,7 +36,7 @@ import Testing
 
   @Test func `interrupted copy leaves only whole files, and is continued`() throws {
     let paths = ["models/a", "models/b"]
-    #expect(throws: FileStream.Broken.self) { try copy(paths, breakingAfter: 4_000_000) }
+    #expect(throws: FileStream.Failure.closed) { try copy(paths, breakingAfter: 4_000_000) }
     #expect(try FileManager.default.contentsOfDirectory(atPath: "\(folder.path)/models") == ["a"])
     #expect(try copy(paths) == 3_000_000)
     let file = URL(filePath: "\(folder.path)/models/a")

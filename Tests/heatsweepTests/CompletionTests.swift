@@ -38,7 +38,7 @@ extension EndToEndTests {
     @Test func `help groups the commands by task`() throws {
       let sections = try sandbox.run("--help").output.components(separatedBy: "\n\n")
       let running = try #require(sections.first { $0.hasPrefix("RUNNING STUDY SUBCOMMANDS:") })
-      #expect(running.matches(of: /\n  (\w+)/).map(\.1) == ["list", "status", "logs", "cancel", "stop"])
+      #expect(running.matches(of: /\n  (\w+)/).map(\.1) == ["list", "status", "logs", "cancel", "stop", "remove"])
       #expect(!sections.contains { $0.hasPrefix("SUBCOMMANDS:") })
     }
 
@@ -77,7 +77,7 @@ extension EndToEndTests {
         return Set(try bash(script).split(separator: "\n").map { $0.trimmingCharacters(in: .whitespaces) })
       }
 
-      #expect(try completions("heatsweep re") == ["report", "reference"])
+      #expect(try completions("heatsweep re") == ["remove", "report", "reference"])
       #expect(try completions("heatsweep run --work").contains("--workers"))
       #expect(try completions("heatsweep run ti").contains("tiny.yaml"))
     }

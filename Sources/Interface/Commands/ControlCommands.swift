@@ -25,10 +25,13 @@ struct StopCommand: ParsableCommand {
   func run() throws {
     // Throws if the directory contains no study.
     _ = try StudyDirectory.status(of: results.url)
-    try KubernetesSession.fetchIfEnded(results.url)
-    if afterRunning, try results.forwardToKubernetes("stop", ["--after-running"]) { return }
+    if afterRunning {
+      try KubernetesSession.fetchIfEnded(results.url)
+      if try results.forwardToKubernetes("stop", ["--after-running"]) { return }
+    }
+    let wasOnKubernetes = try KubernetesJobs(directory: results.url).submission != nil
     guard try StudyControl(directory: results.url).send(afterRunning ? .stopAfterRunningTrials : .stop) else {
-      try stopWithoutCoordinator()
+      try stopWithoutCoordinator(wasOnKubernetes: wasOnKubernetes)
       return
     }
     if afterRunning {
@@ -47,8 +50,10 @@ struct StopCommand: ParsableCommand {
     try BatchSystem.submittedJobs(of: results.url)?.cancel() ?? false
   }
 
-  private func stopWithoutCoordinator() throws {
-    let hadJobs = try cancelJobs()
+  private func stopWithoutCoordinator(wasOnKubernetes: Bool) throws {
+    let hadResultsOnVolume = try KubernetesJobs(directory: results.url).activeName != nil
+    let hadJobs = try cancelJobs() || wasOnKubernetes
+    if hadResultsOnVolume { try KubernetesSession.writeReportIfComplete(results.url) }
     let status = try StatusReader(directory: results.url).status()
     guard hadJobs || status.state == .died || status.mayHaveWorkers else {
       throw HeatsweepError(
@@ -128,7 +133,7 @@ extension ResultsArgument {
   /// Runs a command in the coordinator's pod, and prints its output. Returns `false` unless the study is on Kubernetes.
   fileprivate func forwardToKubernetes(_ command: String, _ arguments: [String]) throws -> Bool {
     let jobs = KubernetesJobs(directory: url)
-    guard try jobs.submission != nil else { return false }
+    guard try jobs.activeName != nil else { return false }
     print(try jobs.execute([command, PodFiles.study.path] + arguments), terminator: "")
     return true
   }
@@ -161,7 +166,11 @@ struct LogsCommand: ParsableCommand {
     var log = LogReader(path: path)
     var hasLog = false
     var isEnding = false
-    try KubernetesSession.fetchIfEnded(results.url)
+    do {
+      try KubernetesSession.fetchIfEnded(results.url)
+    } catch let error as KubernetesError {
+      Logger.console.warning("the log may lack its last lines: \(error)")
+    }
     while true {
       // While the coordinator's pod is replaced, the log has no new lines.
       let remote = try? kubernetes.progress(trial: chosen?.id)
@@ -177,54 +186,11 @@ struct LogsCommand: ParsableCommand {
       usleep(remote == nil ? 500_000 : 2_000_000)
     }
     guard !hasLog else { return }
+    guard try kubernetes.activeName == nil else {
+      Logger.console.info("no line has arrived from Kubernetes; see: heatsweep status \(results.directory.shellWord)")
+      return
+    }
     throw HeatsweepError("\(results.directory): \(chosen?.id ?? "the study") has no log, since it has not started")
-  }
-}
-
-struct ListCommand: ParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "list", abstract: "List your studies on this machine, running ones first.")
-
-  @Flag(help: "Print JSON.") var json = false
-
-  // See `StatusLookup`.
-  @Option(help: .hidden) var statusOf: String?
-
-  private struct Entry: JSONRepresentable {
-    var directory: String
-    var status: StudyStatus
-  }
-
-  func run() throws {
-    if let statusOf {
-      try StatusLookup.answer(for: URL(filePath: statusOf))
-      return
-    }
-    let all = try StatusLookup.all(of: StudyRegistry().directories).compactMap { lookup -> Entry? in
-      do {
-        return try lookup.status().map { Entry(directory: lookup.directory.path, status: $0) }
-      } catch {
-        Logger.console.warning("\(error)")
-        return nil
-      }
-    }
-    let entries = all.filter(\.status.isUnderway) + all.filter { !$0.status.isUnderway }
-    if json {
-      print(String(decoding: try entries.json(isPretty: true), as: UTF8.self))
-      return
-    }
-    guard !entries.isEmpty else {
-      Logger.console.info("no studies; start one with 'heatsweep run'")
-      return
-    }
-    let rows = entries.map { entry in
-      let status = entry.status
-      let left = status.isRunning ? status.secondsLeft?.formattedDuration ?? "unknown" : ""
-      return [
-        status.study, status.state.rawValue, status.trials.fraction + status.trials.losses, left, entry.directory,
-      ]
-    }
-    print(TextTable([["study", "state", "trials", "left", "directory"]] + rows, textColumns: .max))
   }
 }
 

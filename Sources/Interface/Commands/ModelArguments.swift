@@ -44,7 +44,7 @@ extension StudyDirectory {
   /// - Parameter part: a phrase for what is used of it.
   func announce(_ part: String) {
     Logger.console.info("using the study \(study.name) in \(url.relativePath): \(part)")
-    guard (try? KubernetesJobs(directory: url).submission) != nil else { return }
+    guard (try? KubernetesJobs(directory: url).activeName) != nil else { return }
     let command = "heatsweep report \(url.relativePath.shellWord)"
     Logger.console.warning("the study is on Kubernetes, where it may have more models; to fetch them, run: \(command)")
   }

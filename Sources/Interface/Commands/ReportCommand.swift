@@ -26,8 +26,7 @@ struct ReportCommand: ParsableCommand {
 
   func run() throws {
     try KubernetesSession.fetchIfEnded(results.url)
-    let jobs = KubernetesJobs(directory: results.url)
-    if try jobs.submission != nil { try jobs.fetchSnapshot() }
+    try KubernetesJobs(directory: results.url).fetchSnapshot()
     let (_, file, warnings) = try results.read().writeReport(format: format)
     for warning in warnings {
       Logger.console.warning("\(warning)")
@@ -44,7 +43,8 @@ struct StatusCommand: ParsableCommand {
     discussion: """
       Shows trials by state, workers, remaining time, retries, failures and the jobs of a cluster; the model that \
       predict uses; the ranking of a search; the address of the dashboard; and at the end the verdict, its caveats \
-      and the report. If the study has ended on Kubernetes, its results are fetched first.
+      and the report. If the study has ended on Kubernetes, its results are fetched first; if they cannot be, it \
+      says what they wait for.
 
       Examples: heatsweep status results --watch
                 heatsweep status results --web

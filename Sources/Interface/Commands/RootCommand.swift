@@ -24,7 +24,10 @@ struct RootCommand: ParsableCommand {
       CommandGroup(name: "Training", subcommands: [CheckCommand.self, RunCommand.self, FetchCommand.self]),
       CommandGroup(
         name: "Running study",
-        subcommands: [ListCommand.self, StatusCommand.self, LogsCommand.self, CancelCommand.self, StopCommand.self]),
+        subcommands: [
+          ListCommand.self, StatusCommand.self, LogsCommand.self, CancelCommand.self, StopCommand.self,
+          RemoveCommand.self,
+        ]),
       CommandGroup(name: "Result", subcommands: [ReportCommand.self, CompareCommand.self, MergeCommand.self]),
       CommandGroup(
         name: "Model", subcommands: [PredictCommand.self, TestCommand.self, ExportCommand.self, LayersCommand.self]),

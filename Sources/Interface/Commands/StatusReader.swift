@@ -17,8 +17,12 @@ struct StatusReader {
 
   func status() throws -> StudyStatus {
     var status = try watch.status { try StudyDirectory.status(of: directory) }
-    if fetchesResults, status.isOnKubernetes, status.queue?.isEmpty == true {
-      try KubernetesSession.fetchIfEnded(directory)
+    if fetchesResults, status.queue?.isEmpty == true, KubernetesJobs(directory: directory).isUnattended {
+      do {
+        try KubernetesSession.fetchIfEnded(directory)
+      } catch is KubernetesError {
+        // The status says what the results wait for.
+      }
       watch.reset()
       status = try watch.status { try StudyDirectory.status(of: directory) }
     }

@@ -158,7 +158,7 @@ package struct StudyDirectory: Sendable {
     } catch {
       caveats.append(.unreadableDatasets(error: "\(error)"))
     }
-    let isRunning = stored.isRunning || (try? KubernetesJobs(directory: url).submission) != nil
+    let isRunning = stored.isRunning || (try? KubernetesJobs(directory: url).activeName) != nil
     var report = StudyReport(
       study: study, studyText: stored.sweep.studyText,
       analysisPlan: analysisPlan, records: records,

@@ -30,7 +30,9 @@ package struct StudyOverview: WatchedStatus {
     private mutating func results(at status: StudyStatus) -> Result<Results, any Error> {
       guard !status.isOnKubernetes else {
         let command = "heatsweep report \(directory.relativePath.shellWord)"
-        return .failure(HeatsweepError("they are on the cluster; to fetch those so far, run: \(command)"))
+        // The command needs a running coordinator. Without one, the status has other advice.
+        let fix = status.queue?.advice == nil ? "; to fetch those so far, run: \(command)" : ""
+        return .failure(HeatsweepError("they are on the cluster\(fix)"))
       }
       let start = ContinuousClock.now
       if let last, status.isRunning, last.status.trials == status.trials || start < last.nextStart {

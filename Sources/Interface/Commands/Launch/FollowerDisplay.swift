@@ -15,12 +15,21 @@ struct FollowerDisplay {
 
   /// - Parameter status: `nil` if the coordinator does not answer.
   mutating func show(_ queue: BatchQueue, _ status: StudyStatus?) {
-    for line in queue.lines where !queueLines.contains(line) {
-      progress.print(line)
-    }
-    queueLines = queue.lines
+    showNew(queue.lines)
     showLog()
     progress.update(status.flatMap { $0.isRunning ? $0.summaryLine : nil })
+  }
+
+  /// Shows why the results could not be fetched.
+  mutating func show(_ error: KubernetesError) {
+    showNew(["Kubernetes: cannot fetch the results yet: \(error.reason); retrying"])
+  }
+
+  private mutating func showNew(_ lines: [String]) {
+    for line in lines where !queueLines.contains(line) {
+      progress.print(line)
+    }
+    queueLines = lines
   }
 
   mutating func showLog() {

@@ -12,8 +12,8 @@ import StudyRuns
 /// A run of a study on Kubernetes, on the user's machine: submits it, shows its progress, and concludes it when its
 /// results are back. The pods only train, and need nothing from this process; see `PodCommand`.
 struct KubernetesSession {
-  /// The user has pressed Ctrl-C.
-  private struct Interrupted: Error {}
+  /// This process has got SIGTERM, as when its machine is shut down. That does not stop the study.
+  private struct Terminated: Error {}
 
   let session: SweepSession
   let workerCount: Int
@@ -26,8 +26,11 @@ struct KubernetesSession {
 
   /// Fetches the results of a study whose Jobs have ended while no command followed them, and writes their report.
   static func fetchIfEnded(_ directory: URL) throws {
-    guard try KubernetesJobs(directory: directory).fetchIfEnded(), try StudyDirectory.status(of: directory).isComplete
-    else { return }
+    if try KubernetesJobs(directory: directory).fetchIfEnded() { try writeReportIfComplete(directory) }
+  }
+
+  static func writeReportIfComplete(_ directory: URL) throws {
+    guard try StudyDirectory.status(of: directory).isComplete else { return }
     let studyRun = try StudyRun(storedIn: directory, datasets: .standard())
     let session = SweepSession(studyRun: studyRun, launch: try Launch(LaunchOptions.parse([])))
     _ = try concluding(directory, session.testAndWriteReport)
@@ -43,15 +46,19 @@ struct KubernetesSession {
     print(try manifests(inputs: session.studyRun.volumeInputs()).render().text)
   }
 
-  /// Returns whether the cluster is running this very study, with the same options except for the number of workers.
+  /// Returns whether the cluster has this very study, with the same options except for the number of workers.
   func isRunning() throws -> Bool {
     func fixedOptions(_ settings: LaunchSettings?) -> [String]? {
       settings?.filter { $0.name != .kubernetes }.words
     }
 
     let jobs = KubernetesJobs(directory: directory)
-    try jobs.fetchIfEnded()
-    return try jobs.submission != nil && session.studyRun.isStored
+    do {
+      try jobs.fetchIfEnded()
+    } catch is KubernetesError {
+      // A command that follows the study tries again.
+    }
+    return try jobs.activeName != nil && session.studyRun.isStored
       && fixedOptions(StoredLaunch.read(in: directory)?.settings) == fixedOptions(launch.settings)
   }
 
@@ -59,51 +66,74 @@ struct KubernetesSession {
   /// - Throws: the `ExitCode` of the study's state, unless it is complete.
   func run() throws {
     var followerLock: FileLock?
-    var display: FollowerDisplay?
     do {
-      // Any other signal ends only this process, as when its machine is shut down.
-      let signals = try SignalPipe([SIGINT])
+      let signals = try SignalPipe([SIGINT, SIGTERM])
+      var received: Set<Int32> = []
+      // The error is thrown again and again, since some steps ignore errors.
       let checkInterruption = {
-        guard signals.receiveSignals().isEmpty else { throw Interrupted() }
+        received.formUnion(signals.receiveSignals())
+        if received.contains(SIGTERM) { throw Terminated() }
+        if received.contains(SIGINT) { throw KubernetesJobs.Interrupted() }
       }
-      let isNew = try KubernetesJobs(directory: directory).submission == nil
-      try start(checkInterruption)
-      followerLock = try KubernetesJobs(directory: directory).lockAsFollower()
-      display = try follow(isFirst: followerLock != nil, isNew: isNew, checkInterruption)
-    } catch is Interrupted {
+      let isNew = try submitUnlessRunning(checkInterruption)
+      let jobs = KubernetesJobs(directory: directory, checkInterruption: checkInterruption)
+      followerLock = try jobs.lockAsFollower()
+      try startWorkers(of: jobs, isNew: isNew)
+      try announcingFailure(if: followerLock != nil) {
+        try follow(jobs, isFirst: followerLock != nil, isNew: isNew, checkInterruption)
+      }
+    } catch is Terminated {
+      if try KubernetesJobs(directory: directory).activeName != nil {
+        Logger.console.info("the study stays on Kubernetes\n\(session.controlHints)")
+      }
+      // The signal has its default action again.
+      raise(SIGTERM)
+      throw ExitCode(128 + SIGTERM)
+    } catch is KubernetesJobs.Interrupted {
       Logger.console.info("stopping, and fetching the results so far (press Ctrl-C again to exit immediately)")
       try KubernetesJobs(directory: directory).cancel()
+      guard StudyDirectory.containsStudy(directory) else { throw ExitCode(StudyState.stopped) }
     }
-    try KubernetesJobs(directory: directory).fetchIfEnded()
-    display?.showLog()
     try withExtendedLifetime(followerLock) { try conclude(announces: followerLock != nil) }
   }
 
-  private func start(_ checkInterruption: @escaping () throws -> Void) throws {
-    func makeJobs(_ directory: URL) -> KubernetesJobs {
-      KubernetesJobs(directory: directory, checkInterruption: checkInterruption)
-    }
-
-    guard try makeJobs(directory).submission == nil else {
-      Logger.console.info("the study is running on Kubernetes; following it")
+  /// Returns `false` if the study was on the cluster already.
+  private func submitUnlessRunning(_ checkInterruption: @escaping () throws -> Void) throws -> Bool {
+    guard try KubernetesJobs(directory: directory).activeName == nil else {
+      Logger.console.info("the study is on Kubernetes; following it")
       try launch.store(in: directory)
-      return try makeJobs(directory).startWorkers(count: workerCount)
+      return false
     }
     // What can be refused now is refused before the directory is changed.
-    let request = try session.studyRun.isComplete() ? nil : request()
+    let request = try session.studyRun.isComplete() ? nil : request(checkInterruption)
+    let makeJobs = { KubernetesJobs(directory: $0, checkInterruption: checkInterruption) }
     try session.submit(makeJobs) { _ in try StudyDirectory.status(of: directory).isComplete ? nil : request }
+    return true
   }
 
-  private func request() throws -> KubernetesJobs.Request {
+  /// A new study fails if its workers cannot start. Any other may have some that are training.
+  private func startWorkers(of jobs: KubernetesJobs, isNew: Bool) throws {
+    do {
+      try jobs.startWorkers(count: workerCount)
+    } catch let error as HeatsweepError where isNew {
+      try jobs.fail(reason: error.description)
+    }
+  }
+
+  private func request(_ checkInterruption: @escaping () throws -> Void) throws -> KubernetesJobs.Request {
     let progress = ProgressLine()
     progress.update("Contacting the cluster")
     defer { progress.update(nil) }
-    let kubectl = try Kubectl(context: options.context, namespace: options.namespace)
+    var kubectl = try Kubectl(context: options.context, namespace: options.namespace)
+    kubectl.checkInterruption = checkInterruption
     try kubectl.requireRights()
+    let owner = try kubectl.user()
     progress.update("Preparing images and weights")
     let inputs = try session.studyRun.volumeInputs()
+    var manifests = try manifests(inputs: inputs)
+    manifests.owner = owner
     return KubernetesJobs.Request(
-      kubectl: kubectl, manifests: try manifests(inputs: inputs),
+      kubectl: kubectl, manifests: manifests,
       inputs: inputs.map { path, contents in FileStream.File(path: path) { contents } })
   }
 
@@ -123,33 +153,49 @@ struct KubernetesSession {
     return manifests
   }
 
-  /// Shows the coordinator's messages and the changes of the queue, until the Jobs have ended.
+  /// Shows the coordinator's messages and the changes of the queue, until the results are here. No fault of the cluster
+  /// or of `kubectl` ends it.
   /// - Parameters:
   ///   - isFirst: whether no other command follows the study.
   ///   - isNew: whether this command has submitted it, and so knows if a worker has ever joined.
-  /// - Returns: the display, for the last messages, which arrive with the results.
-  private func follow(isFirst: Bool, isNew: Bool, _ checkInterruption: () throws -> Void) throws -> FollowerDisplay {
-    let jobs = KubernetesJobs(directory: directory)
-    let submission = try jobs.submission
+  private func follow(
+    _ jobs: KubernetesJobs, isFirst: Bool, isNew: Bool, _ checkInterruption: () throws -> Void
+  ) throws {
+    let name = try jobs.activeName
     var display = FollowerDisplay(directory: directory)
     var isDetaching = launch.options.unattended.detach
     var awaitsFirstWorker = isNew
     defer { display.clear() }
-    while try jobs.submission == submission {
-      // The study goes on while the cluster cannot be reached.
-      let queue = jobs.queueOrError()
-      guard !queue.isEmpty else { break }
-      let status = queue.error == nil ? try? jobs.progress().status : nil
-      display.show(queue, status)
-      if status?.workers.isEmpty == false { awaitsFirstWorker = false }
-      // Otherwise, Kubernetes would retry workers that cannot join for about twelve minutes.
-      if awaitsFirstWorker, status?.isRunning == true, let reason = queue.failure(ofWorkers: workerCount) {
+    while name != nil, try jobs.activeName == name {
+      let queue = try jobs.queue()
+      var interval = jobs.system.queryInterval
+      var canLeave = false
+      if queue.isEmpty {
         display.clear()
-        try jobs.fail(reason: "the job of the workers has failed: \(reason)")
-        break
+        do {
+          if try jobs.fetchIfEnded() {
+            // The results are here, so that a failure to delete the volume is only a warning, which was given.
+            try? jobs.requireEnded()
+            break
+          }
+        } catch let error as KubernetesError {
+          display.show(error)
+          // Each attempt may create a Job.
+          interval *= 4
+          canLeave = !awaitsFirstWorker
+        }
+      } else {
+        let status = queue.error == nil ? try? jobs.progress().status : nil
+        display.show(queue, status)
+        if status?.workers.isEmpty == false { awaitsFirstWorker = false }
+        // Otherwise, Kubernetes would retry workers that cannot join for about twelve minutes.
+        if awaitsFirstWorker, status?.isRunning == true, let reason = queue.failure(ofWorkers: workerCount) {
+          try jobs.fail(reason: "the job of the workers has failed: \(reason)")
+          continue
+        }
+        canLeave = status?.workers.isEmpty == false || queue.waitsForRoom
       }
-      let areWorkersStarting = status?.workers.isEmpty != false && !queue.waitsForRoom
-      if isDetaching, !areWorkersStarting {
+      if isDetaching, canLeave {
         display.clear()
         Logger.console.info("the study goes on, also while this machine is off\n\(session.controlHints)")
         guard isFirst else { throw ExitCode.success }
@@ -157,13 +203,28 @@ struct KubernetesSession {
         display = FollowerDisplay(directory: directory)
         isDetaching = false
       }
-      let next = ContinuousClock.now + jobs.system.queryInterval
-      while .now < next {
-        try checkInterruption()
-        usleep(100_000)
-      }
+      try KubernetesTiming.pause(for: interval, checkInterruption)
     }
-    return display
+    guard StudyDirectory.containsStudy(directory) else {
+      throw HeatsweepError("\(directory.path): was moved or deleted; to find its study, run: heatsweep list")
+    }
+    // The last messages arrive with the results.
+    display.showLog()
+  }
+
+  /// Runs `--on-finish` if an error ends the work, since nobody may be reading the messages.
+  private func announcingFailure<Value>(if announces: Bool, _ work: () throws -> Value) throws -> Value {
+    let before = try StudyDirectory.status(of: directory)
+    do {
+      return try work()
+    } catch {
+      guard announces, !(error is ExitCode || error is Terminated || error is KubernetesJobs.Interrupted) else {
+        throw error
+      }
+      let trials = ((try? StudyDirectory.status(of: directory)) ?? before).trials
+      session.announce(StudyEnding(state: .failed, trials: trials, verdict: "\(error)"))
+      throw error
+    }
   }
 
   /// - Parameter announces: whether `--on-finish` runs.
@@ -173,13 +234,9 @@ struct KubernetesSession {
       Logger.console.info("stopped; progress is saved. To resume, run: \(Launch.resumeCommand(for: directory))")
       throw ExitCode(StudyState.stopped)
     }
-    let report: StudyReport
-    do {
+    let report = try announcingFailure(if: announces) {
       if let error = status.error { throw HeatsweepError(error) }
-      report = try Self.concluding(directory) { try session.writeReport().report }
-    } catch {
-      if announces { session.announce(StudyEnding(state: .failed, trials: status.trials, verdict: "\(error)")) }
-      throw error
+      return try Self.concluding(directory) { try session.writeReport().report }
     }
     let state = StudyState(endedWith: status.trials)
     let ending = StudyEnding(state: state, trials: status.trials, verdict: report.finding)

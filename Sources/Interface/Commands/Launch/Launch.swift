@@ -65,7 +65,7 @@ struct Launch {
   /// - Parameter formerHosts: the host file's contents at the last launch; `nil` if the user has named it now.
   private init(_ options: LaunchOptions, _ settings: LaunchSettings, formerHosts: String?) throws {
     try options.requireConsistent()
-    self.options = Self.namingCluster(in: options)
+    self.options = try Self.namingCluster(in: options)
     let cluster = LaunchSettings(self.options).filter { [.context, .namespace].contains($0.name) }
     self.settings = LaunchSettings(options: settings.options + cluster.options.filter { !settings.contains($0.name) })
     if let path = options.hosts.path, let formerHosts {
@@ -90,12 +90,13 @@ struct Launch {
   }
 
   /// Adds the current context and namespace of `kubectl`, so that resuming never sends the images to another cluster.
-  private static func namingCluster(in given: LaunchOptions) -> LaunchOptions {
-    // The submission reports what is wrong with `kubectl`.
-    guard given.kubernetes.workerCount != nil,
-      let kubectl = try? Kubectl(context: given.kubernetes.context, namespace: given.kubernetes.namespace),
-      !kubectl.context.isEmpty
-    else { return given }
+  private static func namingCluster(in given: LaunchOptions) throws -> LaunchOptions {
+    let cluster = given.kubernetes
+    guard cluster.workerCount != nil, !cluster.isDryRun, cluster.context == nil || cluster.namespace == nil else {
+      return given
+    }
+    let kubectl = try Kubectl(context: cluster.context, namespace: cluster.namespace)
+    guard !kubectl.context.isEmpty else { return given }
     var options = given
     options.kubernetes.context = kubectl.context
     options.kubernetes.namespace = kubectl.namespace

@@ -64,6 +64,12 @@ struct PodCommand: ParsableCommand {
     func run() throws {
       try FileLock.withLock(copyLock) {
         try StudyCopy(of: PodFiles.study).receive(from: FileStream())
+        // This is the failure until a coordinator ends in an orderly way, or knows a better one.
+        let failure =
+          "the jobs have ended before the study: they were deleted, or their pods have failed; a new run shows why"
+        let path = KubernetesJobs(directory: PodFiles.study).failurePath
+        try URL(filePath: path).deletingLastPathComponent().makeDirectory()
+        try DurableFile.write(Data(failure.utf8), to: path)
         try FileStream().receive(into: PodFiles.volume, roots: [PodFiles.imageFolder, PodFiles.dataFolder])
       }
     }

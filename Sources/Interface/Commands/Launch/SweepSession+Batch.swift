@@ -8,17 +8,21 @@ extension SweepSession {
   /// Stores the study and its launch, and submits the jobs that run it.
   /// - Parameter request: called when the directory is ready; returns `nil` if no jobs are needed.
   func submit<Jobs: BatchJobs>(_ makeJobs: (URL) -> Jobs, request: (Jobs) throws -> Jobs.Request?) throws {
+    typealias Submitted = (line: String, release: () throws -> Void)
+
     let isFirstRun = try prepareDirectory()
     try studyRun.directory.makeDirectory()
     let jobs = makeJobs(studyRun.directory)
-    let submitted = try withExtendedLifetime(StudyStore.lock(studyRun.directory)) {
+    let submitted = try withExtendedLifetime(StudyStore.lock(studyRun.directory)) { () -> Submitted? in
       try jobs.prepareSubmission()
       try storeStudy(isFirstRun: isFirstRun)
       try launch.store(in: studyRun.directory)
-      return try request(jobs).map(jobs.submit)
+      guard let request = try request(jobs) else { return nil }
+      // A submission may take long, or be interrupted.
+      StudyRegistry().add(studyRun.directory)
+      return try jobs.submit(request)
     }
     guard let submitted else { return }
-    StudyRegistry().add(studyRun.directory)
     Logger.console.info("\(submitted.line)")
     try submitted.release()
   }

@@ -48,9 +48,11 @@ final class BatchCommand {
   }
 
   /// Waits for the command, and returns or throws as `poll` does.
-  @discardableResult func wait() throws -> String {
+  /// - Parameter checkInterruption: called meanwhile; its errors end the wait.
+  @discardableResult func wait(_ checkInterruption: () throws -> Void = {}) throws -> String {
     while true {
       if let output = try poll() { return output }
+      try checkInterruption()
       usleep(5_000)
     }
   }

@@ -31,6 +31,9 @@ package struct BatchQueue: Codable, Sendable, Equatable {
   /// The reason why the system could not be asked; `nil` if it has answered.
   package private(set) var error: String?
 
+  /// What the study waits for, and the command that helps; `nil` if there is nothing to add to the entries.
+  package var advice: String?
+
   /// - Parameter tasks: an entry for each task or pod.
   init(_ system: BatchSystem, tasks: [Entry]) {
     self.system = system

@@ -10,7 +10,7 @@ package enum BatchSystem: String, Codable, Sendable, CaseIterable {
   package var folderName: String { "\(rawValue)-jobs" }
 
   /// The time between two queries. The system serves all users of a cluster.
-  package var queryInterval: Duration { self == .slurm ? .seconds(10) : .seconds(3) }
+  package var queryInterval: Duration { self == .slurm ? .seconds(10) : KubernetesTiming.queryInterval }
 
   /// Returns the jobs of a directory's last launch; `nil` unless that was on a batch system.
   package static func submittedJobs(of directory: URL) -> (any BatchJobs)? {

@@ -68,7 +68,8 @@ extension StudyStatus {
 
   /// Nothing is said about the empty queue of a study that has no trials left.
   var queueLines: [String] {
-    guard let queue, !(queue.entries.isEmpty && isComplete) else { return [] }
-    return queue.lines
+    guard let queue else { return [] }
+    guard let advice = queue.advice else { return queue.entries.isEmpty && isComplete ? [] : queue.lines }
+    return (queue.isEmpty ? [] : queue.lines) + ["\(queue.system.name): \(advice)"]
   }
 }

@@ -7,8 +7,18 @@ import Foundation
 /// The sender lists its files with their digests, and the receiver asks for those that it lacks, so that a repeated
 /// copy continues an interrupted one. Each file is checked and durable before it gets its name.
 package struct FileStream {
-  /// The other process has ended.
-  package struct Broken: Error {}
+  /// A fault of the connection, or of the other process.
+  package enum Failure: Error, CustomStringConvertible {
+    case closed, silent, damaged
+
+    package var description: String {
+      switch self {
+      case .closed: "the connection was closed"
+      case .silent: "no answer for \(KubernetesTiming.maxSilence.components.seconds) s"
+      case .damaged: "the data was damaged on its way"
+      }
+    }
+  }
 
   package struct File {
     /// The path relative to the receiver's directory.
@@ -37,28 +47,33 @@ package struct FileStream {
     let path: String
     let size: UInt
     let digest: String
-
-    init(path: String, contents: Data) {
-      self.path = path
-      size = UInt(contents.count)
-      digest = blake2b(contents)
-    }
   }
 
   private static let chunkBytes = 1 << 20
 
-  private let input: FileHandle
-  private let output: FileHandle
+  /// The byte that may precede a message. A process sends it while it computes digests, so that it is not silent.
+  private static let heartbeat = Data(" ".utf8)
 
-  /// The descriptors have to block, and stay open.
-  package init(input: Int32 = STDIN_FILENO, output: Int32 = STDOUT_FILENO) {
-    self.input = FileHandle(fileDescriptor: input)
-    self.output = FileHandle(fileDescriptor: output)
+  private let input: Int32
+  private let output: Int32
+  private let checkInterruption: () throws -> Void
+
+  /// The descriptors have to stay open, and no longer block.
+  /// - Parameter checkInterruption: called while the other process is silent; its errors stop the copy.
+  package init(
+    input: Int32 = STDIN_FILENO, output: Int32 = STDOUT_FILENO, checkInterruption: @escaping () throws -> Void = {}
+  ) {
+    self.input = input
+    self.output = output
+    self.checkInterruption = checkInterruption
+    for descriptor in [input, output] {
+      _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)
+    }
   }
 
   /// Sends files in their order, and returns when the receiver has stored them.
   package func send(_ files: [File], progress: Progress = { _, _ in }) throws {
-    let entries = try files.compactMap { file in try file.contents().map { Entry(path: file.path, contents: $0) } }
+    let entries = try files.compactMap { file in try file.contents().map { try describe(file.path, $0) } }
     try write(message: entries)
     let wanted = try readMessage(Set<String>.self)
     let total = Self.size(of: entries.filter { wanted.contains($0.path) })
@@ -66,7 +81,7 @@ package struct FileStream {
     for file in files where wanted.contains(file.path) {
       // A log may have grown since it was listed.
       guard let contents = try file.contents() else { continue }
-      try write(message: Entry(path: file.path, contents: contents))
+      try write(message: describe(file.path, contents))
       for offset in stride(from: 0, to: contents.count, by: Self.chunkBytes) {
         try progress(copied + offset, total)
         try write(contents.dropFirst(offset).prefix(Self.chunkBytes))
@@ -93,7 +108,7 @@ package struct FileStream {
     let entries = try readMessage([Entry].self)
     let wanted = try entries.filter { entry in
       let contents = try File(path: entry.path, at: location(of: entry)).contents()
-      return contents.map { Entry(path: entry.path, contents: $0) } != entry
+      return try contents.map { try describe(entry.path, $0) } != entry
     }
     try write(message: wanted.map(\.path))
     let total = Self.size(of: wanted)
@@ -104,6 +119,16 @@ package struct FileStream {
     }
     try write(message: true)
     return Set(entries.map(\.path))
+  }
+
+  /// The other process has to be waiting for a message.
+  private func describe(_ path: String, _ contents: Data) throws -> Entry {
+    var hash = BLAKE2b()
+    for offset in stride(from: 0, to: contents.count, by: Self.chunkBytes) {
+      hash.update(contents.dropFirst(offset).prefix(Self.chunkBytes))
+      try write(Self.heartbeat)
+    }
+    return Entry(path: path, size: UInt(contents.count), digest: hash.hexDigest)
   }
 
   private static func size(of entries: [Entry]) -> Int {
@@ -120,7 +145,7 @@ package struct FileStream {
         hash.update(chunk)
         try append(chunk)
       }
-      guard hash.hexDigest == entry.digest else { throw HeatsweepError("\(file.path): was damaged during the copy") }
+      guard hash.hexDigest == entry.digest else { throw Failure.damaged }
     }
   }
 
@@ -131,16 +156,53 @@ package struct FileStream {
   }
 
   private func readMessage<Message: Decodable>(_: Message.Type) throws -> Message {
-    guard let count = UInt32(String(decoding: try read(count: 8), as: UTF8.self), radix: 16) else { throw Broken() }
-    return try JSONDecoder().decode(Message.self, from: read(count: Int(count)))
+    var first = Self.heartbeat
+    while first == Self.heartbeat {
+      first = try read(count: 1)
+    }
+    guard let count = UInt32(String(decoding: try first + read(count: 7), as: UTF8.self), radix: 16) else {
+      throw Failure.damaged
+    }
+    let json = try read(count: Int(count))
+    do {
+      return try JSONDecoder().decode(Message.self, from: json)
+    } catch {
+      throw Failure.damaged
+    }
   }
 
   private func write(_ bytes: Data) throws {
-    guard (try? output.write(contentsOf: bytes)) != nil else { throw Broken() }
+    var rest = bytes
+    while !rest.isEmpty {
+      let count = try transfer(output, event: POLLOUT) {
+        rest.withUnsafeBytes { Glibc.write(output, $0.baseAddress, $0.count) }
+      }
+      rest = rest.dropFirst(count)
+    }
   }
 
   private func read(count: Int) throws -> Data {
-    guard let bytes = try? input.read(upToCount: count), bytes.count == count else { throw Broken() }
+    var bytes = Data()
+    var buffer = [UInt8](repeating: 0, count: min(count, 65_536))
+    while bytes.count < count {
+      let limit = min(buffer.count, count - bytes.count)
+      let received = try transfer(input, event: POLLIN) { Glibc.read(input, &buffer, limit) }
+      bytes.append(buffer, count: received)
+    }
     return bytes
+  }
+
+  /// Repeats a system call until it has transferred some bytes, and returns their number.
+  private func transfer(_ descriptor: Int32, event: Int32, _ call: () -> Int) throws -> Int {
+    let deadline = ContinuousClock.now + KubernetesTiming.maxSilence
+    while true {
+      let count = call()
+      if count > 0 { return count }
+      guard count < 0, errno == EAGAIN || errno == EINTR else { throw Failure.closed }
+      guard .now < deadline else { throw Failure.silent }
+      try checkInterruption()
+      var entry = pollfd(fd: descriptor, events: Int16(event), revents: 0)
+      poll(&entry, 1, 100)
+    }
   }
 }

@@ -1,14 +1,21 @@
+import Coordination
 import Documents
 import Files
 import Foundation
 import Processes
 
 /// The user's `kubectl`, tied to a context and a namespace, so that a study is found after they have chosen others.
-package struct Kubectl: Codable, Equatable, CustomStringConvertible {
+///
+/// Each call has a time limit. Those that need the cluster throw `KubernetesError`.
+package struct Kubectl: Codable, CustomStringConvertible {
+  private enum CodingKeys: CodingKey {
+    case context, namespace
+  }
+
   /// The verbs and resources that a study needs in its namespace. The role `edit` has them all.
   private static let rights = [
     ("jobs", ["create", "list", "get", "patch", "delete"]), ("persistentvolumeclaims", ["create", "list", "delete"]),
-    ("services", ["create", "delete"]), ("secrets", ["create", "delete"]), ("pods", ["list", "get"]),
+    ("services", ["create", "list", "delete"]), ("secrets", ["create", "delete"]), ("pods", ["list", "get"]),
     ("pods/exec", ["create"]), ("events", ["list"]),
   ]
 
@@ -16,6 +23,11 @@ package struct Kubectl: Codable, Equatable, CustomStringConvertible {
   package let context: String
 
   package let namespace: String
+
+  /// Called while a call lasts, which its errors end.
+  package var checkInterruption: () throws -> Void = {}
+
+  var timeout = KubernetesTiming.maxCallTime
 
   /// - Parameters:
   ///   - context: `nil` for the current one.
@@ -45,11 +57,11 @@ package struct Kubectl: Codable, Equatable, CustomStringConvertible {
   private var options: [String] { ["--context=\(context)", "--namespace=\(namespace)"] }
 
   /// Starts `kubectl` without a context, for commands that need no cluster.
-  static func start(_ arguments: [String]) throws -> BatchCommand {
+  static func start(_ arguments: [String], timeout: Duration = KubernetesTiming.maxCallTime) throws -> BatchCommand {
     guard BatchCommand.isInstalled("kubectl") else {
       throw HeatsweepError("kubectl is not on the PATH; install it: https://kubernetes.io/docs/tasks/tools/")
     }
-    return try BatchCommand("kubectl", command: ["kubectl"] + arguments, timeout: .seconds(50))
+    return try BatchCommand("kubectl", command: ["kubectl"] + arguments, timeout: timeout)
   }
 
   /// Calls `body` with the option that passes manifests to `kubectl`.
@@ -60,18 +72,45 @@ package struct Kubectl: Codable, Equatable, CustomStringConvertible {
     try DurableFile.write(Data(manifests.joined(separator: KubernetesManifests.separator).utf8), to: path)
     do {
       return try body("--filename=\(path)")
-    } catch let error as HeatsweepError {
-      throw HeatsweepError(error.description.replacing("error when creating \"\(path)\": ", with: ""))
+    } catch let error as KubernetesError {
+      throw KubernetesError(ofKubectl: error.reason.replacing("error when creating \"\(path)\": ", with: ""))
     }
   }
 
-  /// Returns the output. Throws `HeatsweepError`.
+  /// Returns the output.
   @discardableResult func run(_ arguments: [String]) throws -> String {
-    try Self.start(options + arguments).wait()
+    try checkInterruption()
+    do {
+      return try Self.start(options + arguments, timeout: timeout).wait(checkInterruption)
+    } catch let error as HeatsweepError {
+      throw KubernetesError(ofKubectl: error.description)
+    }
+  }
+
+  func list(_ arguments: [String]) throws -> [KubernetesObject] {
+    try KubernetesObject.list(json: run(["get", "--output=json"] + arguments))
   }
 
   func create(_ manifests: [String], options: [String] = []) throws {
     try Self.withFile(of: manifests) { _ = try run(["create", $0] + options) }
+  }
+
+  /// Creates an object, unless an attempt whose answer was lost has done so.
+  func createIfMissing(_ manifest: String) throws {
+    do {
+      try create([manifest])
+    } catch let error as KubernetesError where error.reason.contains("(AlreadyExists)") {
+      return
+    }
+  }
+
+  /// Returns the user's names on this machine and on the cluster, since people may share either of them.
+  package func user() throws -> String {
+    let name = try run(["auth", "whoami", "--output=jsonpath={.status.userInfo.username}"]).firstLine
+    guard !name.isEmpty else { throw KubernetesError("kubectl: `auth whoami` did not name a user") }
+    // The entry is copied before the next call could overwrite it.
+    let login = getpwuid(geteuid()).map { String(cString: $0.pointee.pw_name) } ?? "\(geteuid())"
+    return "\(login) as \(name)"
   }
 
   /// Throws `HeatsweepError` with all rights that the user lacks. Without the right to delete, a study would start and
@@ -83,7 +122,7 @@ package struct Kubectl: Codable, Equatable, CustomStringConvertible {
       let questions = try verbs.map { try Self.start(options + ["auth", "can-i", $0] + words) }
       for (verb, question) in zip(verbs, questions) {
         do {
-          try question.wait()
+          try question.wait(checkInterruption)
         } catch {
           guard question.output.starts(with: "no".utf8) else { throw error }
           missing.append("\(verb) \(resource)")
@@ -100,7 +139,7 @@ package struct Kubectl: Codable, Equatable, CustomStringConvertible {
     try run(["exec"] + Self.target(pod) + arguments)
   }
 
-  /// Runs heatsweep in a pod, and lets `body` exchange files with it, for any length of time.
+  /// Runs heatsweep in a pod, and lets `body` exchange files with it, for as long as the pod answers.
   func execute(_ arguments: [String], in pod: String, _ body: (FileStream) throws -> Void) throws {
     // A broken connection has to be an error, and not the end of this process.
     signal(SIGPIPE, SIG_IGN)
@@ -114,15 +153,17 @@ package struct Kubectl: Codable, Equatable, CustomStringConvertible {
     for end in [input.readEnd, output.writeEnd, errors.writeEnd] {
       close(end)
     }
-    let result = Result { try body(FileStream(input: output.readEnd, output: input.writeEnd)) }
+    let stream = FileStream(input: output.readEnd, output: input.writeEnd, checkInterruption: checkInterruption)
+    let result = Result { try body(stream) }
     close(input.writeEnd)
     close(output.readEnd)
-    // The stream confirms each transfer, and breaks only when `kubectl` has exited.
+    // The stream confirms each transfer, so that `kubectl` has nothing more to say unless it has exited.
     kill(-process, SIGKILL)
     let status = ChildProcess.wait(for: process)
-    guard case .failure(is FileStream.Broken) = result else { return try result.get() }
+    guard case .failure(let failure as FileStream.Failure) = result else { return try result.get() }
     let messages = String(decoding: (try? errorFile.readToEnd()) ?? Data(), as: UTF8.self)
-    throw HeatsweepError("the copy was interrupted: \(BatchCommand.error(of: "kubectl", status, messages: messages))")
+    let reason = failure == .closed ? "\(BatchCommand.error(of: "kubectl", status, messages: messages))" : "\(failure)"
+    throw KubernetesError("the copy was interrupted: \(reason)")
   }
 
   private static func target(_ pod: String) -> [String] {

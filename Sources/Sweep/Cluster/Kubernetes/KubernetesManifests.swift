@@ -27,12 +27,20 @@ package struct KubernetesManifests {
   /// which may come from someone else.
   static let transferAnnotation = "heatsweep/transfer"
 
+  /// The annotations by which `heatsweep list` knows a study without its directory.
+  static let ownerAnnotation = "heatsweep/owner"
+
+  static let directoryAnnotation = "heatsweep/directory"
+
   /// The beginning of the names of all objects. It is random, since users of a namespace may have equal paths.
   let name = "heatsweep-" + UUID().uuidString.prefix(8).lowercased()
 
   let image: String
   let workerCount: Int
   private let directory: URL
+
+  /// See `Kubectl.user`; `nil` if the cluster is not contacted.
+  package var owner: String?
 
   /// The CPUs of a worker; `nil` for one, or as many as a patch requests.
   package var threads: Int?
@@ -47,7 +55,7 @@ package struct KubernetesManifests {
   package var patches: [String] = []
 
   package init(directory: URL, image: String, workerCount: Int) {
-    self.directory = directory
+    self.directory = directory.absoluteURL
     self.image = image
     self.workerCount = workerCount
   }
@@ -57,13 +65,16 @@ package struct KubernetesManifests {
   package func render(keys: [String: String] = [:]) throws -> Rendered {
     let documents = try patched([claim, secret(keys), service, coordinator, workers])
     let jobs = documents.filter { $0.contains("\nkind: Job\n") }
-    guard documents.count == 5, jobs.count == 2 else { throw HeatsweepError("--patch: cannot delete an object") }
+    guard documents.count == 5, jobs.count == 2 else {
+      throw HeatsweepError(
+        patches.isEmpty ? "kubectl kustomize: its output is incomplete; try again" : "--patch: cannot delete an object")
+    }
     return Rendered(resources: documents.filter { !jobs.contains($0) }, jobs: jobs)
   }
 
-  /// Returns the resources, in which the claim has the Job for transfers. That is the coordinator's with another
+  /// Returns the manifests, in which the claim has the Job for transfers. That is the coordinator's with another
   /// command, so that it gets the same patches, and shows whether the coordinator can start.
-  func resourcesWithTransfer(of rendered: Rendered) throws -> [String] {
+  func addingTransfer(to rendered: Rendered) throws -> Rendered {
     let labels = #""labels": {"\#(Self.componentLabel)": "transfer"}"#
     let transfer = try Self.applying(
       """
@@ -72,7 +83,8 @@ package struct KubernetesManifests {
          "metadata": {\(labels)}, "spec": {"containers": [{"name": "heatsweep", "args": ["pod", "wait"]}]}}}}
       """, to: rendered.jobs[0], format: "json")
     let annotation = Self.json(["metadata": ["annotations": [Self.transferAnnotation: transfer]]])
-    return [try Self.applying(annotation, to: rendered.resources[0], format: "yaml")] + rendered.resources.dropFirst()
+    let claim = try Self.applying(annotation, to: rendered.resources[0], format: "yaml")
+    return Rendered(resources: [claim] + rendered.resources.dropFirst(), jobs: rendered.jobs)
   }
 
   /// Returns the Job of a claim's annotation; `nil` if it is any other object. Everybody in the namespace can change
@@ -130,13 +142,17 @@ package struct KubernetesManifests {
 
   private var coordinatorLabels: String { "{\(Self.instanceLabel): \(name), \(Self.componentLabel): coordinator}" }
 
+  private var annotations: String {
+    var values = [Self.directoryAnnotation: directory.resolvingSymlinksInPath().path]
+    values[Self.ownerAnnotation] = owner
+    return "annotations: \(Self.json(values))"
+  }
+
   private var claim: String {
     """
     apiVersion: v1
     kind: PersistentVolumeClaim
-    metadata:
-      name: volume
-      annotations: {heatsweep/directory: \(Self.json(directory.absoluteURL.path))}
+    metadata: {name: volume, \(annotations)}
     spec:
       accessModes: [ReadWriteOnce]
       resources: {requests: {storage: \(20 + inputBytes / (1 << 30))Gi}}
@@ -156,7 +172,7 @@ package struct KubernetesManifests {
     """
     apiVersion: v1
     kind: Service
-    metadata: {name: coordinator}
+    metadata: {name: coordinator, \(annotations)}
     spec:
       selector: \(coordinatorLabels)
       ports: [{port: \(Self.port)}]
@@ -201,7 +217,7 @@ package struct KubernetesManifests {
     """
     apiVersion: batch/v1
     kind: Job
-    metadata: {name: \(component), labels: {\(Self.componentLabel): \(component)}}
+    metadata: {name: \(component), labels: {\(Self.componentLabel): \(component)}, \(annotations)}
     spec:
       \(spec.replacing(", ", with: "\n  "))
       podFailurePolicy:

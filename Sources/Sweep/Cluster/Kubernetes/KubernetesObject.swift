@@ -1,5 +1,4 @@
 import Coordination
-import Files
 import Foundation
 
 /// A Job, pod, claim or event, as the API of Kubernetes describes it, with the fields that heatsweep reads.
@@ -16,6 +15,7 @@ package struct KubernetesObject: Decodable {
   struct Spec: Decodable {
     let nodeName: String?
     let parallelism: Int?
+    let suspend: Bool?
   }
 
   /// A condition, or the state of a container.
@@ -55,14 +55,14 @@ package struct KubernetesObject: Decodable {
   let message: String?
   let lastTimestamp: String?
 
-  /// Reads the output of `kubectl get --output=json`. Throws `HeatsweepError`.
+  /// Reads the output of `kubectl get --output=json`. Throws `KubernetesError`.
   package static func list(json: String) throws -> [KubernetesObject] {
     struct List: Decodable {
       let items: [KubernetesObject]
     }
 
     guard let list = try? JSONDecoder().decode(List.self, from: Data(json.utf8)) else {
-      throw HeatsweepError("kubectl: expected a list of objects, found '\(json.firstLine)'")
+      throw KubernetesError("kubectl: expected a list of objects, found '\(json.firstLine)'")
     }
     return list.items
   }

@@ -25,7 +25,11 @@ package struct KubernetesObjects {
     package let kind: Kind
     package let reason: String
 
-    init(_ kind: Kind, _ reason: String) {
+    /// The change of the options of `run` that avoids it; `nil` if none is known.
+    let fix: String?
+
+    init(_ kind: Kind, _ reason: String, fix: String? = nil) {
+      self.fix = fix
       self.kind = kind
       self.reason = reason.sanitized(maxLength: 900)
     }
@@ -37,7 +41,19 @@ package struct KubernetesObjects {
     self.all = all
   }
 
-  var claim: KubernetesObject? { all.first { $0.kind == "PersistentVolumeClaim" } }
+  var claim: KubernetesObject? { all.first { $0.kind == "PersistentVolumeClaim" && !$0.isDeleted } }
+
+  /// The `Kubectl.user` who has submitted the study; `nil` if all its objects are deleted.
+  var owner: String? { annotation(KubernetesManifests.ownerAnnotation) }
+
+  /// The path of the output directory at the submission; `nil` if all objects are deleted.
+  var directory: String? { annotation(KubernetesManifests.directoryAnnotation) }
+
+  private func annotation(_ key: String) -> String? {
+    all.filter { !$0.isDeleted }.compactMap { $0.metadata.annotations?[key] }.first
+  }
+
+  var areWorkersSuspended: Bool { job(.workers)?.spec?.suspend == true }
 
   func job(_ component: Component) -> KubernetesObject? {
     objects("Job", of: component).first
@@ -98,7 +114,8 @@ package struct KubernetesObjects {
         role: role, job: job.name, state: pod.isDeleted ? "terminating" : pod.status?.phase?.lowercased() ?? "unknown",
         reason: pod.failure ?? obstacle(of: pod)?.reason, node: role == .coordinator ? pod.spec?.nodeName : nil)
     }
-    let missing = BatchQueue.Entry(role: role, job: job.name, state: "waiting", reason: refusal(of: component)?.reason)
+    let state = job.spec?.suspend == true ? "suspended" : "waiting"
+    let missing = BatchQueue.Entry(role: role, job: job.name, state: state, reason: refusal(of: component)?.reason)
     return tasks + Array(repeating: missing, count: max(0, (job.spec?.parallelism ?? 1) - tasks.count))
   }
 
@@ -107,7 +124,8 @@ package struct KubernetesObjects {
   }
 
   private func lacksPods(_ component: Component) -> Bool {
-    !hasEnded(component) && activeCount(of: component) < job(component)?.spec?.parallelism ?? 1
+    guard !hasEnded(component), let job = job(component), job.spec?.suspend != true else { return false }
+    return activeCount(of: component) < job.spec?.parallelism ?? 1
   }
 
   /// Returns the last event of an object that reports a problem.
@@ -128,20 +146,20 @@ package struct KubernetesObjects {
     else { return nil }
     // The name of the pod differs in each attempt.
     let reason = (event.message ?? "").replacing(/^.*Error creating: (pods "[^"]*" is forbidden: )?/, with: "")
-    guard reason.hasPrefix("exceeded quota") else { return Obstacle(.permanent, "\(reason); adapt it with --patch") }
-    return Obstacle(.quota, "\(reason); free some of the quota, or ask for less with --patch")
+    guard reason.hasPrefix("exceeded quota") else { return Obstacle(.permanent, reason, fix: "adapt it with --patch") }
+    return Obstacle(.quota, reason, fix: "free some of the quota, or ask for less with --patch")
   }
 
   private func obstacle(of pod: KubernetesObject) -> Obstacle? {
     guard pod.isPending else { return nil }
     if let waiting = pod.container(in: "waiting"), let reason = waiting.reason, reason.contains(/Err|Image/) {
-      let fix = reason.contains("Image") ? "; check --image, or add `imagePullSecrets` with --patch" : ""
-      return Obstacle(.permanent, (waiting.message ?? reason) + fix)
+      let fix = reason.contains("Image") ? "check --image, or add `imagePullSecrets` with --patch" : nil
+      return Obstacle(.permanent, waiting.message ?? reason, fix: fix)
     }
     if let claim, claim.isPending, let event = lastProblem(of: claim), let message = event.message {
       let hasNoClass = event.reason == "FailedBinding" || message.contains(/storageclass.* not found/)
       guard hasNoClass else { return Obstacle(.temporary, "no volume: \(message)") }
-      return Obstacle(.permanent, "no volume: \(message); set `storageClassName` with --patch")
+      return Obstacle(.permanent, "no volume: \(message)", fix: "set `storageClassName` with --patch")
     }
     let message = pod.condition("PodScheduled", is: "False")?.message ?? lastProblem(of: pod)?.message
     // The scheduler goes on to explain why it evicts no other pod.

@@ -1,3 +1,4 @@
+import Coordination
 import Foundation
 
 /// The status of a study with its results, of which the cluster knows nothing.
@@ -48,8 +49,9 @@ package struct StatusWatch {
     case .lines:
       // The state leaves out times, which always change.
       let workers = status.workers.count + status.omittedWorkers
-      let state = "\(status.state) \(status.trials) \(status.incidents) \(workers)"
-      if state != lastState { screen.write(status.summaryLine + "\n") }
+      let state = "\(status.state) \(status.trials) \(status.incidents) \(workers) \(status.queue?.advice ?? "")"
+      let lines = [status.summaryLine] + (status.queue?.advice == nil ? [] : status.queueLines.map(\.firstLine))
+      if state != lastState { screen.write(lines.joined(separator: "\n") + "\n") }
       lastState = state
       let results = watched.resultLines
       for line in results where !status.isUnderway || !(line.hasPrefix(" ") || lastResultLines.contains(line)) {

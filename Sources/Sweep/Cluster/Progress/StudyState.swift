@@ -1,6 +1,7 @@
 /// The state of a study. `status`, `list`, `--on-finish`, the live page and Python call it by the same name.
 package enum StudyState: String, Codable, Sendable, CaseIterable {
-  /// The coordinator is a job of a batch system, and has not begun yet, or not again.
+  /// The coordinator is a job of a batch system, and has not begun yet, or not again. On Kubernetes, the
+  /// study may also wait for its workers, or for a copy to or from its volume.
   case queued
 
   case running
