@@ -171,22 +171,15 @@ extension EndToEndTests {
     }
 
     private func finishUnattended() throws {
-      // This `kubectl` kills the command that starts workers, and breaks off every copy of the results.
-      let script = #"""
-        #!/bin/bash
-        PATH=${PATH#*:}
-        if [[ $* == *'"suspend": false'* ]]; then kubectl "$@"; kill -KILL $PPID; exit; fi
-        [[ $* == *'pod send' ]] || exec kubectl "$@"
-        exec dd bs=1 count=40000 status=none < <(exec kubectl "$@" 2>/dev/null)
-        """#
-      try sandbox.root.appending(path: "broken").makeDirectory()
-      try DurableFile.write(Data(script.utf8), to: sandbox.root.appending(path: "broken/kubectl").path, mode: 0o755)
+      let user = try user.withFaults()
       // Two of the workers are pending until the study is complete.
-      try user.run(
-        "PATH=$PWD/broken:$PATH exec \(Self.study) --output output --kubernetes 5 \(Self.image)", code: -SIGKILL)
+      try user.inject(.killAfter, at: #""suspend": false"#)
+      try user.run("exec \(Self.study) --output output --kubernetes 5 \(Self.image)", code: -SIGKILL)
       try user.wait(for: "kubectl get jobs,pods --output name", until: \.isEmpty)
-      let error = try user.run("PATH=$PWD/broken:$PATH heatsweep status output", code: 1)
-      #expect(error.contains("the copy was interrupted") && error.contains("the volume keeps the results"), "\(error)")
+      #expect(try user.run("heatsweep list").contains(/\nheatsweep-\w+ +ended .*output\n/))
+      try user.inject(.lose, at: "pod send")
+      let waiting = try user.run("heatsweep status output")
+      #expect(waiting.contains(/(?s)photos: queued.*the copy was interrupted.*to fetch them/), "\(waiting)")
       let status = try user.run("heatsweep status output")
       #expect(status.contains("photos: complete") && status.contains("\nreport: "), "\(status)")
       try user.wait(for: Self.allObjects, until: \.isEmpty)
