@@ -20,7 +20,8 @@ import Testing
   private static let thoroughSeeds = Array(0..<500)
 
   /// Among these are volumes, patients, folds, searches, frozen networks, many classes, `keep: best` and `ema`.
-  private static let sampleSeeds = Array(0..<12)
+  /// A new field changes what the seeds draw, and they should then be chosen again.
+  private static let sampleSeeds = [487, 168, 4, 8, 24, 28, 33, 39, 46]
 
   @Test func `studies that check accepts keep the guarantees`() async {
     let seeds = Self.chosenSeeds ?? (isThorough ? Self.thoroughSeeds : Self.sampleSeeds)
