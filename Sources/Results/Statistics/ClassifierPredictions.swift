@@ -90,7 +90,9 @@ package struct ClassifierPredictions: Sendable {
   }
 
   /// The rankings of the classes over which `RankingMetric.overall` is the mean.
-  private var overallRankings: [ScoreRanking] { rankings(of: classCount == 2 ? 1..<2 : 0..<classCount).compactMap(\.self) }
+  private var overallRankings: [ScoreRanking] {
+    rankings(of: classCount == 2 ? 1..<2 : 0..<classCount).compactMap(\.self)
+  }
 
   private func rankingMetric(_ metric: (ScoreRanking) -> LinearizedMetric) -> RankingMetric {
     let metrics = rankings(of: 0..<classCount).map { $0.map(metric) }
