@@ -221,15 +221,6 @@ struct FileTransferTests {
     #expect(actions.events == [.notice("warning: refused a checkpoint of t0 from a: its name is invalid")])
   }
 
-  @Test func `user is warned of a file that arrives damaged`() throws {
-    var machine = coordinator()
-    _ = machine.receive(offer(file("1")), from: a, at: .zero)
-    let upload = try finishedUpload(machine.receive(chunk(file("1"), 0, 10), from: a, at: .zero))
-    let actions = machine.step(.uploadFinished(upload, from: a, isIntact: false), at: .zero)
-    let warning = "warning: refused a checkpoint of t0 from a: it has not arrived intact; the worker sends it again"
-    #expect(actions.events == [.notice(warning)])
-  }
-
   @Test func `user is warned of a result of an attempt that is not valid`() {
     var machine = coordinator()
     let report = ResultReport(
@@ -299,7 +290,9 @@ struct FileTransferTests {
     var machine = coordinator()
     _ = machine.receive(offer(file("1")), from: a, at: .zero)
     let complete = machine.receive(chunk(file("1"), 0, 10), from: a, at: .zero)
-    #expect(machine.uploadFinished(try finishedUpload(complete), from: a, isIntact: false).isEmpty)
+    let actions = machine.uploadFinished(try finishedUpload(complete), from: a, isIntact: false)
+    let warning = "warning: refused a checkpoint of t0 from a: it has not arrived intact; the worker sends it again"
+    #expect(actions.events == [.notice(warning)] && actions.changes.isEmpty && receipt(actions) == nil)
     #expect(machine.trials[0].stored.checkpoints.isEmpty)
     #expect(requestsChunk(machine.receive(offer(file("1")), from: a, at: .zero), at: 0))
   }

@@ -198,7 +198,9 @@ final class RandomStudyRun {
     let values = pairs.compactMap { $0.1[probabilities[0]].flatMap(Double.init) }
     if values.allSatisfy({ abs($0 - values[0]) < 10 * tolerance }) { columns.removeLast(2) }
     for (found, expected) in pairs {
-      for column in columns where withPatients || !column.hasPrefix("patient_") {
+      // `predict` has no columns of the patient for an image without one.
+      let hasPatient = withPatients && expected["patient"] != ""
+      for column in columns where hasPatient || !column.hasPrefix("patient_") {
         guard let text = expected[column], !text.isEmpty, found[column] != text else { continue }
         let numbers = column.contains("probability") ? [text, found[column] ?? ""].compactMap(Double.init) : []
         try require(
