@@ -56,6 +56,23 @@ import Testing
     }
   }
 
+  @Test(arguments: ["", "split: {folds: 3}"]) func `patients are in one split`(split: String) throws {
+    func paths(_ folder: String, _ patients: Range<Int>) -> [String] {
+      patients.flatMap { patient in
+        ["a", "b"].map { "\(folder)/\(["cat", "dog"][patient % 2])/p\(patient)_\($0).png" }
+      }
+    }
+
+    // Half of the patients of the counterexamples have other images.
+    try withImages(paths("photos", 0..<24) + paths("reversed", 16..<32)) { folder in
+      let prepared = try folder.prepare(
+        "folder: photos\ncounterexamples: reversed\npatients: \"{patient}_*\"\n\(split)")
+      let sets = split.isEmpty ? prepared.sets : prepared.sets.fold(0, of: 3)
+      let patients = DatasetSplit.allCases.map { Set(sets[$0].names.compactMap { $0.firstMatch(of: /p\d+_/)?.0 }) }
+      #expect(patients.map(\.count).reduce(0, +) == 32)
+    }
+  }
+
   @Test func `invalid counterexamples are rejected`() throws {
     try withImages(paths("photos", 12) + paths("reversed", 12, ["cat", "cow"]) + paths("few", 4)) { folder in
       let expected = "expected at least 3 images of each class: `cat` and `dog`, found"

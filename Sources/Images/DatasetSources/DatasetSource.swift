@@ -161,7 +161,7 @@ extension DatasetSettings {
       throw DatasetError(source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
     }
     let names = Set(classes ?? manifest.entries.map(\.label))
-    let added = try ImageLister(.folder(folder)).manifest().entries.filter {
+    let added = try ImageLister(.folder(folder), patients: patients.patterns).manifest().entries.filter {
       classes == nil || names.contains($0.label)
     }
     let counts = Dictionary(grouping: added, by: \.label).mapValues(\.count)
@@ -179,7 +179,7 @@ extension DatasetSettings {
       entry.name = "\(CounterexampleGroup.counterexamples.name)/\(entry.name)"
       entry.group = CounterexampleGroup.counterexamples.name
       entry.split = nil
-      entry.patient = .unknown(file: entry.name)
+      if !entry.patient.isNamed { entry.patient = .unknown(file: entry.name) }
       return entry
     }
   }

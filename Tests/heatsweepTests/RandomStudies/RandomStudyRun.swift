@@ -67,9 +67,9 @@ final class RandomStudyRun {
     let records = try requireCompletion()
     let trained = records.filter { $0.state == .done }
     if !trained.isEmpty {
-      let trial = draw.one(of: trained).trial
-      try requireOnePath(for: trial)
-      if file.dataset != nil { try requireNoLeak(in: trial) }
+      let record = draw.one(of: trained)
+      try requireOnePath(for: record)
+      if file.dataset != nil { try requireNoLeak(in: record.trial) }
       try requireResumption(of: records)
     }
     try requireFilesOnlyWhereAllowed()
@@ -105,7 +105,8 @@ final class RandomStudyRun {
 
   // MARK: Predictions and exported files give the probabilities of images.csv
 
-  private func requireOnePath(for trial: Trial) throws {
+  private func requireOnePath(for record: TrialRecord) throws {
+    let trial = record.trial
     let all = try sandbox.rows("output/images.csv")
     let own = all.filter { $0["trial_id"] == trial.id && $0["test_set"] == "internal" }
     let shown = try predictions(["output", "--count", "10000", "--trial", trial.id])
@@ -119,7 +120,8 @@ final class RandomStudyRun {
         try requirePredictions(by: model, of: path, expected)
       }
     }
-    guard file.study["external"] != nil else { return }
+    // Models below a minimum accuracy are not tested on external sets.
+    guard file.study["external"] != nil, record.isIncluded else { return }
     let external = all.filter { $0["trial_id"] == trial.id && $0["test_set"] != "internal" }
     try requirePredictions(by: draw.one(of: models), of: "external/images.csv", external)
     let mean = all.filter { $0["trial_id"] == "discs-\(trial.arm.name)-mean" }

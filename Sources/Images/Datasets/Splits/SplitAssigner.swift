@@ -29,6 +29,12 @@ struct SplitAssigner {
           samples[index].split = randomSplits[split]
         }
       }
+      // The counterexamples of a patient who has other images follow those, or the patient would be in two splits.
+      let others = samples.filter { stratum(of: $0) < classes.count }
+      let splits = Dictionary(others.map { ($0.patient, $0.split) }) { first, _ in first }
+      for index in samples.indices where stratum(of: samples[index]) >= classes.count {
+        if let split = splits[samples[index].patient] { samples[index].split = split }
+      }
     }
     for split in DatasetSplit.allCases {
       let found = Set(samples.lazy.filter { $0.split == split }.map(\.classIndex))
