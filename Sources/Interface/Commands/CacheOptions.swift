@@ -42,7 +42,7 @@ struct CacheOptions: ParsableArguments {
   }
 
   /// Returns the options with which the study of an output directory was last run, so that other commands keep its
-  /// images in the same place. If somebody else has chosen that place, they keep them in memory.
+  /// images in the same place. If another user has chosen that place, the images stay in memory.
   static func ofLastLaunch(in directory: URL) throws -> CacheOptions {
     guard let stored = try StoredLaunch.read(in: directory) else { return try parse([]) }
     if stored.settings.contains(.cache), try !stored.isOwn(in: directory) { return try parse(["--cache-limit", "0"]) }

@@ -49,7 +49,7 @@ package struct Assessment: Sendable {
   /// Chooses another arm if the model fails where that arm's does not, whichever comparisons were planned.
   private mutating func replaceFailingChoice() {
     guard let planned = choice else { return }
-    // Ordinary test images can reward a shortcut, so that a cure is not given up for an arm that relies on it.
+    // Original test images can reward a shortcut, so that an arm that relies on it does not replace its mitigation.
     let relying = planned.cure.map { cure in
       let followers = columns.filter { cure.target == .column(name: $0.column.name) }.flatMap(\.followers)
       return Set(followers.map(\.name) + [cure.reference]).subtracting([cure.arm])
