@@ -198,6 +198,13 @@ extension DocumentField {
     let content: YAMLNode.Content = node.fields.map { .fields(zip($0, nodes).map { ($0.name, $1) }) } ?? .list(nodes)
     return child(YAMLNode(content: content, line: node.line), path: path, line: line)
   }
+
+  /// This mapping without some of its entries.
+  package func removingEntries(named names: [String]) -> DocumentField {
+    guard let fields = node.fields else { return self }
+    let kept = fields.filter { !names.contains($0.name.text ?? "") }
+    return child(YAMLNode(content: .fields(kept), line: node.line), path: path, line: line)
+  }
 }
 
 /// The fields of a mapping in a document.
