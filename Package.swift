@@ -137,7 +137,7 @@ let sweep = group(
       dependencies: [
         "Attribution", "COneDNN", "Cluster", "Conclusions", "Coordination", "Dashboard", "Datasets", "Documents",
         "Files", "Images",
-        "Kernels", "Models", "Networks", "Parallelism", "Processes", "PyTorch", "Report", "SQLite",
+        "Kernels", "Models", "Networks", "Parallelism", "Processes", "PyTorch", "Report", "SQLite", "Search",
         "Statistics", "Studies", "Training", "ZeroMQ", logging,
       ]),
   ])
@@ -147,13 +147,13 @@ let results = group(
   [
     .target(name: "Statistics"),
     .target(
-      name: "Conclusions", dependencies: ["Attribution", "Datasets", "Documents", "Images", "Statistics", "Studies"]),
+      name: "Conclusions",
+      dependencies: ["Attribution", "Datasets", "Documents", "Images", "Search", "Statistics", "Studies"]),
     .target(
       name: "Report",
       dependencies: [
         "Attribution", "Conclusions", "Datasets", "Documents", "Files", "Images", "Mitigations", "Models",
-        "Parallelism", "Statistics",
-        "Studies",
+        "Parallelism", "Search", "Statistics", "Studies",
       ]),
   ])
 
@@ -229,7 +229,7 @@ let programs: [Target] = [
     dependencies: [
       "Attribution", "Autodiff", "Cluster", "Coordination", "Datasets", "Files", "Images", "Kernels", "Mitigations",
       "ModelExchange", "Networks",
-      "Processes", "PyTorch", "Randomness", "Studies", "StudyRuns", "Training",
+      "Processes", "PyTorch", "Randomness", "Search", "Studies", "StudyRuns", "Training",
       .product(name: "ArgumentParser", package: "swift-argument-parser"),
       logging,
     ]),
@@ -254,7 +254,7 @@ let tests: [Target] = [
     name: "StudyTestKit",
     dependencies: [
       "Autodiff", "DatasetSources", "Datasets", "Demos", "Images", "Kernels", "Mitigations", "Networks", "Randomness",
-      "Studies",
+      "Search", "Studies",
     ],
     path: "Tests/StudyTestKit"),
 
@@ -302,8 +302,8 @@ let tests: [Target] = [
     name: "StudiesTests",
     dependencies: [
       "Attribution", "Autodiff", "Images", "DatasetSources", "Datasets", "Documents", "Files", "Kernels",
-      "ModelExchange", "Models", "Networks", "PyTorch", "Randomness", "Statistics", "Studies", "StudyTestKit",
-      "TestKit", "Training", protobuf,
+      "ModelExchange", "Models", "Networks", "PyTorch", "Randomness", "Search", "Statistics", "Studies",
+      "StudyTestKit", "TestKit", "Training", protobuf,
     ],
     resources: [.copy("Golden")]),
   .testTarget(
@@ -325,8 +325,7 @@ let tests: [Target] = [
     name: "ReportTests",
     dependencies: [
       "Attribution", "Conclusions", "Images", "DatasetSources", "Datasets", "Documents", "Files", "Models", "Networks",
-      "Report",
-      "Statistics", "Studies", "StudyTestKit", "TestKit",
+      "Report", "Search", "Statistics", "Studies", "StudyTestKit", "TestKit",
     ]),
   .testTarget(
     name: "BenchTests",
@@ -338,8 +337,9 @@ let tests: [Target] = [
     name: "heatsweepTests",
     dependencies: [
       "Cluster", "Commands", "Coordination", "Dashboard", "Documents", "Images", "Kernels", "Mitigations",
-      "ModelExchange", "Models", "Networks", "Processes", "PyTorch", "Randomness", "Report", "SQLite", "Statistics",
-      "Studies", "StudyRuns", "StudyTestKit", "TensorBoard", "TestKit", "Training", "ZeroMQ", logging, protobuf,
+      "ModelExchange", "Models", "Networks", "Processes", "PyTorch", "Randomness", "Report", "SQLite", "Search",
+      "Statistics", "Studies", "StudyRuns", "StudyTestKit", "TensorBoard", "TestKit", "Training", "ZeroMQ", logging,
+      protobuf,
       // The programs that the tests run.
       "heatsweep", "heatsweep-dicom", "heatsweep-example", "library-fixture", "pausing-worker",
     ],

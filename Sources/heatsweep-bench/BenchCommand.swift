@@ -13,7 +13,7 @@ import StudyRuns
     commandName: "heatsweep bench", abstract: "Run benchmarks. They print JSON.",
     subcommands: [
       BenchStepCommand.self, BenchPassCommand.self, BenchSweepCommand.self, BenchReportCommand.self,
-      NoOpWorkerCommand.self,
+      BenchSamplerCommand.self, NoOpWorkerCommand.self,
     ])
 }
 
@@ -42,7 +42,7 @@ struct NoOpWorkerCommand: ParsableCommand {
 /// Returns the payload of a trial as its result, without training.
 private struct NoOpRunner: TrialRunner {
   func run(_ trial: TrialSession) throws -> TrialOutcome {
-    TrialOutcome(payload: trial.payload, reproducible: trial.payload, isDiverged: false)
+    TrialOutcome(payload: trial.payload, reproducible: trial.payload, kind: .done)
   }
 }
 

@@ -20,7 +20,7 @@ import heatsweep_bench
         epochs: 2
         batch_size: 4
         trials_per_arm: 10
-        learning_rate: {sampler: grid, values: [1e-3]}
+        learning_rate: 1e-3
         arms: [{name: cce, classification_loss: cross_entropy}, {name: mse, classification_loss: mse}]
         experiments: [{name: size, scenario: size}]
         subset: {trials_per_arm: 2, images_per_split: 20}

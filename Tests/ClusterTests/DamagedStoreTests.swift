@@ -32,11 +32,11 @@ final class DamagedStoreTests {
         .leased(attempts[0], worker: "a"), .leased(attempts[1], worker: "b"), .leased(attempts[2], worker: "c"),
         .accepted(
           ResultReport(
-            attempt: attempts[0], requestNumber: 1, digest: "d", isDiverged: true, payload: Data("result".utf8)),
+            attempt: attempts[0], requestNumber: 1, digest: "d", kind: .diverged, payload: Data("result".utf8)),
           worker: "a"),
         .mismatched(
           ResultReport(
-            attempt: attempts[0], requestNumber: 1, digest: "e", isDiverged: false, payload: Data("other".utf8)),
+            attempt: attempts[0], requestNumber: 1, digest: "e", kind: .done, payload: Data("other".utf8)),
           worker: "b"),
         .failed(attempts[1], failures: 1, reason: "reason", domains: [], state: .backoff),
       ])

@@ -40,7 +40,7 @@ struct DisplayTests {
   }
 
   private func finished(_ trial: Int, _ seconds: Double, on number: Int = 0) -> Event {
-    .finished(attempt(trial), worker(number), seconds: seconds, isDiverged: false)
+    .finished(attempt(trial), worker(number), seconds: seconds, kind: .done)
   }
 
   @Test func `backup and verification are shown as trials of their workers`() throws {
@@ -98,7 +98,7 @@ struct DisplayTests {
     var status = StudyStatus(study: "s", generation: 1, trials: trials, time: 0)
     status.apply(.joined(worker(0)), at: 0)
     status.apply(.assigned(attempts[0], worker(0), backupReason: nil), at: 0)
-    status.apply(.finished(attempts[0], worker(0), seconds: 2, isDiverged: false), at: 2)
+    status.apply(.finished(attempts[0], worker(0), seconds: 2, kind: .done), at: 2)
     status.apply(.assigned(attempts[2], worker(0), backupReason: nil), at: 2)
     // The time for reading the images does not count.
     for (time, fraction) in [(3.0, 0.0), (50, 0), (51, 0.001)] {
@@ -115,7 +115,7 @@ struct DisplayTests {
     status.apply(.failed(attempt(1), worker(0), reason: "r", willRetry: false), at: 11)
     #expect(status.trials.failed == 1 && status.trials.finished == 1)
     #expect(status.incidents.failuresRetried == 1 && status.incidents.trialsFailed == 1)
-    status.apply(.finished(attempt(0), worker(0), seconds: 10, isDiverged: true), at: 12)
+    status.apply(.finished(attempt(0), worker(0), seconds: 10, kind: .diverged), at: 12)
     #expect(status.trials.diverged == 1 && status.trials.finished == 2 && status.trials.running == 0)
     // A late result.
     status.apply(finished(1, 10), at: 12)

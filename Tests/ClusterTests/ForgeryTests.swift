@@ -27,7 +27,7 @@ import ZeroMQ
     try firstClient.send(.heartbeat(WorkerStatus(requestNumber: 1, attempt: attempt)))
     let secondClient = try FixtureClient(network, key: second, identity: "worker")
     let forged = ResultReport(
-      attempt: attempt, requestNumber: 1, digest: "forged", isDiverged: false, payload: Data("forged".utf8))
+      attempt: attempt, requestNumber: 1, digest: "forged", kind: .done, payload: Data("forged".utf8))
     try secondClient.send(.result(forged))
     try secondClient.send(.bye(Reason("forged")))
     try eventually("the message is dropped") {
@@ -37,7 +37,7 @@ import ZeroMQ
     // The first worker, whose connection was replaced, is still accepted.
     try firstClient.reconnect()
     let result = ResultReport(
-      attempt: attempt, requestNumber: 1, digest: "d", isDiverged: false, payload: Data("mine".utf8))
+      attempt: attempt, requestNumber: 1, digest: "d", kind: .done, payload: Data("mine".utf8))
     try eventually("its result is acknowledged") {
       try firstClient.send(.result(result))
       var poller = Poller()
@@ -70,7 +70,7 @@ import ZeroMQ
       hello.crash = CrashReport(attempt: attempt, fingerprint: fingerprint, reason: "forged")
       try secondClient.send(.hello(hello))
       let result = ResultReport(
-        attempt: attempt, requestNumber: 1, digest: "forged", isDiverged: false, payload: Data("garbage".utf8))
+        attempt: attempt, requestNumber: 1, digest: "forged", kind: .done, payload: Data("garbage".utf8))
       try secondClient.send(.result(result))
       let status = try secondClient.wait(for: "an acknowledgement") {
         if case .acknowledge(let acknowledgement) = $0 {
@@ -105,7 +105,7 @@ import ZeroMQ
         }
       }
       let result = ResultReport(
-        attempt: attempt, requestNumber: request, digest: "d", isDiverged: false, payload: Data(payload.utf8))
+        attempt: attempt, requestNumber: request, digest: "d", kind: .done, payload: Data(payload.utf8))
       try peer.send(.result(result))
     }
     try peer.leave()
@@ -133,7 +133,7 @@ import ZeroMQ
       }
       #expect(attempt == TrialAttempt(trialNumber: request - 1, number: 1))
       let result = ResultReport(
-        attempt: attempt, requestNumber: request, digest: "d\(attempt.trialNumber)", isDiverged: false,
+        attempt: attempt, requestNumber: request, digest: "d\(attempt.trialNumber)", kind: .done,
         payload: Data("\(attempt.trialNumber)".utf8))
       sentMessages += [
         .heartbeat(WorkerStatus(requestNumber: request, attempt: nil)),

@@ -22,7 +22,7 @@ import Testing
     var returning = hello
     returning.status.attempt = attempt
     returning.crash = CrashReport(attempt: attempt, fingerprint: "f", reason: "r")
-    let small = ResultReport(attempt: attempt, requestNumber: 1, digest: "d", isDiverged: false, payload: Data([1]))
+    let small = ResultReport(attempt: attempt, requestNumber: 1, digest: "d", kind: .done, payload: Data([1]))
     var large = small
     large.artifacts = [artifact]
     large.payloadFile = TrialFile(name: "result", digest: digest, size: 4)

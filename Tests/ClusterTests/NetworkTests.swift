@@ -283,7 +283,7 @@ import ZeroMQ
       let peers = try (0..<12).map { _ in try FixtureClient(network, key: key) }
       for peer in peers {
         let report = ResultReport(
-          attempt: TrialAttempt(trialNumber: 0, number: 1), requestNumber: 1, digest: "d", isDiverged: false,
+          attempt: TrialAttempt(trialNumber: 0, number: 1), requestNumber: 1, digest: "d", kind: .done,
           payload: Data(count: 15_000_000))
         try peer.send(.result(report))
       }

@@ -85,7 +85,7 @@ import Testing
 /// Pending results are delivered only if they are complete and belong to the study.
 final class PendingResultFileTests {
   private let directory = FileManager.default.temporaryDirectory.appending(path: "outcome-\(UUID().uuidString)")
-  private let outcome = TrialOutcome(payload: Data("payload".utf8), reproducible: Data("part".utf8), isDiverged: true)
+  private let outcome = TrialOutcome(payload: Data("payload".utf8), reproducible: Data("part".utf8), kind: .diverged)
 
   init() throws {
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)

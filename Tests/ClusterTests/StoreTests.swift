@@ -27,7 +27,7 @@ final class StoreTests {
 
   private func result(_ trial: Int, _ digest: String) -> ResultReport {
     ResultReport(
-      attempt: TrialAttempt(trialNumber: trial, number: 1), requestNumber: 1, digest: digest, isDiverged: false,
+      attempt: TrialAttempt(trialNumber: trial, number: 1), requestNumber: 1, digest: digest, kind: .done,
       payload: Data(digest.utf8))
   }
 
@@ -219,7 +219,7 @@ final class StudyReaderTests {
     let leased = try reader.changedTrials()
     #expect(leased.map(\.number) == [1] && leased[0].state == .leased && leased[0].result == nil)
     let report = ResultReport(
-      attempt: TrialAttempt(trialNumber: 1, number: 1), requestNumber: 1, digest: "d", isDiverged: true,
+      attempt: TrialAttempt(trialNumber: 1, number: 1), requestNumber: 1, digest: "d", kind: .diverged,
       payload: Data("result".utf8))
     try store.apply([
       .accepted(report, worker: "a"), .leased(TrialAttempt(trialNumber: 2, number: 1), worker: "b"),
@@ -228,7 +228,7 @@ final class StudyReaderTests {
     ])
     let changes = try reader.changedTrials()
     #expect(changes.map(\.state) == [.done, .backoff])
-    #expect(changes[0].result == Data("result".utf8) && changes[0].isDiverged && changes[0].worker == "a")
+    #expect(changes[0].result == Data("result".utf8) && changes[0].resultKind == .diverged && changes[0].worker == "a")
     #expect(changes[1].failureReason == "r" && changes[1].attempts == 1)
     // A second failure does not change the state.
     try store.apply([
@@ -270,7 +270,7 @@ final class IncidentTests {
 
   @Test func `incidents are counted once and stored`() throws {
     let first = TrialAttempt(trialNumber: 0, number: 1)
-    let other = ResultReport(attempt: first, requestNumber: 1, digest: "e", isDiverged: false, payload: Data())
+    let other = ResultReport(attempt: first, requestNumber: 1, digest: "e", kind: .done, payload: Data())
     do {
       let store = try store()
       try store.apply([.leased(first, worker: "a"), .leased(TrialAttempt(trialNumber: 1, number: 1), worker: "b")])
@@ -321,7 +321,7 @@ final class IncidentTests {
 
     func result(ofAttempt number: Int) -> DurableChange {
       let attempt = TrialAttempt(trialNumber: 0, number: number)
-      let report = ResultReport(attempt: attempt, requestNumber: 1, digest: "e", isDiverged: false, payload: Data())
+      let report = ResultReport(attempt: attempt, requestNumber: 1, digest: "e", kind: .done, payload: Data())
       return .accepted(report, worker: "a")
     }
 

@@ -29,7 +29,7 @@ final class StudyUpdateTests {
 
   private func report(_ number: Int, _ digest: String) -> ResultReport {
     ResultReport(
-      attempt: TrialAttempt(trialNumber: number, number: 1), requestNumber: 1, digest: digest, isDiverged: false,
+      attempt: TrialAttempt(trialNumber: number, number: 1), requestNumber: 1, digest: digest, kind: .done,
       payload: Data(digest.utf8))
   }
 

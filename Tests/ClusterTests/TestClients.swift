@@ -57,7 +57,7 @@ final class ScriptedWorker {
   func deliver(_ attempt: TrialAttempt) throws -> Acknowledgement.Status {
     try send(
       .result(
-        ResultReport(attempt: attempt, requestNumber: request, digest: "d", isDiverged: false, payload: Data("p".utf8)))
+        ResultReport(attempt: attempt, requestNumber: request, digest: "d", kind: .done, payload: Data("p".utf8)))
     )
     return try wait(for: "an acknowledgement") {
       if case .acknowledge(let acknowledgement) = $0 {

@@ -72,7 +72,7 @@ struct CoordinatorLab {
     let attempt = try #require(attempt ?? self.attempt(name))
     let request = nextRequest(name)
     let report = ResultReport(
-      attempt: attempt, requestNumber: request, digest: digest, isDiverged: false, payload: Data(digest.utf8))
+      attempt: attempt, requestNumber: request, digest: digest, kind: .done, payload: Data(digest.utf8))
     return send(.result(report), from: name) + requestTrial(name)
   }
 
@@ -122,7 +122,7 @@ struct CoordinatorLab {
 func result(_ attempt: TrialAttempt, _ digest: String = "d", artifacts: [TrialFile] = []) -> WorkerMessage {
   .result(
     ResultReport(
-      attempt: attempt, requestNumber: 1, digest: digest, isDiverged: false, artifacts: artifacts, payload: Data()))
+      attempt: attempt, requestNumber: 1, digest: digest, kind: .done, artifacts: artifacts, payload: Data()))
 }
 
 /// The status of the first acknowledgement.

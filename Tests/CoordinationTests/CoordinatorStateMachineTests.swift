@@ -32,7 +32,7 @@ struct CoordinatorStateMachineTests {
     .result(
       ResultReport(
         attempt: TrialAttempt(trialNumber: 0, number: attempt), requestNumber: request, digest: digest,
-        isDiverged: false,
+        kind: .done,
         payload: Data()))
   }
 
@@ -290,7 +290,7 @@ struct CoordinatorStateMachineTests {
     var machine = machine()
     _ = join(&machine, a)
     let attempt = TrialAttempt(trialNumber: 99, number: 1)
-    let report = ResultReport(attempt: attempt, requestNumber: 1, digest: "d", isDiverged: false, payload: Data())
+    let report = ResultReport(attempt: attempt, requestNumber: 1, digest: "d", kind: .done, payload: Data())
     let actions = machine.receive(.result(report), from: a, at: .zero)
     #expect(
       actions.messages.contains(

@@ -224,7 +224,7 @@ struct FileTransferTests {
   @Test func `user is warned of a result of an attempt that is not valid`() {
     var machine = coordinator()
     let report = ResultReport(
-      attempt: TrialAttempt(trialNumber: 0, number: 2), requestNumber: 1, digest: "d", isDiverged: false,
+      attempt: TrialAttempt(trialNumber: 0, number: 2), requestNumber: 1, digest: "d", kind: .done,
       payload: Data())
     let actions = machine.receive(.result(report), from: a, at: .zero)
     #expect(actions.events == [.notice("warning: refused a result of t0 from a: its attempt is no longer valid")])
@@ -232,7 +232,7 @@ struct FileTransferTests {
 
   private func largeResult(_ digest: String = "d") -> ResultReport {
     ResultReport(
-      attempt: attempt, requestNumber: 1, digest: digest, isDiverged: false, payload: Data(count: 100_000)
+      attempt: attempt, requestNumber: 1, digest: digest, kind: .done, payload: Data(count: 100_000)
     ).replacingLargePayload { _ in String(repeating: "e", count: 64) }
   }
 
@@ -311,7 +311,7 @@ struct FileTransferTests {
     var machine = coordinator()
     _ = machine.receive(offer(file("1")), from: a, at: .zero)
     let upload = try finishedUpload(machine.receive(chunk(file("1"), 0, 10), from: a, at: .zero))
-    let report = ResultReport(attempt: attempt, requestNumber: 1, digest: "d", isDiverged: false, payload: Data())
+    let report = ResultReport(attempt: attempt, requestNumber: 1, digest: "d", kind: .done, payload: Data())
     _ = machine.receive(.result(report), from: a, at: .zero)
     #expect(
       machine.uploadFinished(upload, from: a, isIntact: true)
@@ -337,7 +337,7 @@ struct FileTransferTests {
   @Test func `checkpoints are removed once a result is accepted`() throws {
     var machine = coordinator()
     _ = try upload(file("1"), &machine)
-    let report = ResultReport(attempt: attempt, requestNumber: 1, digest: "d", isDiverged: false, payload: Data())
+    let report = ResultReport(attempt: attempt, requestNumber: 1, digest: "d", kind: .done, payload: Data())
     let actions = machine.receive(.result(report), from: a, at: .zero)
     #expect(actions.changes == [.accepted(report, worker: "a")])
     #expect(actions.fileTasks == [.remove(["checkpoint-1"], trial: 0)])
@@ -388,7 +388,7 @@ struct FileTransferTests {
   @Test func `result is sent after its artifacts`() {
     var machine = worker()
     let artifact = localOffer(artifact("1"), .artifact)
-    let report = ResultReport(attempt: attempt, requestNumber: 1, digest: "d", isDiverged: false, payload: Data())
+    let report = ResultReport(attempt: attempt, requestNumber: 1, digest: "d", kind: .done, payload: Data())
     #expect(machine.didFinish(report, artifacts: [artifact], at: .zero) == [.send(.fileOffer(artifact))])
     let request = ChunkRequest(digest: artifact.file.digest, offset: 3)
     #expect(machine.receive(.chunkRequest(request), at: .zero) == [.sendChunk(request, artifact)])

@@ -18,7 +18,7 @@ struct MessageCodecTests {
     .progress(
       ProgressReport(attempt: attempt, fraction: 0.25, description: "epoch 1/4, größe 0.3", setupFraction: 0.5)),
     .result(
-      ResultReport(attempt: attempt, requestNumber: 4, digest: "d", isDiverged: true, payload: Data([0, 255, 10]))),
+      ResultReport(attempt: attempt, requestNumber: 4, digest: "d", kind: .diverged, payload: Data([0, 255, 10]))),
     .failure(FailureReport(attempt: attempt, requestNumber: 4, cause: .worker, reason: "r")),
     .bye(Reason("r")), .log(LogLine(attempt: attempt, text: "t")), .sharedFileQuery(SharedFileQuery(keys: [key])),
   ]
@@ -85,7 +85,7 @@ struct MessageCodecTests {
       "failure", #"{"attempt":{"trialNumber":1,"number":1,"token":""},"requestNumber":1,"cause":"unknown","reason":""}"#
     ),
     (
-      "result", #"{"attempt":{"trialNumber":1,"number":1,"token":""},"requestNumber":1,"digest":"","isDiverged":false}"#
+      "result", #"{"attempt":{"trialNumber":1,"number":1,"token":""},"requestNumber":1,"digest":"","kind":"done"}"#
     ),
   ])
   func `invalid values are errors`(kind: String, json: String) {

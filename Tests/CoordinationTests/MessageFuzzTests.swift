@@ -17,7 +17,7 @@ struct MessageFuzzTests {
     .heartbeat(WorkerStatus(requestNumber: 1, attempt: nil)), .heartbeat(WorkerStatus(requestNumber: 1, attempt: nil)),
     .progress(ProgressReport(attempt: attempt, fraction: 0.25, description: "epoch 1/4")),
     .result(
-      ResultReport(attempt: attempt, requestNumber: 4, digest: digest, isDiverged: true, payload: Data([0, 255, 10]))),
+      ResultReport(attempt: attempt, requestNumber: 4, digest: digest, kind: .diverged, payload: Data([0, 255, 10]))),
     .failure(FailureReport(attempt: attempt, requestNumber: 4, cause: .worker, reason: "r")),
     .fileOffer(FileOffer(attempt: attempt, file: file, kind: .checkpoint, isInSharedDirectory: false)),
     .chunkRequest(ChunkRequest(digest: digest, offset: 5)),

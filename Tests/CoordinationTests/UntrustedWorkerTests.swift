@@ -66,7 +66,7 @@ struct UntrustedWorkerTests {
     var lab = CoordinatorLab(trials: 1)
     lab.join("a")
     var report = ResultReport(
-      attempt: try #require(lab.attempt("a")), requestNumber: 1, digest: "d", isDiverged: false, payload: Data())
+      attempt: try #require(lab.attempt("a")), requestNumber: 1, digest: "d", kind: .done, payload: Data())
     report.rejectionReason = "an accuracy of 7.5"
     let actions = lab.machine.receive(.result(report), from: PeerIdentity("a"), at: .zero)
     #expect(status(actions) == .attemptFailed)

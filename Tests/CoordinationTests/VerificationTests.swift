@@ -55,7 +55,7 @@ struct VerificationTests {
     let accepted = try #require(lab.attempt("a"))
     try lab.finish("a")
     try lab.finish("b")
-    var report = ResultReport(attempt: accepted, requestNumber: 2, digest: "d", isDiverged: false, payload: Data())
+    var report = ResultReport(attempt: accepted, requestNumber: 2, digest: "d", kind: .done, payload: Data())
     #expect(!lab.machine.needsContent(of: report, from: PeerIdentity("a")))
     report.attempt = try #require(lab.attempt("b"))
     #expect(lab.machine.needsContent(of: report, from: PeerIdentity("b")))

@@ -16,7 +16,7 @@ struct WorkerStateMachineTests {
   }
 
   private var report: ResultReport {
-    ResultReport(attempt: attempt, requestNumber: 0, digest: "d", isDiverged: false, payload: Data())
+    ResultReport(attempt: attempt, requestNumber: 0, digest: "d", kind: .done, payload: Data())
   }
 
   /// A registered worker with a trial.

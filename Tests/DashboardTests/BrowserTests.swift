@@ -141,6 +141,26 @@ struct BrowserTests {
     #expect(try browser.evaluate("\(durations).map(formatDuration)") == durations.map(\.formattedDuration))
   }
 
+  @Test func `one spike does not flatten the other loss curves, and pruned trials are counted as finished`() throws {
+    let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
+    defer { server.close() }
+    server.open(SyntheticSweep().study, token: .test)
+    let trials = [[2, 1, 0.5], [2, 1.5, 1], [1.8, 900]].enumerated().map { number, losses -> DashboardTrial in
+      var trial = DashboardTrial(number: number, id: "t-\(number)", experiment: "size", arm: "cce")
+      trial.state = number == 2 ? .pruned : .done
+      trial.validationLoss = losses
+      trial.validationAccuracy = losses.map { _ in 0.5 }
+      return trial
+    }
+    server.publish(.trials(trials))
+    let browser = try BrowserPage(width: 1280)
+    try browser.open(server.testURL)
+    try browser.waitUntil("document.querySelector('canvas[aria-label*=\"1 value above 2.0\"]') !== null")
+    #expect(try browser.evaluate("((marks) => marks[2].y - marks[0].y)(results.get('size').charts[1].marks)") > 100.0)
+    let row = "document.querySelector('.badge[data-state=pruned]').closest('tr')"
+    #expect(try browser.evaluate("\(row).dataset.filter") == "finished" && browser.consoleErrors == [])
+  }
+
   @Test func `filters show trials by their state`() throws {
     let server = try DashboardServer(at: WebAddress("127.0.0.1:0"))
     defer { server.close() }

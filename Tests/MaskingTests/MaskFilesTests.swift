@@ -186,7 +186,7 @@ import Testing
         seed: 7
         epochs: 3
         batch_size: 4
-        learning_rate: {sampler: random, low: 7e-4, high: 1.4e-3}
+        learning_rate: {low: 7e-4, high: 1.4e-3}
         trials_per_arm: 9
         experiments:
           - name: first

@@ -52,11 +52,8 @@ struct BrokenArmStudy {
           patientCount: 90, hasMasks: ![.testImages, .swapTest].contains(defect), seed: seed))
       (study, records, datasets, external) = (own.study, own.records, own.datasets, own.external)
     }
-    for arm in 0..<armCount {
-      study.experiments[0].arms[arm].learningRate = .grid(rates)
-    }
     addPlan()
-    addResults()
+    addResults(rates: rates)
   }
 
   func report(isTestedExternally: Bool) -> StudyReport {
@@ -76,13 +73,13 @@ struct BrokenArmStudy {
     study.comparisons = arms.map { PlannedComparison(metric: metric, reference: reference, arm: $0) }
   }
 
-  private mutating func addResults() {
+  private mutating func addResults(rates: [Double]) {
     let results = records.map(\.result)
     records = []
-    for trial in study.trials() {
+    for trial in study.trials(takingLearningRatesInTurn: rates) {
       var result = defect.isInDemo ? SyntheticStudy.result(inside: random.uniform()) : results[trial.number]
       // The first rate wins a search. The models of the other one say the opposite about their arms.
-      let isRejected = trial.learningRate > 5e-3
+      let isRejected = trial.arm.learningRate > 5e-3
       if isRejected { result?.epochs[0].validationAccuracy = 0.8 }
       let isBroken = brokenArms.contains(trial.arm.name) != isRejected
       result = result.map { adding(isBroken: isBroken, to: $0, foldCount: trial.experiment.source.foldCount ?? 1) }

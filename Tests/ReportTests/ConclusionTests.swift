@@ -5,6 +5,7 @@ import Foundation
 import Mitigations
 import Report
 import Studies
+import StudyTestKit
 import Testing
 
 /// The rules that choose a model, on made-up results.
@@ -70,10 +71,7 @@ import Testing
   @Test func `best configuration of a search is a cure, although it is of another round than the reference's`() {
     let swaps = [[1, 0.5], [1, 0.9375]]
     var study = PatientStudy(.init(foldCount: 5, trials: 10, hasMasks: false, swaps: swaps))
-    for arm in 0...1 {
-      study.study.experiments[0].arms[arm].learningRate = .grid([1e-3, 1e-2])
-    }
-    for (index, trial) in study.study.trials().enumerated() {
+    for (index, trial) in study.study.trials(takingLearningRatesInTurn: [1e-3, 1e-2]).enumerated() {
       study.records[index].trial = trial
       for epoch in study.records[index].result?.epochs.indices ?? 0..<0 {
         study.records[index].result?.epochs[epoch].validationAccuracy = (5..<15).contains(index) ? 0.6 : 0.9
@@ -85,10 +83,7 @@ import Testing
 
   @Test func `settings that a search has rejected do not speak against its choice`() throws {
     var study = PatientStudy(.init(externalSkills: [[0, 4]], trials: 12))
-    for arm in 0...1 {
-      study.study.experiments[0].arms[arm].learningRate = .grid([1e-3, 1e-2, 1e-1])
-    }
-    for (index, trial) in study.study.trials().enumerated() {
+    for (index, trial) in study.study.trials(takingLearningRatesInTurn: [1e-3, 1e-2, 1e-1]).enumerated() {
       study.records[index].trial = trial
     }
     let before = study.report().conclusions[0]

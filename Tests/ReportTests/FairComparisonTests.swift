@@ -68,7 +68,7 @@ import Testing
     #expect(rate(among: compared) { $0.claims.hasShortfall } <= 0.01)
     #expect(followed <= 0.07)
     #expect(rate(among: all) { $0.claims.reliesOnSurroundings } <= 0.07)
-    for variation in [RandomStudy.Variation.list, .grid] {
+    for variation in [RandomStudy.Variation.list, .choice] {
       let searches = all.filter { $0.study.variation == variation }
       for learningRate in RandomStudy.rates {
         expectChance(of: learningRate, among: searches.filter { !$0.study.hasFragileRate })
@@ -108,7 +108,7 @@ import Testing
           && claims.conclusions[0].choice?.arm == study.study.experiments[0].arms.last?.name
       case .learningRate:
         // Rates that a sampler has chosen close to each other differ too little.
-        let highest = study.records.filter(\.isIncluded).map(\.trial.learningRate).max() ?? 0
+        let highest = study.records.filter(\.isIncluded).map(\.trial.arm.learningRate).max() ?? 0
         return claims.bestRate ?? 0 > highest / 5
       case .column, .nothing:
         // Of two values, one stands for both.

@@ -213,7 +213,7 @@ import Testing
 
   @Test func `arms with different learning rates are compared as independent groups`() throws {
     var study = Self.study(Self.fractions(12, around: 0.3, seed: 8), Self.fractions(12, around: 0.7, seed: 9))
-    study.study.experiments[0].arms[1].learningRate = .random(low: 1e-5, high: 1e-4)
+    study.study.experiments[0].arms[1] = study.study.experiments[0].arms[1].sampling(learningRates: 1e-5...1e-4)
     let rankTest = try #require(try comparison(study)["rank_test"] as? [String: Any])
     #expect(rankTest["test"] as? String == "mann_whitney" && rankTest["pairs"] is NSNull)
     #expect(try text(study).contains("guided and control are compared as independent groups"))
@@ -293,7 +293,7 @@ import Testing
       #expect(text[references.upperBound...].contains(reference.text))
     }
     for setting in [
-      "Adam", "batch size 16", "learning rate log-uniform", "included with validation accuracy of at least 95 %",
+      "Adam", "batch size 16", "(log-uniform)", "included with validation accuracy of at least 95 %",
     ] {
       #expect(text.contains(setting), "\(setting)")
     }

@@ -136,7 +136,7 @@ import Testing
     study.study.comparisons = [PlannedComparison(metric: .hirescamInside, reference: "cce", arm: "heatmap")]
     for index in study.records.indices {
       study.records[index].result?.test?[.hirescam]?.inside = index == 0 ? .nan : 0.5
-      study.records[index].trial.learningRate = 1e-3
+      study.records[index].trial.arm.learningRate = 1e-3
       study.records[index].result?.robustness = nil
       study.records[index].result?.epochs = [
         EpochResult(trainingLoss: .nan, trainingAccuracy: 1, validationLoss: .infinity, validationAccuracy: 1)

@@ -4,6 +4,7 @@ import Foundation
 import Images
 import Mitigations
 import Report
+import Search
 import Statistics
 import Studies
 import StudyTestKit
@@ -75,7 +76,7 @@ struct PatientStudy {
       var arm = SyntheticStudy.arm("arm\(number)", guided: number > 0 && !shape.isSolved)
       if shape.isSolved { arm.optimizer = .lbfgs }
       // A single arm with random rates would be a search, whose columns are those of its best model.
-      if !shape.markEffects.isEmpty { arm.learningRate = .grid([1e-3]) }
+      if !shape.markEffects.isEmpty { arm.searchSpace = SearchSpace() }
       if shape.hasAdjustedArm, number == shape.skills.count - 1 {
         arm.mitigations = [MitigationSettings(.groupAdjustment)]
       }

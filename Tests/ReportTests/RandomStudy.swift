@@ -6,6 +6,7 @@ import Randomness
 import Report
 import Statistics
 import Studies
+import StudyTestKit
 
 /// A study whose design is drawn at random, and whose results are generated from a known truth, without training.
 struct RandomStudy {
@@ -24,7 +25,7 @@ struct RandomStudy {
 
   /// The way in which the models differ.
   enum Variation: CaseIterable {
-    case namedArms, list, grid, random, sobol, bayesian
+    case namedArms, list, choice, random, sobol, bayesian
   }
 
   private struct Patient {
@@ -34,7 +35,7 @@ struct RandomStudy {
     let difficulty: Double
   }
 
-  /// The values of a list or a grid, and the bounds of the other samplers.
+  /// The values of a list or a choice, and the bounds of the other samplers.
   static let rates = [1e-4, 1e-3, 1e-2]
 
   /// The value of the column that has the effect. Another one says more about the class.
@@ -75,9 +76,9 @@ struct RandomStudy {
     let variations: [Variation] =
       switch effect {
       case .arm, .surroundings: [.namedArms, .list]
-      case .learningRate: [.list, .grid, .random, .sobol, .bayesian]
-      // Lists and grids have the claims of which there are most to check.
-      case .nothing, .column: Variation.allCases + [.namedArms, .list, .grid, .grid]
+      case .learningRate: [.list, .choice, .random, .sobol, .bayesian]
+      // Lists and choices have the claims of which there are most to check.
+      case .nothing, .column: Variation.allCases + [.namedArms, .list, .choice, .choice]
       }
     self.effect = effect
     variation = random.element(of: variations)
@@ -137,7 +138,7 @@ struct RandomStudy {
     source.foldCounts = foldCount.map { _ in counts }
     source.settings.folds = foldCount.map { hasSites ? .sites : .random($0) }
     let arms = arms
-    let configurationCount = arms.count > 1 ? 1 : variation == .grid ? Self.rates.count : 5
+    let configurationCount = arms.count > 1 ? 1 : variation == .choice ? Self.rates.count : 5
     let replicateCount = foldCount ?? (arms.count > 1 ? 5 : 1)
     study.seed = seed
     study.experiments = [
@@ -148,53 +149,53 @@ struct RandomStudy {
   }
 
   private var arms: [Arm] {
-    func arm(_ name: String, _ rate: LearningRateSampler) -> Arm {
+    func arm(_ name: String, _ rate: Double) -> Arm {
       Arm(name: name, learningRate: rate, epochs: 1, batchSize: 8)
     }
 
     switch variation {
-    case .namedArms: return [arm("first", .grid([Self.rates[0]])), arm("last", .grid([Self.rates[2]]))]
+    case .namedArms: return [arm("first", Self.rates[0]), arm("last", Self.rates[2])]
     case .list:
       return Self.rates.map { rate in
-        var arm = arm("learning_rate_\(rate)", .grid([rate]))
+        var arm = arm("learning_rate_\(rate)", rate)
         let sweep = #"{"baseName": "", "values": [{"setting": "learning_rate", "text": "\#(rate)"}]}"#
         arm.sweep = try? JSONDecoder().decode(ArmSweep.self, from: Data(sweep.utf8))
         return arm
       }
-    case .grid: return [arm("search", .grid(Self.rates))]
-    case .random: return [arm("search", .random(low: Self.rates[0], high: Self.rates[2]))]
-    case .sobol: return [arm("search", .sobol(low: Self.rates[0], high: Self.rates[2]))]
-    case .bayesian: return [arm("search", .bayesian(low: Self.rates[0], high: Self.rates[2]))]
+    case .choice: return [arm("search", Self.rates[0])]
+    case .random: return [arm("search", 0).sampling(learningRates: Self.rates[0]...Self.rates[2], by: .random)]
+    case .sobol: return [arm("search", 0).sampling(learningRates: Self.rates[0]...Self.rates[2], by: .sobol)]
+    case .bayesian: return [arm("search", 0).sampling(learningRates: Self.rates[0]...Self.rates[2], by: .bayesian)]
     }
   }
 
   /// Runs the trials one after the other, so that a Bayesian search knows the results of the earlier ones.
   private mutating func addRecords() throws {
-    records = study.trials().map {
+    let planned = variation == .choice ? study.trials(takingLearningRatesInTurn: Self.rates) : study.trials()
+    records = planned.map {
       TrialRecord(trial: $0, state: .pending, result: nil, failure: nil, worker: nil, attempts: 0)
     }
     let directory = FileManager.default.temporaryDirectory.appending(path: "search-\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: directory) }
     for number in records.indices {
-      let chosen = try hyperparameters(of: records[number].trial, in: directory)
-      let trial = chosen.map(records[number].trial.applying) ?? records[number].trial
-      let isFragile = hasFragileRate && trial.learningRate == Self.rates[2] && trial.fold == 0
+      let trial = try assigned(records[number].trial, in: directory)
+      let isFragile = hasFragileRate && trial.arm.learningRate == Self.rates[2] && trial.fold == 0
       if random.uniform() < (isFragile ? 0.8 : lossRate) {
         records[number].state = isFragile ? .failed : random.element(of: [.failed, .diverged, .cancelled])
       } else {
         var result = result(of: trial)
-        result.hyperparameters = chosen
+        result.sampledValues = trial.arm.isAdaptive ? trial.sampledValues : nil
         records[number] = TrialRecord(
           trial: trial, state: .done, result: result, failure: nil, worker: "local", attempts: 1)
       }
     }
   }
 
-  private func hyperparameters(of trial: Trial, in directory: URL) throws -> TrialHyperparameters? {
-    let service = try HyperparameterSearchService(study, directory: directory) { [records] in records }
-    let answer = try service?.answer(to: HyperparameterSearchService.query(trialID: trial.id), for: trial.id)
-    return try answer.map { try JSONDecoder().decode(TrialHyperparameters.self, from: $0) }
+  private func assigned(_ trial: Trial, in directory: URL) throws -> Trial {
+    let service = try SearchService(study, directory: directory) { [records] in records }
+    let answer = try service?.answer(to: SearchQuery.trial.text(trialID: trial.id), for: trial.id)
+    return try answer.map { try JSONDecoder().decode(Trial.self, from: $0) } ?? trial
   }
 
   /// Returns by how many standard deviations a model's scores of the two classes differ.
@@ -202,7 +203,7 @@ struct RandomStudy {
     // The first site is the hardest.
     let ofFold = 0.4 * (hasSites ? Double(trial.fold ?? 0) / Double((foldCount ?? 2) - 1) : 0.5)
     // From 0 for the lowest rate to 1 for the highest.
-    let position = log(trial.learningRate / Self.rates[0]) / log(Self.rates[2] / Self.rates[0])
+    let position = log(trial.arm.learningRate / Self.rates[0]) / log(Self.rates[2] / Self.rates[0])
     let gain =
       switch effect {
       case .arm: position == 1 ? 4.0 : 0
@@ -249,7 +250,7 @@ struct RandomStudy {
     var images = RandomGenerator(seed: RandomGenerator.derive(study.seed, "swap", "\(trial.fold ?? 0)"))
     var model = RandomGenerator(seed: RandomGenerator.derive(study.seed, "swap", trial.id))
     let objects = Array(0..<75 / (foldCount ?? 1))
-    let reliance = effect == .surroundings && trial.learningRate < Self.rates[2] ? 2.0 : 0
+    let reliance = effect == .surroundings && trial.arm.learningRate < Self.rates[2] ? 2.0 : 0
     let outcomes = [0.7, 0.7 - reliance].map { margin in
       let areCorrect = objects.map { _ in margin + images.normal() + 0.2 * model.normal() > 0 }
       return ImageOutcomes(areCorrect, of: objects, imageCount: imageCount)

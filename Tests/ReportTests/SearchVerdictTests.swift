@@ -2,12 +2,13 @@ import Conclusions
 import Foundation
 import Report
 import Studies
+import StudyTestKit
 import Testing
 
 /// The first sentence about a search agrees with the model that `export` and `predict` use.
 struct SearchVerdictTests {
   /// Returns the report of a search on four classes.
-  /// - Parameter accuracies: for each trial, on the validation and on the test images.
+  /// - Parameter accuracies: for each trial, on the validation and on the test images, or NaN if it is pruned.
   private func report(_ fields: String, _ accuracies: [(validation: Double, test: Double)]) throws -> StudyReport {
     let text = """
       name: s
@@ -24,8 +25,9 @@ struct SearchVerdictTests {
         trainingLoss: 1, trainingAccuracy: 1, validationLoss: 2e-6 * Double(trial.number + 1),
         validationAccuracy: validation)
       let test = Evaluation(imageCount: 8, accuracy: accuracy, loss: 1, mapMetrics: [:])
-      let result = TrialResult(epochs: [epoch], test: test, testByClass: [:])
-      return TrialRecord(trial: trial, state: .done, result: result, failure: nil, worker: "w", attempts: 1)
+      var result = TrialResult(epochs: [epoch], test: accuracy.isNaN ? nil : test, testByClass: [:])
+      result.isPruned = accuracy.isNaN
+      return TrialRecord(trial: trial, state: result.state, result: result, failure: nil, worker: "w", attempts: 1)
     }
     return StudyReport(
       study: study, studyText: text, records: records, images: [], examples: [], versions: SyntheticStudy.versions)
@@ -69,8 +71,7 @@ struct SearchVerdictTests {
   /// The higher rate has won, although a fold has failed, and only its models follow the marks.
   @Test func `columns and folds of a search are those of its best configuration`() throws {
     var study = PatientStudy(.init(skills: [2], foldCount: 5, trials: 10, markEffects: [4], failed: [9]))
-    study.study.experiments[0].arms[0].learningRate = .grid([0.1, 0.2])
-    for (index, trial) in study.study.trials().enumerated() {
+    for (index, trial) in study.study.trials(takingLearningRatesInTurn: [0.1, 0.2]).enumerated() {
       study.records[index].trial = trial
       guard index < 5, let count = study.records[index].result?.predictions.count else { continue }
       study.records[index].result?.predictions = Array(repeating: 0, count: count)
@@ -81,6 +82,34 @@ struct SearchVerdictTests {
     #expect(
       text.contains(/predict malignant by \+[7-9]\d\.\d points/) && text.contains("the mean of 4 models"), "\(text)")
     #expect(report.conclusions[0].caveats.contains(.missingFolds(count: 4, total: 5)))
+  }
+
+  @Test func `pruned trials are counted, but neither chosen nor excluded`() throws {
+    let report = try report(Self.range + "\npruner: asha", [(0.5, 0.5), (0.875, .nan), (0.25, .nan), (0.75, 0.625)])
+    #expect(report.conclusions[0].choice?.trials == ["e-a-03"] && report.warnings.isEmpty, "\(report.warnings)")
+    let html = try report.html()
+    #expect(html.contains("2 included, 2 pruned") && html.contains("successive halving") && html.contains("Jamieson"))
+    #expect(!html.contains("Excluded trials") && !html.contains("not stopped early"))
+  }
+
+  @Test func `table of the best has every searched setting, within the width of a terminal`() throws {
+    let fields = """
+      \(Self.range)
+      weight_decay: {low: 1e-4, high: 1}
+      label_smoothing: {low: 0, high: 0.2}
+      optimizer: {choice: [adamw, sgd]}
+      augmentation: {rotation: {low: 0, high: 20}}
+      mitigation: {choice: [none, {type: energy, weight: {low: 1, high: 9}}]}
+      """
+    let report = try report(fields, [(0.5, 0.5), (0.875, 0.75), (0.75, 0.875), (0.25, 0.25)])
+    let lines = report.summary()
+    for name in [
+      "learning_rate", "weight_decay", "label_smoothing", "optimizer", "augmentation.rotation", "mitigation",
+    ] {
+      #expect(lines.contains { $0.hasPrefix(name + " ") && $0.count <= 100 }, "\(name): \(lines)")
+    }
+    let html = try report.html()
+    #expect(html.contains("adamw or sgd (random)") && html.contains("none or energy loss"))
   }
 
   @Test func `ranking shows the tiny losses that break its ties`() throws {

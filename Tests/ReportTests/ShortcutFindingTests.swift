@@ -5,6 +5,7 @@ import Foundation
 import Images
 import Mitigations
 import Report
+import Search
 import Studies
 import StudyTestKit
 import Testing
@@ -55,7 +56,7 @@ import Testing
       epochs: 1
       batch_size: 4
       trials_per_arm: 1
-      learning_rate: {sampler: grid, values: [1e-3]}
+      learning_rate: 1e-3
       arms: [{name: plain}]
       experiments: [{name: photos, data: {table: images.csv\(codes)}}]
       """
@@ -137,7 +138,7 @@ import Testing
     for robust in [0.62, 0.3] {
       var study = Self.study(try Self.stamps(), [("plain", Models(test: 0.6, robust: robust))])
       // With a range of learning rates, a single arm would be a search.
-      study.study.experiments[0].arms[0].learningRate = .grid([1e-3])
+      study.study.experiments[0].arms[0].searchSpace = SearchSpace()
       #expect(title(study) == "Test accuracy is 60.1 %.")
       #expect(caveats(study).first?.hasSuffix("is unknown: their accuracy is only 60 % (chance: 50 %).") == true)
     }

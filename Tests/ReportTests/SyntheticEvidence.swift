@@ -2,6 +2,7 @@ import Attribution
 import Demos
 import Images
 import Mitigations
+import Search
 import Studies
 import StudyTestKit
 
@@ -54,8 +55,8 @@ extension SyntheticStudy {
           mitigations: term.map { [$0] } ?? [],
           trainableLayers: .all,
           optimizer: .adam,
-          learningRate: name == "cce" ? .random(low: 5e-4, high: 2e-3) : .random(low: 3e-4, high: 1.5e-3), epochs: 5,
-          batchSize: 16)
+          learningRate: 0, epochs: 5, batchSize: 16
+        ).sampling(learningRates: name == "cce" ? 5e-4...2e-3 : 3e-4...1.5e-3)
       })
   }
 
@@ -72,7 +73,8 @@ extension SyntheticStudy {
     experiment.evaluation = .activationMaps
     experiment.arms = experiment.arms.filter { ["paper", "energy"].contains($0.name) }
     for index in experiment.arms.indices {
-      experiment.arms[index].mitigation?.weightRange = .between(low: 0.01, high: 10)
+      let weights = SearchDimension("mitigation.weight", .float(low: 0.01, high: 10))
+      experiment.arms[index].searchSpace = SearchSpace(experiment.arms[index].searchSpace.dimensions + [weights])
     }
     return experiment
   }

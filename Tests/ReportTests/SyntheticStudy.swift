@@ -75,8 +75,9 @@ struct SyntheticStudy {
       name: name, classificationLoss: .crossEntropy,
       mitigations: guided
         ? [MitigationSettings(type: .energy, method: .hirescam, targetClass: .trueClass, weight: 0.3)] : [],
-      trainableLayers: .all, optimizer: .adam, learningRate: .random(low: 3e-4, high: 1.5e-3),
-      learningRateSchedule: LearningRateSchedule(warmupRatio: 0.1, decay: .cosine), epochs: 5, batchSize: 16)
+      trainableLayers: .all, optimizer: .adam, learningRate: 0,
+      learningRateSchedule: LearningRateSchedule(warmupRatio: 0.1, decay: .cosine), epochs: 5, batchSize: 16
+    ).sampling(learningRates: 3e-4...1.5e-3)
   }
 
   private mutating func addRecord(_ experiment: Experiment, _ arm: Arm, _ index: Int) {
@@ -89,13 +90,17 @@ struct SyntheticStudy {
     _ = rates.uniform()
     let rate = 3e-4 * (1 + 4 * rates.uniform() * rates.uniform())
     var own = arm
+    own.learningRate = rate
     // Searched weights span four orders of magnitude.
-    if own.mitigation?.weightRange != nil {
+    if own.searchSpace.contains("mitigation.weight") {
       own.mitigation?.weight = 0.01 * (1 + Double(index * 37 % 100) * Double(index))
     }
-    let trial = Trial(
-      number: number, id: "\(experiment.name)-\(arm.name)-\(suffix)", replicate: index, learningRate: rate,
+    var trial = Trial(
+      number: number, id: "\(experiment.name)-\(arm.name)-\(suffix)", replicate: index,
       seed: 1_000_003 &* UInt64(index + 1), imageSeed: 99, experiment: only, arm: own)
+    for name in own.searchSpace.dimensions.map(\.name) {
+      trial.sampledValues[name] = SettingColumn(field: name)?.value(trial)
+    }
     switch arm.name == "dice" && index % 2 == 0 ? 17 : number % 37 {
     case 17: records.append(diverged(trial))
     case 29:

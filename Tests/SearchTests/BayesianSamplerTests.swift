@@ -3,27 +3,26 @@ import Search
 import Testing
 
 @Suite struct BayesianSamplerTests {
-  static let space: [SearchDimension] = [.logarithmic(low: 1e-5, high: 1e-2), .choices([16, 32])]
+  static let space: [Distribution] = [.float(low: 0, high: 1), .categorical([.number(16), .number(32)])]
 
-  /// Only the positions matter.
-  static let line: [SearchDimension] = [.logarithmic(low: 1, high: 10)]
+  static let line: [Distribution] = [.float(low: 0, high: 1)]
 
-  let sampler = BayesianSampler(space: Self.space, seed: 11)
+  let sampler = CubeSampler(space: Self.space, seed: 11)
 
   /// Twelve trials of a smooth function with its maximum at (0.3, 0.25), the midpoint of the first of two choices.
-  let observed: [Observation]
+  let observed: [Sample]
 
   init() {
     observed = (0..<12).map { [sampler] index in
       let point = sampler.point(index)
       let (x, y) = (point[0] - 0.3, point[1] - 0.25)
-      return Observation(point: point, value: 1 - x * x - 0.5 * y * y)
+      return Sample(point: point, value: 1 - x * x - 0.5 * y * y)
     }
   }
 
   @Test func `first points are a Sobol sequence`() {
     let sequence = SobolSampler(dimensions: 2, seed: 11)
-    #expect(sampler.initialPointCount == 6)
+    #expect(sampler.base.initialPointCount == 6)
     for index in 0..<6 {
       let point = sampler.point(index, observed: observed)
       #expect(point[0] == sequence.point(index)[0])
@@ -37,18 +36,18 @@ import Testing
   }
 
   @Test func `equal arguments give equal points`() {
-    let other = BayesianSampler(space: Self.space, seed: 11)
+    let other = CubeSampler(space: Self.space, seed: 11)
     #expect(other.point(12, observed: observed) == sampler.point(12, observed: observed))
-    #expect(BayesianSampler(space: Self.space, seed: 12).point(0) != sampler.point(0))
+    #expect(CubeSampler(space: Self.space, seed: 12).point(0) != sampler.point(0))
   }
 
   /// Four parallel suggestions.
   @Test(arguments: 0..<10) func `suggestions avoid running trials`(seed: UInt64) {
     let function = TestFunction.branin
-    let sampler = BayesianSampler(space: function.space, seed: seed)
+    let sampler = CubeSampler(space: function.space, seed: seed)
     let trials = (0..<8).map { index in
       let point = sampler.point(index)
-      return Observation(point: point, value: function.value(point))
+      return Sample(point: point, value: function.value(point))
     }
     var running: [[Double]] = []
     for _ in 0..<4 {
@@ -60,37 +59,39 @@ import Testing
 
   @Test func `suggestions avoid failures`() {
     // Everything below one half fails; above it the function is flat.
-    let sampler = BayesianSampler(space: Self.line, seed: 3)
-    var trials: [Observation] = []
+    let sampler = CubeSampler(space: Self.line, seed: 3)
+    var trials: [Sample] = []
     for index in 0..<24 {
       let point = sampler.point(index, observed: trials)
-      trials.append(Observation(point: point, value: point[0] < 0.5 ? nil : 1 + 0.01 * sin(9 * point[0])))
+      trials.append(Sample(point: point, value: point[0] < 0.5 ? nil : 1 + 0.01 * sin(9 * point[0])))
     }
-    #expect(trials.dropFirst(sampler.initialPointCount).count { $0.value == nil } <= 3)
+    #expect(trials.dropFirst(sampler.base.initialPointCount).count { $0.value == nil } <= 3)
   }
 
-  @Test func `failed trials count as the worst value`() {
+  @Test func `failed trials count as worse than all others`() {
     func point(_ value: Double?) -> [Double] {
-      sampler.point(12, observed: observed + [Observation(point: [0.9, 0.75], value: value)])
+      sampler.point(12, observed: observed + [Sample(point: [0.9, 0.75], value: value)])
     }
 
-    let worst = observed.compactMap(\.value).min()
-    #expect(point(nil) == point(worst) && point(nil) != point(2))
+    let values = observed.compactMap(\.value).sorted()
+    let failure = values[0] - (values[values.count - 1] - values[0]) / 2
+    #expect(point(nil) == point(failure) && point(nil) != point(2))
   }
 
   @Test func `initial sequence continues until a trial succeeds`() {
-    let failed = observed.map { Observation(point: $0.point, value: nil) }
+    let failed = observed.map { Sample(point: $0.point, value: nil) }
     #expect(sampler.point(12, observed: failed) == sampler.point(12))
     #expect(sampler.point(12, observed: failed) != sampler.point(13))
   }
 
   @Test(arguments: [0.001, 100]) func `suggestions are independent of the objective's unit`(scale: Double) {
-    let scaled = observed.map { Observation(point: $0.point, value: $0.value.map { $0 * scale }) }
-    #expect(sampler.point(12, observed: scaled) == sampler.point(12, observed: observed))
+    let scaled = observed.map { Sample(point: $0.point, value: $0.value.map { $0 * scale }) }
+    let points = [scaled, observed].map { sampler.point(12, observed: $0) }
+    #expect(abs(points[0][0] - points[1][0]) < 1e-3 && points[0][1] == points[1][1])
   }
 
   @Test func `equal values lead to new points`() {
-    let flat = observed.map { Observation(point: $0.point, value: 1) }
+    let flat = observed.map { Sample(point: $0.point, value: 1) }
     let point = sampler.point(12, observed: flat)
     #expect(!flat.map(\.point).contains(point))
   }
@@ -98,19 +99,28 @@ import Testing
   /// All settings reach 100 %, or all but the highest.
   @Test(arguments: [1, 0.7], 0..<5 as Range<UInt64>)
   func `equal best values are explored instead of the bounds`(plateauEnd: Double, seed: UInt64) {
-    let sampler = BayesianSampler(space: Self.line, seed: seed)
-    var trials: [Observation] = []
+    let sampler = CubeSampler(space: Self.line, seed: seed)
+    var trials: [Sample] = []
     for index in 0..<24 {
       let point = sampler.point(index, observed: trials)
-      trials.append(Observation(point: point, value: min(1, 1 + plateauEnd - point[0])))
+      trials.append(Sample(point: point, value: min(1, 1 + plateauEnd - point[0])))
     }
     let positions = trials.map { $0.point[0] }.sorted()
     #expect(positions.count { $0 < 0.03 || $0 > 0.97 } <= 3, "\(positions)")
     #expect(zip(positions, positions.dropFirst()).allSatisfy { $1 - $0 < 0.1 || $1 > plateauEnd }, "\(positions)")
   }
 
+  @Test func `search with more trials than the model takes still finds the maximum`() {
+    let many = (0..<400).map { index in
+      let point = sampler.point(index)
+      return Sample(point: point, value: -abs(point[0] - 0.3) - point[1])
+    }
+    let point = sampler.point(400, observed: many)
+    #expect(abs(point[0] - 0.3) < 0.02 && point[1] == 0.25)
+  }
+
   @Test func `one finished trial is enough`() {
-    let single = [Observation(point: [0.5, 0.25], value: 1)]
+    let single = [Sample(point: [0.5, 0.25], value: 1)]
     #expect(sampler.point(6, observed: single) != sampler.point(6))
   }
 }

@@ -39,17 +39,42 @@ import Testing
       return { index, _, _ in sampler.point(index) }
     }
     let bayesian = medianRegret(function, workers: workers, seeds: seeds) { seed in
-      BayesianSampler(space: function.space, seed: seed).point
+      CubeSampler(space: function.space, seed: seed).point
     }
     #expect(bayesian < random, "\(function.name), \(workers) workers")
     #expect(bayesian <= limit, "\(function.name), \(workers) workers: \(bayesian), random search \(random)")
   }
 }
 
+/// A trial that has ended, at a point of the unit cube.
+struct Sample {
+  let point: [Double]
+
+  /// The value of the objective; `nil` for a failed trial.
+  let value: Double?
+}
+
+/// A Bayesian sampler that takes and returns points of the unit cube.
+struct CubeSampler {
+  let base: BayesianSampler
+  private let space: SearchSpace
+
+  init(space distributions: [Distribution], seed: UInt64) {
+    space = SearchSpace(distributions.enumerated().map { SearchDimension("x\($0)", $1) })
+    base = BayesianSampler(space: space, seed: seed)
+  }
+
+  func point(_ index: Int, observed: [Sample] = [], pending: [[Double]] = []) -> [Double] {
+    let observations = observed.map { Observation(values: space.values(at: $0.point), objective: $0.value) }
+    let values = base.values(index, observed: observations, pending: pending.map(space.values))
+    return space.dimensions.compactMap { values[$0.name].flatMap($0.distribution.position) }
+  }
+}
+
 /// An asynchronous parallel search of a test function.
 struct SimulatedSearch {
   /// The next point, by the number of the trial, the finished trials and the points of running ones.
-  typealias Suggestion = (Int, [Observation], [[Double]]) -> [Double]
+  typealias Suggestion = (Int, [Sample], [[Double]]) -> [Double]
 
   var function: TestFunction
   var suggest: Suggestion
@@ -60,7 +85,7 @@ struct SimulatedSearch {
   func regret(after evaluations: Int) -> Double {
     let order = RandomSampler(dimensions: 1, seed: seed)
     let noise = NormalNoise(seed: seed)
-    var observed: [Observation] = []
+    var observed: [Sample] = []
     var running: [(index: Int, point: [Double])] = []
     var best = (observed: -Double.infinity, regret: Double.infinity)
     for evaluation in 0..<evaluations {
@@ -72,7 +97,7 @@ struct SimulatedSearch {
       let (index, point) = running.remove(at: Int(order.point(evaluation)[0] * Double(running.count)))
       let truth = function.value(point)
       let value = truth.map { $0 + function.noise * noise.value(index) }
-      observed.append(Observation(point: point, value: value))
+      observed.append(Sample(point: point, value: value))
       if let value, let truth, value > best.observed { best = (value, function.maximum - truth) }
     }
     return best.regret
@@ -82,7 +107,7 @@ struct SimulatedSearch {
 /// A function with a known maximum.
 struct TestFunction: Sendable {
   var name: String
-  var space: [SearchDimension]
+  var space: [Distribution]
   var maximum: Double
 
   /// Standard deviation of the observation noise.
@@ -91,8 +116,7 @@ struct TestFunction: Sendable {
   /// Value at a point of the unit cube, without noise; `nil` if the trial fails.
   var value: @Sendable ([Double]) -> Double?
 
-  /// Only the positions matter.
-  private static let unit = SearchDimension.logarithmic(low: 1, high: 10)
+  private static let unit = Distribution.float(low: 0, high: 1)
 
   /// Negated Branin function (Branin, 1972), with three equal maxima in two dimensions.
   static let branin = TestFunction(name: "Branin", space: [unit, unit], maximum: -0.397887) { point in

@@ -17,30 +17,51 @@ import Testing
 
   @Test func `results match scikit-learn`() throws {
     for golden in try GoldenFile<Case>.load("gaussian_process") {
-      let process = GaussianProcess(
-        points: golden.points + golden.queries, values: golden.values,
-        kernel: .init(lengthScales: golden.lengthScales, noise: golden.noise))
+      let kernel = MaternKernel(
+        lengthScales: golden.lengthScales, noise: golden.noise, areOrdered: golden.lengthScales.map { _ in true })
+      let process = GaussianProcess(points: golden.points, values: golden.values, kernel: kernel)
       #expect(isClose(process.logLikelihood, golden.logLikelihood), "\(golden.name)")
-      for (index, expected) in zip(golden.means, golden.variances).enumerated() {
-        let query = golden.points.count + index
-        #expect(isClose(process.means[query], expected.0, unit: 1), "\(golden.name)")
-        #expect(isClose(process.variances[query], expected.1, unit: 1), "\(golden.name)")
+      for (query, expected) in zip(golden.queries, zip(golden.means, golden.variances)) {
+        #expect(isClose(process.prediction(at: query).mean, expected.0, unit: 1), "\(golden.name)")
+        #expect(isClose(process.prediction(at: query).variance, expected.1, unit: 1), "\(golden.name)")
       }
     }
   }
 
-  @Test func `running trials reduce only the variance near them`() {
-    func process(runningCount: Int) -> GaussianProcess {
-      GaussianProcess(
-        points: [[0.1], [0.6], [0.8], [0.85]], values: [1, -1], runningCount: runningCount,
-        kernel: .init(lengthScales: [0.1], noise: 0.01))
+  @Test func `gradient of the likelihood matches finite differences`() {
+    let points = (0..<12).map(RandomSampler(dimensions: 3, seed: 2).point).map {
+      [$0[0], $0[1], (3 * $0[2]).rounded()]
     }
 
-    let without = process(runningCount: 0)
-    let with = process(runningCount: 1)
-    #expect(with.means == without.means && with.logLikelihood == without.logLikelihood)
-    #expect(with.variances[3] < 0.5 * without.variances[3])
-    #expect(with.variances[0] > 0.99 * without.variances[0])
+    func process(_ logarithms: [Double]) -> GaussianProcess {
+      let kernel = MaternKernel(
+        lengthScales: logarithms.dropLast().map(exp), noise: exp(logarithms[3]), areOrdered: [true, true, false])
+      return GaussianProcess(points: points, values: points.map { sin(5 * $0[0]) + $0[1] * $0[2] - 1 }, kernel: kernel)
+    }
+
+    let logarithms = [-1, -0.5, 0.3, -3]
+    for (index, slope) in process(logarithms).logLikelihoodGradient.enumerated() {
+      let ends = [1e-5, -1e-5].map { step in
+        process(logarithms.enumerated().map { $1 + ($0 == index ? step : 0) }).logLikelihood
+      }
+      #expect(isClose(slope, (ends[0] - ends[1]) / 2e-5, unit: 1, within: 1e-7), "\(index)")
+    }
+  }
+
+  @Test func `choices without an order are all equally far apart`() {
+    let kernel = MaternKernel(lengthScales: [1], noise: 0.01, areOrdered: [false])
+    let process = GaussianProcess(points: [[0.1], [0.9]], values: [1, -1], kernel: kernel)
+    #expect(process.prediction(at: [0.3]) == process.prediction(at: [0.7]) && process.prediction(at: [0.1]).mean > 0.9)
+  }
+
+  @Test func `running trials reduce only the variance near them`() {
+    let kernel = MaternKernel(lengthScales: [0.1], noise: 0.01, areOrdered: [true])
+    let without = GaussianProcess(points: [[0.1], [0.6]], values: [1, -1], kernel: kernel)
+    let with = GaussianProcess(points: [[0.1], [0.6], [0.8]], values: [1, -1], kernel: kernel)
+    #expect(with.prediction(at: [0.85]).mean == without.prediction(at: [0.85]).mean)
+    #expect(with.logLikelihood == without.logLikelihood)
+    #expect(with.prediction(at: [0.85]).variance < 0.5 * without.prediction(at: [0.85]).variance)
+    #expect(with.prediction(at: [0.1]).variance > 0.99 * without.prediction(at: [0.1]).variance)
   }
 }
 

@@ -25,22 +25,6 @@ import Testing
   }
 }
 
-@Suite struct GridSamplerTests {
-  /// Five levels of a rate, and two choices.
-  let grid = GridSampler(space: [.logarithmic(low: 1, high: 10_000), .choices([16, 32])])
-
-  @Test func `each grid point occurs once in order`() {
-    let expected: [[Double]] = [0, 0.25, 0.5, 0.75, 1].flatMap { [[$0, 0.25], [$0, 0.75]] }
-    #expect((0..<10).map { grid.point($0) } == expected)
-  }
-
-  @Test func `grid repeats after its last point`() {
-    for index in 0..<20 {
-      #expect(grid.point(index) == grid.point(index + 10))
-    }
-  }
-}
-
 @Suite struct SobolSamplerTests {
   struct Case: Decodable {
     var index: Int
@@ -85,6 +69,12 @@ import Testing
       #expect(abs(points.reduce(0) { $0 + $1[axis] * $1[axis] - 1.0 / 3 } / 4000) < 0.019)
     }
     #expect(abs(points.reduce(0) { $0 + ($1[0] - 0.5) * ($1[1] - 0.5) } / 4000) < 0.0053)
+  }
+
+  @Test func `dimensions beyond the 16th leave the others as they are`() {
+    let points = (0..<8).map(SobolSampler(dimensions: 20, seed: 1).point)
+    #expect(points.map { Array($0.prefix(16)) } == (0..<8).map(SobolSampler(dimensions: 16, seed: 1).point))
+    #expect(Set(points.flatMap { $0.dropFirst(16) }).count == 32)
   }
 
   @Test func `any index has a point`() {

@@ -16,6 +16,7 @@ import Testing
     "learning_rate": ("optimizer: adamw\nlr_schedule: constant", "0.5"), "lr_multipliers": ("", "{head: 2}"),
     "lr_schedule": ("", "constant"), "max_grad_norm": ("", "1"), "ema": ("", "0.9"), "epochs": ("", "7"),
     "patience": ("", "2"), "keep": ("", "best"), "batch_size": ("", "3"),
+    "pruner": ("ema: {low: 0.5, high: 0.9}", "asha"),
   ]
 
   private static func trials(_ fields: String) throws -> [Trial] {
@@ -31,7 +32,7 @@ import Testing
   /// A property without a setting would not be a part of the identity, so that an edited study would keep old results.
   @Test func `each property of an arm is a setting, except those that describe its origin`() throws {
     let properties = Mirror(reflecting: try Self.trials("")[0].arm).children.compactMap(\.label)
-    let settings = Set(properties).subtracting(["name", "sweep", "ranges", "recommendation"])
+    let settings = Set(properties).subtracting(["name", "sweep", "searchSpace", "otherAlternatives", "recommendation"])
     #expect(Set(ArmSetting.all.map { $0.property as PartialKeyPath<Arm> }).count == settings.count)
   }
 
@@ -44,6 +45,11 @@ import Testing
       before = try Self.trials("")[0]
       after = before
       after.arm.refit = true
+    } else if name == "sampler" {
+      // Another sampler gives other values, which are not the point here.
+      before = try Self.trials("ema: {low: 0.5, high: 0.9}")[0]
+      after = before
+      after.arm.sampler = .bayesian
     } else {
       let example = try #require(Self.examples[name])
       before = try Self.trials(example.context)[0]
@@ -60,10 +66,10 @@ import Testing
   func `number is sampled from a Sobol sequence, and shown in its column`(field: String) throws {
     let path = field.split(separator: ".")
     let isInteger = ["epochs", "patience", "batch_size", "start_epoch"].contains(path[path.count - 1])
-    let range = isInteger ? "{sampler: sobol, low: 1, high: 9}" : "{sampler: sobol, low: 0.1, high: 0.4}"
+    let range = isInteger ? "{low: 1, high: 9}" : "{low: 0.1, high: 0.4}"
     let siblings = ["mitigation": "type: energy, ", "lr_schedule": "decay: linear, "][String(path[0]), default: ""]
     let value = path.count == 1 ? range : "{\(siblings)\(path[1]): \(range)}"
-    let trials = try Self.trials("trials_per_arm: 4\n\(path[0]): \(value)")
+    let trials = try Self.trials("sampler: sobol\ntrials_per_arm: 4\n\(path[0]): \(value)")
     #expect(SettingColumn.varying(among: trials).map(\.field) == [field])
     #expect(trials.allSatisfy { $0.rejectionReason == nil })
   }

@@ -267,7 +267,7 @@ import Training
       trial.arm.epochs = 1
       trial.arm.batchSize = 4
       trial.arm.mitigation = heatmap
-      trial.learningRate = 1e-3
+      trial.arm.learningRate = 1e-3
       trial.arm.classificationLoss = .crossEntropy
       trial.arm.optimizer = .adam
       let directory = FileManager.default.temporaryDirectory.appending(path: "heatsweep-\(UUID().uuidString)")

@@ -99,17 +99,17 @@ import Testing
   }
 
   @Test(arguments: [
-    ("1", 1), ("[0, 0.3, 1]", 3), ("{values: [0.1, 1]}", 2), ("{low: 0.1, high: 10}", 5),
-    ("{sampler: random, low: 0.1, high: 10}", 5), ("{sampler: bayesian, low: 0.1, high: 10}", 5),
+    ("1", 1), ("[0, 0.3, 1]", 3), ("{choice: [0.1, 1]}", 2), ("{low: 0.1, high: 10}", 5),
   ])
   func `weight is swept and searched, whatever the other arms' steps are`(weight: String, count: Int) throws {
     let trials = try Self.study(
-      "mitigation: {type: cam_variance, weight: \(weight)}", settings: "epochs: [2, 3]\nlearning_rate: 0.1"
+      "mitigation: {type: cam_variance, weight: \(weight)}",
+      settings: "epochs: [2, 3]\nlearning_rate: 0.1\nsampler: bayesian"
     ).trials()
     #expect(trials.allSatisfy { $0.arm.isSolved && $0.rejectionReason == nil && !$0.hasMitigatedHeadInputs })
     #expect(Set(trials.map(\.arm.mitigationWeight)).count == count)
     #expect(trials.count == (weight.hasPrefix("[") ? 15 : 5))
-    #expect(trials[0].arm.learningRate.isChosenBySearch == weight.contains("bayesian"))
+    #expect(trials[0].arm.isAdaptive == weight.hasPrefix("{"))
   }
 
   @Test(arguments: [

@@ -86,7 +86,7 @@ import Training
     expectRefused("another key", because: "it belongs to another trial, one-plain-01", #_sourceLocation)
     // A trial of the same name with other settings.
     var same = trial
-    same.learningRate *= 2
+    same.arm.learningRate *= 2
     try Checkpoint(url: file).save(state, of: same)
     expectRefused("another rate", because: "it belongs to another trial", #_sourceLocation)
   }

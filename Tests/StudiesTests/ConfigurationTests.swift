@@ -12,7 +12,8 @@ import Testing
     folder = try NoiseFolder()
   }
 
-  private static let grid = "trials_per_arm: 8\nlearning_rate: {values: [0.1, 0.2]}"
+  /// Two configurations, which get the learning rates 0.1 and 0.2.
+  private static let grid = "trials_per_arm: 8\nlearning_rate: 0.1"
 
   private enum Outcome: ExpressibleByFloatLiteral {
     case accuracy(Double)
@@ -37,21 +38,21 @@ import Testing
   private func leaderboard(_ settings: String = grid, arms: String = "{name: a}", of outcomes: [Outcome]) throws
     -> Leaderboard
   {
-    let study = try folder.study(settings, arms: arms)
-    return study.leaderboards(of: zip(study.trials(), outcomes).map(record))[0]
+    var study = try folder.study(settings, arms: arms)
+    let trials = settings.hasPrefix(Self.grid) ? study.trials(takingLearningRatesInTurn: [0.1, 0.2]) : study.trials()
+    return study.leaderboards(of: zip(trials, outcomes).map(record))[0]
   }
 
   @Test(arguments: [
-    ("learning_rate: {values: [0.1, 0.2]}", 16), ("learning_rate: {low: 1e-4, high: 1e-2}", 12),
-    ("learning_rate: {sampler: sobol, low: 1e-4, high: 1e-2}", 12), ("ema: {low: 0.5, high: 0.9}", 12),
-    ("ema: {sampler: sobol, low: 0.5, high: 0.9}", 12), ("ema: {sampler: grid, low: 0.5, high: 0.9}", 20),
+    "learning_rate: {choice: [0.1, 0.2]}\nsampler: sobol", "learning_rate: {low: 1e-4, high: 1e-2}",
+    "learning_rate: {low: 1e-4, high: 1e-2}\nsampler: sobol", "ema: {low: 0.5, high: 0.9}",
   ])
-  func `each configuration is trained on all folds, and more trials keep the others`(setting: String, count: Int) throws
-  {
+  func `each configuration is trained on all folds, and more trials keep the others`(setting: String) throws {
+    let count = 12
     let study = try folder.study("trials_per_arm: 9\n\(setting)")
     let trials = study.trials()
     #expect(trials.count == count && study.foldNotes.first?.hasPrefix("\(count) trials per arm instead of 9") == true)
-    let bySettings = Dictionary(grouping: trials) { [$0.learningRate, $0.arm.averageDecay] }
+    let bySettings = Dictionary(grouping: trials) { [$0.arm.learningRate, $0.arm.averageDecay] }
     #expect(bySettings.count > 1)
     for members in bySettings.values {
       #expect(members.map(\.fold) == members.indices.map { $0 % 4 } && members.count.isMultiple(of: 4))
@@ -64,7 +65,7 @@ import Testing
     let settings = "learning_rate: {low: 1e-3, high: 2e-3}"
     let board = try leaderboard(settings, arms: "{name: a}, {name: b, optimizer: sgd}", of: [0.5, 0.5, 0.5, 1.0])
     let best = try #require(board.ranking.configurations.first)
-    #expect(Set(best.members.map(\.trial.learningRate)).count == 4 && best.value == 0.625)
+    #expect(Set(best.members.map(\.trial.arm.learningRate)).count == 4 && best.value == 0.625)
     #expect(board.name(of: best) == "a" && board.values(of: best).isEmpty)
   }
 
@@ -84,7 +85,7 @@ import Testing
   func `cancelled fold counts neither for nor against`(accuracy: Double, winner: Double) throws {
     let own = Outcome.accuracy(accuracy)
     let board = try leaderboard(of: [own, own, own, .state(.cancelled), 0.75, 0.75, 0.75, 0.125])
-    #expect(board.ranking.configurations.first?.members[0].trial.learningRate == winner)
+    #expect(board.ranking.configurations.first?.members[0].trial.arm.learningRate == winner)
   }
 
   @Test(arguments: [TrialRecord.State.pending, .cancelled])
@@ -95,20 +96,17 @@ import Testing
 
   /// The first fold prefers low rates, but the mean of all folds has its maximum at 1e-3.
   @Test func `Bayesian search gives all folds one point, and maximizes their mean`() throws {
-    let study = try folder.study("trials_per_arm: 48\nlearning_rate: {sampler: bayesian, low: 1e-5, high: 1e-2}")
-    var records = study.trials().map { record($0, .state(.pending)) }
-    for (number, trial) in study.trials().enumerated() {
-      let service = try HyperparameterSearchService(study, directory: folder.directory.url) { [records] in records }
-      let answer = try service?.answer(to: HyperparameterSearchService.query(trialID: trial.id), for: trial.id)
-      let chosen = try JSONDecoder().decode(TrialHyperparameters.self, from: try #require(answer))
-      let distance = log10(chosen.learningRate) + 3
-      let accuracy = 0.7 - 0.05 * distance * distance + (trial.fold == 0 ? -0.15 : 0.05) * distance
-      records[number] = record(trial.applying(chosen), .accuracy(accuracy))
-      records[number].result?.hyperparameters = chosen
+    let study = try folder.study("trials_per_arm: 48\nsampler: bayesian\nlearning_rate: {low: 1e-5, high: 1e-2}")
+    let sweep = try SimulatedSweep(study)
+    let records = try sweep.trials.indices.map { number in
+      try sweep.run(number, sweep.service()) { trial, _ in
+        let distance = log10(trial.arm.learningRate) + 3
+        return 0.7 - 0.05 * distance * distance + (trial.fold == 0 ? -0.15 : 0.05) * distance
+      }
     }
     let configurations = study.leaderboards(of: records)[0].ranking.configurations
     #expect(configurations.allSatisfy { $0.members.map(\.trial.fold) == [0, 1, 2, 3] })
-    #expect(abs(log10(configurations[0].members[0].trial.learningRate) + 3) < 0.05)
+    #expect(abs(log10(configurations[0].members[0].trial.arm.learningRate) + 3) < 0.05)
   }
 }
 

@@ -89,7 +89,7 @@ import Training
     var arm = TrainingSamples.arm(trainedLayers: layers, epochs: epochs)
     arm.keep = keep
     arm.patience = patience
-    arm.learningRate = .grid([3e-3])
+    arm.learningRate = 3e-3
     return TrainingSamples.trial(arm)
   }
 

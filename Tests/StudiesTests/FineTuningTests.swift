@@ -62,7 +62,7 @@ import Training
     }
 
     let scratch = try arm("model: compact")
-    #expect(scratch.epochs == 20 && scratch.batchSize == 8 && scratch.learningRate == .grid([1e-3]))
+    #expect(scratch.epochs == 20 && scratch.batchSize == 8 && scratch.learningRate == 1e-3)
     #expect(scratch.learningRateSchedule.decay == .linear)
     let head = try arm("model: resnet18\nweights: timm/resnet18.a1_in1k\ntrainable_layers: head")
     let tuned = try arm("model: resnet18\nweights: timm/resnet18.a1_in1k")

@@ -1,5 +1,7 @@
 import Foundation
+import Search
 import Studies
+import StudyTestKit
 import Testing
 
 /// The swept settings of an experiment, and the ranking of its configurations.
@@ -35,27 +37,27 @@ struct LeaderboardTests {
       """
     let settings = try study(fields).experiments[0].sweptSettings
     #expect(settings.map(\.name) == ["optimizer", "batch_size", "learning_rate", "label_smoothing"])
-    let listed: [SweptSetting.Spacing] = [
-      .categories([.text("sgd"), .text("adamw")]), .categories([.number(4), .number(16)]),
+    let listed: [Distribution] = [
+      .categorical([.text("sgd"), .text("adamw")]), .categorical([.number(4), .number(16)]),
     ]
-    #expect(settings.map(\.spacing) == listed + [.logarithmic, .linear])
+    #expect(settings.map(\.distribution) == listed + [.float(low: 1e-4, high: 1e-2), .float(low: 0, high: 0.2)])
+    #expect(settings.map(\.distribution.isLogarithmic) == [false, false, true, false])
   }
 
   @Test func `settings of a Bayesian search are unknown until it has chosen them`() throws {
-    let search = try study("weight_decay: {sampler: bayesian, low: 0.001, high: 1}")
+    let search = try study("sampler: bayesian\nweight_decay: {low: 0.001, high: 1}")
     let setting = try #require(search.experiments[0].sweptSettings.first)
     #expect(search.experiments[0].sweptSettings.map(\.name) == ["weight_decay"])
-    let pending = record(search.trials()[0], accuracy: nil)
-    var chosen = TrialHyperparameters(learningRate: 0.001, mitigationWeight: nil)
-    chosen.settings = ["weight_decay": 0.25]
-    #expect(setting.value(of: pending) == nil)
-    #expect(setting.value(of: pending, chosen: chosen) == .number(0.25))
+    let planned = search.trials()[0]
+    #expect(planned.value(of: setting) == nil)
+    #expect(search.applying(["weight_decay": .number(0.25)], to: planned)?.value(of: setting) == .number(0.25))
+    #expect(search.applying(["weight_decay": .number(2)], to: planned) == nil)
   }
 
   @Test(arguments: [
     ("epochs: 2", 2, false), ("epochs: [1, 2]", 2, true), ("learning_rate: {low: 1e-3, high: 2e-3}", 2, false),
     ("learning_rate: {low: 1e-3, high: 2e-3}", 1, true), ("learning_rate: {low: 1e-3, high: 1e-2}", 2, true),
-    ("learning_rate: {sampler: bayesian, low: 1e-3, high: 2e-3}", 2, true),
+    ("sampler: bayesian\nlearning_rate: {low: 1e-3, high: 2e-3}", 2, true),
     ("learning_rate: {low: 1e-3, high: 2e-3}\nema: {low: 0.5, high: 0.9}", 2, true),
   ])
   func `experiment is a search unless its learning rates only vary replicates`(
@@ -66,8 +68,9 @@ struct LeaderboardTests {
   }
 
   @Test func `configuration is judged by the mean of its models, not by the best of them`() throws {
-    let grid = try study("trials_per_arm: 4\nlearning_rate: {values: [0.1, 0.2]}")
-    let records = zip(grid.trials(), [1, 0.75, 0.25, 0.75]).map { record($0, accuracy: $1) }
+    var grid = try study("trials_per_arm: 4")
+    let trials = grid.trials(takingLearningRatesInTurn: [0.1, 0.2])
+    let records = zip(trials, [1, 0.75, 0.25, 0.75]).map { record($0, accuracy: $1) }
     let leaderboard = grid.leaderboards(of: records)[0]
     #expect(leaderboard.ranking.configurations.map(\.value) == [0.75, 0.625])
     #expect(leaderboard.ranking.configurations.first?.members.map(\.trial.id) == ["e-a-01", "e-a-03"])

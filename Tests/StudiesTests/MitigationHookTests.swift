@@ -51,10 +51,6 @@ import Training
   @Test(arguments: [
     ("[{type: energy}, {type: energy, weight: 2}]", "mitigation[1]: duplicate mitigation `energy`"),
     ("[none, {type: energy}]", "mitigation[0]: all mitigations of a list are applied together"),
-    (
-      "[{type: energy, weight: {values: [1, 2]}}, {type: l1, weight: {values: [1, 2]}}]",
-      "mitigation[1]: only the weight of one mitigation can be searched"
-    ),
   ])
   func `invalid lists are rejected`(mitigation: String, message: String) {
     let failure = StudySamples.failure(StudySamples.valid(replacing: "{type: energy, weight: 0.5}", by: mitigation))

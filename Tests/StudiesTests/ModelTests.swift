@@ -17,7 +17,7 @@ import Training
     images: {training: 32, validation: 16, test: 8}
     epochs: 2
     batch_size: 8
-    learning_rate: {sampler: grid, values: [1e-3]}
+    learning_rate: 1e-3
     trials_per_arm: 1
     min_validation_accuracy: 0
     \(fields)

@@ -85,7 +85,7 @@ import Training
   private static func trial(_ types: [MitigationKind], on sets: ImageSets) throws -> Trial {
     var arm = Arm(
       name: "arm", mitigations: types.map(MitigationSettings.init), trainableLayers: .head, optimizer: .adamw,
-      learningRate: .grid([3e-2]), epochs: 30, batchSize: 8)
+      learningRate: 3e-2, epochs: 30, batchSize: 8)
     // The loss waits until the head has learned the classes.
     if types.first?.usesActivationMaps == true { arm.mitigations[0].startEpoch = 5 }
     if types.contains(.camVariance) {

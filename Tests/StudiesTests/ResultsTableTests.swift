@@ -86,15 +86,14 @@ import Testing
 
   @Test func `matched trials have the same match ID`() {
     // Replicate 1 of two arms with equal learning rates, of one with others, and of one with an adaptive search.
-    let rates: [LearningRateSampler] = [
-      .random(low: 1e-4, high: 1e-3), .random(low: 1e-4, high: 1e-3), .random(low: 1e-5, high: 1e-3),
-      .bayesian(low: 1e-4, high: 1e-3),
+    let rates: [(range: ClosedRange<Double>, sampler: SamplerKind)] = [
+      (1e-4...1e-3, .random), (1e-4...1e-3, .random), (1e-5...1e-3, .random), (1e-4...1e-3, .bayesian),
     ]
     let records = rates.enumerated().map { number, rates in
       var record = RecordSamples.pending(number: number)
       record.trial.id = "trial-\(number)"
       record.trial.replicate = 1
-      record.trial.arm.learningRate = rates
+      record.trial.arm = record.trial.arm.sampling(learningRates: rates.range, by: rates.sampler)
       return record
     }
     let table = ResultsTable(records)

@@ -143,7 +143,7 @@ import Training
     trial.arm.mitigation = mitigation
     trial.arm.epochs = epochs
     trial.arm.batchSize = 8
-    trial.learningRate = 1.5e-3
+    trial.arm.learningRate = 1.5e-3
     trial.arm.learningRateSchedule = LearningRateSchedule(warmupRatio: 0.1, decay: .linear)
     let directory = try TrialDirectory()
     let network = trial.backbone

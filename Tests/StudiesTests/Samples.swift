@@ -21,7 +21,7 @@ enum StudySamples {
     epochs: 2
     batch_size: 8
     trials_per_arm: 3
-    learning_rate: {sampler: random, low: 1e-4, high: 1e-2}
+    learning_rate: {low: 1e-4, high: 1e-2}
     experiments:
       - name: one
         scenario: size
@@ -64,7 +64,7 @@ enum RecordSamples {
   static let heatmapArm = Arm(
     name: "heatmap", classificationLoss: .meanSquaredError,
     mitigations: [MitigationSettings(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1)],
-    trainableLayers: .all, optimizer: .adam, learningRate: .grid([1e-5]), epochs: 1, batchSize: 16)
+    trainableLayers: .all, optimizer: .adam, learningRate: 1e-5, epochs: 1, batchSize: 16)
 
   static func experiment(arm: Arm = heatmapArm) -> Experiment {
     Experiment(
@@ -75,7 +75,7 @@ enum RecordSamples {
 
   static func trial(number: Int) -> Trial {
     Trial(
-      number: number, id: "size-heatmap-0\(number)", replicate: number, learningRate: 1e-5, seed: .max, imageSeed: 1,
+      number: number, id: "size-heatmap-0\(number)", replicate: number, seed: .max, imageSeed: 1,
       experiment: experiment(), arm: heatmapArm)
   }
 
@@ -136,7 +136,7 @@ enum TrainingSamples {
       mitigations: hasHeatmap
         ? [MitigationSettings(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1)] : [],
       trainableLayers: trainedLayers, optimizer: optimizer,
-      learningRate: .grid([1e-3]), learningRateSchedule: schedule, epochs: epochs, batchSize: batch)
+      learningRate: 1e-3, learningRateSchedule: schedule, epochs: epochs, batchSize: batch)
   }
 
   /// Returns an arm with `Network.light`.
@@ -178,7 +178,7 @@ enum TrainingSamples {
 
   static func trial(_ arm: Arm, learningRate: Double) -> Trial {
     var arm = arm
-    arm.learningRate = .grid([learningRate])
+    arm.learningRate = learningRate
     return trial(arm)
   }
 

@@ -86,12 +86,13 @@ import Testing
         Arm(
           name: "cce", classificationLoss: .sigmoidCrossEntropy, trainableLayers: .head,
           optimizer: .adam,
-          learningRate: .bayesian(low: 5e-6, high: 1e-3), epochs: 6, batchSize: 1),
+          learningRate: 0, epochs: 6, batchSize: 1
+        ).sampling(learningRates: 5e-6...1e-3, by: .bayesian),
         Arm(
           name: "heatmap", classificationLoss: .meanSquaredError,
           mitigations: [MitigationSettings(type: .paper, method: .hirescam, targetClass: .predictedClass, weight: 1)],
-          trainableLayers: .all, optimizer: .adam, learningRate: .bayesian(low: 5e-7, high: 5e-5), epochs: 2,
-          batchSize: 1),
+          trainableLayers: .all, optimizer: .adam, learningRate: 0, epochs: 2, batchSize: 1
+        ).sampling(learningRates: 5e-7...5e-5, by: .bayesian),
       ]
       for index in expected.indices {
         expected[index].model = .vgg16
@@ -100,6 +101,12 @@ import Testing
       }
       #expect(experiment.arms == expected)
     }
+  }
+
+  /// The published figures belong to these rates.
+  @Test func `default study keeps its learning rates`() throws {
+    let rates = try parse("default").trials().prefix(2).map(\.arm.learningRate)
+    #expect(rates == [0.0012010560074962049, 0.0012105941390563664])
   }
 
   @Test func `paper study measures and compares what the paper does`() throws {

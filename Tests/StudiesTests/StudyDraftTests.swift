@@ -335,7 +335,7 @@ import Testing
           epochs: 1
           batch_size: 2
           trials_per_arm: 1
-          learning_rate: {sampler: grid, values: [1e-3]}
+          learning_rate: 1e-3
           experiments:
             - name: photos
               data: {folder: photos}

@@ -31,7 +31,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ),
     (
       "low: 1e-4", "from: 1e-4",
-      "7: learning_rate.from: unknown field; known are sampler, low, high, values"
+      "7: learning_rate.from: unknown field; known are low, high"
     ),
     (
       "- name: b", "- name: b\n        trials_per_arm: 2",
@@ -39,7 +39,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
       14: experiments[0].arms[1].trials_per_arm: unknown field; known are name, model, \
       target_layers, weights, preprocessing, augmentation, classification_loss, class_weights, label_smoothing, \
       mitigation, trainable_layers, last_layer_init, batch_norm, optimizer, weight_decay, learning_rate, \
-      lr_multipliers, lr_schedule, max_grad_norm, ema, epochs, patience, keep, batch_size, refit
+      lr_multipliers, lr_schedule, max_grad_norm, ema, epochs, patience, keep, batch_size, refit, sampler, pruner
       """
     ),
     ("seed: 7", "[1]: 7", "2: expected a field name, found a list"),
@@ -163,7 +163,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
       """
     ),
     ("epochs: 2", "epochs: [2, x]", "4: epochs[1]: expected an integer from 1 to 10000, found `x`"),
-    ("epochs: 2", "epochs: {a: 2}", "4: epochs.a: unknown field; known are low, high, sampler"),
+    ("epochs: 2", "epochs: {a: 2}", "4: epochs.a: unknown field; known are low, high"),
     (
       "weight: 0.5", "weight: 0x1p3",
       "14: experiments[0].arms[1].mitigation.weight: expected a number from 0.0 to 1000000.0, found `0x1p3`"
@@ -187,11 +187,8 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
       """
     ),
     (
-      "sampler: random", "sampler: bayes",
-      """
-      7: learning_rate.sampler: expected `random`, `grid`, `sobol` or `bayesian`, found `bayes`; did you mean \
-      `bayesian`?
-      """
+      "seed: 7", "sampler: bayes",
+      "2: sampler: expected `random`, `sobol` or `bayesian`, found `bayes`; did you mean `bayesian`?"
     ),
     (
       "images: {training: 16, validation: 8, test: 4}", "images: 16",
@@ -253,10 +250,6 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ("epochs: 2", "lr_schedule: {warmup_ratio: 0.1}\nepochs: 2", "4: lr_schedule: missing field `decay`"),
     ("type: energy, ", "", "14: experiments[0].arms[1].mitigation: missing field `type`"),
     (
-      "sampler: random, low: 1e-4, high: 1e-2", "sampler: grid",
-      "7: learning_rate: missing field `values`"
-    ),
-    (
       "    scenario: marker\n    arms:\n      - name: a\n", "    scenario: marker\n",
       "15: experiments[1]: missing field `arms`; set it for the experiment or the study"
     ),
@@ -308,20 +301,8 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ("low: 1e-4", "low: 0", "7: learning_rate.low: expected a number from 1e-12 to 10.0, found `0`"),
     ("high: 1e-2", "high: inf", "7: learning_rate.high: expected a number from 1e-12 to 10.0, found `inf`"),
     (
-      "high: 1e-2", "high: 1e-2, values: [1]",
-      "7: learning_rate.values: does not apply to the sampler `random`; use `low` and `high`"
-    ),
-    (
-      "sampler: random, low: 1e-4, high: 1e-2", "sampler: grid, values: []",
-      "7: learning_rate.values: expected a list of numbers, found an empty list"
-    ),
-    (
-      "sampler: random, low: 1e-4, high: 1e-2", "sampler: grid, values: [1e-3, 0]",
-      "7: learning_rate.values[1]: expected a number from 1e-12 to 10.0, found `0`"
-    ),
-    (
-      "sampler: random, low: 1e-4, high: 1e-2", "sampler: grid, values: [1], low: 1",
-      "7: learning_rate.low: does not apply to the sampler `grid`; use `values`"
+      "low: 1e-4, high: 1e-2", "choice: [1e-3, 0]",
+      "7: learning_rate.choice[1]: expected a number from 1e-12 to 10.0, found `0`"
     ),
     (
       "epochs: 2", "min_validation_accuracy: 95\nepochs: 2",

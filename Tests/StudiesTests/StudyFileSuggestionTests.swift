@@ -75,7 +75,7 @@ import Testing
     ("epochs: 2", "epochs: 2,", "4: epochs: expected an integer from 1 to 10000, found `2,`; write `2`"),
     ("epochs: 2", "epochs: 1,000", "4: epochs: expected an integer from 1 to 10000, found `1,000`; write `1000`"),
     (
-      "{sampler: random, low: 1e-4, high: 1e-2}", "0,001",
+      "{low: 1e-4, high: 1e-2}", "0,001",
       "7: learning_rate: expected a number from 1e-12 to 10.0, found `0,001`; write `0.001`"
     ),
     (

@@ -9,7 +9,8 @@ import Testing
     let study = try StudyFile.parse(text: StudySamples.valid, name: "study.yaml")
     let plain = Arm(
       name: "a", classificationLoss: .crossEntropy, trainableLayers: .all, optimizer: .adam,
-      learningRate: .random(low: 1e-4, high: 1e-2), epochs: 2, batchSize: 8)
+      learningRate: 0, epochs: 2, batchSize: 8
+    ).sampling(learningRates: 1e-4...1e-2)
     var guided = plain
     guided.name = "b"
     guided.mitigation = MitigationSettings(type: .energy, method: .hirescam, targetClass: .trueClass, weight: 0.5)
@@ -41,7 +42,7 @@ import Testing
         classification_loss: mse
         mitigation: {type: paper, method: gradcam, target_class: predicted, weight: 2e0}
         lr_schedule: {decay: cosine}
-        learning_rate: {sampler: grid, values: [0.1, 1e-3]}
+        learning_rate: 0.1
         min_validation_accuracy: 0
         arms: [{name: shared}]
         experiments:
@@ -55,7 +56,7 @@ import Testing
             epochs: 5
             mitigation: none
             lr_schedule: constant
-            learning_rate: {sampler: random, low: 0.25, high: 0.25}
+            learning_rate: {low: 0.25, high: 0.25}
             min_validation_accuracy: 1
             arms:
               - name: first
@@ -66,7 +67,7 @@ import Testing
                 classification_loss: cross_entropy
               - name: second
                 mitigation: {type: paper, target_class: "true"}
-                learning_rate: {sampler: grid, values: [1]}
+                learning_rate: 1
                 lr_schedule: {warmup_ratio: 0.25, decay: linear}
         """, name: "study.yaml")
     #expect(study.seed == .max)
@@ -78,7 +79,7 @@ import Testing
     var shared = Arm(
       name: "shared", classificationLoss: .meanSquaredError,
       mitigations: [MitigationSettings(type: .paper, method: .gradcam, targetClass: .predictedClass, weight: 2)],
-      trainableLayers: .head, optimizer: .sgd, learningRate: .grid([0.1, 1e-3]),
+      trainableLayers: .head, optimizer: .sgd, learningRate: 0.1,
       learningRateSchedule: LearningRateSchedule(warmupRatio: 0, decay: .cosine), epochs: 1, batchSize: 4)
     shared.model = .vgg16
     shared.weights = WeightsFile(path: "first.safetensors", digest: "")
@@ -93,11 +94,11 @@ import Testing
       overrides.arms == [
         Arm(
           name: "first", classificationLoss: .crossEntropy, trainableLayers: .all, optimizer: .adam,
-          learningRate: .random(low: 0.25, high: 0.25), epochs: 9, batchSize: 8),
+          learningRate: 0.25, epochs: 9, batchSize: 8),
         Arm(
           name: "second", classificationLoss: .meanSquaredError,
           mitigations: [MitigationSettings(type: .paper, method: .hirescam, targetClass: .trueClass, weight: 1)],
-          trainableLayers: .head, optimizer: .sgd, learningRate: .grid([1]),
+          trainableLayers: .head, optimizer: .sgd, learningRate: 1,
           learningRateSchedule: LearningRateSchedule(warmupRatio: 0.25, decay: .linear), epochs: 5, batchSize: 4),
       ])
   }

@@ -44,7 +44,7 @@ import Testing
       study.experiments.map(\.images) == Array(repeating: ImageCounts(training: 8, validation: 8, test: 4), count: 2))
     #expect(study.trials().map(\.seed) == whole.trials().map(\.seed))
     #expect(study.trials().map(\.imageSeed) == whole.trials().map(\.imageSeed))
-    #expect(study.trials().map(\.learningRate) == whole.trials().map(\.learningRate))
+    #expect(study.trials().map(\.arm.learningRate) == whole.trials().map(\.arm.learningRate))
     #expect(study.subset?.description == "at most 8 images per split")
   }
 
@@ -99,7 +99,7 @@ import Testing
 
   @Test(arguments: [
     "{name: x, seed: 1, images: {training: 4, validation: 4, test: 4}, epochs: 1, batch_size: 1, trials_per_arm: 2, "
-      + "learning_rate: {sampler: grid, values: [0.1]}, experiments: [{name: a, scenario: size, arms: [{name: b}]}]}",
+      + "learning_rate: 0.1, experiments: [{name: a, scenario: size, arms: [{name: b}]}]}",
     StudySamples.valid + "...\n",
   ])
   func `options need a file in block style`(text: String) throws {
@@ -121,7 +121,7 @@ import Testing
         epochs: 2
         batch_size: 8
         trials_per_arm: 3
-        learning_rate: {sampler: random, low: 1e-4, high: 1e-2}
+        learning_rate: {low: 1e-4, high: 1e-2}
         arms: [{name: a}, {name: b, mitigation: {type: paper}}, {name: c, mitigation: {type: dice}}]
         experiments: [{name: one, scenario: size}, {name: two, scenario: marker, shortcut_strength: 0.9}]
         \(comparisons)

@@ -73,20 +73,9 @@ struct SweepTests {
     #expect(trials[0].seed == trials[1].seed)
   }
 
-  @Test func `values are taken in turn, unless the default number of trials would leave some out`() throws {
-    let three = try study("learning_rate: {sampler: grid, values: [0.1, 0.2, 0.3]}")
-    #expect(three.trials().map(\.learningRate) == [0.1, 0.2, 0.3])
-    #expect(three.untrainedValueWarnings == [])
-    let four = "learning_rate: {sampler: grid, values: [0.1, 0.2, 0.3, 0.4]}"
-    #expect(try study(four).trials().map(\.learningRate) == [0.1, 0.2, 0.3, 0.4].flatMap { [$0, $0, $0] })
-    let tooFew = try study(four + "\ntrials_per_arm: 2")
-    #expect(tooFew.trials().map(\.learningRate) == [0.1, 0.2])
-    #expect(tooFew.untrainedValueWarnings.first?.hasPrefix("Only 2 of the 4 points in the grid of arm a") == true)
-  }
-
-  @Test(arguments: ["random", "sobol", "grid"])
+  @Test(arguments: ["random", "sobol"])
   func `range is sampled per replicate, and matched between arms`(sampler: String) throws {
-    let fields = "trials_per_arm: 5\nweight_decay: {sampler: \(sampler), low: 0.001, high: 1}"
+    let fields = "trials_per_arm: 5\nsampler: \(sampler)\nweight_decay: {low: 0.001, high: 1}"
     let sampled = try study(fields, arms: "[{name: a}, {name: b, optimizer: sgd, epochs: {low: 2, high: 9}}]")
     let trials = sampled.trials()
     let decays = try values(of: "weight_decay", in: trials)
@@ -100,6 +89,15 @@ struct SweepTests {
     #expect(try JSONDecoder().decode(Study.self, from: JSONEncoder().encode(sampled)).trials() == trials)
   }
 
+  @Test(arguments: ["random", "sobol"])
+  func `arm that also samples a weight has the learning rates of the baseline`(sampler: String) throws {
+    let arms = "[{name: a}, {name: b, mitigation: {type: energy, weight: {low: 1, high: 9}}}]"
+    let sampled = try study("sampler: \(sampler)\nlearning_rate: {low: 1e-4, high: 1e-2}", arms: arms)
+    let rates = sampled.trials().map(\.arm.learningRate)
+    let experiment = sampled.experiments[0]
+    #expect(rates.prefix(3) == rates.suffix(3) && experiment.areMatched(experiment.arms[0], experiment.arms[1]))
+  }
+
   @Test func `arms with different ranges of a setting are not matched`() throws {
     let arms = "[{name: a, ema: {low: 0.5, high: 0.9}}, {name: b, ema: {low: 0.6, high: 0.9}}]"
     let experiment = try study("", arms: arms).experiments[0]
@@ -109,13 +107,15 @@ struct SweepTests {
 
   @Test func `ranges within fields are sampled, on a linear scale if they begin at 0`() throws {
     let fields = """
-      trials_per_arm: 5
-      augmentation: {rotation: {sampler: grid, low: 0, high: 20}}
-      mitigation: {type: energy, weight: {sampler: sobol, low: 1, high: 9}}
+      trials_per_arm: 4
+      sampler: sobol
+      augmentation: {rotation: {low: 0, high: 20}}
+      mitigation: {type: energy, weight: {low: 1, high: 16}}
       """
     let trials = try study(fields).trials()
-    #expect(try values(of: "augmentation.rotation", in: trials) == [0, 5, 10, 15, 20])
-    #expect(try Set(values(of: "mitigation.weight", in: trials)).count == 5)
+    // A Sobol sequence has one of its first four points in each quarter.
+    #expect(try Set(values(of: "augmentation.rotation", in: trials).map { Int($0 / 5) }) == [0, 1, 2, 3])
+    #expect(try Set(values(of: "mitigation.weight", in: trials).map { Int(log2($0)) }) == [0, 1, 2, 3])
   }
 
   @Test func `adam in a list of optimizers gets no weight decay`() throws {
@@ -163,7 +163,6 @@ struct SweepTests {
     ("weight_decay: [1e-3, 0.001]", "s.yaml:4: weight_decay[1]: duplicate value `0.001`, which equals `1e-3`; remove"),
     ("epochs: {grid: [2, 3, 02]}", "epochs.grid[2]: duplicate value `02`, which equals `2`"),
     ("ema: [0, -0.0]", "ema[1]: duplicate value `-0.0`"),
-    ("learning_rate: {values: [0.1, 1e-1]}", "learning_rate.values[1]: duplicate value `1e-1`, which equals `0.1`"),
     ("mitigation: {type: energy, weight: [1, 1.0]}", "mitigation.weight[1]: duplicate value `1.0`"),
     ("mitigation: {grid: [energy, {type: energy}]}", "two arms would be named `a-energy` after their values; remove"),
     ("mitigation: {grid: [dice, {type: dice, mask: inside}]}", "grid[1]: `{type: dice, mask: inside}` gives the same"),
@@ -178,7 +177,6 @@ struct SweepTests {
     ("ema: {low: 0.9, high: 0.5}", "s.yaml:4: ema.high: expected a number of at least `low`"),
     ("ema: {low: 0.9}", "s.yaml:4: ema: missing field `high`"),
     ("epochs: {grid: []}", "s.yaml:4: epochs.grid: expected a list of values, found an empty list"),
-    ("ema: {sampler: bayesian, low: 0.5, high: 0.9}\nlearning_rate: {low: 0.1, high: 1}", "a Bayesian search needs"),
     ("epochs: \(Array(1...40))\nbatch_size: \(Array(1...30))", "more than 1000 combinations"),
     ("max_time: {trial: 90}", "s.yaml:4: max_time.trial: expected a time of at least a second with its unit"),
   ])

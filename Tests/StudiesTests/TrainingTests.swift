@@ -72,7 +72,7 @@ import Training
       let matched = trials.filter { $0.replicate == index }
       let starts = matched.map(start)
       #expect(matched.map(\.arm.name) == ["plain", "heatmap", "head"])
-      #expect(Set(matched.map(\.learningRate)).count == 1)
+      #expect(Set(matched.map(\.arm.learningRate)).count == 1)
       for other in starts {
         #expect(other.weights == starts[0].weights && other.orders == starts[0].orders)
       }

@@ -15,13 +15,13 @@ import Testing
 
   @Test(
     arguments: [
-      "{sampler: random, low: 1e-4, high: 1e-2}", "{sampler: sobol, low: 1e-4, high: 1e-2}",
-      "{sampler: grid, values: [1e-3, 1e-4]}", "{sampler: bayesian, low: 1e-4, high: 1e-2}", "0.001",
+      "{low: 1e-4, high: 1e-2}", "{low: 1e-4, high: 1e-2}\nsampler: sobol",
+      "{choice: [1e-3, 1e-4]}", "{low: 1e-4, high: 1e-2}\nsampler: bayesian", "0.001",
     ], ["0.5", "{low: 0.1, high: 10}"])
   func `trial k is the same whatever comes after it`(sampler: String, weight: String) throws {
     func identities(_ count: Int) throws -> [String: String] {
       let text = StudySamples.valid(replacing: "trials_per_arm: 3", by: "trials_per_arm: \(count)")
-        .replacing("{sampler: random, low: 1e-4, high: 1e-2}", with: sampler).replacing(
+        .replacing("{low: 1e-4, high: 1e-2}", with: sampler).replacing(
           "weight: 0.5", with: "weight: \(weight)")
       let trials = try trials(text)
       return Dictionary(
@@ -44,24 +44,13 @@ import Testing
     "classification_loss: cross_entropy", "class_weights: none", "label_smoothing: 0", "mitigation: none",
     "trainable_layers: all", "batch_norm: batch", "optimizer: adam", "lr_schedule: constant",
     "max_grad_norm: 0", "ema: 0", "patience: none", "keep: last", "instruction_set: native", "device: auto",
-    "verify: 0",
+    "verify: 0", "sampler: random", "pruner: none",
   ])
   func `field with its documented default changes no trial`(field: String) throws {
     let stated = try trials(replacing: "seed: 7", by: "seed: 7\n\(field)")
     let omitted = try trials(StudySamples.valid)
     #expect(stated.map(\.identity) == omitted.map(\.identity))
     #expect(stated.map(\.experiment.evaluation) == omitted.map(\.experiment.evaluation))
-  }
-
-  @Test func `longer grid keeps the trials before its new value`() throws {
-    func identities(_ values: String) throws -> [String] {
-      try trials(replacing: "{sampler: random, low: 1e-4, high: 1e-2}", by: "{sampler: grid, values: \(values)}")
-        .prefix(3).map(\.identity)
-    }
-
-    let short = try identities("[1e-3, 1e-4]")
-    let long = try identities("[1e-3, 1e-4, 1e-5]")
-    #expect(short.prefix(2) == long.prefix(2) && short[2] != long[2])
   }
 
   @Test(arguments: [

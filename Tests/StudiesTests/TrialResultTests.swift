@@ -43,12 +43,10 @@ struct TrialResultTests {
       ("8 test images", { $0.predictions = [] }),
       ("8 test images", { $0.predictions[0] = 99 }),
       ("unknown class", { $0.testByClass["other"] = $0.test }),
-      (
-        "hyperparameters: expected none",
-        { $0.hyperparameters = TrialHyperparameters(learningRate: 1, mitigationWeight: nil) }
-      ),
-      ("either divergence or test", { $0.divergence = "x" }),
-      ("either divergence or test", { $0.test = nil }),
+      ("sampledValues: expected none", { $0.sampledValues = ["learning_rate": .number(1)] }),
+      ("either divergence, pruning or test", { $0.isPruned = true }),
+      ("either divergence, pruning or test", { $0.divergence = "x" }),
+      ("either divergence, pruning or test", { $0.test = nil }),
       ("negative duration", { $0.trainingSeconds = -1 }),
       ("found 1.5", { $0.predictionMetrics = PredictionMetrics(overall: [.auroc: Estimate(value: 1.5)]) }),
       (
@@ -208,7 +206,7 @@ struct TrialResultTests {
         epochs: 4
         batch_size: 8
         trials_per_arm: 10
-        learning_rate: {sampler: grid, values: [1e-3]}
+        learning_rate: 1e-3
         arms: [{name: a}, {name: b, trainable_layers: head}]
         experiments: [{name: one, scenario: size}]
         subset: {trials_per_arm: 2, images_per_split: 8}

@@ -12,7 +12,7 @@ struct TrialValidationTests {
       epochs: 1
       batch_size: 16
       trials_per_arm: 1
-      learning_rate: {sampler: grid, values: [0.001]}
+      learning_rate: 0.001
       arms: [{name: a, mitigation: {type: paper}}]
       experiments: [{name: e, scenario: size}]
       """
@@ -30,8 +30,8 @@ struct TrialValidationTests {
     ("images.validation", { $0.experiment.images.validation = .min }), ("epochs", { $0.arm.epochs = 0 }),
     ("epochs", { $0.arm.epochs = .max }), ("batch_size", { $0.arm.batchSize = 0 }),
     ("batch_size", { $0.arm.batchSize = 65 }),
-    ("batch_size", { $0.arm.batchSize = -5 }), ("learning_rate", { $0.learningRate = -1 }),
-    ("learning_rate", { $0.learningRate = .nan }), ("learning_rate", { $0.learningRate = .infinity }),
+    ("batch_size", { $0.arm.batchSize = -5 }), ("learning_rate", { $0.arm.learningRate = -1 }),
+    ("learning_rate", { $0.arm.learningRate = .nan }), ("learning_rate", { $0.arm.learningRate = .infinity }),
     ("warmup_ratio", { $0.arm.learningRateSchedule.warmupRatio = 2 }),
     ("warmup_ratio", { $0.arm.learningRateSchedule.warmupRatio = .nan }),
     ("target_layers", { $0.arm.mitigation?.targetLayers = ["conv9"] }),

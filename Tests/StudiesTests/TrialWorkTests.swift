@@ -112,7 +112,7 @@ import Training
   {
     var trial = Self.trials(.head)[0]
     trial.arm.keep = keep
-    trial.learningRate = 1e-5
+    trial.arm.learningRate = 1e-5
     let run = try run(trial)
     let model = try savedModel(of: run)
     let validation = Self.images.validation
@@ -122,7 +122,7 @@ import Training
 
   @Test func `search without robustness and variants changes no image`() throws {
     var trial = Self.trials(.head)[0]
-    trial.arm.learningRate = .bayesian(low: 1e-4, high: 1e-3)
+    trial.arm = trial.arm.sampling(learningRates: 1e-4...1e-3, by: .bayesian)
     trial.experiment.evaluation.skipsRobustness = true
     trial.experiment.evaluation.skipsVariants = true
     let run = try run(trial)

@@ -27,7 +27,7 @@ import Testing
   @Test func `equal replicates of matched arms have the same seeds and learning rate`() throws {
     let trials = try study().trials()
     for (a, b) in zip(trials[0..<3], trials[3..<6]) {
-      #expect(a.learningRate == b.learningRate)
+      #expect(a.arm.learningRate == b.arm.learningRate)
       #expect(a.seed == b.seed)
       #expect(a.imageSeed == b.imageSeed)
     }
@@ -37,12 +37,12 @@ import Testing
     let trials = try study().trials()
     let distinct = Array(trials[0..<3] + trials[6..<9])
     #expect(Set(distinct.map(\.seed)).count == 6)
-    #expect(Set(distinct.map(\.learningRate)).count == 6)
+    #expect(Set(distinct.map(\.arm.learningRate)).count == 6)
     #expect(Set(trials.map(\.imageSeed)).count == 2)
     #expect(Set(trials.map(\.seed)).isDisjoint(with: trials.map(\.imageSeed)))
     let other = try study(by: "seed: 8").trials()
     #expect(Set(trials.map(\.seed)).isDisjoint(with: other.map(\.seed)))
-    #expect(Set(trials.map(\.learningRate)).isDisjoint(with: other.map(\.learningRate)))
+    #expect(Set(trials.map(\.arm.learningRate)).isDisjoint(with: other.map(\.arm.learningRate)))
   }
 
   @Test func `more trials and experiments do not change existing trials`() throws {
@@ -58,7 +58,7 @@ import Testing
         })
       #expect(same.seed == trial.seed)
       #expect(same.imageSeed == trial.imageSeed)
-      #expect(same.learningRate == trial.learningRate)
+      #expect(same.arm.learningRate == trial.arm.learningRate)
     }
     #expect(trials.last?.id == "one-b-119")
     #expect(trials.first?.id == "two-a-000")
@@ -67,7 +67,7 @@ import Testing
   @Test func `random learning rates are log-uniform`() throws {
     var study = try study()
     study.experiments[0].trialsPerArm = 4000
-    let rates = study.trials().prefix(4000).map(\.learningRate)
+    let rates = study.trials().prefix(4000).map(\.arm.learningRate)
     #expect(rates.allSatisfy { (1e-4...1e-2).contains($0) })
     // The quantiles 0.1, 0.5 and 0.9 of a log-uniform distribution; 5 standard errors are below 0.04.
     for (threshold, fraction) in [(1.584893e-4, 0.1), (1e-3, 0.5), (6.309573e-3, 0.9)] {
@@ -77,8 +77,8 @@ import Testing
   }
 
   @Test func `trials with a fixed learning rate differ only by their seeds`() throws {
-    let trials = try study(replacing: "{sampler: random, low: 1e-4, high: 1e-2}", by: "0.001").trials()
-    #expect(trials.allSatisfy { $0.learningRate == 0.001 })
+    let trials = try study(replacing: "{low: 1e-4, high: 1e-2}", by: "0.001").trials()
+    #expect(trials.allSatisfy { $0.arm.learningRate == 0.001 })
     #expect(Set(trials.prefix(3).map(\.seed)).count == 3)
     #expect(trials[0].seed == trials[3].seed && trials[0].experiment.areMatched(trials[0].arm, trials[3].arm))
   }
@@ -86,24 +86,18 @@ import Testing
   /// Equal replicates have the same position in their ranges.
   @Test func `arms with different ranges use the same random numbers`() throws {
     let trials = try study(
-      replacing: "- name: b", by: "- name: b\n        learning_rate: {sampler: random, low: 1e-6, high: 1e-4}"
+      replacing: "- name: b", by: "- name: b\n        learning_rate: {low: 1e-6, high: 1e-4}"
     ).trials()
     for (a, b) in zip(trials[0..<3], trials[3..<6]) {
-      #expect((1e-4...1e-2).contains(a.learningRate))
-      #expect(abs(b.learningRate / a.learningRate - 0.01) < 1e-6)
+      #expect((1e-4...1e-2).contains(a.arm.learningRate))
+      #expect(abs(b.arm.learningRate / a.arm.learningRate - 0.01) < 1e-6)
     }
-    #expect(trials[6...].allSatisfy { (1e-4...1e-2).contains($0.learningRate) })
+    #expect(trials[6...].allSatisfy { (1e-4...1e-2).contains($0.arm.learningRate) })
   }
 
   @Test func `range of one value gives that value`() throws {
     let study = try study(replacing: "low: 1e-4, high: 1e-2", by: "low: 3e-4, high: 3e-4")
-    #expect(study.trials().allSatisfy { $0.learningRate == 3e-4 })
-  }
-
-  @Test func `grid values are used in turn`() throws {
-    let study = try study(
-      replacing: "sampler: random, low: 1e-4, high: 1e-2", by: "sampler: grid, values: [0.1, 0.01]")
-    #expect(study.trials().prefix(6).map(\.learningRate) == [0.1, 0.01, 0.1, 0.1, 0.01, 0.1])
+    #expect(study.trials().allSatisfy { $0.arm.learningRate == 3e-4 })
   }
 }
 

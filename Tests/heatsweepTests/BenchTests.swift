@@ -8,7 +8,7 @@ extension EndToEndTests {
       let sandbox = try StudySandbox(tinyStudy: TinyStudy.light)
       let run = try sandbox.start(["bench"] + arguments)
       #expect(try run.waitForExit() == 0, "\(run.errors)")
-      #expect(run.output.split(separator: "\n").count == 1 && run.errors.isEmpty)
+      #expect(run.output.split(separator: "\n").count == 1 && run.messages.isEmpty)
       return try #require(
         try JSONSerialization.jsonObject(with: Data(run.output.utf8)) as? [String: any Sendable])
     }

@@ -45,7 +45,7 @@ extension EndToEndTests {
       #expect(again.errors.contains("4/4 trials finished"), "\(again.errors)")
       try FileManager.default.removeItem(at: sandbox.root.appending(path: "acdc"))
       try FileManager.default.removeItem(at: sandbox.root.appending(path: "cache"))
-      #expect(try sandbox.run("report", "output").errors == "")
+      #expect(try sandbox.run("report", "output").messages == "")
     }
 
     /// The class was tossed for each patient, so that models can only recognize patients, which does not help with new
@@ -104,7 +104,7 @@ extension EndToEndTests {
       }
       try FileManager.default.moveItem(
         at: sandbox.root.appending(path: "scans"), to: sandbox.root.appending(path: "gone"))
-      #expect(try copy.run("report", "output").errors == "")
+      #expect(try copy.run("report", "output").messages == "")
       #expect(try Data(contentsOf: copy.file("report.html")) == report)
       #expect(String(decoding: report, as: UTF8.self).contains("<figure id=\"scans-maps\""))
 
@@ -305,7 +305,7 @@ extension EndToEndTests {
         // Unusable files are listed, each on a line of its own.
         let isAboutFiles = ["mask", "missing.png"].contains(named)
         #expect(isAboutFiles ? run.errors.contains("--skip-damaged") : run.errorLines.count == 1, "\(run.errors)")
-        #expect(run.errors.hasPrefix("Error: "), "\(run.errors)")
+        #expect(run.messages.hasPrefix("Error: "), "\(run.errors)")
         #expect(run.errors.contains("images.csv") && run.errors.contains(named), "\(run.errors)")
       }
       #expect(!FileManager.default.fileExists(atPath: sandbox.output.path))
@@ -366,7 +366,7 @@ enum CustomDatasetStudy {
     """
     name: \(name)
     seed: 3
-    learning_rate: {sampler: random, low: 1e-3, high: 2e-3}
+    learning_rate: {low: 1e-3, high: 2e-3}
     classification_loss: mse
     epochs: 6
     batch_size: 4

@@ -152,7 +152,7 @@ extension EndToEndTests {
       let files = made.output.split(separator: "\n").map(String.init)
       #expect(files.map { URL(filePath: $0).lastPathComponent } == ["lab1.key", "lab2.key"])
       #expect(files.allSatisfy { FileManager.default.fileExists(atPath: $0) })
-      #expect(made.errors == "")
+      #expect(made.messages == "")
       let first = try list(sandbox)
       #expect(first.map(\.name) == ["lab1", "lab2"])
       #expect(first.allSatisfy { $0.publicKey.utf8.count == 40 })
@@ -162,7 +162,7 @@ extension EndToEndTests {
       #expect(second[0].publicKey != first[0].publicKey)
       #expect(try sandbox.run("keys", "list", "--keys", "keys").output.contains("lab1  \(second[0].publicKey)\n"))
       let revoked = try sandbox.run("keys", "revoke", "lab2", "--keys", "keys")
-      #expect(revoked.output == "" && revoked.errors == "")
+      #expect(revoked.output == "" && revoked.messages == "")
       #expect(try list(sandbox).map(\.name) == ["lab1"])
       #expect(!FileManager.default.fileExists(atPath: files[1]))
     }

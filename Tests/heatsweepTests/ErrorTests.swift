@@ -85,14 +85,14 @@ extension EndToEndTests {
       let sandbox = try StudySandbox()
       let run = try sandbox.run("run", "tiny.yaml", "--trials", "-1")
       #expect(try run.waitForExit() == 64)
-      #expect(run.errors.hasPrefix("Error: --trials: expected a number from 1 to 100000, found -1"), "\(run.errors)")
+      #expect(run.messages.hasPrefix("Error: --trials: expected a number from 1 to 100000, found -1"), "\(run.errors)")
     }
 
     @Test func `port in use is a one-line error`() throws {
       let socket = try Socket(.router, in: Context())
       try socket.bind("tcp://127.0.0.1:*")
       let sandbox = try StudySandbox()
-      #expect(try sandbox.run("keys", "make", "lab1").errors == "")
+      #expect(try sandbox.run("keys", "make", "lab1").messages == "")
       let arguments = ["coordinator", "tiny.yaml", "--bind", socket.lastEndpoint, "--output", "output"]
       try expectSingleLineError(try sandbox.start(arguments), [socket.lastEndpoint, "address in use"])
     }
@@ -167,7 +167,7 @@ extension EndToEndTests {
         "warning: 1 trial excluded because the stored results cannot be read: size-heatmap-01."
       let report = try sandbox.start(["report", "output"])
       #expect(try report.waitForExit() == 0)
-      #expect(report.errors == line + "\n")
+      #expect(report.messages == line + "\n")
       let page = try String(contentsOf: sandbox.file("report.html"), encoding: .utf8)
       #expect(page.contains("the stored results cannot be read: size-heatmap-01"))
       let results = try sandbox.results()
@@ -224,7 +224,7 @@ extension EndToEndTests {
       for record in stored.trials {
         let work = TrialAttempt(trialNumber: record.number, number: 1)
         let bytes = try #require(payload(record.id) ?? record.result)
-        let result = ResultReport(attempt: work, requestNumber: 1, digest: record.id, isDiverged: false, payload: bytes)
+        let result = ResultReport(attempt: work, requestNumber: 1, digest: record.id, kind: .done, payload: bytes)
         try store.apply([.leased(work, worker: "w"), .accepted(result, worker: "w")])
       }
     }

@@ -36,8 +36,9 @@ extension EndToEndTests {
             - name: sampled
               optimizer: sgd
               last_layer_init: uniform
-              learning_rate: {sampler: sobol, low: 0.001, high: 0.01}
-              batch_size: {sampler: sobol, low: 4, high: 16}
+              sampler: sobol
+              learning_rate: {low: 0.001, high: 0.01}
+              batch_size: {low: 4, high: 16}
               augmentation: {flip: horizontal, rotation: 10}
         - name: scans
           data: {table: scans/images.csv, split: {folds: 4}}

@@ -127,7 +127,7 @@ extension EndToEndTests {
         batch_size: 8
         trials_per_arm: \(trials)
         min_validation_accuracy: 0
-        learning_rate: {sampler: random, low: 5e-4, high: 1e-3}
+        learning_rate: {low: 5e-4, high: 1e-3}
         arms:
         \(losses.prefix(arms).enumerated().map { "  - name: arm\($0)\n    classification_loss: \($1)\n" }.joined())
         experiments:

@@ -82,7 +82,7 @@ extension EndToEndTests {
     private static func report(_ payload: Data, files: [String] = []) -> ResultReport {
       let artifacts = files.map { TrialFile.artifact($0, digest: String(repeating: "a", count: 64), size: 1) }
       return ResultReport(
-        attempt: TrialAttempt(trialNumber: 0, number: 1), requestNumber: 1, digest: "d", isDiverged: false,
+        attempt: TrialAttempt(trialNumber: 0, number: 1), requestNumber: 1, digest: "d", kind: .done,
         artifacts: artifacts, payload: payload)
     }
 

@@ -170,7 +170,7 @@ extension EndToEndTests {
       }
       let run = try sandbox.run("report", "output")
       #expect(try run.waitForExit() == 0)
-      #expect(run.errors == "")
+      #expect(run.messages == "")
       #expect(run.output == "\(sandbox.root.resolvingSymlinksInPath().path)/output/report.html\n")
       #expect(try Data(contentsOf: sandbox.file("results.csv")) == table)
       #expect(sandbox.exists("summary.json") && sandbox.exists("report.html"))

@@ -112,7 +112,7 @@ enum TinyStudy {
     batch_size: 8
     trials_per_arm: 2
     min_validation_accuracy: 0
-    learning_rate: {sampler: random, low: 5e-4, high: 1e-3}
+    learning_rate: {low: 5e-4, high: 1e-3}
     arms:
       - name: cce
         classification_loss: cross_entropy
@@ -242,7 +242,11 @@ final class ProgramRun {
 
   var errors: String { (try? String(contentsOf: standardError, encoding: .utf8)) ?? "" }
 
-  var errorLines: [Substring] { errors.split(separator: "\n") }
+  /// The errors without lines such as `Writing the report`, which appear only if a step happens to take seconds.
+  var messages: String { errors.replacing(/(?m)^[A-Z][a-z]+ing .*\n/, with: "") }
+
+  /// The lines of `messages`.
+  var errorLines: [Substring] { messages.split(separator: "\n") }
 
   func signal(_ number: Int32) {
     kill(identifier, number)
@@ -265,7 +269,7 @@ func expectSingleLineError(
   #expect(try run.waitForExit(sourceLocation: sourceLocation) == code, sourceLocation: sourceLocation)
   #expect(run.output == "", sourceLocation: sourceLocation)
   #expect(run.errorLines.count == 1, "\(run.errors)", sourceLocation: sourceLocation)
-  #expect(run.errors.hasPrefix("Error: "), "\(run.errors)", sourceLocation: sourceLocation)
+  #expect(run.messages.hasPrefix("Error: "), "\(run.errors)", sourceLocation: sourceLocation)
   for text in texts {
     #expect(run.errors.contains(text), "\(run.errors)", sourceLocation: sourceLocation)
   }

@@ -138,7 +138,7 @@ extension EndToEndTests {
       let weights = sandbox.file("models/size-cce-01/weights.safetensors")
       try Data("damaged".utf8).write(to: weights)
       let queue = try sandbox.run("run", "output", "--retry", "1", "--queue-only")
-      #expect(try queue.waitForExit() == 0 && queue.errors == "", "\(queue.errors)")
+      #expect(try queue.waitForExit() == 0 && queue.messages == "", "\(queue.errors)")
       #expect(try sandbox.run("status", "output").output.contains("7/8 trials finished"))
       // The old result remains until there is a new one.
       #expect(try sandbox.run("report", "output").waitForExit() == 0)

@@ -76,59 +76,6 @@ extension EndToEndTests {
 }
 
 extension EndToEndTests {
-  /// Bayesian search.
-  @Suite struct SearchTests {
-    private static let text = """
-      name: search
-      seed: 5
-      images: {training: 32, validation: 16, test: 8}
-      trials_per_arm: 6
-      min_validation_accuracy: 0
-      classification_loss: mse
-      learning_rate: {sampler: bayesian, low: 1.0e-4, high: 3.0e-3}
-      epochs: 4
-      batch_size: 8
-      arms: [{name: paper, mitigation: {type: paper, weight: {low: 0.01, high: 10}}}]
-      experiments: [{name: size, scenario: size}]
-      \(TinyStudy.lightModel)
-      """
-
-    @Test func `killed search resumes with the same hyperparameters`() throws {
-      let sandbox = try StudySandbox()
-      try sandbox.write(Self.text, to: "search.yaml")
-      let first = try sandbox.start(["run", "search.yaml", "--workers", "2", "--output", "output"])
-      try eventually("the search has started; it wrote: \(first.errors)") { sandbox.exists("search.json") }
-      let before = try hyperparameters(sandbox)
-      first.signal(SIGKILL)
-      try first.waitForExit()
-      let second = try sandbox.start(["run", "search.yaml", "--workers", "2", "--output", "output"])
-      #expect(try second.waitForExit() == 0, "\(second.errors)")
-      let after = try hyperparameters(sandbox)
-      #expect(after.count == 6)
-      for (trial, hyperparameters) in before {
-        #expect(after[trial] == hyperparameters)
-      }
-      let results = try sandbox.results()
-      #expect(results.count == 6)
-      for (trial, row) in results {
-        #expect(row["learning_rate"].flatMap(Double.init) == after[trial]?.learningRate)
-        #expect(row["mitigation_weight"].flatMap(Double.init) == after[trial]?.mitigationWeight)
-        #expect(row["state"] == "done")
-      }
-    }
-
-    private func hyperparameters(_ sandbox: StudySandbox) throws -> [String: TrialHyperparameters] {
-      struct SearchState: Decodable {
-        let hyperparameters: [String: TrialHyperparameters]
-      }
-
-      return try JSONDecoder().decode(SearchState.self, from: Data(contentsOf: sandbox.file("search.json")))
-        .hyperparameters
-    }
-  }
-}
-
-extension EndToEndTests {
   /// Runs with `--trials` and `--images`.
   @Suite struct SubsetTests {
     @Test func `trials of a subset have the results of the full study`() throws {

@@ -265,7 +265,7 @@ extension EndToEndTests {
         program: environment.appending(path: "bin/python"))
       #expect(try run.waitForExit() == 1)
       #expect(run.output == "tiny\n")
-      #expect(run.errors.hasSuffix("\(message)\n"), "\(run.errors)")
+      #expect(run.messages.hasSuffix("\(message)\n"), "\(run.errors)")
     }
   }
 }

@@ -11,7 +11,7 @@ model: {layers: [conv 5x5x20, pool, conv 5x5x50, pool, dense 256, dense 10]}
 images: {training: 55000, validation: 2000, test: 10000}
 epochs: 8
 batch_size: 64
-learning_rate: {sampler: grid, values: [2e-3]}
+learning_rate: 2e-3
 lr_schedule: {warmup_ratio: 0.05, decay: linear}
 trials_per_arm: 5
 evaluation: {methods: [hirescam]}

@@ -6,7 +6,7 @@ seed: 55
 
 model: compact
 optimizer: adam
-learning_rate: {sampler: random, low: 7e-4, high: 1.4e-3}
+learning_rate: {low: 7e-4, high: 1.4e-3}
 lr_schedule: {warmup_ratio: 0.1, decay: linear}
 trials_per_arm: 5
 evaluation: {methods: [hirescam]}

@@ -11,7 +11,7 @@ images: {training: 1200, validation: 100, test: 200}
 epochs: 1
 batch_size: 4
 optimizer: adam
-learning_rate: {sampler: random, low: 7e-4, high: 1.4e-3}
+learning_rate: {low: 7e-4, high: 1.4e-3}
 lr_schedule: {warmup_ratio: 0.1, decay: linear}
 trials_per_arm: 10
 min_validation_accuracy: 0.95

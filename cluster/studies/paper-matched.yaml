@@ -21,7 +21,7 @@ optimizer: adam
 # For all arms, although the energy loss has another default.
 last_layer_init: near_zero
 # All of the paper's trials above 4e-5 diverged, and the lowest rates of its range need more than two epochs.
-learning_rate: {sampler: random, low: 5e-6, high: 3e-5}
+learning_rate: {low: 5e-6, high: 3e-5}
 min_validation_accuracy: 0.95
 trials_per_arm: 25
 

@@ -9,7 +9,7 @@ images: {training: 600, validation: 100, test: 260}
 epochs: 10
 batch_size: 16
 optimizer: adamw
-learning_rate: {sampler: grid, values: [3e-4]}
+learning_rate: 3e-4
 lr_schedule: {warmup_ratio: 0.1, decay: cosine}
 augmentation: {flip: [horizontal, vertical]}
 trials_per_arm: 6

@@ -8,7 +8,7 @@ images: {training: 1200, validation: 100, test: 100}
 epochs: 1
 batch_size: 4
 optimizer: adam
-learning_rate: {sampler: random, low: 7e-4, high: 1.4e-3}
+learning_rate: {low: 7e-4, high: 1.4e-3}
 lr_schedule: {warmup_ratio: 0.1, decay: linear}
 trials_per_arm: 6
 

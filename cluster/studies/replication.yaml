@@ -24,13 +24,15 @@ arms:
     classification_loss: sigmoid_cross_entropy
     trainable_layers: head
     epochs: 6
-    learning_rate: {sampler: bayesian, low: 5e-6, high: 1e-3}
+    sampler: bayesian
+    learning_rate: {low: 5e-6, high: 1e-3}
   - name: heatmap
     classification_loss: mse
     mitigation: {type: paper, method: hirescam, target_class: predicted, weight: 1}
     trainable_layers: all
     epochs: 2
-    learning_rate: {sampler: bayesian, low: 5e-7, high: 5e-5}
+    sampler: bayesian
+    learning_rate: {low: 5e-7, high: 5e-5}
 
 experiments:
   - name: size

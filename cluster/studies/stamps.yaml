@@ -8,7 +8,7 @@ model: compact
 images: {training: 600, validation: 100, test: 260}
 epochs: 10
 batch_size: 8
-learning_rate: {sampler: random, low: 7e-4, high: 1.4e-3}
+learning_rate: {low: 7e-4, high: 1.4e-3}
 lr_schedule: {warmup_ratio: 0.1, decay: linear}
 trials_per_arm: 7
 evaluation: {methods: [hirescam]}

@@ -11,7 +11,8 @@ min_validation_accuracy: 0.9
 
 classification_loss: mse
 last_layer_init: near_zero
-learning_rate: {sampler: sobol, low: 3.0e-4, high: 3.0e-3}
+sampler: sobol
+learning_rate: {low: 3.0e-4, high: 3.0e-3}
 lr_schedule: {warmup_ratio: 0.1, decay: linear}
 epochs: 4
 batch_size: 8

@@ -49,7 +49,7 @@ struct CheckCommand: ParsableCommand {
     }
     print(study.planLines(cores: AvailableCores.count).joined(separator: "\n") + "\n")
     let leaks = try study.datasetRecords(from: datasets).flatMap(\.leaks).map(\.text).uniqued()
-    let warnings = [study.powerWarning].compactMap(\.self) + study.modelWarnings + study.untrainedValueWarnings
+    let warnings = [study.powerWarning].compactMap(\.self) + study.modelWarnings
     for warning in warnings + leaks {
       print("warning: \(warning)\n")
     }

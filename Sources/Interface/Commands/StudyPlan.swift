@@ -18,7 +18,7 @@ extension Study {
       for arm in experiment.arms {
         let armTrials = trialsByArm[[experiment.name, arm.name]] ?? []
         let seconds = armTrials.reduce(0) { $0 + estimate.seconds(of: $1) }
-        let sampled = SettingColumn.varying(among: armTrials).map(\.name).joined(separator: ", ")
+        let sampled = arm.searchSpace.dimensions.map(\.name).uniqued().joined(separator: ", ")
         rows.append([experiment.name, arm.name, sampled, "\(armTrials.count)", seconds.roughDuration])
         totalSeconds += seconds
       }
@@ -29,11 +29,13 @@ extension Study {
     let bytes = fullStudyBytes(like: trials)
     let space = "about \(bytes.formattedBytes) of disk space\(subset == nil ? "" : " for the full study")"
     let warnings = [
-      cacheWarning(for: trialsByArm.values.map { $0[0] }),
+      cacheWarning(for: trialsByArm.values.flatMap { $0.prefix($0[0].arm.searchSpace.subspaces.count > 1 ? .max : 1) }),
       DiskSpace(directory: StudyDirectory.defaultURL(study: name)).warning(forStudyOf: bytes),
     ]
     let warningLines = warnings.compactMap(\.self).flatMap { ["", "warning: \($0)"] }
-    return ["\(heading), \(space)"] + foldNotes + [""] + TextTable(rows, textColumns: 3).lines + warningLines
+    let isPruned = trials.contains { !$0.arm.rungs.isEmpty }
+    let notes = foldNotes + (isPruned ? ["These figures are without pruning, which usually saves more than half."] : [])
+    return ["\(heading), \(space)"] + notes + [""] + TextTable(rows, textColumns: 3).lines + warningLines
   }
 
   /// Returns a warning if the estimate assumes stored features that exceed the default limit of the cache.

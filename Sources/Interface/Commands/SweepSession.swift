@@ -240,7 +240,7 @@ struct SweepSession {
     if let description = workers.deviceDescription { lines.append(description) }
     if let warning = study.powerWarning { lines.append(warning) }
     lines += study.foldNotes
-    lines += (study.modelWarnings + study.untrainedValueWarnings).map { "warning: \($0)" }
+    lines += study.modelWarnings.map { "warning: \($0)" }
     lines += study.lines(for: datasets.warnings, in: studyRun.file)
     for line in lines {
       Logger.console.info("\(line)")

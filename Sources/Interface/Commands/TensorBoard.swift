@@ -49,7 +49,7 @@ package struct TensorBoardDirectory {
     case .pending: try writeEpochs(of: record.trial, at: time)
     // A failed trial can be retried, but TensorBoard cannot reopen a finished run.
     case .failed, .cancelled, .unreadable: break
-    case .done, .diverged: return try writeResult(record, at: time)
+    case .done, .diverged, .pruned: return try writeResult(record, at: time)
     }
     return []
   }
@@ -63,7 +63,7 @@ package struct TensorBoardDirectory {
     guard let epochs = try? latest.epochs(), !epochs.isEmpty else { return }
     let writer = try SummaryWriter(directory: url.appending(path: trial.id), startTime: time)
     // Hyperparameters chosen by a search are only stored in the result.
-    if !trial.arm.learningRate.isChosenBySearch { try writer.addHyperparameters(of: trial, settings, at: time) }
+    if !trial.awaitsSampler { try writer.addHyperparameters(of: trial, settings, at: time) }
     try writer.add(epochs, from: time, to: time)
   }
 
@@ -185,7 +185,7 @@ extension Trial {
       // The seed is a text, since TensorBoard stores numbers as Float64, which cannot represent all 64-bit seeds.
       ("seed", .text("\(seed)")), ("model", .text(arm.model.name)),
       ("trainable_layers", .text(arm.trainableLayers.rawValue)), ("optimizer", .text(arm.optimizer.rawValue)),
-      ("learning_rate", .number(learningRate)), ("epochs", .number(Double(arm.epochs))),
+      ("learning_rate", .number(arm.learningRate)), ("epochs", .number(Double(arm.epochs))),
       ("batch_size", .number(Double(arm.batchSize))), ("classification_loss", .text(arm.classificationLoss.rawValue)),
       ("mitigation", .text(arm.mitigationText(\.type.name))),
       ("mitigation_method", .text(arm.mitigationText(\.method.rawValue))),

@@ -145,7 +145,7 @@ extension Assessment {
   }
 
   private var pooledHeatmaps: Caveat? {
-    let arms = experiment.arms.filter(\.settings.classifiesRegions).map(\.name)
+    let arms = experiment.arms.filter(\.hasModelsThatClassifyRegions).map(\.name)
     return experiment.source.hasMasks && !arms.isEmpty ? .pooledHeatmaps(arms: arms) : nil
   }
 
@@ -154,7 +154,8 @@ extension Assessment {
     guard experiment.source.hasMasks else { return nil }
     let arms = experiment.arms.compactMap { arm -> Caveat.EmptyMaps? in
       let compared = experiment.comparisons.filter { [$0.arm.name, $0.reference.name].contains(arm.name) }
-      let methods = [.hirescam] + arm.settings.mitigations.map(\.optimizedMethod) + compared.map(\.metric.method)
+      let mitigations = arm.settings.alternatives.flatMap(\.mitigations)
+      let methods = [.hirescam] + mitigations.map(\.optimizedMethod) + compared.map(\.metric.method)
       let all = methods.compactMap(\.self).map {
         Caveat.EmptyMaps(arm: arm.name, method: $0, fraction: arm.emptyMapFraction($0) ?? 0)
       }

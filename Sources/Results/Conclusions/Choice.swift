@@ -1,3 +1,4 @@
+import Search
 import Studies
 
 /// The model that `predict`, `export` and Python use unless another one is named: the best configuration of one arm.
@@ -35,7 +36,7 @@ package struct Choice: Codable, Sendable, Equatable {
   package let trials: [String]
 
   /// The values of the swept settings, by their fields.
-  package let settings: [String: SettingColumn.Value]
+  package let settings: [String: SettingValue]
 
   /// The metric by which the configurations of the arm are ranked, its value, and the loss that breaks ties.
   package let metric: SelectionMetric

@@ -76,7 +76,9 @@ extension Assessment {
     }
   }
 
-  private var hasMitigation: Bool { experiment.arms.contains { !$0.settings.mitigationsWithoutAdjustment.isEmpty } }
+  private var hasMitigation: Bool {
+    experiment.settings.alternatives.contains { !$0.mitigationsWithoutAdjustment.isEmpty }
+  }
 
   private func isAboveChance(_ arm: ArmAnalysis) -> Bool {
     guard let (measure, chance) = verdict.chanceLevel else { return true }

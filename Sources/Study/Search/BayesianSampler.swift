@@ -1,16 +1,16 @@
 import Foundation
+import Randomness
 
 /// A trial that has ended.
 package struct Observation: Sendable {
-  /// The coordinates of the point in the unit cube. In a dimension with choices, the coordinate is the midpoint of one.
-  package var point: [Double]
+  package var values: SettingValues
 
-  /// The value to maximize; `nil` for a failed trial.
-  package var value: Double?
+  /// The value of the objective, which is maximized; `nil` for a failed trial.
+  package var objective: Double?
 
-  package init(point: [Double], value: Double?) {
-    self.point = point
-    self.value = value
+  package init(values: SettingValues, objective: Double?) {
+    self.values = values
+    self.objective = objective
   }
 }
 
@@ -18,104 +18,138 @@ package struct Observation: Sendable {
 /// (Snoek, Larochelle and Adams, 2012, "Practical Bayesian optimization of machine learning algorithms").
 ///
 /// - The first points come from a scrambled Sobol sequence, which continues until a trial succeeds.
-/// - The next point is the best of 512 other points of this sequence. Learning rates need no higher precision.
 /// - Improvement is measured against the highest expected value, since with noise the highest observed value is partly
 ///   luck (Picheny, Wagner and Ginsbourger, 2013).
 /// - If several trials share the best value, as at an accuracy of 100 %, the model expects improvement only at the
 ///   bounds. The next point then fills the largest gap around these trials.
-/// - Failed trials count as the worst observed value.
+/// - Failed trials count as worse than all others, by half of the range of their values.
 /// - Running trials count as if their value were the expected one, the "kriging believer" (Ginsbourger, Le Riche and
 ///   Carraro, 2010). This reduces the variance near them, so that parallel trials spread out.
 ///
 /// A suggestion depends only on the sampler and the arguments, so that an interrupted search resumes with the same
 /// points.
 package struct BayesianSampler: Sendable {
-  private let space: [SearchDimension]
+  private typealias Trial = (point: [Double], objective: Double)
+
+  private let space: SearchSpace
+  private let seed: UInt64
   private let sequence: SobolSampler
 
-  /// Points from the Sobol sequence before the model is used.
-  package var initialPointCount: Int { 2 * space.count + 2 }
+  /// The number of points from the Sobol sequence before the model is used.
+  package var initialPointCount: Int { min(2 * space.dimensions.count + 2, 10) }
 
   private static let candidateCount = 512
 
-  /// - Parameter space: up to 16 dimensions, as the Sobol sequence supports.
-  package init(space: [SearchDimension], seed: UInt64) {
+  /// The time of a suggestion grows with the cube of the number of trials in the model.
+  private static let maxTrialCount = 200
+
+  package init(space: SearchSpace, seed: UInt64) {
     self.space = space
-    sequence = SobolSampler(dimensions: space.count, seed: seed)
+    self.seed = seed
+    sequence = SobolSampler(dimensions: space.dimensions.count, seed: seed)
   }
 
+  /// Returns the values of a trial. Trials whose values are outside of the space are ignored.
   /// - Parameters:
   ///   - index: the number of the trial, from 0.
-  ///   - pending: the points of running trials.
-  /// - Returns: one coordinate per dimension, each in 0...1.
-  package func point(_ index: Int, observed: [Observation] = [], pending: [[Double]] = []) -> [Double] {
-    guard index >= initialPointCount, let worst = observed.compactMap(\.value).min() else {
-      return space.snapped(sequence.point(index))
-    }
-    let values = observed.map { $0.value ?? worst }
+  ///   - pending: the values of running trials.
+  package func values(_ index: Int, observed: [Observation] = [], pending: [SettingValues] = []) -> SettingValues {
+    let trials = modeledTrials(of: observed)
+    guard index >= initialPointCount, !trials.isEmpty else { return space.values(at: sequence.point(index)) }
+    let running = pending.compactMap(space.point)
     // Each trial has its own segment of the sequence.
-    let candidates = (0..<Self.candidateCount).map {
-      space.snapped(sequence.point(index * Self.candidateCount + $0))
-    }
-    let trials = observed.map(\.point) + pending
-    if let point = unexploredPoint(among: candidates, trials: trials, values: values) { return point }
-    let mean = values.reduce(0, +) / Double(values.count)
-    let centeredValues = values.map { $0 - mean }
-    let kernel = likeliestKernel(points: observed.map(\.point), values: centeredValues)
-    let process = GaussianProcess(
-      points: trials + candidates, values: centeredValues, runningCount: pending.count, kernel: kernel)
-    let best = process.means.prefix(trials.count).max() ?? 0
-    let improvements = zip(process.means, process.variances).dropFirst(trials.count).map { mean, variance in
-      expectedImprovement(mean: mean, variance: variance, best: best)
-    }
-    return candidates[indexOfMaximum(improvements)]
+    let candidates = (0..<Self.candidateCount).map { space.snapped(sequence.point(index * Self.candidateCount + $0)) }
+    var random = RandomGenerator(seed: RandomGenerator.derive(seed, "\(index)"))
+    let point =
+      unexploredPoint(among: candidates, trials: trials, running: running)
+      ?? promisingPoint(near: candidates, trials: trials, running: running, &random)
+    return space.values(at: point)
+  }
+
+  private var areOrdered: [Bool] { space.dimensions.map(\.distribution.isOrdered) }
+
+  /// Returns the best trials and the earliest of the others, which cover the space, the best first.
+  private func modeledTrials(of observed: [Observation]) -> [Trial] {
+    let objectives = observed.compactMap(\.objective)
+    guard let worst = objectives.min(), let best = objectives.max() else { return [] }
+    // If all values are equal, any lower one gives the same model.
+    let failure = worst - (best > worst ? (best - worst) / 2 : 1)
+    let trials = observed.compactMap { trial in space.point(of: trial.values).map { ($0, trial.objective ?? failure) } }
+    let ranked = trials.indices.sorted { trials[$0].1 > trials[$1].1 }
+    let half = Self.maxTrialCount / 2
+    let others = Set(ranked.dropFirst(half).sorted().prefix(half))
+    return (ranked.prefix(half) + ranked.filter(others.contains)).map { trials[$0] }
   }
 
   /// Returns the candidate that is farthest from all trials, among those whose nearest finished trial is one of the
   /// best; `nil` unless several trials have the best value.
-  /// - Parameters:
-  ///   - trials: the points of the finished trials, and then of the running ones.
-  ///   - values: the values of the finished trials.
-  private func unexploredPoint(among candidates: [[Double]], trials: [[Double]], values: [Double]) -> [Double]? {
+  private func unexploredPoint(among candidates: [[Double]], trials: [Trial], running: [[Double]]) -> [Double]? {
     // Means of equal values can differ by rounding.
-    let limit = values.max().map { $0 - 1e-9 * abs($0) } ?? 0
-    guard Set(zip(trials, values).filter { $1 >= limit }.map(\.0)).count > 1 else { return nil }
+    let limit = trials[0].objective - 1e-9 * abs(trials[0].objective)
+    guard Set(trials.filter { $0.objective >= limit }.map(\.point)).count > 1 else { return nil }
+    let metric = MaternKernel(lengthScales: areOrdered.map { _ in 1 }, noise: 0, areOrdered: areOrdered)
     let distances = candidates.map { candidate -> Double in
-      let squares = trials.map { zip($0, candidate).reduce(0) { $0 + ($1.0 - $1.1) * ($1.0 - $1.1) } }
-      let nearest = indexOfMaximum(squares.prefix(values.count).map(-))
-      return values[nearest] >= limit ? squares.min() ?? 0 : 0
+      let squares = (trials.map(\.point) + running).map { metric.squaredDistance($0, candidate) }
+      let nearest = indexOfMaximum(squares.prefix(trials.count).map(-))
+      return trials[nearest].objective >= limit ? squares.min() ?? 0 : 0
     }
     let farthest = indexOfMaximum(distances)
     return distances[farthest] > 0 ? candidates[farthest] : nil
   }
 
-  private func likeliestKernel(points: [[Double]], values: [Double]) -> GaussianProcess.Kernel {
-    let scales = [0.1, 0.25, 0.6, 1.5]
+  /// Returns the point with the highest expected improvement that local searches find. They begin at the best
+  /// candidates and at the best trials.
+  private func promisingPoint(
+    near candidates: [[Double]], trials: [Trial], running: [[Double]], _ random: inout RandomGenerator
+  ) -> [Double] {
+    let points = trials.map(\.point)
+    let values = normalized(trials.map(\.objective))
+    let kernel = MaternKernel(fitting: values, at: points, areOrdered: areOrdered)
+    let process = GaussianProcess(points: points + running, values: values, kernel: kernel)
+    let best = (points + running).map { process.prediction(at: $0).mean }.max() ?? 0
 
-    func likeliest(_ candidates: [[Double]]) -> (scales: [Double], kernel: GaussianProcess.Kernel) {
-      let kernels = [1e-4, 0.1].flatMap { noise in
-        candidates.map { (scales: $0, kernel: GaussianProcess.Kernel(lengthScales: $0, noise: noise)) }
-      }
-      let likelihoods = kernels.map { GaussianProcess(points: points, values: values, kernel: $0.kernel).logLikelihood }
-      return kernels[indexOfMaximum(likelihoods)]
+    func scored(_ point: [Double]) -> (point: [Double], improvement: Double) {
+      let (mean, variance) = process.prediction(at: point)
+      return (point, expectedImprovement(mean: mean, variance: variance, best: best))
     }
 
-    if space.count == 2 {
-      let pairs = scales.flatMap { first in scales.map { second in [first, second] } }
-      return likeliest(pairs).kernel
-    }
-    // More dimensions have too many combinations, so that their scales are chosen one after the other.
-    var best = likeliest(scales.map { Array(repeating: $0, count: space.count) })
-    for dimension in space.indices where space.count > 1 {
-      let candidates = scales.map { scale -> [Double] in
-        var candidate = best.scales
-        candidate[dimension] = scale
-        return candidate
+    var searches = Array(candidates.map(scored).sorted { $0.improvement > $1.improvement }.prefix(3))
+    searches += points.prefix(3).map(scored)
+    for index in searches.indices {
+      for _ in 0..<40 * space.dimensions.count {
+        let next = scored(neighbor(of: searches[index].point, &random))
+        if next.improvement > searches[index].improvement { searches[index] = next }
       }
-      best = likeliest(candidates)
     }
-    return best.kernel
+    return searches[indexOfMaximum(searches.map(\.improvement))].point
   }
+
+  /// Returns a point that differs in one dimension: by a step of any size or, without an order, by another choice.
+  private func neighbor(of point: [Double], _ random: inout RandomGenerator) -> [Double] {
+    var neighbor = point
+    let index = random.uniform(below: point.count)
+    if space.dimensions[index].distribution.isOrdered {
+      let step = random.normal() * pow(10, random.uniform(in: -2.5...(-0.3)))
+      neighbor[index] = min(max(point[index] + step, 0), 1)
+    } else {
+      neighbor[index] = random.uniform()
+    }
+    return space.snapped(neighbor)
+  }
+}
+
+/// Returns values of an objective with a mean of 0, and with the lower half compressed logarithmically.
+///
+/// A model that learns nothing is far worse than all others. Its value would otherwise determine the variance of the
+/// process, against which the differences between good models look like noise (compare Song et al., 2024, "The Vizier
+/// Gaussian process bandit algorithm").
+/// - Parameter values: at least one, in descending order.
+private func normalized(_ values: [Double]) -> [Double] {
+  let median = values[values.count / 2]
+  let spread = values[0] > median ? values[0] - median : 1
+  let warped = values.map { ($0 - median) / spread }.map { $0 < 0 ? -log(1 - $0) : $0 }
+  let mean = warped.reduce(0, +) / Double(warped.count)
+  return warped.map { $0 - mean }
 }
 
 /// Returns the index of the largest value. There must be at least one.

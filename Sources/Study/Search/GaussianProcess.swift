@@ -1,78 +1,82 @@
 import Foundation
 
-/// A Gaussian process at a number of points (Rasmussen and Williams, "Gaussian Processes for Machine Learning", 2006).
-/// The first points belong to trials. The process is updated by one trial after the other, as in a Kalman filter.
+/// A Gaussian process that is conditioned on trials (Rasmussen and Williams, "Gaussian Processes for Machine Learning",
+/// 2006, algorithm 2.1).
+///
+/// The function's variance is the most likely one (concentrated likelihood; Jones, Schonlau and Welch, 1998).
 package struct GaussianProcess {
-  package struct Kernel {
-    /// The distance over which correlation decays, for each dimension.
-    package var lengthScales: [Double]
+  private let points: [[Double]]
+  private let kernel: MaternKernel
 
-    /// The variance of a trial's noise, relative to the variance of the function.
-    package var noise: Double
+  /// The rows of the lower triangular Cholesky factor L of the points' covariance, without the zeros.
+  private var factor: [[Double]] = []
 
-    package init(lengthScales: [Double], noise: Double) {
-      self.lengthScales = lengthScales
-      self.noise = noise
+  /// L^-1 times the values of the finished trials.
+  private var whitenedValues: [Double] = []
+
+  private var functionVariance = 0.0
+
+  /// - Parameters:
+  ///   - points: the points of the finished trials, and then those of running trials. These count as if their value
+  ///     were the expected one, so that they only reduce the variance.
+  ///   - values: the values of the finished trials, minus their mean.
+  package init(points: [[Double]], values: [Double], kernel: MaternKernel) {
+    self.points = points
+    self.kernel = kernel
+    for (index, point) in points.enumerated() {
+      let row = whitened(points[..<index].map { kernel.correlation(point, $0) })
+      factor.append(row + [max(1 + kernel.noise - dot(row, row), kernel.noise).squareRoot()])
     }
-
-    /// Matern kernel of smoothness 5/2: (1 + s + s^2 / 3) exp(-s) with s = sqrt(5) r for a distance r in length scales.
-    /// Samples of the process are twice differentiable, as losses mostly are.
-    fileprivate func correlation(_ a: [Double], _ b: [Double]) -> Double {
-      var square = 0.0
-      for axis in a.indices {
-        let distance = (a[axis] - b[axis]) / lengthScales[axis]
-        square += distance * distance
-      }
-      let s = (5 * square).squareRoot()
-      return (1 + s + s * s / 3) * exp(-s)
-    }
+    whitenedValues = whitened(values)
+    // The variance is not zero if all values are equal.
+    functionVariance = max(dot(whitenedValues, whitenedValues) / Double(values.count), 1e-12)
   }
 
-  /// The expected value of the function at each point.
-  package private(set) var means: [Double]
-
-  package private(set) var variances: [Double]
+  /// Returns the expected value of the function at a point, and its variance.
+  package func prediction(at point: [Double]) -> (mean: Double, variance: Double) {
+    let row = whitened(points.map { kernel.correlation(point, $0) })
+    return (dot(whitenedValues, row), functionVariance * (1 - dot(row, row)))
+  }
 
   /// The logarithm of the probability density of the values, given the kernel.
-  package let logLikelihood: Double
+  package var logLikelihood: Double {
+    let logDeterminant = whitenedValues.indices.reduce(0) { $0 + 2 * log(factor[$1][$1]) }
+    return -(Double(whitenedValues.count) * (log(2 * Double.pi * functionVariance) + 1) + logDeterminant) / 2
+  }
 
-  /// The function's variance is the most likely one (concentrated likelihood; Jones, Schonlau and Welch, 1998).
-  /// - Parameters:
-  ///   - points: the points of finished trials, of running trials, and any others.
-  ///   - values: the values of the finished trials, minus their mean.
-  package init(points: [[Double]], values: [Double], runningCount: Int = 0, kernel: Kernel) {
-    means = Array(repeating: 0, count: points.count)
-    variances = Array(repeating: 1, count: points.count)
-    // Each row has the covariances of one trial with all points.
-    let trials = 0..<values.count + runningCount
-    var covariances = trials.map { trial in points.map { kernel.correlation(points[trial], $0) } }
-    var squaredError = 0.0
-    var logDeterminant = 0.0
-    for trial in trials {
-      let row = covariances[trial]
-      let variance = row[trial] + kernel.noise
-      if trial < values.count {
-        let error = values[trial] - means[trial]
-        squaredError += error * error / variance
-        logDeterminant += log(variance)
-        for point in points.indices {
-          means[point] += row[point] / variance * error
-        }
-      }
-      for point in points.indices {
-        variances[point] -= row[point] * row[point] / variance
-      }
-      for later in (trial + 1)..<trials.count {
-        let factor = row[later] / variance
-        for point in points.indices {
-          covariances[later][point] -= factor * row[point]
-        }
+  /// The gradient of `logLikelihood` with respect to the logarithms of the length scales and, last, of the noise
+  /// (Rasmussen and Williams, equation 5.9).
+  package var logLikelihoodGradient: [Double] {
+    let trials = whitenedValues.indices
+    // The columns of L^-1. Their dot products are the elements of the inverse covariance.
+    let columns = trials.map { trial in whitened(trials.map { $0 == trial ? 1 : 0 }) }
+    let weights = columns.map { dot($0, whitenedValues) }
+
+    func slope(_ row: Int, _ column: Int) -> Double {
+      weights[row] * weights[column] / functionVariance - dot(columns[row], columns[column])
+    }
+
+    var gradient = kernel.lengthScales.map { _ in 0.0 }
+    for row in trials {
+      for column in 0..<row {
+        kernel.addGradient(points[row], points[column], times: slope(row, column), to: &gradient)
       }
     }
-    let count = Double(values.count)
-    // Not zero if all values are equal.
-    let scale = max(squaredError / count, 1e-12)
-    variances = variances.map { $0 * scale }
-    logLikelihood = -(count * (log(2 * Double.pi * scale) + 1) + logDeterminant) / 2
+    return gradient + [trials.reduce(0) { $0 + slope($1, $1) } * kernel.noise / 2]
   }
+
+  /// Returns L^-1 times a vector, for as many points as the vector has elements.
+  private func whitened(_ vector: [Double]) -> [Double] {
+    var result: [Double] = []
+    result.reserveCapacity(vector.count)
+    for (index, element) in vector.enumerated() {
+      result.append((element - dot(result, factor[index])) / factor[index][index])
+    }
+    return result
+  }
+}
+
+/// Returns the dot product of a vector and the beginning of one that is at least as long.
+private func dot(_ a: [Double], _ b: [Double]) -> Double {
+  a.indices.reduce(0) { $0 + a[$1] * b[$1] }
 }

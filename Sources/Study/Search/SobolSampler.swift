@@ -1,6 +1,6 @@
 import Randomness
 
-/// Sobol sequence in up to 16 dimensions, whose points cover the unit cube evenly (Sobol, 1967).
+/// Sobol sequence, whose points cover the unit cube evenly (Sobol, 1967). Dimensions beyond the 16th are random.
 ///
 /// A seed applies Owen's nested uniform scrambling (1995, "Randomly permuted (t, m, s)-nets and (t, s)-sequences"):
 /// each binary digit of a coordinate is flipped at random, depending on the more significant digits. The sequence still
@@ -18,9 +18,14 @@ package struct SobolSampler: Sendable {
 
   /// Returns a point of the sequence, in Gray code order (Antonov and Saleev, 1979). Repeats after 2^32 points.
   package func point(_ index: Int) -> [Double] {
-    let index = UInt32(truncatingIfNeeded: index)
+    let count = min(dimensions, Self.directions.count)
+    let padding = RandomSampler(dimensions: dimensions - count, seed: seed ?? 0)
+    return coordinates(of: UInt32(truncatingIfNeeded: index), count: count) + padding.point(index)
+  }
+
+  private func coordinates(of index: UInt32, count: Int) -> [Double] {
     let gray = index ^ (index >> 1)
-    return (0..<dimensions).map { dimension in
+    return (0..<count).map { dimension in
       var digits: UInt32 = 0
       for (bit, number) in Self.directions[dimension].enumerated() where (gray >> bit) & 1 == 1 {
         digits ^= number

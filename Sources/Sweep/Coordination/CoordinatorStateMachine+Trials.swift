@@ -239,7 +239,7 @@ extension CoordinatorStateMachine {
     let duration = now - (lease?.startTime ?? now)
     longestDuration = max(longestDuration, duration)
     let seconds = duration / .seconds(1)
-    emit(.finished(eventAttempt(report.attempt), Event.Worker(worker), seconds: seconds, isDiverged: report.isDiverged))
+    emit(.finished(eventAttempt(report.attempt), Event.Worker(worker), seconds: seconds, kind: report.kind))
     _ = compare(report, from: worker)
   }
 

@@ -63,7 +63,7 @@ package enum Event: Sendable, Equatable {
   // MARK: Results
 
   /// A result was accepted, `seconds` after its trial was assigned.
-  case finished(Attempt, Worker, seconds: Double, isDiverged: Bool)
+  case finished(Attempt, Worker, seconds: Double, kind: ResultKind)
 
   /// Another attempt than the accepted one has delivered the same result.
   case duplicate(Attempt, Worker)

@@ -11,7 +11,7 @@ package enum TrialState: String, Sendable, Codable, CaseIterable {
   /// The trial has failed, and is retried after a delay.
   case backoff
 
-  /// The trial has a result, even if its training diverged.
+  /// The trial has a result, of any `ResultKind`.
   case done
 
   case failed
@@ -74,7 +74,8 @@ package struct StoredTrial: Sendable, Equatable {
   /// The attempt of the accepted result, which need not be the latest one.
   package var acceptedAttempt: Int?
 
-  package var isDiverged = false
+  /// The kind of the accepted result.
+  package var resultKind = ResultKind.done
 
   /// The worker that returned the result.
   package var worker: String?
@@ -116,7 +117,7 @@ package struct StoredTrial: Sendable, Equatable {
     state = .done
     resultDigest = report.digest
     acceptedAttempt = report.attempt.number
-    isDiverged = report.isDiverged
+    resultKind = report.kind
     self.worker = worker
     checkpoints = []
     artifacts = report.artifacts

@@ -108,7 +108,7 @@ package struct ResultReport: PayloadBody, Equatable {
   /// SHA-256 of the reproducible part of the result.
   package var digest: String
 
-  package var isDiverged: Bool
+  package var kind: ResultKind
 
   /// The files of the result, which the coordinator has already stored.
   package var artifacts: [TrialFile]
@@ -122,17 +122,17 @@ package struct ResultReport: PayloadBody, Equatable {
   package var rejectionReason: String?
 
   private enum CodingKeys: CodingKey {
-    case attempt, requestNumber, digest, isDiverged, artifacts, payloadFile
+    case attempt, requestNumber, digest, kind, artifacts, payloadFile
   }
 
   package init(
-    attempt: TrialAttempt, requestNumber: Int, digest: String, isDiverged: Bool, artifacts: [TrialFile] = [],
+    attempt: TrialAttempt, requestNumber: Int, digest: String, kind: ResultKind, artifacts: [TrialFile] = [],
     payload: Data
   ) {
     self.attempt = attempt
     self.requestNumber = requestNumber
     self.digest = digest
-    self.isDiverged = isDiverged
+    self.kind = kind
     self.artifacts = artifacts
     self.payload = payload
   }

@@ -108,6 +108,9 @@ package struct DashboardTrial: Codable, Sendable, Equatable {
 
     case diverged
 
+    /// The trial was stopped early, since others did better.
+    case pruned
+
     /// The trial has failed too often to be run again.
     case failed
 
@@ -193,7 +196,7 @@ package struct DashboardLeaderboard: Codable, Sendable, Equatable {
   /// The title of the validation metric by which configurations are ranked.
   package var metric: String
 
-  /// That metric, 0...1, by the ID of each trial that has a model.
+  /// That metric, 0...1, by the ID of each trial that has a model or was pruned.
   package var values: [String: Double]
 
   /// The means of the configurations by the ID of their first model, if plots show these instead of `values`.

@@ -59,8 +59,16 @@ const makeStripPlot = (experiment, metric, trialsByArm, width) => {
   } };
 };
 
-// Values after each epoch: a thin line per model, dotted if it is excluded, and a thick line for the median of each arm.
-const makeCurvePlot = (experiment, values, trialsByArm, width) => {
+// The values without those that are far above the others: beyond Tukey's outer fence, and more than twice the upper quartile.
+const withoutSpikes = (values) => {
+  const sorted = [...values].sort((a, b) => a - b), quartile = (count) => sorted[Math.floor((count * (sorted.length - 1)) / 4)];
+  const limit = Math.max(quartile(3) + 3 * (quartile(3) - quartile(1)), 2 * quartile(3));
+  return sorted.filter((value) => value <= limit);
+};
+
+// Values after each epoch: a thin line per model, dotted if it is pruned or excluded, and a thick line for the median of each arm.
+// With `cutsSpikes`, lines may leave the plot at its top, so that one of them does not flatten all others.
+const makeCurvePlot = (experiment, values, trialsByArm, width, { cutsSpikes = false } = {}) => {
   const arms = experiment.arms.map((arm) => ({
     arm, trials: (trialsByArm.get(arm.name) ?? []).filter((trial) => values(trial).some(isNumber)),
   }));
@@ -72,11 +80,19 @@ const makeCurvePlot = (experiment, values, trialsByArm, width) => {
     const last = median(trials.map((trial) => values(trial).at(-1)).filter(isNumber));
     return `${arm.name}: ${formatCount(trials.length, "model")}${isNumber(last) ? `, median at the end ${formatNumber(last)}` : ""}`;
   });
-  return { height, summary: summary.join("; "), draw: (context, marks) => {
-    const yScale = new Scale(allTrials.flatMap((trial) => values(trial).filter(isNumber)), height - 26, 8);
+  const allValues = allTrials.flatMap((trial) => values(trial).filter(isNumber));
+  const yScale = new Scale(cutsSpikes ? withoutSpikes(allValues) : allValues, height - 26, 8);
+  const cutCount = allValues.filter((value) => yScale.position(value) < 7).length;
+  const note = cutCount > 0 ? `${formatCount(cutCount, "value")} above ${yScale.ticks.at(-1)[1]}` : "";
+  return { height, summary: [...summary, note].filter(Boolean).join("; "), draw: (context, marks) => {
     const left = drawVerticalAxis(context, yScale, width);
     const xScale = new Scale([1, epochs], left + 6, width - 8, { isInteger: true, intervals: 6 });
     drawHorizontalAxis(context, xScale, [], height - 26, width);
+    context.textAlign = "right";
+    context.fillText(note, width - 2, 22);
+    context.beginPath();
+    context.rect(0, 4, width, height);
+    context.clip();
     const medianLines = [];
     for (const { arm, trials } of arms) {
       [context.strokeStyle, context.fillStyle] = [armColor(arm), armColor(arm)];

@@ -1,7 +1,7 @@
 // The top of the page: the study, its progress and remaining time, and its finding when it has ended.
 "use strict";
 
-const countNames = ["done", "diverged", "failed", "cancelled", "running", "waiting"];
+const countNames = ["done", "pruned", "diverged", "failed", "cancelled", "running", "waiting"];
 const barElements = new Map(), countElements = new Map();
 for (const name of countNames) {
   const bar = createElement("i", `of-${name}`);
@@ -42,13 +42,13 @@ const drawConclusion = () => {
 };
 
 const drawProgress = () => {
-  const { status } = dashboard, counts = { cancelled: 0, ...status.trials, waiting: status.trials.pending };
-  const finished = counts.done + counts.diverged + counts.failed + counts.cancelled;
+  const { status } = dashboard, counts = { cancelled: 0, pruned: 0, ...status.trials, waiting: status.trials.pending };
+  const finished = counts.done + counts.pruned + counts.diverged + counts.failed + counts.cancelled;
   for (const name of countNames) {
     setText(countElements.get(name), String(counts[name]));
     setWidth(barElements.get(name), `${(100 * counts[name]) / Math.max(1, counts.planned)}%`);
   }
-  setHidden(countElements.get("cancelled").parentElement, counts.cancelled === 0);
+  for (const name of ["pruned", "cancelled"]) setHidden(countElements.get(name).parentElement, counts[name] === 0);
   const summary = `${finished - counts.cancelled} of ${formatCount(counts.planned, "trial")} finished`
     + (counts.cancelled > 0 ? `, ${counts.cancelled} cancelled` : "");
   setLabel(byID("bar"), summary);

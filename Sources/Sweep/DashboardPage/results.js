@@ -9,7 +9,7 @@ const makeResults = () => {
     const section = createElement("section"), legend = createElement("ul", "legend"), grid = createElement("div", "charts");
     const placeholder = createElement("p", "secondary", "No model is finished yet.");
     const best = new BestPanel(experiment), searchCharts = makeSearchCharts(experiment), searchGrid = createElement("div", "charts");
-    const key = createElement("p", "secondary key", "Ringed: the best configuration. Hollow: excluded. Below the plot: ▲ running, × diverged, failed or cancelled. "
+    const key = createElement("p", "secondary key", "Ringed: the best configuration. Hollow: pruned or excluded. Below the plot: ▲ running, × diverged, failed or cancelled. "
       + "A click on a point shows its log.");
     key.hidden = true;
     section.append(createElement("h2", "", `Experiment ${experiment.name}`), best.element, legend, placeholder);
@@ -26,7 +26,7 @@ const makeResults = () => {
     addChart("Validation accuracy by epoch (thick: median)",
       (width) => makeCurvePlot(experiment, (trial) => trial.validation_accuracy, result.trialsByArm, width));
     addChart("Validation loss by epoch (thick: median)",
-      (width) => makeCurvePlot(experiment, (trial) => trial.validation_loss, result.trialsByArm, width));
+      (width) => makeCurvePlot(experiment, (trial) => trial.validation_loss, result.trialsByArm, width, { cutsSpikes: true }));
     for (const metric of experiment.metrics)
       addChart(metric.title, (width) => makeStripPlot(experiment, metric, result.trialsByArm, width));
     grid.append(...result.charts.map((chart) => chart.element));

@@ -89,7 +89,7 @@ const drawWorkers = () => {
 
 // The buttons above the table of trials select trials by state: this is the value of the button for each state.
 const filterByState = {
-  waiting: "waiting", running: "running", retrying: "problems", done: "finished",
+  waiting: "waiting", running: "running", retrying: "problems", done: "finished", pruned: "finished",
   excluded: "problems", diverged: "problems", failed: "problems", cancelled: "problems", elsewhere: "elsewhere",
 };
 // The metrics in the table, `[name, title]`.

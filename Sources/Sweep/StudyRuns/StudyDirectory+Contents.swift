@@ -1,5 +1,6 @@
 import Cluster
 import Documents
+import Studies
 
 extension StudyDirectory {
   package static let launchFileName = "launch-options.json"
@@ -34,6 +35,7 @@ extension StudyDirectory {
       The study file, and the state and result of each trial. While the study runs, other programs than heatsweep \
       may open it only on the coordinator's machine.
       """),
+    FieldDefinition(SearchState.fileName, "The decisions of the sampler `bayesian` and of the pruner."),
     FieldDefinition("data", "Images, pretrained weights and shared features for workers on other machines."),
     FieldDefinition(ExternalRun.folderName, "The progress of each external test on other hosts, until it is finished."),
     FieldDefinition("study.lock", "Locked while a coordinator uses the directory."),

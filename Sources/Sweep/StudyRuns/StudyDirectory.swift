@@ -28,7 +28,10 @@ package struct StudyDirectory: Sendable {
     guard trials.count == storedTrials.count else {
       throw HeatsweepError("\(url.path): contains \(storedTrials.count) trials, but its study has \(trials.count)")
     }
-    records = mapTrials(trials.count) { TrialRecord(trials[$0], storedTrials[$0]) }
+    // Results have the values of their trials, so that a damaged file only hides those of the other trials.
+    let search = try? SearchState(in: url)
+    records = mapTrials(trials.count) { [study] in TrialRecord(trials[$0], storedTrials[$0], in: study, search: search)
+    }
   }
 
   package static func containsStudy(_ url: URL) -> Bool {
@@ -47,7 +50,7 @@ package struct StudyDirectory: Sendable {
   /// - Throws: `HeatsweepError` if it names a mitigation, metric or model that only another program defines.
   static func study(of header: StoreHeader, in directory: URL) throws -> Study {
     let study = try decode(Study.self, from: header.resolvedStudy, in: directory)
-    if let model = study.experiments.flatMap(\.arms).map(\.model).first(where: \.isUnknown) {
+    if let model = study.experiments.flatMap(\.alternatives).map(\.model).first(where: \.isUnknown) {
       throw unreadableStudy(in: directory, reason: "unknown model \(model.name)")
     }
     return study
@@ -98,7 +101,7 @@ package struct StudyDirectory: Sendable {
 
   /// The new record of a trial that has changed since the directory was read.
   package func record(of changed: StoredTrial) -> TrialRecord {
-    TrialRecord(records[changed.number].trial, changed)
+    TrialRecord(records[changed.number].trial, changed, in: study)
   }
 
   /// Requeues finished trials, which keep their results until they have new ones. The directory must be locked.
@@ -214,11 +217,12 @@ package struct StudyDirectory: Sendable {
 extension TrialRecord {
   /// A trial that runs again has the state of its earlier result. A result that cannot be decoded gives the state
   /// `unreadable`.
-  package init(_ trial: Trial, _ stored: StoredTrial) {
+  /// - Parameter search: has the values that an adaptive sampler has chosen for trials without a result.
+  package init(_ trial: Trial, _ stored: StoredTrial, in study: Study, search: SearchState? = nil) {
     let result = stored.result.flatMap { try? JSONDecoder().decode(TrialResult.self, from: $0) }
     let state: State =
       if let result {
-        result.divergence != nil ? .diverged : .done
+        result.state
       } else {
         switch stored.state {
         case .done: .unreadable
@@ -227,8 +231,9 @@ extension TrialRecord {
         default: .pending
         }
       }
+    let values = result?.sampledValues ?? (trial.awaitsSampler ? search?.trials[trial.id]?.values : nil)
     self.init(
-      trial: result?.hyperparameters.map(trial.applying) ?? trial, state: state, result: result,
+      trial: values.flatMap { study.applying($0, to: trial) } ?? trial, state: state, result: result,
       failure: stored.failureReason, worker: stored.worker, attempts: stored.attempts, difference: stored.difference)
   }
 }

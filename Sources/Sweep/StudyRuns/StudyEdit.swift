@@ -108,8 +108,9 @@ package struct StudyEdit {
         !trial.isEvaluated(like: old), let data = stored.allTrials[number].result
       else { return nil }
       let result = try JSONDecoder().decode(TrialResult.self, from: data)
-      // Diverged and stopped trials have no model.
-      return result.test == nil ? nil : Evaluation(trial: trial, storedNumber: number, result: result)
+      let trained = result.sampledValues.flatMap { edited.study.applying($0, to: trial) } ?? trial
+      // Diverged and pruned trials have no model.
+      return result.test == nil ? nil : Evaluation(trial: trained, storedNumber: number, result: result)
     }
     if let conflict = try conflict() { throw conflict }
   }
@@ -196,8 +197,10 @@ package struct StudyEdit {
     }
     StudyDirectory.removeTensorBoardFiles(
       ofTrials: changedIDs.union(evaluations.map(\.trial.id)), in: edited.directory)
-    guard !changedIDs.isEmpty else { return }
-    try HyperparameterSearchService.removeAnswers(trialIDs: changedIDs, in: edited.directory)
+    var search = try SearchState(in: edited.directory)
+    guard search.trials.keys.contains(where: changedIDs.contains) else { return }
+    search.trials = search.trials.filter { !changedIDs.contains($0.key) }
+    try search.write(to: edited.directory)
   }
 
   /// The plan of the edited study, with the comparisons that are added or removed although their results are known.

@@ -6,7 +6,6 @@ import Files
 import Foundation
 import Images
 import Studies
-import Synchronization
 import Training
 
 /// A study that is run in an output directory. Tells the coordinator, to which trials are opaque data, what it needs to
@@ -133,13 +132,16 @@ package struct StudyRun: Sendable {
 
   /// Sets the options that depend on the study.
   package func configure(_ options: inout CoordinatorOptions) throws {
-    let search = try makeSearchService()
+    let records = StoredRecords(of: self)
+    let search = try SearchService(study, directory: directory) { try records.current() }
+    let progress = SearchProgress(of: self, records: records)
     options.subset = study.subset?.description
     options.loadData = loadData
     options.answerQuery = { query, trialID in try search?.answer(to: query, for: trialID) }
+    options.describeResult = { progress.description(ofTrial: $0) }
     options.maxFileSize = { planned, kind in
       let trial = trials[planned.number]
-      return maxFileSize(of: search?.hyperparameters(for: trial.id).map(trial.applying) ?? trial, kind)
+      return maxFileSize(of: search?.assigned(trial) ?? trial, kind)
     }
     options.rejectionReason = { _, report, files in
       // The reason may quote names from the worker's files.
@@ -166,8 +168,9 @@ package struct StudyRun: Sendable {
 
   /// A line for the user if trials remain, and the stored results are from another build than this one.
   package func noticeOfOtherBuilds(than build: String) -> String? {
-    guard let counts = (try? StudyDirectory.status(of: directory))?.trials, counts.done + counts.diverged < trials.count
-    else { return nil }
+    guard let counts = (try? StudyDirectory.status(of: directory))?.trials, counts.withResults < trials.count else {
+      return nil
+    }
     let current = MachineInfo.shortened(build: build)
     let others = storedMachines.compactMap { $0.machine.build }.filter { $0 != current }
     guard !others.isEmpty else { return nil }
@@ -183,7 +186,8 @@ package struct StudyRun: Sendable {
   private var loadData: @Sendable (String) throws -> (bytes: Data, path: String?)? {
     let sources = trials.map { ImageSets.Source(of: $0) }
     let images = Dictionary(sources.map { ($0.name, $0) }) { first, _ in first }
-    let weights = Dictionary(trials.compactMap(\.arm.weights).map { ($0.name, $0) }) { first, _ in first }
+    let files = study.experiments.flatMap(\.alternatives).compactMap(\.weights)
+    let weights = Dictionary(files.map { ($0.name, $0) }) { first, _ in first }
     return { name in
       if let source = images[name] {
         do {
@@ -199,28 +203,6 @@ package struct StudyRun: Sendable {
     }
   }
 
-  /// The service that tells running trials their hyperparameters; `nil` if the study uses no adaptive search.
-  private func makeSearchService() throws -> HyperparameterSearchService? {
-    let cache = Mutex<(reader: StudyReader, records: [Int: TrialRecord])?>(nil)
-    do {
-      return try HyperparameterSearchService(study, directory: directory) {
-        try cache.withLock { cache in
-          // The first query opens the store, which does not exist earlier. Later queries read only the trials that
-          // changed.
-          var (reader, records) = try cache ?? (StudyReader(directory: directory), [:])
-          for stored in try reader.changedTrials() {
-            records[stored.number] = TrialRecord(trials[stored.number], stored)
-          }
-          cache = (reader, records)
-          return records.sorted { $0.key < $1.key }.map(\.value)
-        }
-      }
-    } catch is DecodingError {
-      let file = directory.appending(path: HyperparameterSearchService.fileName)
-      throw HeatsweepError("\(file.path): file is damaged; delete it to restart the search")
-    }
-  }
-
   /// The size in bytes of the largest file that a trial can produce.
   private func maxFileSize(of trial: Trial, _ kind: FileOffer.Kind) -> Int {
     switch kind {
@@ -233,19 +215,14 @@ package struct StudyRun: Sendable {
 
   /// The reason to reject a result, which a faulty or malicious worker may have made up; `nil` if it is valid.
   /// - Parameter files: the directory of the result's artifacts, if they are stored.
-  private func rejectionReason(
-    of report: ResultReport, files: URL?, _ search: HyperparameterSearchService?
-  ) -> String? {
-    let trial = trials[report.attempt.trialNumber]
+  private func rejectionReason(of report: ResultReport, files: URL?, _ search: SearchService?) -> String? {
+    let planned = trials[report.attempt.trialNumber]
+    let trial = search?.assigned(planned) ?? planned
     guard let result = try? JSONDecoder().decode(TrialResult.self, from: report.payload) else {
       return "it cannot be decoded"
     }
-    guard (result.divergence != nil) == report.isDiverged else {
-      return "its report and its payload disagree on whether training diverged"
-    }
-    guard result.hyperparameters == search?.hyperparameters(for: trial.id) else {
-      return "its hyperparameters are not the assigned ones"
-    }
+    guard result.kind == report.kind else { return "its report and its payload disagree on how the training ended" }
+    if let reason = search?.rejectionReason(of: result, for: trial.id) { return reason }
     if let reason = result.rejectionReason(for: trial, files: report.artifacts.map(\.publishedName)) { return reason }
     guard let files else { return nil }
     return report.artifacts.lazy.compactMap { artifact in
@@ -266,7 +243,7 @@ package struct StudyRun: Sendable {
         guard let result = try? JSONDecoder().decode(TrialResult.self, from: report.payload) else { return nil }
         let trial = trials[report.attempt.trialNumber]
         let record = TrialRecord(
-          trial: result.hyperparameters.map(trial.applying) ?? trial, state: report.isDiverged ? .diverged : .done,
+          trial: result.sampledValues.flatMap { study.applying($0, to: trial) } ?? trial, state: result.state,
           result: result, failure: nil, worker: nil, attempts: 1)
         let summary = ResultSummary(
           record, weightsDigest: report.artifacts.first?.digest,

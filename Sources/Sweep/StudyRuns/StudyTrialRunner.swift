@@ -1,4 +1,5 @@
 import Cluster
+import Coordination
 import Datasets
 import Files
 import Foundation
@@ -42,15 +43,7 @@ package struct StudyTrialRunner: TrialRunner {
   }
 
   private func train(_ planned: Trial, in session: TrialSession) throws -> TrialOutcome {
-    var trial = planned
-    var hyperparameters: TrialHyperparameters?
-    if trial.arm.learningRate.isChosenBySearch {
-      // The coordinator runs the hyperparameter search.
-      let response = try session.query(HyperparameterSearchService.query(trialID: trial.id))
-      let sampled = try JSONDecoder().decode(TrialHyperparameters.self, from: response)
-      hyperparameters = sampled
-      trial = trial.applying(sampled)
-    }
+    let trial: Trial = planned.awaitsSampler ? try session.answer(to: .trial) : planned
     if let reason = trial.rejectionReason { throw HeatsweepError("invalid trial: \(reason)") }
     let pretrainedWeights: PretrainedWeights?
     let images: TrialImages
@@ -91,6 +84,11 @@ package struct StudyTrialRunner: TrialRunner {
     }
     trainer.didSaveCheckpoint = { try session.didSaveCheckpoint($0) }
     trainer.didLoadCheckpoint = { session.log("continuing from \($0)") }
+    trainer.shouldPrune = { epochs in
+      let value = epochs.last?.selectionAccuracy ?? 0
+      let isLast = trial.arm.isComplete(after: epochs)
+      return try session.answer(to: .shouldPrune(epoch: epochs.count, value: value, isLast: isLast))
+    }
     // A study for CPUs may have workers that could use a GPU.
     let device = trial.requiredDevice == .cpu ? .cpu : device
     var result = try device.run(trainer.run)
@@ -98,14 +96,25 @@ package struct StudyTrialRunner: TrialRunner {
     result.machine = .current
     result.machine?.gpu = device.gpu
     result.machine?.build = MachineInfo.shortened(build: build)
-    result.hyperparameters = hyperparameters
+    if trial.arm.isAdaptive { result.sampledValues = trial.sampledValues }
     // A result without a test evaluation is from training that was not completed, which saves no weights.
     let artifacts = result.test == nil ? [] : TrialResult.fileNames
     return TrialOutcome(
       payload: try JSONEncoder.stable.encode(result),
-      reproducible: try JSONEncoder.stable.encode(result.reproduciblePart),
-      isDiverged: result.divergence != nil, artifacts: artifacts)
+      reproducible: try JSONEncoder.stable.encode(result.reproduciblePart), kind: result.kind, artifacts: artifacts)
   }
+}
+
+extension TrialSession {
+  /// Waits for the answer of the coordinator's `SearchService`.
+  fileprivate func answer<Answer: Decodable>(to question: SearchQuery) throws -> Answer {
+    try JSONDecoder().decode(Answer.self, from: query(question.text(trialID: trialID)))
+  }
+}
+
+extension TrialResult {
+  /// What the cluster knows about the result.
+  var kind: ResultKind { divergence != nil ? .diverged : isPruned ? .pruned : .done }
 }
 
 extension MachineInfo {

@@ -30,14 +30,14 @@ package struct TrialOrder {
 
   /// Returns, for the numbers of the trials that use stored features, a text that is equal for equal features.
   static func featureKeys(of trials: [Trial]) -> [Int: String] {
-    // Whether an arm has features is determined once per arm, since that builds the network.
+    // Whether an arm has features is determined once per arm without choices, since that builds the network.
     var armsWithFeatures: [[String]: Bool] = [:]
     var keys: [Int: String] = [:]
     for trial in trials {
       guard let weights = trial.arm.weights else { continue }
       let arm = [trial.experiment.name, trial.arm.name]
       let hasFeatures = armsWithFeatures[arm] ?? (trial.featurePlan != .recomputed)
-      armsWithFeatures[arm] = hasFeatures
+      if trial.arm.searchSpace.subspaces.count == 1 { armsWithFeatures[arm] = hasFeatures }
       guard hasFeatures else { continue }
       keys[trial.number] = "\(trial.experiment.name) \(weights.digest) \(trial.arm.trainableLayers.rawValue)"
     }

@@ -16,9 +16,6 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   /// The factor of a term in the loss, or the fraction of the images that are changed.
   package var weight: Double
 
-  /// The range from which the weight of each trial is sampled; `nil` if all trials have the same weight.
-  package var weightRange: MitigationWeightRange?
-
   /// Whether the weight is adapted to the dataset; ignored unless `MitigationKind.penalizesInputGradients`.
   package var scalesWeight = false
 
@@ -51,13 +48,6 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
     scalesWeight = type.penalizesInputGradients
   }
 
-  /// The settings as if the study file had `weight` in place of the range that it was sampled from.
-  package var withFixedWeight: MitigationSettings {
-    var settings = self
-    settings.weightRange = nil
-    return settings
-  }
-
   /// The mitigation with these settings.
   package var implementation: any Mitigation { type.make(self) }
 
@@ -70,22 +60,6 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   package var optimizedMethod: AttributionMethodKind? {
     if type.usesActivationMaps { return method }
     return type.penalizesInputGradients || type.function != nil ? .inputGradient : nil
-  }
-}
-
-/// The range of mitigation weights that a study searches.
-package enum MitigationWeightRange: Codable, Sendable, Equatable {
-  /// A weight that is sampled log-uniformly between the bounds.
-  case between(low: Double, high: Double)
-
-  case values([Double])
-
-  /// The two bounds of a range, or all values of a list.
-  package var limits: [Double] {
-    switch self {
-    case .between(let low, let high): [low, high]
-    case .values(let values): values
-    }
   }
 }
 

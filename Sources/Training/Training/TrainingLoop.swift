@@ -26,6 +26,9 @@ struct TrainingLoop {
   /// Receives the state after each epoch, from time to time within one, and before the loop is cancelled.
   var save: (TrainingState) throws -> Void = { _ in }
 
+  /// Receives the results of all epochs so far, once they are saved, and again when the training is resumed.
+  var shouldPrune: ([EpochResult]) throws -> Bool = { _ in false }
+
   var checkpointInterval: Duration = .seconds(30)
 
   /// The terms that mitigations add to the loss of a head that is solved.
@@ -34,7 +37,7 @@ struct TrainingLoop {
   /// Whether the results of the epochs are kept. If not, the epochs are only counted.
   private var isRecorded = true
 
-  /// Returns the robust accuracy on the validation images for some weights; `nil` if it is not measured.
+  /// Returns the robust accuracy on the validation images after an epoch; `nil` if it is not measured.
   var robustAccuracy: (Parameters, Validation) throws -> Double? = { _, _ in nil }
 
   init(trial: Trial, images: TrialImages, featureCache: FeatureCache, reporter: ProgressReporter) {
@@ -60,8 +63,9 @@ struct TrainingLoop {
       network: network, classificationLoss: trial.arm.classificationLoss.loss(), isCancelled: reporter.isCancelled)
   }
 
-  /// Throws `CancellationError`, `Divergence`, and the errors of `save` and of the device.
+  /// Throws `CancellationError`, `Divergence`, `Pruning`, and the errors of `save`, `shouldPrune` and the device.
   func run(_ state: inout TrainingState) throws {
+    if !state.epochs.isEmpty, try shouldPrune(state.epochs) { throw Pruning() }
     // A resumed run may need no training images.
     guard !isComplete(state) else { return }
     let training = try input(.training, &state)
@@ -76,6 +80,7 @@ struct TrainingLoop {
     while !isComplete(state) {
       try trainEpoch(&state, step, validation: validation)
       try save(state)
+      if try shouldPrune(state.epochs) { throw Pruning() }
     }
   }
 
@@ -248,8 +253,7 @@ struct TrainingLoop {
       logits: result.logits.rows(ofLength: network.classCount), classes: images.validation.classIndices,
       offsets: trial.arm.mitigations.logitOffsets(of: images.validation))
     let validation = Validation(of: heldOut, by: heldOut.rule ?? DecisionRule(classCount: network.classCount))
-    let measuresRobustness = trial.arm.comparesEpochs && result.loss.isFinite
-    let robustAccuracy = measuresRobustness ? try robustAccuracy(parameters, validation) : nil
+    let robustAccuracy = result.loss.isFinite ? try robustAccuracy(parameters, validation) : nil
     try DefaultDevice.current?.throwPendingError()
     // Large finite weights may still overflow in the forward pass.
     guard result.loss.isFinite else {
@@ -277,6 +281,9 @@ struct Divergence: Error {
   /// The reason for the divergence, as a clause for `TrialResult.divergence`.
   let reason: String
 }
+
+/// Ends a training that the pruner of a search has given up.
+struct Pruning: Error {}
 
 /// An epoch whose batches are being trained.
 private struct RunningEpoch {

@@ -49,7 +49,7 @@ extension TrainingRun: RetrainableModel {
     let sharesFeatures = trial.featurePlan != .recomputed && trial.arm.trainableLayers == .head
     var arm = Arm(
       name: trial.arm.name, mitigations: trial.arm.mitigations.map(\.headOnly), trainableLayers: .head,
-      optimizer: .adamw, learningRate: .grid([settings.learningRate]), learningRateSchedule: .standard,
+      optimizer: .adamw, learningRate: settings.learningRate, learningRateSchedule: .standard,
       epochs: settings.steps, batchSize: images.training.count)
     arm.model = trial.arm.model
     arm.targetLayers = trial.arm.targetLayers
@@ -59,7 +59,6 @@ extension TrainingRun: RetrainableModel {
     arm.classWeights = .balanced
     var headTrial = trial
     headTrial.arm = arm
-    headTrial.learningRate = settings.learningRate
     // Shared features are computed for the whole dataset, others only for these images.
     let training = images.training
     let sets = sharesFeatures ? images : ImageSets(training: training, validation: training, test: training)

@@ -90,7 +90,7 @@ struct TrainingStep {
     let pass = try forwardPass(parameters, batch, epoch: epoch, step: step)
     let loss = pass.objective(logits: pass.outputs.logits, classes: classes, batches: pass.batches)
     let gradients = namedGradients(of: loss, parameters)
-    let rate = trial.learningRate * arm.learningRateSchedule.factor(step: step, of: stepCount)
+    let rate = arm.learningRate * arm.learningRateSchedule.factor(step: step, of: stepCount)
     state.optimizer.update(&state.parameters, gradients: consume gradients) { [learningRateFactors] name in
       rate * learningRateFactors[name, default: 1]
     }

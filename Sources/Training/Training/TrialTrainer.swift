@@ -34,6 +34,10 @@ package struct TrialTrainer {
   /// Receives the file name of the checkpoint from which the training continues.
   package var didLoadCheckpoint: (String) -> Void = { _ in }
 
+  /// Receives the results of the epochs so far, and returns whether the training ends without a test. It is called only
+  /// if the trial can be pruned, and may be called again with the same results.
+  package var shouldPrune: ([EpochResult]) throws -> Bool = { _ in false }
+
   package var warn: (String) -> Void = { _ in }
   package var checkpointInterval: Duration = .seconds(30)
 
@@ -45,7 +49,7 @@ package struct TrialTrainer {
     artifactDirectory = directory
   }
 
-  /// Throws `CancellationError`, `FileError`, and the errors of `didSaveCheckpoint` and of the device.
+  /// Throws `CancellationError`, `FileError`, and the errors of `didSaveCheckpoint`, `shouldPrune` and the device.
   package func run() throws -> TrialResult {
     let isShared = trial.arm.isPretrained
     let reporter = ProgressReporter(isCancelled: isCancelled, sharesFeatures: isShared, send: reportProgress)
@@ -74,6 +78,9 @@ package struct TrialTrainer {
       runs[0].state.evaluationSeconds += max((ContinuousClock.now - start) / .seconds(1) - refitSeconds, 0)
     } catch let divergence as Divergence {
       result = TrialResult(divergence: divergence.reason, test: nil, testByClass: [:])
+    } catch is Pruning {
+      result = TrialResult(test: nil, testByClass: [:])
+      result.isPruned = true
     }
     result.epochs = runs[0].state.epochs
     result.imageDigest = images.digest
@@ -107,7 +114,11 @@ package struct TrialTrainer {
     loop.imageTitle = preparation.steps.title
     loop.headPenalties = preparation.headPenalties
     loop.checkpointInterval = checkpointInterval
-    loop.robustAccuracy = { try robustAccuracy(of: [preparation.branch(with: $0)], after: $1, features, shared) }
+    let isPrunable = trial.arm.firstComparableEpoch != nil
+    if isPrunable { loop.shouldPrune = shouldPrune }
+    if trial.arm.comparesEpochs || (isPrunable && comparesModelsByRobustness) {
+      loop.robustAccuracy = { try robustAccuracy(of: [preparation.branch(with: $0)], after: $1, features, shared) }
+    }
     if isResumable { loop.save = { try didSaveCheckpoint(try Checkpoints(directory: directory).save($0, of: branch)) } }
     let state = isResumable ? try latestState(of: branch, preparation.weights) : nil
     return TrainingRun(
@@ -143,7 +154,7 @@ package struct TrialTrainer {
   private var comparesModelsByRobustness: Bool {
     if trial.experiment.minSelectionAccuracy != nil { return true }
     guard !trial.experiment.evaluation.skipsRobustness else { return false }
-    return trial.arm.learningRate.isChosenBySearch || RelatedObjects.unreliability(in: images.sets) == nil
+    return trial.arm.isAdaptive || RelatedObjects.unreliability(in: images.sets) == nil
   }
 
   /// Returns the accuracy on validation images with misleading regions; `nil` if they have no such regions.

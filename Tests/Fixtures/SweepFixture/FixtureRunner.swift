@@ -42,7 +42,7 @@ struct FixtureRunner: TrialRunner {
     let padding = behavior == "large" ? String(repeating: "x", count: 100_000) : ""
     return TrialOutcome(
       payload: Data("\(state)\(padding)".utf8), reproducible: Data("\(state)".utf8),
-      isDiverged: behavior == "diverges", artifacts: ["weights"])
+      kind: behavior == "diverges" ? .diverged : .done, artifacts: ["weights"])
   }
 
   private func failIfRequested(_ behavior: String, isRepaired: Bool) throws {

@@ -55,7 +55,7 @@ func runCoordinator() throws -> Int32 {
   guard try coordinator.run() != nil else { return 130 }
   for trial in try StoredStudy(directory: URL(filePath: arguments[2])).trials {
     let payload = trial.result.map { String(decoding: $0, as: UTF8.self) } ?? "-"
-    print(trial.id, trial.state.rawValue, trial.isDiverged, payload)
+    print(trial.id, trial.state.rawValue, trial.resultKind == .diverged, payload)
   }
   return 0
 }

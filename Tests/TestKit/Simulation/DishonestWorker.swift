@@ -58,7 +58,7 @@ extension SimulatedCluster {
       try send(
         .result(
           ResultReport(
-            attempt: attempt, requestNumber: request, digest: "invented", isDiverged: false, payload: Data())), &self)
+            attempt: attempt, requestNumber: request, digest: "invented", kind: .done, payload: Data())), &self)
     } else {
       try send(.heartbeat(WorkerStatus(requestNumber: request, attempt: nil)), &self)
     }

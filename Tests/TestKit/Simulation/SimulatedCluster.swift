@@ -216,7 +216,7 @@ extension SimulatedCluster {
     case 0, 1:
       return .result(
         ResultReport(
-          attempt: attempt, requestNumber: request, digest: "forged", isDiverged: false,
+          attempt: attempt, requestNumber: request, digest: "forged", kind: .done,
           artifacts: random.happens(0.5) ? [artifact] : [], payload: bytes))
     case 2:
       return .failure(FailureReport(attempt: attempt, requestNumber: request, cause: .trial, reason: "forged"))

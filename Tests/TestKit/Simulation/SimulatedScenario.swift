@@ -220,7 +220,7 @@ package struct SimulatedTrial: Sendable {
   func result(_ attempt: TrialAttempt, _ state: SimulatedState, run: Int) -> ResultReport {
     let digest = behavior == .isNotReproducible ? "run-\(run)" : state.digest
     return ResultReport(
-      attempt: attempt, requestNumber: 0, digest: digest, isDiverged: behavior == .diverges,
+      attempt: attempt, requestNumber: 0, digest: digest, kind: behavior == .diverges ? .diverged : .done,
       payload: Data(digest.utf8).padded(to: fileSize))
   }
 }

@@ -103,7 +103,7 @@ extension EndToEndTests {
       let sandbox = try FinishedStudy.reference.get().sandbox()
       let run = try sandbox.run("export", "output", "--format", "tensorboard")
       #expect(try run.waitForExit() == 0 && run.output.hasSuffix("output/tensorboard\n"))
-      #expect(run.errors == "using the study tiny in output: all of its trials\n")
+      #expect(run.messages == "using the study tiny in output: all of its trials\n")
       try expectWhole(sandbox)
 
       func bytes() throws -> [String: Data] {
@@ -126,7 +126,7 @@ extension EndToEndTests {
       try FileManager.default.removeItem(at: sandbox.file("models/\(key)/examples.json"))
       let run = try sandbox.run("export", "output", "--format", "tensorboard", "--output", "elsewhere")
       #expect(try run.waitForExit() == 0)
-      #expect(run.errorLines.count == 2 && run.errors.hasPrefix("warning: no heatmaps of \(key): "), "\(run.errors)")
+      #expect(run.errorLines.count == 2 && run.messages.hasPrefix("warning: no heatmaps of \(key): "), "\(run.errors)")
       let found = try RunReport.all(in: sandbox.root.appending(path: "elsewhere"))
       #expect(found[key]?.images.isEmpty == true && found[key]?.scalars["test/accuracy"]?.count == 1)
       #expect(!sandbox.exists("tensorboard"))

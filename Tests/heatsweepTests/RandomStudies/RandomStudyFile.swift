@@ -59,7 +59,7 @@ struct RandomStudyFile {
     drawImages(seed: seed)
     drawNetwork()
     let count = draw.one(of: [1, 1, 2])
-    arms = ["first", "second"].prefix(count).map { drawArm(named: $0) }
+    arms = ["first", "second"].prefix(count).map { drawArm(named: $0, isAlone: count == 1) }
     drawExperiment()
     drawStudy()
   }
@@ -97,7 +97,7 @@ struct RandomStudyFile {
     if start == .random, dataset != nil, draw.chance(0.08) { study["model"] = "compact" }
   }
 
-  private mutating func drawArm(named name: String) -> YAMLFields {
+  private mutating func drawArm(named name: String, isAlone: Bool) -> YAMLFields {
     var arm: YAMLFields = ["name": name]
     let isFrozen = start != .random && draw.chance(0.6)
     let isProbe = isFrozen && layers[layers.count - 2] == "global average" && draw.chance(0.6)
@@ -114,7 +114,16 @@ struct RandomStudyFile {
       drawGradientDescent(into: &arm)
     }
     if isFrozen { arm["trainable_layers"] = isProbe ? "head" : draw.one(of: ["head", "head", "conv2"]) }
+    let isSearch = draw.chance(0.3)
+    if isSearch, !isProbe { drawSearch(into: &arm, isAlone: isAlone) }
+    if isSearch, isProbe, draw.chance(0.5) {
+      arm["optimizer"] = "{choice: [lbfgs, adamw]}"
+      arm["sampler"] = draw.one(of: ["sobol", "bayesian"])
+    }
     arm["mitigation"] = drawMitigations(isProbe: isProbe)
+    if isSearch, let mitigations = arm["mitigation"], draw.chance(0.5) {
+      arm["mitigation"] = "{choice: [none, \(mitigations)]}"
+    }
     return arm
   }
 
@@ -139,7 +148,6 @@ struct RandomStudyFile {
     if ["adamw", "sgd"].contains(arm["optimizer"]) { draw.some(of: ["weight_decay": ["0", "0.1"]], 0.5, into: &arm) }
     draw.some(of: ["learning_rate": ["0.003", "0.01", "0.01", "0.01", "10"]], 0.6, into: &arm)
     if draw.chance(0.2) { arm["augmentation"] = drawAugmentation() }
-    if draw.chance(0.3) { drawSearch(into: &arm) }
   }
 
   private mutating func drawAugmentation() -> String {
@@ -153,21 +161,24 @@ struct RandomStudyFile {
     return fields.names.isEmpty ? "none" : "\(fields)"
   }
 
-  private mutating func drawSearch(into arm: inout YAMLFields) {
-    let sampler = draw.one(of: ["random", "sobol", "bayesian", "bayesian", "grid"])
-    let rates = sampler == "grid" ? "values: [1e-3, 1e-2]" : "low: 1e-4, high: 1e-2"
-    if draw.chance(0.7) { arm["learning_rate"] = "{sampler: \(sampler), \(rates)}" }
-
-    func range(_ low: Double, _ high: Double) -> String {
-      "{sampler: \(sampler == "grid" ? "sobol" : sampler), low: \(low.formatted()), high: \(high.formatted())}"
-    }
-
+  private mutating func drawSearch(into arm: inout YAMLFields, isAlone: Bool) {
+    draw.some(of: ["sampler": ["random", "sobol", "bayesian", "bayesian"]], 0.8, into: &arm)
+    draw.some(
+      of: ["learning_rate": ["{low: 1e-4, high: 1e-2}", "{low: 1e-5, high: 0.1}", "{choice: [1e-3, 1e-2]}"]], 0.7,
+      into: &arm)
     let values: KeyValuePairs = [
-      "epochs": [range(2, 5)], "batch_size": [range(4, 12)], "ema": [range(0, 0.9)], "patience": [range(1, 3)],
-      "max_grad_norm": [range(0.1, 2)], "augmentation": ["{shift: \(range(0, 0.2))}"],
-      "lr_schedule": ["{decay: cosine, warmup_ratio: \(range(0, 0.5))}"],
+      "epochs": ["{low: 2, high: 6}", "{choice: [2, 6]}"], "batch_size": ["{low: 4, high: 12}"],
+      "ema": ["{low: 0, high: 0.9}", "{choice: [0, 0.5]}"], "patience": ["{low: 1, high: 3}", "{choice: [none, 1]}"],
+      "max_grad_norm": ["{low: 0.1, high: 2}"], "keep": ["{choice: [best, last]}"],
+      "augmentation": ["{shift: {low: 0, high: 0.2}}", "{choice: [none, {flip: horizontal}]}"],
+      "lr_schedule": ["{decay: cosine, warmup_ratio: {low: 0, high: 0.5}}", "{choice: [constant, {decay: linear}]}"],
+      "optimizer": ["{choice: [adam, adamw, sgd]}"], "trainable_layers": ["{choice: [all, head]}"],
+      "classification_loss": ["{choice: [cross_entropy, sigmoid_cross_entropy]}"],
     ]
-    draw.some(of: values, 0.25, into: &arm)
+    draw.some(of: values, 0.18, into: &arm)
+    if arm["optimizer"]?.hasPrefix("{") == true { arm["weight_decay"] = "{low: 1e-3, high: 0.1}" }
+    if start == .safetensors { draw.some(of: ["weights": ["{choice: [none, start.safetensors]}"]], 0.3, into: &arm) }
+    if isAlone { draw.some(of: ["pruner": ["asha"]], 0.6, into: &arm) }
   }
 
   private mutating func drawMitigations(isProbe: Bool) -> String? {
@@ -210,9 +221,10 @@ struct RandomStudyFile {
   private mutating func drawExperiment() {
     let isLarge = format.classCount > 10 || dataset?.hasFolds == true
     experiment["trials_per_arm"] = isLarge ? "1" : draw.one(of: ["1", "1", "2"])
-    // A Bayesian search begins with the values that were planned, and learns from results only after some trials.
-    if !isLarge, arms.count == 1, "\(arms[0])".contains("bayesian"), draw.chance(0.5) {
-      experiment["trials_per_arm"] = "10"
+    // A pruner needs several configurations, and a Bayesian search learns from results only after ten.
+    if arms[0]["pruner"] != nil, format.classCount <= 12 { experiment["trials_per_arm"] = "5" }
+    if !isLarge, arms.count == 1, arms[0]["sampler"] == "bayesian", draw.chance(0.4) {
+      experiment["trials_per_arm"] = "11"
     }
     let values: KeyValuePairs = [
       "precision": ["float32", "bfloat16", "auto"], "min_selection_accuracy": ["0", "0.6"],

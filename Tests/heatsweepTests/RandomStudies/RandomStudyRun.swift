@@ -99,7 +99,13 @@ final class RandomStudyRun {
     try require(!run.errors.contains(/warning: refused|failed on/), "the coordinator refuses or retries: \(run.errors)")
     try require(sandbox.exists("report.html"), "there is no report: \(run.errors)")
     let records = try StudyDirectory(sandbox.output).records
-    try require(records.allSatisfy { [.done, .diverged].contains($0.state) }, "a trial has no result: \(run.errors)")
+    try require(records.allSatisfy { $0.result != nil }, "a trial has no result: \(run.errors)")
+    let tested = Set(records.filter { $0.state == .done }.map { [$0.trial.arm.name, "\($0.trial.round)"] })
+    for trial in records.filter({ $0.state == .pruned }).map(\.trial) {
+      try require(
+        !tested.contains([trial.arm.name, "\(trial.round)"]), "\(trial.id) is pruned without its other folds")
+      try require(!sandbox.text("output/images.csv").contains(trial.id), "\(trial.id) is pruned, but was tested")
+    }
     return records
   }
 
@@ -260,7 +266,8 @@ final class RandomStudyRun {
     let checkpoint = try interrupt(first, in: directory, coordinator)
     let second = try sandbox.start(
       ["worker", "--connect", endpoint, "--key", key, "--directory", "second", "--name", "second"] + cacheOptions)
-    _ = try wait(for: try Regex("(\(id) (?:done|diverged) in .* on second|\(id) failed|refused)"), in: coordinator)
+    _ = try wait(
+      for: try Regex("(\(id) (?:done|diverged|pruned) in .* on second|\(id) failed|refused)"), in: coordinator)
     for run in [second, coordinator] {
       run.signal(SIGKILL)
       try run.waitForExit()
@@ -288,7 +295,7 @@ final class RandomStudyRun {
   private func interrupt(_ worker: ProgramRun, in directory: URL, _ coordinator: ProgramRun) throws -> String? {
     var latest: String? { Checkpoints(directory: directory).all.first?.url.lastPathComponent }
 
-    // The coordinator takes seconds to notice a killed worker.
+    // The coordinator takes seconds to notice a killed worker. A pruner would hear of later trials meanwhile.
     if draw.chance(0.15) {
       let models = sandbox.root.appending(path: "moved/models/\(directory.lastPathComponent)")
       try eventually("the coordinator stores the checkpoint") {
@@ -296,6 +303,9 @@ final class RandomStudyRun {
           || coordinator.errors.contains("refused")
       }
       worker.signal(SIGKILL)
+      try eventually("the worker is lost") {
+        file.arms[0]["pruner"] == nil || coordinator.errors.contains("lost first")
+      }
     } else {
       worker.signal(SIGTERM)
     }

@@ -51,7 +51,7 @@ import Testing
     do {
       run = try RandomStudyRun(seed: seed)
       try run?.checkGuarantees()
-      print("seed \(seed) holds (\((ContinuousClock.now - start).components.seconds) s)")
+      print("seed \(seed) holds (\((ContinuousClock.now - start).components.seconds) s): \(run?.file.arms ?? [])")
     } catch {
       let folder = ProgramRun.program.deletingLastPathComponent().appending(path: "random-study-\(seed)")
       try? run?.copyFiles(to: folder)

@@ -32,7 +32,7 @@ extension EndToEndTests {
         }
         let payload = try JSONEncoder().encode(result)
         return TrialOutcome(
-          payload: payload, reproducible: payload, isDiverged: false, artifacts: TrialResult.fileNames)
+          payload: payload, reproducible: payload, kind: .done, artifacts: TrialResult.fileNames)
       }
     }
 

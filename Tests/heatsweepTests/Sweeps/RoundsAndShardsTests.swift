@@ -51,7 +51,7 @@ extension EndToEndTests {
       try expectSingleLineError(
         try sandbox.run("merge", "1", "2", "--output", "output"), ["2: differs from ", "batch_size (2, now 4)"])
       try expectSingleLineError(try sandbox.start(SmallStudy.run + ["--shard", "3/3"]), ["use at most 2 shards"])
-      try sandbox.write(SmallStudy.text("learning_rate: {sampler: bayesian, low: 1e-4, high: 1e-2}"), to: "small.yaml")
+      try sandbox.write(SmallStudy.text("sampler: bayesian\nlearning_rate: {low: 1e-4, high: 1e-2}"), to: "small.yaml")
       try expectSingleLineError(try sandbox.start(SmallStudy.run + ["--shard", "1/2"]), ["has a Bayesian search"])
       #expect(!sandbox.exists(""))
     }

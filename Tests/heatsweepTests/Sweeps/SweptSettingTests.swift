@@ -11,11 +11,11 @@ extension EndToEndTests {
       run.errors.matches(of: /(\S+) (?:done|diverged) in/).map(\.1).sorted()
     }
 
-    @Test func `every value of a grid is trained, and values can be added and removed`() throws {
+    @Test func `every value of a list is trained, and values can be added and removed`() throws {
       let sandbox = try StudySandbox()
 
       func run(values: String) throws -> ProgramRun {
-        let text = SmallStudy.text(arms: ["{name: a}"], "learning_rate: {sampler: grid, values: [\(values)]}")
+        let text = SmallStudy.text(arms: ["{name: a}"], "learning_rate: [\(values)]")
         try sandbox.write(text.replacing("trials_per_arm: 2\n", with: ""), to: "small.yaml")
         return try sandbox.succeed(SmallStudy.run + ["--trials", "1"])
       }
@@ -65,21 +65,6 @@ extension EndToEndTests {
       let folder = sandbox.file("tensorboard/size-a-sgd-batch_size_8-01")
       let name = try #require(try FileManager.default.contentsOfDirectory(atPath: folder.path).first)
       #expect(try Data(contentsOf: folder.appending(path: name)).range(of: Data("weight_decay".utf8)) != nil)
-    }
-
-    @Test func `Bayesian search chooses several settings`() throws {
-      let fields = """
-        learning_rate: {sampler: bayesian, low: 1e-4, high: 1e-2}
-        batch_size: {low: 1, high: 8}
-        label_smoothing: {low: 0, high: 0.5}
-        """
-      // The first eight trials come from a sequence.
-      let sandbox = try StudySandbox(study: SmallStudy.text(arms: ["{name: a}"], trials: 9, fields))
-      try sandbox.succeed(SmallStudy.run)
-      #expect(try Set(sandbox.column("state").values) == ["done"])
-      #expect(try Set(sandbox.column("label_smoothing").values).count == 9)
-      #expect(try Set(sandbox.column("batch_size").values).isSubset(of: (1...8).map(String.init)))
-      #expect(try sandbox.column("match_id").values.allSatisfy(\.isEmpty))
     }
 
     @Test func `arms with different networks and weights are compared`() throws {

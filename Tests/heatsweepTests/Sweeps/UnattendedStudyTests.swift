@@ -132,7 +132,7 @@ extension EndToEndTests {
       try sandbox.write(SmallStudy.text(arms: arms, trials: 1, "max_time: {study: 1 s}"), to: "small.yaml")
       let run = try sandbox.runIncomplete("--on-finish", #"echo "$HEATSWEEP_OUTCOME: $HEATSWEEP_TRIALS" > outcome"#)
       let line = "incomplete: 1/2 trials finished, 1 cancelled\n"
-      #expect(run.errors.hasSuffix(line), "\(run.errors)")
+      #expect(run.messages.hasSuffix(line), "\(run.errors)")
       #expect(sandbox.text("outcome") == line)
       let status = try sandbox.succeed(["status", "output"]).output
       #expect(status.hasPrefix("small: incomplete, 1/2 trials finished, 1 cancelled\n"), "\(status)")

@@ -117,7 +117,7 @@ extension EndToEndTests {
       throws
     {
       let arms = ["{name: a}", SmallStudy.endlessArm]
-      let fields = "weight_decay: {sampler: bayesian, low: 1e-3, high: 0.1}"
+      let fields = "sampler: bayesian\nweight_decay: {low: 1e-3, high: 0.1}"
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: arms, trials: 1, fields))
       let start = #"umask 022; exec "$0" run small.yaml --output output --workers 2 --device cpu --web 0 2> run.log"#
       let run = try shell(start, in: sandbox)

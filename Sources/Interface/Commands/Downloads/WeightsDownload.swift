@@ -13,7 +13,7 @@ enum WeightsDownload {
   static func fetchMissing(for file: StudyFile) throws {
     let directory = file.directory
     let names = file.unresolved.experiments.flatMap { experiment in
-      experiment.arms.compactMap { $0.weights?.path }
+      experiment.alternatives.compactMap { $0.weights?.path }
     }
     try fetchMissing(names.filter { !FileManager.default.fileExists(atPath: directory.appending(path: $0).path) })
   }

@@ -52,6 +52,9 @@ package struct ArmAnalysis: Sendable {
 
   package var name: String { settings.name }
 
+  /// Whether `Arm.classifiesRegions` holds with any of the arm's choices.
+  package var hasModelsThatClassifyRegions: Bool { settings.alternatives.contains(where: \.classifiesRegions) }
+
   /// Values of the included models; empty if `unreliability(of:)` returns a reason.
   package func values(of metric: Metric) -> [Double] {
     finiteValues.value(for: metric) {
@@ -188,7 +191,7 @@ extension TrialCounts {
 
   package var finished: Int { planned - pending - (unreadable ?? 0) }
 
-  package var excluded: Int { finished - included }
+  package var excluded: Int { finished - included - (pruned ?? 0) }
 
   /// The number of excluded trials that speak against their arm.
   package var lost: Int { belowThreshold + diverged + failed }

@@ -1,5 +1,6 @@
 import Conclusions
 import Documents
+import Search
 import Statistics
 import Studies
 
@@ -119,15 +120,15 @@ private struct SweepAnalysis {
   }
 
   /// Returns the trials of each listed value or, for a range, up to three groups from its lowest to its highest values.
-  private func groups(by setting: SweptSetting) -> [Group] {
-    let values = records.map { setting.value(of: $0) }
+  private func groups(by setting: SearchDimension) -> [Group] {
+    let values = records.map { $0.trial.value(of: setting) }
 
-    func group(_ name: String, where isMember: (SettingColumn.Value) -> Bool) -> Group {
+    func group(_ name: String, where isMember: (SettingValue) -> Bool) -> Group {
       let members = records.indices.filter { values[$0].map(isMember) ?? false }.map { records[$0] }
       return Group(name: name, records: members, validationValue: members.meanCountingMissingModels(of: metric.value))
     }
 
-    if case .categories(let categories) = setting.spacing {
+    if case .categorical(let categories) = setting.distribution {
       return categories.map { category in group(category.shortText) { $0 == category } }
     }
     let numbers = Set(values.compactMap { $0?.number }).sorted()
@@ -142,8 +143,9 @@ private struct SweepAnalysis {
   /// A sentence after a space; empty if all models are included.
   private var missingModelNote: String {
     guard !records.allSatisfy(\.isIncluded) else { return "" }
+    let kinds = records.contains { $0.state == .pruned } ? "a pruned or excluded" : "an excluded"
     return """
-       On validation images, an excluded model counts with its value, and a diverged or failed one as chance; test \
+       On validation images, \(kinds) model counts with its value, and a diverged or failed one as chance; test \
       results are those of the included models.
       """
   }

@@ -99,7 +99,7 @@ private struct Cell {
       svgShape(
         "rect", frame, ["fill": mean == nil ? "#6b7280" : ColorMap.color(heat).css],
         title: "\(arm.name), \(metric.title(in: source)): \(text)")
-      if arm.settings.mitigations.contains(where: { $0.optimizedMethod == metric.method }) {
+      if arm.settings.alternatives.flatMap(\.mitigations).contains(where: { $0.optimizedMethod == metric.method }) {
         svgShape("rect", frame, ["class": "frame"])
       }
       Plot.text(text, x: middle, y: y + (difference == nil ? 27 : 20), anchor: "middle", style: "value \(style)")

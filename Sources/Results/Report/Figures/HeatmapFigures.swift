@@ -216,7 +216,7 @@ struct HeatmapFigures {
 
   /// Returns a sentence after a space about the arms whose heatmaps no loss has moved; empty if there are none.
   private static func poolingNote(_ arms: [ArmAnalysis]) -> String {
-    let names = arms.filter(\.settings.classifiesRegions).map(\.name)
+    let names = arms.filter(\.hasModelsThatClassifyRegions).map(\.name)
     return names.isEmpty ? "" : " \(ConclusionText.poolingSentence(names))"
   }
 

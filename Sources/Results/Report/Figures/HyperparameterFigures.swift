@@ -10,7 +10,7 @@ extension ExperimentAnalysis {
   var mitigationWeights: Figure? {
     scatterPlots(
       "weights", title: "Mitigation weights", by: .mitigationWeight,
-      arms.filter { $0.settings.mitigationWeightRange != nil })
+      arms.filter { $0.settings.searchSpace.contains("mitigation.weight") })
   }
 
   private func scatterPlots(
@@ -18,19 +18,19 @@ extension ExperimentAnalysis {
   ) -> Figure? {
     let records = arms.flatMap(\.records).filter(\.hasKnownOutcome)
     let shown = [Metric.hirescamInside, .testAccuracy].filter(metrics.contains)
-    guard Set(records.map { hyperparameter.value(of: $0.trial) }).count > 1 else { return nil }
+    guard Set(records.compactMap { hyperparameter.value(of: $0.trial) }).count > 1 else { return nil }
     return figure(
       name, title: title,
       caption: """
         metrics by \(hyperparameter.rawValue). Filled: included models; hollow: below the accuracy threshold; crosses: \
-        diverged or failed trials.
+        trials without a model.
         """,
       legend: arms, panels: shown.map { panel($0, hyperparameter, arms) },
       data: DataTable(
         columns: ["trial_id", "arm", "learning_rate", "mitigation_weight", "state", "included"] + shown.map(\.name),
         rows: records.map { record in
           let trial = record.trial
-          return [trial.id, trial.arm.name, "\(trial.learningRate)", DataTable.number(trial.arm.mitigationWeight)]
+          return [trial.id, trial.arm.name, "\(trial.arm.learningRate)", DataTable.number(trial.arm.mitigationWeight)]
             + [record.state.rawValue, "\(record.isIncluded)"] + shown.map { DataTable.number($0.value(of: record)) }
         }))
   }
@@ -48,7 +48,7 @@ extension ExperimentAnalysis {
       plot.yAxis(yScale, title: metric.quantity.axisTitle)
       plot.xAxis(xScale, title: "\(hyperparameter.rawValue) (log)")
       for arm in arms {
-        for record in arm.records where record.hasKnownOutcome {
+        for record in arm.records where record.hasKnownOutcome && hyperparameter.value(of: record.trial) != nil {
           let setting = hyperparameter.value(of: record.trial) ?? 0
           let x = xScale.position(setting)
           let note = "at \(NumberText.significant(setting))"
@@ -72,8 +72,9 @@ private enum Hyperparameter: String {
   case mitigationWeight = "mitigation weight"
 
   func value(of trial: Trial) -> Double? {
-    switch self {
-    case .learningRate: trial.learningRate
+    guard !trial.awaitsSampler else { return nil }
+    return switch self {
+    case .learningRate: trial.arm.learningRate
     case .mitigationWeight: trial.arm.mitigationWeight
     }
   }

@@ -1,5 +1,6 @@
 import Conclusions
 import Documents
+import Search
 import Studies
 
 /// The validation metric against each swept setting, with a point per finished trial.
@@ -11,15 +12,21 @@ extension ExperimentAnalysis {
   func settingsFigure(_ leaderboard: Leaderboard) -> Figure? {
     let metric = leaderboard.ranking.metric
     let points = points(of: leaderboard)
-    let settings = leaderboard.settings.filter { setting in points.count { setting.value(of: $0.record) != nil } > 1 }
+    let settings = leaderboard.settings.filter { setting in
+      points.count { $0.record.trial.value(of: setting) != nil } > 1
+    }
     let rows = points.map { _, record, value in
-      [record.trial.id, record.trial.arm.name] + settings.map { $0.value(of: record)?.description ?? "" }
+      [record.trial.id, record.trial.arm.name] + settings.map { record.trial.value(of: $0)?.description ?? "" }
         + [record.state.rawValue, "\(record.isIncluded)", DataTable.number(value)]
     }
+    let isPruned = points.contains { $0.record.state == .pruned }
+    let hollow =
+      isPruned ? "pruned, with the last value, or below the accuracy threshold" : "below the accuracy threshold"
     let marks =
       leaderboard.plotsConfigurations
-      ? ", with a point for the mean of each configuration’s folds. Large: the best configuration; crosses"
-      : ". Large: the best configuration; hollow: below the accuracy threshold; crosses"
+      ? ", with a point for the mean of each configuration’s folds. Large: the best configuration; "
+        + (isPruned ? "hollow: single folds of pruned ones; crosses" : "crosses")
+      : ". Large: the best configuration; hollow: \(hollow); crosses"
     return figure(
       "settings", title: "Settings", caption: "\(metric.title) by setting\(marks): diverged or failed trials.",
       legend: (2...Self.maxLegendArms).contains(arms.count) ? arms : [],
@@ -44,10 +51,10 @@ extension ExperimentAnalysis {
   }
 
   /// - Parameter all: the points of all panels, so that these have the same vertical axis.
-  private func panel(of setting: SweptSetting, _ leaderboard: Leaderboard, _ all: [Point]) -> Panel {
+  private func panel(of setting: SearchDimension, _ leaderboard: Leaderboard, _ all: [Point]) -> Panel {
     let plot = Plot(height: 250)
     let metric = leaderboard.ranking.metric
-    let points = all.compactMap { point in setting.value(of: point.record).map { (point: point, position: $0) } }
+    let points = all.compactMap { point in point.record.trial.value(of: setting).map { (point: point, position: $0) } }
     let xScale = setting.axis(for: points.map(\.position), on: plot.xRange(margin: 8))
     // The crosses get a row of their own below the lowest value.
     let yScale = Scale.linear(
@@ -56,7 +63,7 @@ extension ExperimentAnalysis {
     let unit = leaderboard.plotsConfigurations ? "configuration" : "finished trial"
     return plot.panel(title: setting.name, description: "The \(metric.title), with one point per \(unit).") {
       plot.yAxis(yScale, title: metric.title)
-      plot.xAxis(xScale, title: setting.name + (setting.spacing == .logarithmic ? " (log)" : ""))
+      plot.xAxis(xScale, title: setting.name + (setting.distribution.isLogarithmic ? " (log)" : ""))
       for ((style, record, result), position) in points {
         let x = xScale.position(setting.coordinate(of: position, trialNumber: record.trial.number))
         let name = "\(record.trial.id) at \(position.shortText)"
@@ -72,18 +79,16 @@ extension ExperimentAnalysis {
   }
 }
 
-extension SweptSetting {
-  fileprivate func axis(for values: [SettingColumn.Value], on ends: (start: Double, end: Double)) -> Scale {
-    switch spacing {
-    case .linear: .linear(values.compactMap(\.number), on: ends)
-    case .logarithmic: .logarithmic(values.compactMap(\.number), on: ends)
-    case .categories: .categories(categoryLabels, on: ends)
-    }
+extension SearchDimension {
+  fileprivate func axis(for values: [SettingValue], on ends: (start: Double, end: Double)) -> Scale {
+    guard distribution.bounds != nil else { return .categories(categoryLabels, on: ends) }
+    let numbers = values.compactMap(\.number)
+    return distribution.isLogarithmic ? .logarithmic(numbers, on: ends) : .linear(numbers, on: ends)
   }
 
   /// Returns the value on the axis. The trials of a category are spread out, since their results are often equal.
-  fileprivate func coordinate(of value: SettingColumn.Value, trialNumber: Int) -> Double {
-    guard case .categories(let categories) = spacing else { return value.number ?? 0 }
+  fileprivate func coordinate(of value: SettingValue, trialNumber: Int) -> Double {
+    guard case .categorical(let categories) = distribution else { return value.number ?? 0 }
     return Double(categories.firstIndex(of: value) ?? 0) + Double(trialNumber * 3 % 7 - 3) * 0.06
   }
 }

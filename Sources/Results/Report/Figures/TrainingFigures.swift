@@ -10,10 +10,11 @@ extension ExperimentAnalysis {
     let shown = arms.filter { $0.records.contains { ($0.result?.epochs.count ?? 0) > 1 } }
     let results = shown.flatMap(\.records).compactMap(\.result)
     guard Set(results.flatMap(\.epochs).map(\.validationAccuracy)).count > 1 else { return nil }
+    let isPruned = results.contains(where: \.isPruned)
     return figure(
       "training", title: "Training",
       caption: """
-        validation accuracy by epoch, one line per model. Dotted: excluded models.\
+        validation accuracy by epoch, one line per model. Dotted: \(isPruned ? "pruned or " : "")excluded models.\
         \(settings.minValidationAccuracy > 0 ? " Dashed: accuracy threshold for inclusion." : "")
         """,
       panels: shown.map { curvePanel($0, results) },

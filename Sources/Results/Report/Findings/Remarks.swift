@@ -33,7 +33,7 @@ extension StudyReport {
     let lists: [[Remark]] = [
       list(.datasetNote, datasetNotes), list(.note, limitationsOfAnswers),
       list(.note, [subsetNote, pendingNote, sharedPatientNote, sliceNote] + study.foldNotes),
-      list(.warning, [unreadableWarning] + cancellationWarnings + study.untrainedValueWarnings),
+      list(.warning, [unreadableWarning] + cancellationWarnings),
       list(.warning, analysis.experiments.map(exclusionWarning)), list(.note, [addedComparisons, removedComparisons]),
       list(.note, changedCriteria), list(.note, [swapObstacle, missingMasks]), list(.note, limitations),
     ]

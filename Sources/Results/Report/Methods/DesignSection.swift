@@ -16,11 +16,11 @@ extension StudyReport {
   private func settings(_ experiment: ExperimentAnalysis) -> [Block] {
     guard let first = experiment.arms.first else { return [.placeholder("Experiment \(experiment.name) has no arms.")] }
     // Settings of the mitigation are compared only among the arms that have one.
-    let firstWithMitigation = experiment.arms.first { !$0.settings.mitigations.isEmpty } ?? first
+    let firstWithMitigation = experiment.arms.first(where: \.settings.mayHaveMitigation) ?? first
     let differing = SettingRow.all.filter { row in
       experiment.arms.contains { arm in
         guard row.requiresMitigation else { return !row.areEqual(arm.settings, first.settings) }
-        return !arm.settings.mitigations.isEmpty && !row.areEqual(arm.settings, firstWithMitigation.settings)
+        return arm.settings.mayHaveMitigation && !row.areEqual(arm.settings, firstWithMitigation.settings)
       }
     }
     // The experiment's descriptions name a model that all arms have.
@@ -71,6 +71,7 @@ extension StudyReport {
       ("planned", \.planned), ("included", \.included), ("below accuracy threshold", \.belowThreshold),
       ("diverged", \.diverged), ("failed", \.failed), ("pending", \.pending),
     ]
+    if analysis.counts.pruned != nil { columns.append(("pruned", \.prunedCount)) }
     if analysis.counts.cancelled != nil { columns.append(("cancelled", \.cancelledCount)) }
     return Table(
       caption: "Outcomes of the trials. Only included models are compared.",
@@ -85,6 +86,8 @@ extension StudyReport {
 
 extension TrialCounts {
   fileprivate var cancelledCount: Int { cancelled ?? 0 }
+
+  fileprivate var prunedCount: Int { pruned ?? 0 }
 }
 
 extension ExperimentAnalysis {
@@ -95,8 +98,9 @@ extension ExperimentAnalysis {
 }
 
 extension Experiment {
-  /// Whether all arms have the same network, initial weights and input.
+  /// Whether all arms have the same network, initial weights and input, whatever they sample.
   var hasCommonModel: Bool {
+    guard !arms.contains(where: \.samplesModel) else { return false }
     let rows = SettingRow.all.filter(\.describesModel)
     return arms.allSatisfy { arm in rows.allSatisfy { $0.areEqual(arm, arms[0]) } }
   }

@@ -15,7 +15,7 @@ extension Analysis {
       rows: excluded.map { record in
         let reason = record.exclusionReason ?? ""
         return [
-          record.trial.id, NumberText.scientific(record.trial.learningRate),
+          record.trial.id, record.trial.awaitsSampler ? "–" : NumberText.scientific(record.trial.arm.learningRate),
           record.state == .done ? "below accuracy threshold" : record.state.rawValue,
           NumberText.percent(record.result?.selectedEpoch?.validationAccuracy),
           // Keeps the end of a long log, which has the last error.

@@ -2,6 +2,7 @@ import Attribution
 import Conclusions
 import Documents
 import Mitigations
+import Search
 import Statistics
 import Studies
 
@@ -22,8 +23,8 @@ extension StudyReport {
     let experiments = study.experiments.map { "experiment \($0.name) (\($0.descriptions.joined(separator: "; ")))" }
     return
       "Models were trained in \(experiments.joined(separator: ", ")). Trials with the same number had the same random "
-      + "initial weights and order of images in all arms. If they also had the same learning rates and mitigation "
-      + "weights, arms were compared as matched pairs."
+      + "initial weights and order of images in all arms. If they also had the same learning rates and sampled "
+      + "settings, arms were compared as matched pairs."
   }
 
   /// The description of the training, with the names of the arms if the settings differ between them.
@@ -31,9 +32,17 @@ extension StudyReport {
     let settings = study.experiments.flatMap { experiment in
       experiment.arms.map { (arm: $0.name, text: trainingText($0, in: experiment)) }
     }
-    let isStoppedEarly = study.experiments.flatMap(\.arms).contains { $0.patience != nil }
+    let isStoppedEarly = study.experiments.flatMap(\.alternatives).contains { $0.patience != nil }
     var paragraph = "Training: \(Self.descriptions(byArm: settings).joined(separator: "; "))."
-    if !isStoppedEarly { paragraph += " Trials were not stopped early." }
+    if study.experiments.flatMap(\.arms).contains(where: { $0.pruner == .asha }) {
+      paragraph += """
+         Searches stopped weak trials by asynchronous successive halving with a reduction factor of \
+        \(SuccessiveHalving.reductionFactor) (Li et al., 2020). These were not tested, so that means are those of the \
+        trials that passed.
+        """
+    } else if !isStoppedEarly {
+      paragraph += " Trials were not stopped early."
+    }
     if analysis.records.contains(where: { $0.trial.arm.refit }) {
       paragraph += " After its validation, the head was trained again, on all images outside the test fold."
     }
@@ -69,22 +78,24 @@ extension StudyReport {
       arm.text(of: \.maxGradientNorm).map { "gradients clipped to a norm of \($0)" },
       arm.text(of: \.labelSmoothing).map { "label smoothing of \($0) (Szegedy et al., 2016)" },
       arm.text(of: \.averageDecay).map { "evaluating an exponential moving average of the weights with decay \($0)" },
-      arm.trainableLayers == .all ? nil : "training only \(arm.trainableLayers.title)",
+      arm.alternatives.allSatisfy { $0.trainableLayers == .all }
+        ? nil : arm.text(of: \.trainableLayers).map { "training only \($0)" },
     ]
-    guard !arm.isSolved else {
-      return ([arm.optimizer.description] + ownModel + details.compactMap(\.self)).joined(separator: ", ")
+    let optimizer = arm.alternatives.map(\.optimizer.description).uniqued().joined(separator: " or ")
+    guard let rate = arm.text(of: \.learningRate) else {
+      return ([optimizer] + ownModel + details.compactMap(\.self)).joined(separator: ", ")
     }
-    let schedule = arm.rangeText(within: "lr_schedule") ?? arm.learningRateSchedule.title
-    let rate = "learning rate \(arm.learningRate.title) (schedule: \(schedule))"
-    let epochs =
-      (arm.rangeText(within: "epochs").map { "\($0) epochs" } ?? arm.epochs.counted("epoch")) + arm.epochSelection
-    let batchSize = "batch size \(arm.rangeText(within: "batch_size") ?? "\(arm.batchSize)")"
-    return ([arm.optimizer.description, rate, epochs, batchSize] + ownModel + details.compactMap(\.self))
-      .joined(separator: ", ")
+    let epochs = arm.text(of: \.epochs) ?? ""
+    let steps = [
+      "learning rate \(rate) (schedule: \(arm.text(of: \.learningRateSchedule) ?? ""))",
+      "\(epochs) \(epochs == "1" ? "epoch" : "epochs")\(arm.epochSelection)",
+      "batch size \(arm.text(of: \.batchSize) ?? "")",
+    ]
+    return ([optimizer] + steps + ownModel + details.compactMap(\.self)).joined(separator: ", ")
   }
 
   private var losses: String? {
-    let arms = study.experiments.flatMap(\.arms)
+    let arms = study.experiments.flatMap(\.alternatives)
     let classification = arms.map(\.classificationLoss).uniqued().map(\.title)
     let terms = arms.flatMap(\.mitigations)
     let weighted = Set(arms.filter { $0.classWeights != .equal }.map(\.name)).sorted()
@@ -100,7 +111,7 @@ extension StudyReport {
       kinds.contains { $0.loss != nil } ? " Heatmaps without positive values had the maximum loss." : ""
     let recommended = arms.compactMap(\.recommendation?.title).uniqued()
     let recommendation = recommended.enumeration.map { " The setting “recommended” stood for \($0)." } ?? ""
-    let usesAttention = study.experiments.contains { $0.arms.contains(where: $0.learnsRegionsFromAttention) }
+    let usesAttention = study.experiments.contains { $0.alternatives.contains(where: $0.learnsRegionsFromAttention) }
     let regions =
       usesAttention
       ? " In place of masks, a linear layer on the pretrained network predicted the regions; it had learned to tell "
@@ -128,7 +139,7 @@ extension StudyReport {
 
   /// The description of the formulas; `nil` unless the study file defines losses by formulas.
   private var formulas: String? {
-    let arms = study.experiments.flatMap(\.arms)
+    let arms = study.experiments.flatMap(\.alternatives)
     let kinds = arms.flatMap(\.mitigations).map(\.type).filter { $0.formula != nil }.uniqued()
     guard !kinds.isEmpty else { return nil }
     let sentences = kinds.map { kind in
@@ -247,7 +258,8 @@ extension StudyReport {
 extension Arm {
   fileprivate var epochSelection: String {
     (text(of: \.patience).map { " at most, until \($0) brought no higher accuracy on validation images" } ?? "")
-      + (keep == .best ? ", testing the epoch with the highest accuracy on validation images" : "")
+      + (distributionText(within: "keep").map { ", testing the epoch that is \($0)" }
+        ?? (keep == .best ? ", testing the epoch with the highest accuracy on validation images" : ""))
   }
 }
 

@@ -45,6 +45,8 @@ package struct Reference: Sendable {
     Kingma, D. P., Ba, J. (2015). Adam: A method for stochastic optimization. ICLR.
     Lachin, J. M. (1999). Worst-rank score analysis with informatively missing observations in clinical trials. \
     Controlled Clinical Trials 20, 408–422.
+    Li, L., Jamieson, K., Rostamizadeh, A., Gonina, E., Ben-Tzur, J., Hardt, M., Recht, B., Talwalkar, A. (2020). A \
+    system for massively parallel hyperparameter tuning. MLSys, 230–246.
     Loshchilov, I., Hutter, F. (2019). Decoupled weight decay regularization. ICLR.
     Mann, H. B., Whitney, D. R. (1947). On a test of whether one of two random variables is stochastically larger than \
     the other. Annals of Mathematical Statistics 18, 50–60.

@@ -10,6 +10,8 @@ enum ArmLabel {
     let terms = arms.flatMap(\.mitigations)
     let hasOneBaseline = arms.count(where: \.mitigations.isEmpty) == 1 && !terms.isEmpty
     let titles = arms.map { arm in
+      // No single loss stands for an arm that samples it.
+      guard arm.dimensions(within: "classification_loss").isEmpty, !arm.samplesMitigation else { return arm.name }
       guard !arm.mitigations.isEmpty else { return hasOneBaseline ? "no mitigation" : arm.classificationLoss.title }
       return arm.mitigations.map { title($0, among: terms) }.joined(separator: " + ")
     }
@@ -29,7 +31,7 @@ enum ArmLabel {
     let sameExceptWeight = sameType.filter { other in
       var other = other
       other.weight = term.weight
-      return other == term && term.weightRange == nil
+      return other == term
     }
     if Set(sameExceptWeight.map(\.weight)).count > 1 { details.append("weight \(NumberText.significant(term.weight))") }
     return term.type.title + (details.isEmpty ? "" : " (\(details.joined(separator: ", ")))")
@@ -96,15 +98,6 @@ extension ClassificationLossKind {
   }
 }
 
-extension MitigationWeightRange {
-  var title: String {
-    switch self {
-    case .between(let low, let high): "log-uniform, \(NumberText.significant(low)) to \(NumberText.significant(high))"
-    case .values(let values): "one of \(values.map(NumberText.significant).joined(separator: ", "))"
-    }
-  }
-}
-
 extension LearningRateSchedule {
   /// A title that is short enough for a cell of a wide table, such as "10 % warm-up, cosine decay".
   var title: String {
@@ -112,21 +105,5 @@ extension LearningRateSchedule {
     if warmupRatio > 0 { phases.append("\(NumberText.shortPercent(warmupRatio)) warm-up") }
     if decay != .none { phases.append("\(decay.rawValue) decay") }
     return phases.isEmpty ? "constant" : phases.joined(separator: ", ")
-  }
-}
-
-extension LearningRateSampler {
-  var title: String {
-    switch self {
-    case .random(let low, let high): "log-uniform, \(NumberText.scientific(low)) to \(NumberText.scientific(high))"
-    case .sobol(let low, let high): "Sobol, \(NumberText.scientific(low)) to \(NumberText.scientific(high))"
-    case .bayesian(let low, let high) where low == high: NumberText.scientific(low)
-    case .bayesian(let low, let high):
-      "Bayesian search, \(NumberText.scientific(low)) to \(NumberText.scientific(high))"
-    case .grid(let values) where values.count == 1: NumberText.scientific(values[0])
-    case .grid(let values) where values.count <= 6:
-      "grid of \(values.map(NumberText.scientific).joined(separator: ", "))"
-    case .grid(let values): "grid of \(values.count.counted("value"))"
-    }
   }
 }

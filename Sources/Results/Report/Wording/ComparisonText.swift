@@ -129,7 +129,9 @@ extension TrialCounts {
   /// The exclusions as text, such as "3 below the accuracy threshold, 1 diverged".
   var exclusionSummary: String { Self.list(exclusions) }
 
-  var outcomeSummary: String { Self.list(exclusions + [(pending, "pending"), (unreadable ?? 0, "unreadable")]) }
+  var outcomeSummary: String {
+    Self.list([(pruned ?? 0, "pruned")] + exclusions + [(pending, "pending"), (unreadable ?? 0, "unreadable")])
+  }
 
   private var exclusions: [(count: Int, reason: String)] {
     [

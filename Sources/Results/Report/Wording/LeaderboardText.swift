@@ -1,6 +1,7 @@
 import Documents
 import Files
 import Foundation
+import Search
 import Studies
 
 /// The words for the ranking of a search, which `status`, the live page, the terminal and the report share.
@@ -26,17 +27,35 @@ extension Leaderboard {
     return [titles] + rows
   }
 
-  /// The best configurations of a search. Settings that have no room are left out.
+  /// The best configurations of a search, with all settings. If these have no room as columns, they become the rows.
   var terminalTable: TerminalTable? {
-    guard !listedRows.isEmpty else { return nil }
-    let all = ranking.configurations.count
-    let selection = all > Self.maxListedCount ? "The best \(Self.maxListedCount) of \(all)" : "All"
-    let tables = (0...settings.count).reversed().map { count in
-      TerminalTable(
-        title: "\(selection) configurations; the validation loss breaks ties:",
-        rows: listedRows.map { $0.prefix(1 + count) + $0.suffix(3) }, textColumns: 1 + count)
+    let rows = listedRows
+    guard !rows.isEmpty else { return nil }
+
+    func title(count: Int) -> String {
+      let all = ranking.configurations.count
+      return "\(count < all ? "The best \(count) of \(all)" : "All") configurations; the validation loss breaks ties:"
     }
-    return tables.first(where: \.fits) ?? tables.last
+
+    let wide = TerminalTable(title: title(count: rows.count - 1), rows: rows, textColumns: 1 + settings.count)
+    let transposed = (1..<rows.count).reversed().map { count in
+      let columns = rows.prefix(1 + count)
+      return TerminalTable(
+        title: title(count: count), rows: rows[0].indices.map { index in columns.map { $0[index] } }, textColumns: .max)
+    }
+    return ([wide] + transposed).first(where: \.fits) ?? transposed.last
+  }
+
+  /// Returns the validation metric of a trial that has finished and the best so far, as a phrase for a terminal; `nil`
+  /// if the trial has no value.
+  package func progressText(after record: TrialRecord) -> String? {
+    guard let value = ranking.metric.value(of: record) else { return nil }
+    var text = "\(ranking.metric.title) \(NumberText.percent(value))"
+    if record.state == .pruned { text += " after epoch \(record.result?.epochs.count ?? 0)" }
+    if let best = ranking.configurations.first(where: \.isRepresentative) {
+      text += ", best \(best.trials.count > 1 ? "mean " : "")\(NumberText.percent(best.value))"
+    }
+    return text.replacing("\u{A0}", with: " ")
   }
 }
 
@@ -52,18 +71,17 @@ extension Configuration {
   var lossText: String { loss.map { String(format: "%.4g", $0) } ?? "–" }
 }
 
-extension SweptSetting {
-  /// The listed values for an axis; empty for a range. Mappings and lists lose their brackets and the names of their
+extension SearchDimension {
+  /// The choices for an axis; empty for a range. Mappings and lists lose their brackets and the names of their
   /// fields, unless only these tell them apart.
   package var categoryLabels: [String] {
-    guard case .categories(let categories) = spacing else { return [] }
-    let texts = categories.map(\.shortText)
+    let texts = distribution.choices.map(\.shortText)
     let labels = texts.map { $0.replacing(/\w+: |[{}\[\]]/, with: "") }
     return Set(labels).count == labels.count ? labels : texts
   }
 }
 
-extension SettingColumn.Value {
+extension SettingValue {
   /// The value as a study file can have it. Long numbers, which were sampled, have four significant digits.
   package var shortText: String {
     guard let number, description.count > 8 else { return description }

@@ -1,5 +1,6 @@
 import Documents
 import Mitigations
+import Search
 import Studies
 
 /// A respect in which arms can differ, as a row of the report's table of arms: a setting, or a part of `mitigation`.
@@ -23,25 +24,21 @@ struct SettingRow: Sendable {
 
   private init(_ setting: ArmSetting) {
     title = setting.title
-    describesModel = ["model", "weights", "preprocessing", "augmentation"].contains(setting.name)
+    describesModel = Arm.modelFields.contains(setting.name)
     text = { $0.text(of: setting) }
     areEqual = { $0.hasSame(setting, as: $1) }
   }
 
   /// Creates a row for a part of `mitigation`, with a text for each mitigation to which it applies.
-  /// - Parameter number: the field of this part that may be sampled from a range.
-  private init(_ title: String, number: String? = nil, text: @escaping @Sendable (MitigationSettings) -> String?) {
-    let rowText: @Sendable (Arm) -> String? = { arm in
-      let texts = arm.mitigations.compactMap(text)
-      return texts.isEmpty ? nil : texts.joined(separator: " + ")
+  /// - Parameter fields: the fields of a mitigation that make up this part.
+  private init(_ title: String, fields: [String], text: @escaping @Sendable (MitigationSettings) -> String?) {
+    self.init(title: title) { arm in
+      let sampled = fields.compactMap { field in
+        arm.distributionText(within: "mitigation.\(field)").map { "\(field) \($0)" }
+      }
+      return sampled.isEmpty ? arm.mitigationText(text) : sampled.joined(separator: ", ")
     }
-    let ranges: @Sendable (Arm) -> [SettingRange] = { arm in number.map { arm.ranges(within: "mitigation.\($0)") } ?? []
-    }
-    self.title = title
     requiresMitigation = true
-    self.text = { arm in rowText(arm).map { text in ranges(arm).first.map { "\(text); sampled: \($0.title)" } ?? text }
-    }
-    areEqual = { rowText($0) == rowText($1) && ranges($0) == ranges($1) }
   }
 
   private init(title: String, text: @escaping @Sendable (Arm) -> String?) {
@@ -51,22 +48,40 @@ struct SettingRow: Sendable {
   }
 
   private static let mitigationRows: [SettingRow] = [
-    SettingRow(title: "mitigation") { arm in
-      let titles = arm.mitigations.map { $0.type.formula?.text ?? $0.type.title }
-      return titles.isEmpty ? "none" : titles.joined(separator: " + ")
-    },
-    SettingRow("attribution method") { $0.optimizedMethod?.title },
-    SettingRow("target layers") { $0.targetLayersTitle },
-    SettingRow("target class") { $0.targetClassTitle },
-    SettingRow("replacement") { $0.fill?.title },
-    SettingRow("masks", number: "mask_fraction") { $0.maskTitle },
+    SettingRow(title: "mitigation") { $0.mitigationText(ifNone: "none") { $0.type.formula?.text ?? $0.type.title } },
+    SettingRow("attribution method", fields: ["method"]) { $0.optimizedMethod?.title },
+    SettingRow("target layers", fields: ["target_layers"]) { $0.targetLayersTitle },
+    SettingRow("target class", fields: ["target_class"]) { $0.targetClassTitle },
+    SettingRow("replacement", fields: ["fill"]) { $0.fill?.title },
+    SettingRow("masks", fields: ["mask", "mask_fraction"]) { $0.maskTitle },
     // `startEpoch` is the number of epochs before the loss is added; the report counts epochs from 1.
-    SettingRow("first epoch with mitigation", number: "start_epoch") { "\($0.startEpoch + 1)" },
-    SettingRow("mitigation weight", number: "weight") { $0.weightTitle },
+    SettingRow("first epoch with mitigation", fields: ["start_epoch"]) { "\($0.startEpoch + 1)" },
+    SettingRow("mitigation weight", fields: ["weight"]) { $0.weightTitle },
   ]
 }
 
 extension Arm {
+  /// The settings that `modelDescriptions` states in words.
+  fileprivate static let modelFields = ["model", "weights", "preprocessing", "augmentation"]
+
+  /// Whether trials differ in what `modelDescriptions` states.
+  var samplesModel: Bool { Self.modelFields.contains { !dimensions(within: $0).isEmpty } }
+
+  var samplesMitigation: Bool { alternatives.contains { $0.mitigations != mitigations } }
+
+  var mayHaveMitigation: Bool { alternatives.contains { !$0.mitigations.isEmpty } }
+
+  /// Returns the texts of the mitigations, joined by `+`, and those of the arm's choices by `or`; `nil` without any.
+  /// - Parameter placeholder: the text of a choice whose mitigations have none.
+  fileprivate func mitigationText(ifNone placeholder: String? = nil, _ text: (MitigationSettings) -> String?) -> String?
+  {
+    let texts = alternatives.compactMap { arm -> String? in
+      let texts = arm.mitigations.compactMap(text)
+      return texts.isEmpty ? placeholder : texts.joined(separator: " + ")
+    }
+    return texts.isEmpty ? nil : texts.uniqued().joined(separator: " or ")
+  }
+
   /// Returns the rows in which two arms differ, except for differences that follow from another one: the parts of a
   /// mitigation that only one arm has, and the preprocessing that belongs to other weights.
   func differences(from other: Arm) -> [SettingRow] {
@@ -81,10 +96,15 @@ extension Arm {
     ArmSetting.all.first { $0.property == property }.flatMap(text(of:))
   }
 
-  /// Settings without a wording of their own are shown as in study files.
+  /// A setting that is not sampled may still depend on a choice, through its default.
   fileprivate func text(of setting: ArmSetting) -> String? {
-    guard uses(setting) else { return nil }
-    if let text = rangeText(within: setting.name) { return text }
+    if let text = distributionText(within: setting.name) { return text }
+    let texts = alternatives.filter { $0.uses(setting) }.map { $0.fixedText(of: setting) }.uniqued()
+    return texts.count > 1 ? texts.map { $0 ?? "none" }.joined(separator: " or ") : texts.first ?? nil
+  }
+
+  /// Settings without a wording of their own are shown as in study files.
+  private func fixedText(of setting: ArmSetting) -> String? {
     switch setting.property as PartialKeyPath<Arm> {
     case \Arm.targetLayers: return targetLayers.isEmpty ? nil : targetLayers.joined(separator: ", ")
     case \Arm.inputNormalization: return preprocessingTitle
@@ -95,11 +115,13 @@ extension Arm {
     case \Arm.lastLayerInit: return lastLayerInit == .uniform ? "uniform" : "near zero"
     case \Arm.batchNorm: return batchNorm == .frozen ? "frozen" : nil
     case \Arm.optimizer: return optimizer.title
-    case \Arm.learningRate: return learningRate.title
+    case \Arm.learningRate: return NumberText.scientific(learningRate)
     case \Arm.learningRateMultipliers: return learningRateMultipliers.isEmpty ? nil : learningRateMultipliers.title
     case \Arm.learningRateSchedule: return learningRateSchedule.title
     case \Arm.patience: return patience?.counted("epoch")
     case \Arm.refit: return refit ? "yes" : "no"
+    // The texts of the distributions name it.
+    case \Arm.sampler: return nil
     default:
       let values = setting.columns.compactMap { $0.valueInArm(self) }.filter { $0 != .number(0) && $0 != .text("none") }
       return values.isEmpty ? nil : values.map(\.description).joined(separator: ", ")
@@ -108,14 +130,14 @@ extension Arm {
 
   /// The attribution methods whose maps the losses change; `nil` if there are none.
   var optimizedMethodTitle: String? {
-    let titles = mitigations.compactMap(\.optimizedMethod?.title)
-    return titles.isEmpty ? nil : titles.joined(separator: " + ")
+    mitigationText { $0.optimizedMethod?.title }
   }
 
   /// The network, its initial weights and its input as phrases.
   var modelDescriptions: [String] {
-    let weights = weights.map { " with weights \($0.title)" } ?? ""
-    return [model.title + weights, preprocessingTitle, augmentation.changesImages ? augmentation.title : nil]
+    let networks = alternatives.map { arm in arm.model.title + (arm.weights.map { " with weights \($0.title)" } ?? "") }
+    let augmentation = distributionText(within: "augmentation").map { "augmentation \($0)" } ?? text(of: \.augmentation)
+    return [networks.uniqued().joined(separator: " or "), text(of: \.inputNormalization), augmentation]
       .compactMap(\.self)
   }
 }
@@ -148,6 +170,6 @@ extension MitigationSettings {
   }
 
   fileprivate var weightTitle: String {
-    (weightRange?.title ?? SettingColumn.Value.number(weight).description) + (scalesWeight ? ", scaled" : "")
+    SettingValue.number(weight).description + (scalesWeight ? ", scaled" : "")
   }
 }

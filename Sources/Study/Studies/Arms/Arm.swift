@@ -1,5 +1,6 @@
 import Mitigations
 import Networks
+import Search
 
 /// A group of models that are trained with the same settings. An experiment compares its arms with each other.
 ///
@@ -13,9 +14,12 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The combination of listed values that the arm was made from; `nil` if its settings have no lists of values.
   package var sweep: ArmSweep?
 
-  /// The ranges from which settings are sampled for each trial. A sampled setting holds the upper bound of its range
-  /// or, in `Trial.arm`, the sampled value.
-  package var ranges: [SettingRange] = []
+  /// The settings that are sampled for each trial. In `Trial.arm`, they have the sampled values. Otherwise, they have
+  /// the first choice, or the upper bound of their range.
+  package var searchSpace = SearchSpace()
+
+  /// The `alternatives` after the first one; empty in `Trial.arm`.
+  var otherAlternatives: [Arm] = []
 
   /// The mitigation that `recommended` stands for; `nil` if the study file does not ask for it.
   package var recommendation: MitigationKind?
@@ -54,9 +58,7 @@ package struct Arm: Codable, Sendable, Equatable {
 
   package var optimizer: OptimizerKind
   package var weightDecay = 0.0
-
-  /// The source of each trial's learning rate.
-  package var learningRate: LearningRateSampler
+  package var learningRate: Double
 
   /// The factors of the learning rate for some layers. The other layers have the factor 1.
   package var learningRateMultipliers: [LearningRateMultiplier] = []
@@ -83,9 +85,14 @@ package struct Arm: Codable, Sendable, Equatable {
   /// Whether the head is trained again before the test, on the training and validation images together.
   package var refit = false
 
+  // MARK: Search
+
+  package var sampler = SamplerKind.random
+  package var pruner = PrunerKind.none
+
   package init(
     name: String, classificationLoss: ClassificationLossKind = .crossEntropy, mitigations: [MitigationSettings] = [],
-    trainableLayers: TrainableLayers = .all, optimizer: OptimizerKind = .adam, learningRate: LearningRateSampler,
+    trainableLayers: TrainableLayers = .all, optimizer: OptimizerKind = .adam, learningRate: Double,
     learningRateSchedule: LearningRateSchedule = .constant, epochs: Int, batchSize: Int
   ) {
     self.name = name
@@ -113,27 +120,25 @@ extension Arm {
   /// Whether the arm has the mitigation that heatsweep recommends, under that name or as the region ensemble,
   /// and no adjustment for a group, which may be a true sign of the class.
   package var isRecommended: Bool {
-    !adjustsForGroups && (recommendation != nil || mitigations.map(\.type) == [.regionEnsemble])
+    let isNamed = recommendation != nil || mitigations.map(\.type) == [.regionEnsemble]
+    return isNamed && !adjustsForGroups && otherAlternatives.allSatisfy(\.isRecommended)
   }
 
   /// Whether the models pool or crop the region that they predict, so that their heatmaps lie in it without any loss.
   package var classifiesRegions: Bool { mitigations.contains(where: \.type.predictsRegions) }
 
-  /// Whether a mitigation uses the groups of the images.
-  package var adjustsForGroups: Bool { mitigationsWithoutAdjustment.count < mitigations.count }
+  /// Whether a mitigation uses the groups of the images, whatever the arm's choices.
+  package var adjustsForGroups: Bool {
+    mitigationsWithoutAdjustment.count < mitigations.count && otherAlternatives.allSatisfy(\.adjustsForGroups)
+  }
 
   /// The mitigations that do not use the groups of the images.
   package var mitigationsWithoutAdjustment: [MitigationSettings] {
     mitigations.filter { $0.implementation.requirement != .groups }
   }
 
-  /// The range of the one mitigation whose weight is searched; `nil` if none is.
-  package var mitigationWeightRange: MitigationWeightRange? { mitigations.lazy.compactMap(\.weightRange).first }
-
-  /// The weight that is searched or, if none is, the weight of the first mitigation; `nil` without a mitigation.
-  package var mitigationWeight: Double? {
-    (mitigations.first { $0.weightRange != nil } ?? mitigations.first)?.weight
-  }
+  /// The weight of the first mitigation; `nil` without one.
+  package var mitigationWeight: Double? { mitigations.first?.weight }
 
   /// Whether a mitigation retrains the head on the dataset's counterexamples.
   var usesCounterexamples: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }

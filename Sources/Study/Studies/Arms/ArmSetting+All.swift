@@ -7,7 +7,7 @@ extension ArmSetting {
   /// setting off, so that an arm can override an outer value.
   ///
   /// This is their order in the manual, in tables, and in the names of swept arms.
-  package static let all = modelSettings + lossSettings + optimizationSettings
+  package static let all = modelSettings + lossSettings + optimizationSettings + searchSettings
 
   private static let modelSettings: [ArmSetting] = [
     ArmSetting(
@@ -83,9 +83,8 @@ extension ArmSetting {
       The method against shortcuts: `none` (default), [`recommended`](mitigations.md), the name of a \
       [type](reference-mitigations.md), the fields below, or a list of these, which are applied together.
       """,
-      columns: MitigationSettings.columns, numbers: MitigationSettings.numbers,
-      checkedBy: { try MitigationChoice.list($0) }
-    ).identified { $0.mitigations.map(\.withFixedWeight) },
+      columns: MitigationSettings.columns, numbers: MitigationSettings.numbers(at: 0),
+      checkedBy: { try MitigationChoice.list($0) }),
   ]
 
   private static let optimizationSettings: [ArmSetting] = [
@@ -126,12 +125,10 @@ extension ArmSetting {
     ).requiringSteps(),
     ArmSetting(
       "learning_rate", \.learningRate,
-      """
-      A number, or a search: `{sampler: random, low: 1e-4, high: 1e-2}` (log-uniform), `sobol` (evenly spaced) or \
-      `bayesian` (learns from finished trials) with the same fields, or `{sampler: grid, values: [...]}`. The default \
-      is 1e-3 for random weights, 3e-4 for fine-tuning, and 2e-2 for the head of a pretrained network.
-      """,
-      columns: [.number("learning_rate") { $0.learningRate.constantValue }], parsedBy: { try LearningRateSampler($0) }
+      "The default is 1e-3 for random weights, 3e-4 for fine-tuning, and 2e-2 for the head of a pretrained network.",
+      columns: [.number("learning_rate") { $0.learningRate }],
+      numbers: [NumericSetting("learning_rate", in: StudyLimits.learningRate) { $0.learningRate = $1 }],
+      parsedBy: { try $0.number(in: StudyLimits.learningRate) }
     ).requiringSteps(),
     ArmSetting(
       "lr_multipliers", \.learningRateMultipliers,
@@ -206,5 +203,17 @@ extension ArmSetting {
       these conditions, so that all arms learn from the same images.
       """
     ).titled("learns from validation images"),
+  ]
+
+  private static let searchSettings: [ArmSetting] = [
+    .choice(
+      "sampler", \.sampler,
+      """
+      The way in which trials get their values from [ranges and choices](searching.md): `random` (default), `sobol` \
+      (evenly spaced), or `bayesian` (learns from finished trials).
+      """
+    ).identified { $0.isAdaptive },
+    .choice(
+      "pruner", \.pruner, "`asha` [stops the weak trials](searching.md#pruning) of a search early; `none` by default."),
   ]
 }

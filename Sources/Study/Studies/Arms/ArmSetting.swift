@@ -8,7 +8,7 @@ import Files
 package struct ArmSetting: Sendable {
   typealias Property<Value> = KeyPath<Arm, Value> & Sendable
   typealias WritableProperty<Value> = WritableKeyPath<Arm, Value> & Sendable
-  typealias SettingValue = Encodable & Equatable & Sendable
+  typealias Stored = Encodable & Equatable & Sendable
 
   package let definition: FieldDefinition
   package let property: any PartialKeyPath<Arm> & Sendable
@@ -35,7 +35,7 @@ package struct ArmSetting: Sendable {
   private(set) var rangeError: @Sendable (Arm) -> String? = { _ in nil }
 
   /// Returns the part of the value that determines the trained model.
-  private(set) var identity: @Sendable (Arm) -> any SettingValue
+  private(set) var identity: @Sendable (Arm) -> any Stored
 
   /// Returns whether two arms have the same value.
   fileprivate let areEqual: @Sendable (Arm, Arm) -> Bool
@@ -46,7 +46,7 @@ package struct ArmSetting: Sendable {
   /// Creates a setting whose value depends on other fields or on files, so that `Arm.init` resolves it.
   /// - Parameter text: the description in the manual.
   init(
-    _ name: String, _ property: Property<some SettingValue>, _ text: String, columns: [SettingColumn],
+    _ name: String, _ property: Property<some Stored>, _ text: String, columns: [SettingColumn],
     numbers: [NumericSetting] = [], checkedBy check: @escaping @Sendable (StudyField) throws -> Any?
   ) {
     definition = FieldDefinition(name, text)
@@ -60,7 +60,7 @@ package struct ArmSetting: Sendable {
   }
 
   /// Creates a setting whose value is read from its field alone.
-  init<Parsed: SettingValue>(
+  init<Parsed: Stored>(
     _ name: String, _ property: WritableProperty<Parsed>, _ text: String, columns: [SettingColumn],
     numbers: [NumericSetting] = [], parsedBy parse: @escaping @Sendable (StudyField) throws -> Parsed
   ) {
@@ -94,7 +94,7 @@ extension ArmSetting {
     return setting
   }
 
-  static func choice<Choice: SettingValue & RawRepresentable<String> & CaseIterable>(
+  static func choice<Choice: Stored & RawRepresentable<String> & CaseIterable>(
     _ name: String, _ property: WritableProperty<Choice>, _ text: String
   ) -> ArmSetting {
     ArmSetting(
@@ -121,7 +121,7 @@ extension ArmSetting {
   }
 
   /// Returns the setting with only a part of its value in the identity of trials.
-  func identified(by identity: @escaping @Sendable (Arm) -> any SettingValue) -> ArmSetting {
+  func identified(by identity: @escaping @Sendable (Arm) -> any Stored) -> ArmSetting {
     var setting = self
     setting.identity = identity
     return setting
@@ -136,9 +136,9 @@ extension Arm {
     !(setting.requiresSteps && isSolved)
   }
 
-  /// Returns whether both arms have the same value and ranges of a setting, or whether it has no effect on one of them.
+  /// Returns whether both arms have the same value and distributions of a setting, or whether one does not use it.
   package func hasSame(_ setting: ArmSetting, as other: Arm) -> Bool {
     guard uses(setting), other.uses(setting) else { return true }
-    return setting.areEqual(self, other) && ranges(within: setting.name) == other.ranges(within: setting.name)
+    return setting.areEqual(self, other) && dimensions(within: setting.name) == other.dimensions(within: setting.name)
   }
 }

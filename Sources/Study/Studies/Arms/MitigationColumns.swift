@@ -17,26 +17,21 @@ extension MitigationSettings {
     .number("mitigation.start_epoch") { $0.mitigations.map { Double($0.startEpoch) }.max() },
   ]
 
-  static let numbers: [NumericSetting] = [
-    NumericSetting("mitigation.weight", in: StudyLimits.mitigationWeight) { $0.onlyMitigation?.weight = $1 },
-    NumericSetting("mitigation.mask_fraction", in: StudyLimits.fraction) { $0.onlyMitigation?.maskFraction = $1 },
-    NumericSetting("mitigation.start_epoch", integersIn: StudyLimits.epochs) { $0.onlyMitigation?.startEpoch = $1 },
-  ]
+  /// Returns the numbers of the mitigation at an index of an arm's list.
+  static func numbers(at index: Int) -> [NumericSetting] {
+    [
+      NumericSetting("mitigation.weight", in: StudyLimits.mitigationWeight) { $0.mitigations[index].weight = $1 },
+      NumericSetting("mitigation.mask_fraction", in: StudyLimits.fraction) { $0.mitigations[index].maskFraction = $1 },
+      NumericSetting("mitigation.start_epoch", integersIn: 0...StudyLimits.epochs.upperBound) {
+        $0.mitigations[index].startEpoch = $1
+      },
+    ]
+  }
 
   /// Returns a column with the texts of all mitigations of an arm to which a field applies.
   private static func column(
     _ field: String, _ text: @escaping @Sendable (MitigationSettings) -> String?
   ) -> SettingColumn {
     .list("mitigation.\(field)") { $0.mitigations.compactMap(text) }
-  }
-}
-
-extension Arm {
-  /// The arm's mitigation; `nil` unless the arm has exactly one.
-  fileprivate var onlyMitigation: MitigationSettings? {
-    get { mitigations.count == 1 ? mitigations[0] : nil }
-    set {
-      if let newValue { mitigations = [newValue] }
-    }
   }
 }

@@ -1,43 +1,29 @@
+import Search
+
 /// A setting, or a part of one, as a column of tables with a row per trial.
 package struct SettingColumn: Sendable {
-  package enum Value: Sendable, Hashable, CustomStringConvertible {
-    case number(Double)
-    case text(String)
-
-    package var description: String {
-      switch self {
-      case .number(let number): Int(exactly: number).map(String.init) ?? "\(number)"
-      case .text(let text): text
-      }
-    }
-
-    package var number: Double? {
-      if case .number(let number) = self { number } else { nil }
-    }
-  }
-
   /// The path of the field in a study file, such as `mitigation.weight`.
   package let field: String
 
   package let isNumeric: Bool
 
   /// Returns the value in an arm; `nil` if the arm has no such value, such as a weight without a mitigation.
-  package let valueInArm: @Sendable (Arm) -> Value?
+  package let valueInArm: @Sendable (Arm) -> SettingValue?
 
   /// The name of the column, such as `mitigation_weight`.
   package var name: String { field.replacing(".", with: "_") }
 
   /// Returns the value that a trial is trained with; `nil` if the setting does not apply to the trial.
-  package func value(_ trial: Trial) -> Value? {
-    valueInArm(trial.armWithLearningRate)
+  package func value(_ trial: Trial) -> SettingValue? {
+    valueInArm(trial.arm)
   }
 
   static func number(_ field: String, _ number: @escaping @Sendable (Arm) -> Double?) -> SettingColumn {
-    SettingColumn(field: field, isNumeric: true) { number($0).map(Value.number) }
+    SettingColumn(field: field, isNumeric: true) { number($0).map(SettingValue.number) }
   }
 
   static func text(_ field: String, _ text: @escaping @Sendable (Arm) -> String?) -> SettingColumn {
-    SettingColumn(field: field, isNumeric: false) { text($0).map(Value.text) }
+    SettingColumn(field: field, isNumeric: false) { text($0).map(SettingValue.text) }
   }
 
   /// Returns a column that joins texts with `+`.
@@ -68,7 +54,7 @@ extension SettingColumn {
 
   /// Returns the columns that have several values among the trials to which they apply.
   package static func varying(among trials: [Trial]) -> [SettingColumn] {
-    let arms = trials.map(\.armWithLearningRate)
+    let arms = trials.map(\.arm)
     return all.filter { Set(arms.compactMap($0.valueInArm)).count > 1 }
   }
 }
@@ -82,23 +68,9 @@ extension [ResultsColumn] {
     let taken = Set(map { $0.name.lowercased() })
     let added = SettingColumn.varying(among: trials).filter { !listed.contains($0.name) }.map { setting in
       ResultsColumn(taken.contains(setting.name) ? "setting_\(setting.name)" : setting.name) {
-        setting.value($0.trial)?.description
+        $0.trial.awaitsSampler ? nil : setting.value($0.trial)?.description
       }
     }
     return self[..<position] + added + self[position...]
-  }
-}
-
-/// A value is a number or a string in JSON.
-extension SettingColumn.Value: Codable {
-  package init(from decoder: any Decoder) throws {
-    self = try (try? Double(from: decoder)).map(Self.number) ?? .text(String(from: decoder))
-  }
-
-  package func encode(to encoder: any Encoder) throws {
-    switch self {
-    case .number(let number): try number.encode(to: encoder)
-    case .text(let text): try text.encode(to: encoder)
-    }
   }
 }

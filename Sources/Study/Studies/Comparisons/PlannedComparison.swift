@@ -165,11 +165,12 @@ extension Experiment {
   }
 
   /// Whether two arms are matched: trial k has the same seed, learning rate and, if both sample them, other
-  /// settings. Arms with an adaptive search are never matched, since the learning rates depend on the results.
+  /// settings. Arms with an adaptive search are never matched, since their values depend on the results.
   package func areMatched(_ first: Arm, _ second: Arm) -> Bool {
+    let arms = [first, second]
+    let rates = arms.map { $0.searchSpace.contains("learning_rate") ? nil : $0.learningRate }
     // A solved head has no learning rate.
-    let haveSameRates = first.learningRate == second.learningRate || first.isSolved || second.isSolved
-    return haveSameRates && !first.learningRate.isChosenBySearch && !second.learningRate.isChosenBySearch
-      && first.mitigationWeightRange == second.mitigationWeightRange && first.hasSameSamples(as: second)
+    let haveSameRates = rates[0] == rates[1] || arms.contains(where: \.isSolved)
+    return haveSameRates && !arms.contains(where: \.isAdaptive) && first.hasSameSamples(as: second)
   }
 }

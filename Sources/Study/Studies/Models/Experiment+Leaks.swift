@@ -10,7 +10,8 @@ extension Experiment {
   ///   - validation: the validation images of each fold.
   /// - Throws: `WeightsError` if such a file is missing or has changed.
   func leaks(test: [ImageDataset], validation: [ImageDataset]) throws -> [DatasetWarning] {
-    try arms.compactMap(\.weights).uniqued().compactMap { file -> DatasetWarning? in
+    let arms = alternatives
+    return try arms.compactMap(\.weights).uniqued().compactMap { file -> DatasetWarning? in
       let learned = try file.trainingImages()
 
       func phrase(_ folds: [ImageDataset], _ noun: String) -> String? {

@@ -6,7 +6,7 @@ extension Study {
   /// Warnings about models that would be trained in another way than expected, one line each.
   package var modelWarnings: [String] {
     var warnings = ArmWarnings()
-    for (experiment, arm) in experiments.flatMap({ experiment in experiment.arms.map { (experiment, $0) } }) {
+    for (experiment, arm) in experiments.flatMap({ experiment in experiment.alternatives.map { (experiment, $0) } }) {
       warnings.add(experiment.zeroMapWarning(for: arm))
       // A study with a recommended arm follows the advice of this warning already.
       if !experiment.arms.contains(where: \.isRecommended) {
@@ -38,7 +38,19 @@ extension Study {
       }
       if arm.trainableLayers != .head { warnings.add(file.foldedNormalizationWarning(name: name)) }
     }
-    return warnings.lines
+    return warnings.lines + prunerWarnings
+  }
+
+  private var prunerWarnings: [String] {
+    let pruned = experiments.filter { $0.arms.contains { $0.pruner != .none } }.map(\.name)
+    guard !pruned.isEmpty else { return [] }
+    let prunable = Set(trials().filter { !$0.arm.rungs.isEmpty }.map(\.experiment.name))
+    return pruned.filter { !prunable.contains($0) }.map { name in
+      """
+      experiment \(name): `pruner` has no effect. It stops trials only in the first half of several `epochs`, once \
+      their warm-up has ended and their mitigation has begun
+      """
+    }
   }
 }
 

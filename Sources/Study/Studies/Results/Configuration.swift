@@ -1,8 +1,10 @@
+import Search
+
 /// The trials of an arm that have the same settings, and their value on validation images.
 ///
 /// Configurations are compared on the same folds, each of which counts equally. A model that is missing counts against
-/// its configuration: an excluded one with its own value, and a diverged or failed one as chance. A trial that says
-/// nothing about its settings, such as a cancelled one, does not count.
+/// its configuration: an excluded or pruned one with its own value, and a diverged or failed one as chance. A trial
+/// that says nothing about its settings, such as a cancelled one, does not count.
 package struct Configuration: Sendable {
   /// The trials, in any state; at least one.
   package let trials: [TrialRecord]
@@ -15,14 +17,14 @@ package struct Configuration: Sendable {
 
   /// What distinguishes a configuration from the others.
   private enum Key: Hashable {
-    case values(arm: String, [SettingColumn.Value?])
+    case values(arm: String, [SettingValue?])
 
-    /// The values are those that a search has chosen, but no result has them.
+    /// The values are unknown.
     case round(arm: String, Int)
   }
 
   /// Returns the configurations of an experiment that have a value, in the order of their first trials.
-  /// - Parameter value: returns the validation metric of a trial that is done.
+  /// - Parameter value: returns the validation metric of a trial that `isValidated`.
   static func all(
     of records: [TrialRecord], in experiment: Experiment, by value: (TrialRecord) -> Double?
   ) -> [Configuration] {
@@ -40,22 +42,15 @@ package struct Configuration: Sendable {
   }
 
   private static func keys(of records: [TrialRecord], in experiment: Experiment) -> [Key] {
-    var columnsByArm: [String: [SettingColumn?]] = [:]
-    for arm in experiment.arms {
-      columnsByArm[arm.name] = experiment.distinguishingSamplings(of: arm).map { SettingColumn(field: $0.setting) }
-    }
-    func values(of trial: Trial) -> Key {
-      .values(arm: trial.arm.name, columnsByArm[trial.arm.name, default: []].map { $0?.value(trial) })
-    }
-
-    var chosen: [Key: Key] = [:]
-    for record in records where record.trial.arm.learningRate.isChosenBySearch && record.result != nil {
-      chosen[.round(arm: record.trial.arm.name, record.trial.round)] = values(of: record.trial)
+    let settingsByArm = Dictionary(experiment.arms.map { ($0.name, experiment.distinguishingSettings(of: $0)) }) { $1 }
+    var keysByRound: [Key: Key] = [:]
+    for trial in records.map(\.trial) where !trial.awaitsSampler {
+      let values = settingsByArm[trial.arm.name, default: []].map { trial.sampledValues[$0] }
+      keysByRound[.round(arm: trial.arm.name, trial.round)] = .values(arm: trial.arm.name, values)
     }
     return records.map { record in
-      guard record.trial.arm.learningRate.isChosenBySearch else { return values(of: record.trial) }
       let round = Key.round(arm: record.trial.arm.name, record.trial.round)
-      return chosen[round] ?? round
+      return keysByRound[round] ?? round
     }
   }
 
@@ -74,7 +69,7 @@ package struct Configuration: Sendable {
   package var arm: Arm { trials[0].trial.arm }
 
   /// Whether the value can stand for all folds: a trial has ended on each, and most of them count.
-  var isRepresentative: Bool {
+  package var isRepresentative: Bool {
     let count = trials[0].trial.experiment.source.foldCount ?? 1
     return 2 * foldCount > count && Set(trials.filter { $0.state != .pending }.map(\.trial.fold)).count == count
   }
@@ -99,7 +94,7 @@ extension [TrialRecord] {
   }
 
   fileprivate func valuesByFold(_ value: (TrialRecord) -> Double?) -> [Int: Double] {
-    let ended = filter(\.hasKnownOutcome).map { (fold: $0.trial.fold ?? 0, value: $0.state == .done ? value($0) : nil) }
+    let ended = filter(\.hasKnownOutcome).map { (fold: $0.trial.fold ?? 0, value: $0.isValidated ? value($0) : nil) }
     // Models that a shortcut misleads are worse than chance, and a failure must not improve their mean.
     let missing = ended.compactMap(\.value).reduce(first?.trial.experiment.source.chanceAccuracy ?? 0, Swift.min)
     return Dictionary(grouping: ended, by: \.fold).compactMapValues { $0.map { $0.value ?? missing }.mean }

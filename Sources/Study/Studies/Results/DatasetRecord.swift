@@ -88,7 +88,7 @@ extension Study {
         images.columns = columns.map { $0.subset(sets.positions(of: .test).prefix(test.count)) }
         return images
       }
-      let weightsClasses = experiment.arms.allSatisfy { $0.classWeights != .equal }
+      let weightsClasses = experiment.alternatives.allSatisfy { $0.classWeights != .equal }
       let warnings = prepared.summary.warnings.filter { !(weightsClasses && $0.isSolvedByClassWeights) }
       var record = DatasetRecord(
         experiment: experiment.name, grouping: prepared.summary.grouping, warnings: warnings,

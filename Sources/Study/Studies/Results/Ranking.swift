@@ -10,7 +10,7 @@ package struct Ranking: Sendable {
   /// - Parameter records: the trials of the experiment in any state, ordered by number, and any others.
   package init(_ records: [TrialRecord], in experiment: Experiment) {
     let own = records.filter { $0.trial.experiment.name == experiment.name }
-    metric = SelectionMetric(for: own.filter { $0.state == .done })
+    metric = SelectionMetric(for: own.filter(\.isValidated))
     configurations = Configuration.all(of: own, in: experiment, by: metric.value)
       .filter { $0.trials.contains(where: \.isIncluded) }
       .map { (configuration: $0, key: ($0.isRepresentative ? .min : -$0.foldCount, -$0.value, $0.loss ?? .infinity)) }

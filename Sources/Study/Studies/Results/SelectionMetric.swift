@@ -21,9 +21,9 @@ package enum SelectionMetric: String, Codable, Sendable {
 
   package var title: String { rawValue.replacing("_", with: " ") }
 
-  /// Returns the value in the tested epoch, 0...1; `nil` unless the trial has a model with such a value.
+  /// Returns the value in the tested epoch or, for a pruned trial, in the last one, 0...1; `nil` if there is none.
   package func value(of record: TrialRecord) -> Double? {
-    guard record.state == .done, let epoch = record.result?.selectedEpoch else { return nil }
+    guard record.isValidated, let epoch = record.result?.selectedEpoch else { return nil }
     return self == .robustAccuracy ? epoch.robustAccuracy : epoch.balancedAccuracy ?? epoch.validationAccuracy
   }
 }

@@ -6,6 +6,9 @@ package struct TrialRecord: Codable, Sendable, Equatable {
     /// The loss or a weight became infinite or NaN; see `TrialResult.divergence`.
     case diverged
 
+    /// The pruner of a search has stopped the training. The trial has results on validation images, but no model.
+    case pruned
+
     case failed
 
     /// The user or a time limit ended the trial. Unlike a failure, this says nothing about the arm.
@@ -46,7 +49,11 @@ package struct TrialRecord: Codable, Sendable, Equatable {
     self.difference = difference
   }
 
-  package var hasKnownOutcome: Bool { state == .done || state == .diverged || state == .failed }
+  /// Whether the trial has ended in a way that says something about its settings.
+  package var hasKnownOutcome: Bool { isValidated || state == .diverged || state == .failed }
+
+  /// Whether the trial has ended with results on validation images.
+  package var isValidated: Bool { state == .done || state == .pruned }
 
   /// Whether the model is included in comparisons: it reaches the experiment's minimum accuracies.
   package var isIncluded: Bool { state == .done && accuracyShortfall == nil }
@@ -69,6 +76,7 @@ package struct TrialRecord: Codable, Sendable, Equatable {
     switch state {
     case .pending: return nil
     case .diverged: return result?.divergence ?? "diverged"
+    case .pruned: return "pruned after epoch \(result?.epochs.count ?? 0)"
     case .failed: return failure ?? "failed repeatedly"
     case .cancelled: return failure ?? "cancelled"
     case .unreadable: return "the stored result cannot be read"
@@ -92,9 +100,10 @@ extension Sequence where Element == TrialRecord {
       .sortedByNumber()
   }
 
-  /// The records of finished trials that are excluded from comparisons, ordered by trial number.
+  /// The records of finished trials that are excluded from comparisons, ordered by trial number. Pruned trials are not
+  /// among them: nothing is wrong with these, and they were never to be compared.
   package func excluded() -> [TrialRecord] {
-    filter { $0.state != .pending && !$0.isIncluded }.sortedByNumber()
+    filter { $0.state != .pending && $0.state != .pruned && !$0.isIncluded }.sortedByNumber()
   }
 }
 
@@ -112,6 +121,9 @@ package struct TrialCounts: Codable, Sendable, Equatable {
   /// The number of cancelled trials; `nil` if there are none.
   package var cancelled: Int?
 
+  /// The number of pruned trials; `nil` if there are none.
+  package var pruned: Int?
+
   package var included = 0
 
   package init(_ records: some Sequence<TrialRecord>) {
@@ -120,6 +132,7 @@ package struct TrialCounts: Codable, Sendable, Equatable {
       switch record.state {
       case .done: done += 1
       case .diverged: diverged += 1
+      case .pruned: pruned = (pruned ?? 0) + 1
       case .failed: failed += 1
       case .cancelled: cancelled = (cancelled ?? 0) + 1
       case .pending: pending += 1

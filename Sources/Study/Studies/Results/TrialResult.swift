@@ -1,9 +1,10 @@
 import Attribution
 import Files
 import Kernels
+import Search
 import Statistics
 
-/// The result of a trial. Diverged training runs have a result too, but without an evaluation on the test images.
+/// The result of a trial. Diverged and pruned trials have one too, but without an evaluation on the test images.
 package struct TrialResult: Codable, Sendable, Equatable {
   package static let weightsFileName = "weights.safetensors"
 
@@ -13,16 +14,19 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The reason why the training diverged, such as `a weight is not finite after epoch 3`; `nil` if it did not.
   package var divergence: String?
 
+  /// Whether the pruner has stopped the training after the last of `epochs`.
+  package var isPruned = false
+
   package var epochs: [EpochResult]
 
-  /// The values that the search has chosen; `nil` without an adaptive search.
-  package var hyperparameters: TrialHyperparameters?
+  /// The values that the sampler has chosen; `nil` unless `Arm.isAdaptive`.
+  package var sampledValues: SettingValues?
 
   /// The number of the epoch whose weights were tested and saved, from 1.
   package var testedEpoch: Int?
 
-  /// The metrics on the test images; `nil` if the training diverged. Metrics of maps are averaged within each class,
-  /// then over the classes.
+  /// The metrics on the test images; `nil` if the training was not completed. Metrics of maps are averaged within each
+  /// class, then over the classes.
   package var test: Evaluation?
 
   package var testByClass: [String: Evaluation]
@@ -41,7 +45,7 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The decision on the patient of each test image; `nil` unless patients have names and several images.
   package var patientDecisions: PatientDecisions?
 
-  /// The rule that turns `logits` into predictions; `nil` if the training diverged.
+  /// The rule that turns `logits` into predictions; `nil` if the training was not completed.
   package var operatingPoint: OperatingPoint?
 
   /// Whether a classifier of patients gives `patientDecisions`, and not the mean of their images' logits.
@@ -82,13 +86,12 @@ package struct TrialResult: Codable, Sendable, Equatable {
   package var machine: MachineInfo?
 
   package init(
-    divergence: String? = nil, hyperparameters: TrialHyperparameters? = nil, epochs: [EpochResult] = [],
+    divergence: String? = nil, epochs: [EpochResult] = [],
     test: Evaluation?, testByClass: [String: Evaluation], variantResults: VariantResults? = nil,
     robustness: Robustness? = nil, imageDigest: String = "", trainingSeconds: Double = 0, evaluationSeconds: Double = 0,
     featureSeconds: Double? = nil
   ) {
     self.divergence = divergence
-    self.hyperparameters = hyperparameters
     self.epochs = epochs
     self.test = test
     self.testByClass = testByClass
@@ -99,6 +102,9 @@ package struct TrialResult: Codable, Sendable, Equatable {
     self.evaluationSeconds = evaluationSeconds
     self.featureSeconds = featureSeconds
   }
+
+  /// The state of a trial with this result.
+  package var state: TrialRecord.State { divergence != nil ? .diverged : isPruned ? .pruned : .done }
 
   /// The validation results of the tested epoch, or of the last one if the model was not tested.
   package var selectedEpoch: EpochResult? {

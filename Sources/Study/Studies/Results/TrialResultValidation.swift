@@ -5,14 +5,15 @@ extension TrialResult {
   package static let maxSeconds = 1e9
 
   /// The reason to reject this result from another machine: the first value that a trial cannot produce.
-  /// - Parameter planned: the trial before a search has chosen its values.
-  package func rejectionReason(for planned: Trial, files: [String]) -> String? {
-    guard (hyperparameters != nil) == planned.arm.learningRate.isChosenBySearch else {
-      return "hyperparameters: expected \(hyperparameters == nil ? "those chosen by the search" : "none")"
+  /// - Parameter trial: the trial with the values that its sampler has chosen.
+  package func rejectionReason(for trial: Trial, files: [String]) -> String? {
+    guard !trial.awaitsSampler, sampledValues == (trial.arm.isAdaptive ? trial.sampledValues : nil) else {
+      return "sampledValues: expected \(trial.arm.isAdaptive ? "those that the sampler has chosen" : "none")"
     }
-    let trial = hyperparameters.map(planned.applying) ?? planned
-    if hyperparameters != nil, let error = trial.rejectionReason { return "hyperparameters: \(error)" }
-    guard (divergence != nil) != (test != nil) else { return "expected either divergence or test" }
+    guard [divergence != nil, isPruned, test != nil].count(where: \.self) == 1 else {
+      return "expected either divergence, pruning or test"
+    }
+    guard !isPruned || (trial.arm.pruner != .none && !epochs.isEmpty) else { return "the trial was not pruned" }
     let isComplete = test != nil
     guard epochs.count <= trial.arm.epochs, !isComplete || trial.arm.isComplete(after: epochs) else {
       return "epochs: expected \(trial.arm.epochs), found \(epochs.count)"

@@ -9,7 +9,7 @@ package struct DerivedStudy {
   /// The fields that only make sense for the arms or images of the original study.
   private static let omittedFields = [
     "name", "question", "comparisons", "subset", "experiments", "arms", "mitigation", "min_selection_accuracy",
-    "trials_per_arm",
+    "trials_per_arm", "pruner",
   ]
 
   package let name: String
@@ -53,7 +53,7 @@ package struct DerivedStudy {
       return mitigation.text == "none"
     }
     let plain = unmitigated ?? arms.first
-    armFields = (plain ?? []).filter { !["name", "mitigation"].contains($0.name) }
+    armFields = (plain ?? []).filter { !["name", "mitigation", "pruner"].contains($0.name) }
     plainArm = field("name", in: plain ?? [])?.text ?? "plain"
   }
 

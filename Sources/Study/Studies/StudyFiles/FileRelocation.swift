@@ -48,7 +48,7 @@ package struct FileRelocation: Sendable {
 
   private func relocated(_ arm: Arm) -> Arm {
     var arm = arm
-    arm.weights = arm.weights.map(replacingPaths)
+    arm.updateAlternatives { $0.weights = $0.weights.map(replacingPaths) }
     return arm
   }
 

@@ -33,8 +33,11 @@ package struct Shard: Sendable, Equatable, CustomStringConvertible {
 
   /// The reason why the trials cannot be trained independently of each other; `nil` if they can.
   package static func indivisibility(of trials: [Trial]) -> String? {
-    trials.first(where: \.arm.learningRate.isChosenBySearch).map {
-      "arm `\($0.arm.name)` has a Bayesian search, whose trials depend on each other; use the sampler `sobol`"
+    if let arm = trials.first(where: \.arm.isAdaptive)?.arm {
+      return "arm `\(arm.name)` has a Bayesian search, whose trials depend on each other; use the sampler `sobol`"
+    }
+    return trials.first { $0.arm.pruner != .none }.map {
+      "arm `\($0.arm.name)` has a pruner, which compares its trials with each other; remove `pruner`"
     }
   }
 }

@@ -194,6 +194,9 @@ enum StudyLimits {
   static let batchSize = 1...1024
   static let mitigationWeight = 0...1_000_000.0
 
+  /// The learning rates with which training in single precision makes progress.
+  static let learningRate = 1e-12...10.0
+
   /// The allowed range of shifts, as fractions of an image's side.
   static let shift = 0...0.5
 

@@ -29,7 +29,7 @@ extension Study {
 
   /// The condition that a subset with `count` images per split violates; `nil` for a valid subset.
   fileprivate func violatedCondition(imagesPerSplit count: Int) -> String? {
-    let largestBatchSize = experiments.flatMap(\.arms).map(\.batchSize).max() ?? 1
+    let largestBatchSize = experiments.flatMap(\.alternatives).map(\.batchSize).max() ?? 1
     guard count >= largestBatchSize else { return "at least the largest batch size, \(largestBatchSize)" }
     return experiments.map(\.source.imageCountDivisor).first { !count.isMultiple(of: $0) }.map(ImageCounts.multiple)
   }

@@ -1,4 +1,5 @@
 import Randomness
+import Search
 
 extension Study {
   /// Returns all trials, ordered by number.
@@ -11,35 +12,65 @@ extension Study {
       // Trials of a subset have the same IDs as in the full study.
       let digits = max(2, "\(fullExperiment.trialsPerArm - 1)".count)
       for arm in experiment.arms {
+        let alternativesDigest = arm.alternativesDigest
         for replicate in 0..<experiment.trialsPerArm {
           let padding = String(repeating: "0", count: digits - "\(replicate)".count)
           let id = "\(experiment.name)-\(arm.name)-\(padding)\(replicate)"
-          trials.append(trial(number: trials.count, id: id, replicate: replicate, of: arm, in: experiment))
+          var trial = trial(number: trials.count, id: id, replicate: replicate, of: arm, in: experiment)
+          trial.alternativesDigest = alternativesDigest
+          trials.append(trial)
         }
       }
     }
     return trials
   }
 
+  /// Returns one of the trials with the values that an adaptive sampler has chosen for it; `nil` unless they are those
+  /// of a point in the search space of its arm.
+  package func applying(_ values: SettingValues, to trial: Trial) -> Trial? {
+    let arms = experiments.first { $0.name == trial.experiment.name }?.arms
+    guard let arm = arms?.first(where: { $0.name == trial.arm.name })?.applying(values) else { return nil }
+    var trial = trial
+    trial.arm = arm
+    trial.sampledValues = values
+    return trial
+  }
+
+  /// Returns the seed of the Sobol sequence and of the Bayesian sampler, which is the same for all arms.
+  func searchSeed(of experiment: Experiment) -> UInt64 {
+    RandomGenerator.derive(seed, "experiment", experiment.name, "search")
+  }
+
   private func trial(number: Int, id: String, replicate: Int, of arm: Arm, in experiment: Experiment) -> Trial {
+    let values = arm.searchSpace.values(at: point(replicate: replicate, of: arm, in: experiment))
     let imageSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "images")
-    let searchSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "search")
-    let round = replicate / (experiment.source.foldCount ?? 1)
-    let rateIndex = experiment.ratesOnlyVaryReplicates(of: arm) ? replicate : round
-    let rateSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "learning rate", "\(rateIndex)")
     let trainingSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "training", "\(replicate)")
     var experiment = experiment
     experiment.arms = []
     if let folds = experiment.source.foldCounts {
       experiment.images = folds[replicate % folds.count].limited(to: subset?.imagesPerSplit ?? .max)
     }
-    let hyperparameters = arm.hyperparameters(round: round, rateSeed: rateSeed, searchSeed: searchSeed)
-    let trial = Trial(
-      number: number, id: id, replicate: replicate, learningRate: hyperparameters.learningRate, seed: trainingSeed,
-      imageSeed: imageSeed, experiment: experiment,
-      arm: arm.applying(arm.sampledValues(round: round, seed: searchSeed)), instructionSet: instructionSet,
-      requiredDevice: device.requiredDevice)
-    return trial.applying(hyperparameters)
+    var trial = Trial(
+      number: number, id: id, replicate: replicate, seed: trainingSeed, imageSeed: imageSeed, experiment: experiment,
+      arm: arm.applying(values) ?? arm, instructionSet: instructionSet, requiredDevice: device.requiredDevice)
+    if !arm.isAdaptive { trial.sampledValues = values }
+    return trial
+  }
+
+  /// Returns the point of a trial in the search space. For an adaptive sampler, it is the point without any result.
+  private func point(replicate: Int, of arm: Arm, in experiment: Experiment) -> [Double] {
+    let round = replicate / (experiment.source.foldCount ?? 1)
+    let dimensions = arm.searchSpace.dimensions
+    guard arm.sampler == .random else {
+      return SobolSampler(dimensions: dimensions.count, seed: searchSeed(of: experiment)).point(round)
+    }
+    // Each setting has its own random numbers, so that all arms with the same distribution get the same value.
+    return dimensions.map { dimension in
+      let index = experiment.onlyVariesReplicates(dimension, of: arm) ? replicate : round
+      let stream = dimension.name.replacing("_", with: " ")
+      return RandomSampler.position(
+        seed: RandomGenerator.derive(seed, "experiment", experiment.name, stream, "\(index)"))
+    }
   }
 
   /// Returns the study with the precision and the instruction set with which it began, unless its file names them.

@@ -1,4 +1,5 @@
 import Kernels
+import Search
 
 /// The training and test of one model, with everything that a worker needs to know about it.
 package struct Trial: Codable, Sendable, Equatable {
@@ -12,9 +13,6 @@ package struct Trial: Codable, Sendable, Equatable {
   /// can be compared in pairs.
   package var replicate: Int
 
-  /// The learning rate. A Bayesian search replaces it when the trial begins; see `applying(_:)`.
-  package var learningRate: Double
-
   /// The seed of the initial weights, the order of the images and their augmentation.
   package var seed: UInt64
 
@@ -24,8 +22,14 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The experiment, without its arms. In a cross-validation, its numbers of images are those of `fold`.
   package var experiment: Experiment
 
-  /// The arm, with the values that were sampled from its ranges for this trial.
+  /// The arm, with `sampledValues`. While the trial `awaitsSampler`, it has provisional ones, for estimates.
   package var arm: Arm
+
+  /// The values of the active dimensions of the arm's search space.
+  package var sampledValues: SettingValues = [:]
+
+  /// The SHA-256 digest of the settings of all `Arm.alternatives`; `nil` unless the trial may still get any of them.
+  var alternativesDigest: String?
 
   /// The instruction set that the worker must use; `nil` for the widest one that its CPU has.
   package var instructionSet: InstructionSet?
@@ -34,13 +38,12 @@ package struct Trial: Codable, Sendable, Equatable {
   package var requiredDevice: RequiredDevice?
 
   package init(
-    number: Int, id: String, replicate: Int, learningRate: Double, seed: UInt64, imageSeed: UInt64,
+    number: Int, id: String, replicate: Int, seed: UInt64, imageSeed: UInt64,
     experiment: Experiment, arm: Arm, instructionSet: InstructionSet? = nil, requiredDevice: RequiredDevice? = nil
   ) {
     self.number = number
     self.id = id
     self.replicate = replicate
-    self.learningRate = learningRate
     self.seed = seed
     self.imageSeed = imageSeed
     self.experiment = experiment
@@ -59,12 +62,8 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The number of training steps over all epochs. The last batch of an epoch may be smaller than the others.
   package var stepCount: Int { arm.epochs * ((experiment.images.training + arm.batchSize - 1) / arm.batchSize) }
 
-  /// The arm as if the study file had this trial's learning rate in place of a sampler.
-  var armWithLearningRate: Arm {
-    var arm = arm
-    arm.learningRate = .grid([learningRate])
-    return arm
-  }
+  /// Whether an adaptive sampler has yet to choose the trial's values, which it does when the trial begins.
+  package var awaitsSampler: Bool { arm.isAdaptive && sampledValues.isEmpty }
 }
 
 /// The kind of device on which a trial has to run.

@@ -3,7 +3,7 @@ import Documents
 import Files
 import Foundation
 import Images
-import Mitigations
+import Search
 
 extension Trial {
   /// The SHA-256 digest of everything that determines the trained model, in hexadecimal digits.
@@ -12,7 +12,7 @@ extension Trial {
   /// number of trials and the evaluation are therefore no part of it. Neither is the device, on which only the rounding
   /// depends.
   package var identity: String {
-    sha256(trainingInputs.map { "\($0.field) \($0.json)\n" }.joined().utf8)
+    sha256((trainingInputs.map { "\($0.field) \($0.json)\n" }.joined() + (alternativesDigest ?? "")).utf8)
   }
 
   /// Returns the fields of the study file that give this trial another model than an earlier one, with their values if
@@ -21,14 +21,14 @@ extension Trial {
     // All random numbers and sampled values depend on the seed.
     guard seed == old.seed else { return ["seed"] }
     let changes = zip(old.trainingInputs, trainingInputs).filter { $0.json != $1.json }
-    return changes.flatMap { $1.changes(since: $0) }.uniqued()
+    let fields = changes.flatMap { $1.changes(since: $0) }.uniqued()
+    return fields.isEmpty && alternativesDigest != old.alternativesDigest ? ["a setting of one of its choices"] : fields
   }
 
   /// Everything that determines the trained model. All trials have the same inputs, in the same order.
   private var trainingInputs: [TrainingInput] {
     let images = experiment.images
     let counts = [("training", images.training), ("validation", images.validation), ("test", images.test)]
-    let arm = armWithLearningRate
     let settings = ArmSetting.all.map { setting in
       TrainingInput(setting.name, setting.identity(arm)) {
         setting.columns.compactMap { column in column.valueInArm(arm).map { (column.field, "\($0)") } }
@@ -41,14 +41,21 @@ extension Trial {
       TrainingInput("images", images) { counts.map { ("images.\($0)", "\($1)") } },
       TrainingInput("precision", experiment.usesBFloat16),
       TrainingInput("instruction_set", instructionSet),
-      TrainingInput("learning_rate", SearchSpace(of: self.arm)),
+      searchSpaceInput,
     ]
     return others + settings
   }
 
+  /// The space of an adaptive search stands for the values of a trial, which are unknown until it begins.
+  private var searchSpaceInput: TrainingInput {
+    let space = arm.isAdaptive ? arm.searchSpace : SearchSpace()
+    return TrainingInput("sampler", space) { space.dimensions.map { ($0.name, "\($0)") } }
+  }
+
   /// The digest of the groups; `nil` unless the model depends on them. No arm trains on counterexamples as on others.
   private var groupDigest: String? {
-    let matters = arm.adjustsForGroups || experiment.source.format.groups == CounterexampleGroup.names
+    let mayAdjust = arm.adjustsForGroups || alternativesDigest != nil
+    let matters = mayAdjust || experiment.source.format.groups == CounterexampleGroup.names
     return matters ? experiment.source.customDataset?.group?.digest : nil
   }
 
@@ -63,6 +70,15 @@ extension Trial {
       return TrainingInput(
         "data", DatasetContents(digest: dataset.digest, format: format, folds: dataset.foldCounts, fold: fold))
     }
+  }
+}
+
+extension Arm {
+  /// See `Trial.alternativesDigest`.
+  var alternativesDigest: String? {
+    guard isAdaptive, !otherAlternatives.isEmpty else { return nil }
+    let inputs = alternatives.flatMap { arm in ArmSetting.all.map { TrainingInput($0.name, $0.identity(arm)) } }
+    return sha256(inputs.map(\.json).joined(separator: "\n").utf8)
   }
 }
 
@@ -113,19 +129,4 @@ private struct DatasetContents: Encodable {
   let format: ImageFormat
   let folds: [ImageCounts]?
   let fold: Int?
-}
-
-/// The ranges of a Bayesian search. They stand for a trial's hyperparameters, which are unknown until it begins.
-private struct SearchSpace: Encodable {
-  let learningRate: LearningRateSampler
-  let mitigationWeight: MitigationWeightRange?
-  let ranges: [SettingRange]
-
-  /// Fails if the arm has no Bayesian search.
-  init?(of arm: Arm) {
-    guard arm.learningRate.isChosenBySearch else { return nil }
-    learningRate = arm.learningRate
-    mitigationWeight = arm.mitigationWeightRange
-    ranges = arm.ranges(of: .bayesian)
-  }
 }

@@ -34,7 +34,7 @@ extension Trial {
     errors += [
       (0...Study.maxTrials).error(for: number, of: "number"),
       (0...Study.maxTrials).error(for: replicate, of: "replicate"),
-      (0...10.0).error(for: learningRate, of: "learning_rate"),
+      (0...10.0).error(for: arm.learningRate, of: "learning_rate"),
       (1...experiment.images.training).error(for: arm.batchSize, of: "batch_size"),
       arm.patience.flatMap { StudyLimits.epochs.error(for: $0, of: "patience") },
       StudyLimits.fraction.error(for: arm.learningRateSchedule.warmupRatio, of: "warmup_ratio"),

@@ -51,6 +51,9 @@ extension Coordinator {
 
   private func publish(_ event: Event, at time: Double) throws {
     status.apply(event, at: time)
+    if case .finished(let attempt, _, _, _) = event {
+      status.latestResult = options.describeResult(attempt.trialNumber)
+    }
     for observer in observers {
       observer.handle(event, status: status)
     }

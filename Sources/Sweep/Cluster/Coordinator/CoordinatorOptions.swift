@@ -35,6 +35,9 @@ package struct CoordinatorOptions: Sendable {
   /// `files` is the directory of the result's artifacts, if they are stored. Called on several threads.
   package var rejectionReason: @Sendable (PlannedTrial, ResultReport, _ files: URL?) -> String? = { _, _, _ in nil }
 
+  /// Returns a phrase for the line of a finished trial, whose result is stored.
+  package var describeResult: @Sendable (_ trialNumber: Int) -> String? = { _ in nil }
+
   package var maxFileSize: @Sendable (_ trial: PlannedTrial, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
   package var verification: ResultVerification?
   package var deviceMatching = DeviceMatching()

@@ -38,6 +38,7 @@ extension StudyStatus {
       return "\(study): \(trials.planned.counted("trial"))\(finished)"
     case .ended(let seconds, error: nil):
       var line = "\(trials.fraction) trials finished"
+      if let pruned = trials.pruned { line += ", \(pruned) pruned" }
       if trials.diverged > 0 { line += ", \(trials.diverged) diverged" }
       return line + "\(trials.losses), in \(seconds.formattedDuration)"
     case .ended:
@@ -63,11 +64,11 @@ extension StudyStatus {
       // The time limit of a study may cancel thousands that have not started.
       let isNamed = attempt.number > 0 || cause == .request
       return isNamed ? "\(attempt.trialID): \(cause) (\(count))" : nil
-    case .finished(let attempt, let worker, let seconds, let isDiverged):
-      let outcome = isDiverged ? "diverged" : "done"
+    case .finished(let attempt, let worker, let seconds, let kind):
       var progress = count
       if !isComplete, let secondsLeft { progress += ", \(secondsLeft.formattedDuration) left" }
-      return "\(attempt.trialID) \(outcome) in \(seconds.formattedDuration) on \(worker.name) (\(progress))"
+      let result = latestResult.map { ": \($0)" } ?? ""
+      return "\(attempt.trialID) \(kind) in \(seconds.formattedDuration) on \(worker.name) (\(progress))\(result)"
     case .resultMismatch(let attempt, let worker, _):
       return """
         WARNING: \(worker.name) returned a different result for \(attempt.trialID); both are stored. A trial must give \

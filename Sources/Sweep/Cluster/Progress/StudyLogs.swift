@@ -112,8 +112,8 @@ package final class TrialLogWriter: StudyObserver {
     case .cancelled(let attempt, let cause): (attempt, cause.description)
     case .failed(let attempt, _, let reason, let willRetry):
       (attempt, "failed, \(willRetry ? "retrying" : "not retried"): \(reason)")
-    case .finished(let attempt, _, let seconds, let isDiverged):
-      (attempt, "\(isDiverged ? "diverged" : "done") in \(seconds.formattedDuration)")
+    case .finished(let attempt, _, let seconds, let kind):
+      (attempt, "\(kind) in \(seconds.formattedDuration)")
     case .verified(let attempt, _): (attempt, "confirmed the result")
     case .resultMismatch(let attempt, _, _): (attempt, "returned a different result")
     case .hostsDisagree(let attempt, _, let difference, _): (attempt, difference)

@@ -90,9 +90,9 @@ extension StudyStatus {
       return
     case .requeued(let attempt, _, _):
       updateTrial(of: attempt, to: .pending)
-    case .finished(let attempt, let worker, let seconds, let isDiverged):
+    case .finished(let attempt, let worker, let seconds, let kind):
       recordResult(of: attempt, from: worker, seconds: seconds.rounded(places: 3))
-      updateTrial(of: attempt, to: .done) { $0.isDiverged = isDiverged }
+      updateTrial(of: attempt, to: .done) { $0.resultKind = kind }
     case .failed(let attempt, let worker, let reason, let willRetry):
       update(worker) { $0.end(attempt) }
       updateTrial(of: attempt, to: willRetry ? stateBeforeRetry(of: attempt) : .failed) { $0.failureReason = reason }
@@ -177,7 +177,7 @@ extension StudyStatus {
   }
 
   private mutating func adjustCounts(of trial: StoredTrial, by change: Int) {
-    trials.adjustCount(of: trial.state, isDiverged: trial.isDiverged, by: change)
+    trials.adjustCount(of: trial.state, kind: trial.resultKind, by: change)
     groups[Self.group(of: trial.id), default: TrialGroup()].unfinishedCount += trial.state.isFinal ? 0 : change
   }
 

@@ -22,13 +22,19 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     /// The number of cancelled trials; `nil` if there are none.
     package var cancelled: Int?
 
+    /// The number of pruned trials; `nil` if there are none.
+    package var pruned: Int?
+
     /// The number of trials of other shards, which `planned` does not include; `nil` if there are none.
     package var otherShards: Int?
 
-    package var finished: Int { done + diverged + failed + (cancelled ?? 0) }
+    /// The number of trials that have a result.
+    package var withResults: Int { done + diverged + (pruned ?? 0) }
+
+    package var finished: Int { withResults + failed + (cancelled ?? 0) }
 
     /// The finished and the planned trials, such as `3/16`. Cancelled trials do not count.
-    package var fraction: String { "\(done + diverged + failed)/\(planned)" }
+    package var fraction: String { "\(withResults + failed)/\(planned)" }
 
     /// The trials without a result, such as `, 1 failed, 13 cancelled`; empty if there are neither.
     package var losses: String {
@@ -38,7 +44,7 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     /// All counts as a phrase, such as `3/16 trials finished, 13 cancelled`.
     package var summary: String { "\(fraction) trials finished\(losses)" }
 
-    mutating func adjustCount(of state: TrialState, isDiverged: Bool, by change: Int) {
+    mutating func adjustCount(of state: TrialState, kind: ResultKind, by change: Int) {
       switch state {
       case .pending: pending += change
       case .backoff:
@@ -46,10 +52,10 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
         retrying += change
       case .leased, .running: running += change
       case .done:
-        if isDiverged {
-          diverged += change
-        } else {
-          done += change
+        switch kind {
+        case .done: done += change
+        case .diverged: diverged += change
+        case .pruned: pruned = (pruned ?? 0) + change
         }
       case .failed: failed += change
       case .cancelled: cancelled = (cancelled ?? 0) + change
@@ -205,6 +211,9 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
 
   var completed = Throughput()
 
+  /// The phrase of `CoordinatorOptions.describeResult` for the trial that has finished last.
+  var latestResult: String?
+
   /// The groups of trials, by `StudyStatus.group(of:)`.
   var groups: [Substring: TrialGroup] = [:]
 
@@ -315,7 +324,9 @@ extension StudyStatus {
   }
 
   private var trialCounts: String {
-    var text = "done \(trials.done), diverged \(trials.diverged), failed \(trials.failed), "
+    var text = "done \(trials.done), "
+    if let pruned = trials.pruned { text += "pruned \(pruned), " }
+    text += "diverged \(trials.diverged), failed \(trials.failed), "
     text += "running \(trials.running), pending \(trials.pending)"
     if trials.retrying > 0 { text += " (\(trials.retrying) retrying)" }
     if let cancelled = trials.cancelled { text += ", cancelled \(cancelled)" }

@@ -102,7 +102,7 @@ package struct StoreHeader: Sendable {
   ) throws -> (counts: StudyStatus.TrialCounts, outcomes: String) {
     let groups = try database.rows(
       """
-      SELECT state, is_diverged, count(*) AS count,
+      SELECT state, kind, count(*) AS count,
         group_concat(number || ifnull(' ' || result.attempt || ' ' || digest, '')) AS outcomes
       FROM trial LEFT JOIN result ON result.trial = number WHERE number < ? GROUP BY 1, 2 ORDER BY 1, 2
       """, [trialCount])
@@ -112,7 +112,7 @@ package struct StoreHeader: Sendable {
     for group in groups {
       guard let state = try TrialState(rawValue: group["state"]) else { throw Database.Failure.corrupted }
       let count: Int = try group["count"]
-      try counts.adjustCount(of: state, isDiverged: group["is_diverged"] ?? false, by: count)
+      try counts.adjustCount(of: state, kind: group.resultKind(), by: count)
       outcomes += "\(state.rawValue) \(try group["outcomes"] as String)\n"
       total += count
     }

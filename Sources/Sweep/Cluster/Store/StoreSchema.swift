@@ -19,11 +19,11 @@ enum StoreSchema {
       failure TEXT, worker TEXT, failure_domains TEXT, open_attempts TEXT NOT NULL DEFAULT '', checksum TEXT) STRICT;
     CREATE TABLE result (
       trial INTEGER PRIMARY KEY REFERENCES trial (number), attempt INTEGER NOT NULL, worker TEXT NOT NULL,
-      digest TEXT NOT NULL, is_diverged INTEGER NOT NULL, payload BLOB NOT NULL, is_outdated INTEGER NOT NULL,
+      digest TEXT NOT NULL, kind TEXT NOT NULL, payload BLOB NOT NULL, is_outdated INTEGER NOT NULL,
       checksum TEXT) STRICT;
     CREATE TABLE result_mismatch (
       trial INTEGER NOT NULL REFERENCES trial (number), attempt INTEGER NOT NULL, worker TEXT NOT NULL,
-      digest TEXT NOT NULL, is_diverged INTEGER NOT NULL, payload BLOB NOT NULL, checksum TEXT,
+      digest TEXT NOT NULL, kind TEXT NOT NULL, payload BLOB NOT NULL, checksum TEXT,
       PRIMARY KEY (trial, attempt, digest)) STRICT;
     CREATE TABLE compared_result (
       trial INTEGER NOT NULL REFERENCES trial (number), attempt INTEGER NOT NULL, domain TEXT NOT NULL,

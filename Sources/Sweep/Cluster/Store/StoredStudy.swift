@@ -50,7 +50,7 @@ extension Database {
   ) throws -> [StoredTrial] {
     try rows(
       """
-      SELECT trial.*, \(includesResults ? "result.payload" : "NULL") AS result, is_diverged,
+      SELECT trial.*, \(includesResults ? "result.payload" : "NULL") AS result, result.kind,
         result.worker AS result_worker, iif(is_outdated, NULL, digest) AS digest,
         iif(is_outdated, NULL, result.attempt) AS accepted_attempt,
         EXISTS (SELECT 1 FROM result_mismatch WHERE trial = number) AS has_mismatch,
@@ -84,7 +84,7 @@ extension StoredTrial {
     result = try row["result"]
     resultDigest = try row["digest"]
     acceptedAttempt = try row["accepted_attempt"]
-    isDiverged = try row["is_diverged"] ?? false
+    resultKind = try row.resultKind()
     worker = try row["result_worker"]
     hasResultMismatch = try row["has_mismatch"]
     difference = try row["difference"]
@@ -131,5 +131,14 @@ package final class StudyReader {
         return trials
       }
     }
+  }
+}
+
+extension Row {
+  /// Returns the column `kind` of a trial's result, which is `done` if the trial has none.
+  func resultKind() throws -> ResultKind {
+    guard let name: String = try self["kind"] else { return .done }
+    guard let kind = ResultKind(rawValue: name) else { throw Database.Failure.corrupted }
+    return kind
   }
 }

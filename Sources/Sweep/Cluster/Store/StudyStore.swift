@@ -13,7 +13,7 @@ package final class StudyStore {
   ///
   /// Raise it if the tables, a stored type or the format of model files change, or if a study would get other results.
   /// `FormatVersionTests` notices most such changes.
-  package static let formatVersion = 11
+  package static let formatVersion = 12
 
   let database: Database
   let path: String
@@ -400,7 +400,7 @@ extension Decodable {
 extension ResultReport {
   /// The first columns of `result` and `result_mismatch`, without the checksum.
   fileprivate func columns(_ worker: String) -> [(any Storable)?] {
-    [attempt.trialNumber, attempt.number, worker, digest, isDiverged, payload]
+    [attempt.trialNumber, attempt.number, worker, digest, kind.rawValue, payload]
   }
 }
 

@@ -211,7 +211,7 @@ extension StoredTrial {
     case .done:
       let report = ResultReport(
         attempt: TrialAttempt(trialNumber: number, number: acceptedAttempt ?? attempts), requestNumber: 0,
-        digest: resultDigest ?? "", isDiverged: isDiverged, payload: result ?? Data())
+        digest: resultDigest ?? "", kind: resultKind, payload: result ?? Data())
       var changes = start
       changes.append(.accepted(report, worker: worker ?? ""))
       // Keeps the warning about hosts whose results differ.

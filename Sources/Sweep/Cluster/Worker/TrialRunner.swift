@@ -1,3 +1,4 @@
+import Coordination
 import Foundation
 
 /// Trains trials in a worker process. The other modules of the cluster do not depend on how training works.
@@ -14,16 +15,15 @@ package struct TrialOutcome: Sendable {
   /// The part of the result that is equal in every run, which excludes times.
   package var reproducible: Data
 
-  /// Whether the training diverged. A divergence counts as a result, not as a failure.
-  package var isDiverged: Bool
+  package var kind: ResultKind
 
   /// Names of files in `TrialSession.artifactDirectory`, which are stored with the result.
   package var artifacts: [String]
 
-  package init(payload: Data, reproducible: Data, isDiverged: Bool, artifacts: [String] = []) {
+  package init(payload: Data, reproducible: Data, kind: ResultKind, artifacts: [String] = []) {
     self.payload = payload
     self.reproducible = reproducible
-    self.isDiverged = isDiverged
+    self.kind = kind
     self.artifacts = artifacts
   }
 }

@@ -347,7 +347,7 @@ extension TrialSession: FileExchange {
 /// A result that the coordinator has not acknowledged. A later process can deliver it without training again.
 package struct PendingResultFile: Codable, Equatable {
   package let digest: String
-  private let isDiverged: Bool
+  private let kind: ResultKind
   let artifacts: [TrialFile]
   private let payload: Data
 
@@ -356,7 +356,7 @@ package struct PendingResultFile: Codable, Equatable {
 
   package init(fingerprint: String, trialID: String, outcome: TrialOutcome, artifacts: [TrialFile] = []) {
     digest = sha256(outcome.reproducible)
-    isDiverged = outcome.isDiverged
+    kind = outcome.kind
     self.artifacts = artifacts
     payload = outcome.payload
     checksum = Self.checksum(fingerprint, trialID, payload)
@@ -389,7 +389,6 @@ package struct PendingResultFile: Codable, Equatable {
   /// The worker's state machine sets the request number.
   func report(for attempt: TrialAttempt) -> ResultReport {
     ResultReport(
-      attempt: attempt, requestNumber: 0, digest: digest, isDiverged: isDiverged, artifacts: artifacts, payload: payload
-    )
+      attempt: attempt, requestNumber: 0, digest: digest, kind: kind, artifacts: artifacts, payload: payload)
   }
 }

@@ -38,7 +38,7 @@ final class ChunkRunner: Sendable {
     }
     session.log("classified \(images.count) images with \(models.count) models")
     let payload = try JSONEncoder.stable.encode(predictions)
-    return TrialOutcome(payload: payload, reproducible: payload, isDiverged: false)
+    return TrialOutcome(payload: payload, reproducible: payload, kind: .done)
   }
 
   private func models(of task: ChunkTask, in session: TrialSession) throws -> [TrainedModel] {

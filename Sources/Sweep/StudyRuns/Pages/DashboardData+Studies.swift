@@ -4,6 +4,7 @@ import Dashboard
 import Documents
 import Files
 import Report
+import Search
 import Studies
 
 extension DashboardStudy {
@@ -38,14 +39,13 @@ extension DashboardStudy {
 }
 
 extension DashboardStudy.Setting {
-  fileprivate init(_ setting: SweptSetting) {
-    switch setting.spacing {
-    case .linear: self.init(name: setting.name, spacing: .linear)
-    case .logarithmic: self.init(name: setting.name, spacing: .logarithmic)
-    case .categories(let values):
-      self.init(
-        name: setting.name, spacing: .categories, categories: values.map(\.description), labels: setting.categoryLabels)
-    }
+  fileprivate init(_ setting: SearchDimension) {
+    let distribution = setting.distribution
+    let spacing: Spacing =
+      distribution.bounds == nil ? .categories : distribution.isLogarithmic ? .logarithmic : .linear
+    self.init(
+      name: setting.name, spacing: spacing, categories: distribution.choices.map(\.description),
+      labels: setting.categoryLabels)
   }
 }
 
@@ -73,7 +73,9 @@ extension DashboardTrial {
   /// A stored trial, with the metrics that the page shows for its experiment.
   package init(_ record: TrialRecord, _ stored: StoredTrial, in study: DashboardStudy) {
     let trial = record.trial
-    let reason = record.exclusionReason ?? (stored.state == .backoff ? stored.failureReason : nil)
+    // The page lists trials with a reason as problems.
+    let problem = record.state == .pruned ? nil : record.exclusionReason
+    let reason = problem ?? (stored.state == .backoff ? stored.failureReason : nil)
     self.init(
       number: stored.number, id: stored.id, experiment: trial.experiment.name, arm: trial.arm.name,
       state: State(record, stored), worker: stored.worker, reason: reason?.firstLine)
@@ -97,6 +99,7 @@ extension DashboardTrial.State {
       switch record.state {
       case .done: record.isIncluded ? .done : .excluded
       case .diverged: .diverged
+      case .pruned: .pruned
       case .failed, .unreadable: .failed
       case .cancelled: .cancelled
       case .pending:

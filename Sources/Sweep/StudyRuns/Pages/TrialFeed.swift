@@ -1,13 +1,14 @@
 import Coordination
 import Dashboard
 import Foundation
+import Search
 import Studies
 
 /// Turns the trials that change in a study's store into updates of its dashboard.
 struct TrialFeed {
   private let results: StudyDirectory
   private let study: DashboardStudy
-  private let settingsByExperiment: [String: [SweptSetting]]
+  private let settingsByExperiment: [String: [SearchDimension]]
   private var records: [TrialRecord]
   private var hasSentLeaderboards = false
 
@@ -24,19 +25,18 @@ struct TrialFeed {
   mutating func updates(for changes: [StoredTrial]) -> [DashboardUpdate] {
     let changed = changes.filter(results.contains).map { ($0.number, $0) }
     let stored = undecided.merging(changed) { $1 }.values.sorted { $0.number < $1.number }
-    let chosen = stored.isEmpty ? [:] : HyperparameterSearchService.savedHyperparameters(in: results.url)
+    let search = stored.isEmpty ? nil : try? SearchState(in: results.url)
     var hasNewResults = !hasSentLeaderboards
     var trials: [DashboardTrial] = []
     for trial in stored {
-      let record = results.record(of: trial)
+      let record = TrialRecord(records[trial.number].trial, trial, in: results.study, search: search)
       if record.state != .pending || records[trial.number].state != .pending { hasNewResults = true }
       records[trial.number] = record
       var row = DashboardTrial(record, trial, in: study)
       for setting in settingsByExperiment[row.experiment] ?? [] {
-        row.settings[setting.name] = setting.value(of: record, chosen: chosen[trial.id])?.description
+        row.settings[setting.name] = record.trial.value(of: setting)?.description
       }
-      let awaitsSearch = record.trial.arm.learningRate.isChosenBySearch && chosen[trial.id] == nil
-      undecided[trial.number] = row.state == .running && awaitsSearch ? trial : nil
+      undecided[trial.number] = row.state == .running && record.trial.awaitsSampler ? trial : nil
       trials.append(row)
     }
     guard hasNewResults else { return [.trials(trials)] }

@@ -99,7 +99,8 @@ package struct TrialWork {
     let counts = experiment.images
     let testsRobustness = source.mayHaveIrrelevantRegions && !experiment.evaluation.skipsRobustness
     let isValidated = testsRobustness || experiment.minSelectionAccuracy != nil
-    let validationCount = trial.arm.comparesEpochs ? trial.arm.epochs : (isValidated ? 1 : 0)
+    let validatesEpochs = trial.arm.comparesEpochs || (isValidated && trial.arm.firstComparableEpoch != nil)
+    let validationCount = validatesEpochs ? trial.arm.epochs : (isValidated ? 1 : 0)
     let validation = source.mayHaveIrrelevantRegions ? validationCount * counts.validation : 0
     let test = testsRobustness ? counts.test : 0
     let variants = experiment.evaluation.skipsVariants ? 0 : source.variants.count * counts.test

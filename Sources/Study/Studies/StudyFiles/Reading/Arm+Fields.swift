@@ -3,6 +3,7 @@ import Documents
 import Images
 import Mitigations
 import Networks
+import Search
 
 extension Arm {
   package static let fields = ArmSetting.all.map(\.definition)
@@ -22,26 +23,35 @@ extension Arm {
     }
   }
 
-  /// Throws if a setting of arms has an invalid value, also within a list of values.
+  /// Throws if a setting of arms has an invalid value, also within a list or a choice.
   static func check(_ fields: StudyFields) throws {
     for setting in ArmSetting.all {
       guard let field = fields[setting.name] else { continue }
-      for variant in try FieldVariant.all(of: field, setting: setting.name) {
-        try setting.check(variant.field)
+      for listed in try FieldVariant.all(of: field, setting: setting.name, expanding: ListedValue.expand) {
+        for variant in try FieldVariant.all(of: listed.field, setting: setting.name, expanding: SampledField.expand) {
+          try setting.check(variant.field)
+        }
       }
     }
   }
 
   /// Reads the settings of an arm, resolves its defaults, and checks it against its network and images.
-  init(_ armFields: ArmFields, model: ArmModel, in experiment: Experiment) throws {
-    let fields = armFields.fields
-    try self.init(name: armFields.name, trainedInStepsBy: fields, model: model, in: experiment)
+  /// - Parameter ranges: the ranges whose upper bounds the fields have.
+  init(name: String, _ fields: StudyFields, ranges: [SearchDimension], model: ArmModel, in experiment: Experiment)
+    throws
+  {
+    try self.init(name: name, trainedInStepsBy: fields, model: model, in: experiment)
     if let network = model.network, try solvesForHead(fields, in: experiment, backbone: network) {
       self = try solved(fields, model: model)
     }
-    sweep = armFields.sweep
-    try armFields.readRanges(into: &self)
     try check(fields, network: model.network, in: experiment)
+    // Unlike that of other numbers, the lower bound of an integer is likely to be sampled.
+    for range in ranges where !isSolved {
+      guard case .integer(let low, _) = range.distribution else { continue }
+      var lowest = self
+      NumericSetting(named: range.name)?.apply(&lowest, Double(low))
+      try lowest.check(fields, network: model.network, in: experiment)
+    }
   }
 
   /// Creates the arm as it is trained by gradient descent.
@@ -61,7 +71,7 @@ extension Arm {
     let hasDefaultRate = fields["learning_rate"] == nil
     self.init(
       name: name, mitigations: mitigations, optimizer: hasDefaultRate ? .adamw : .adam,
-      learningRate: .grid([defaults.learningRate]), learningRateSchedule: hasDefaultRate ? .standard : .constant,
+      learningRate: defaults.learningRate, learningRateSchedule: hasDefaultRate ? .standard : .constant,
       epochs: defaults.epochs, batchSize: defaults.batchSize)
     if headPenalty != nil { optimizer = .lbfgs }
     if choices.contains(.recommended) { recommendation = recommended }
@@ -100,15 +110,14 @@ extension Arm {
       if isSolved { throw fields.mapping.error("`optimizer: lbfgs` \(obstacle); set `optimizer: adamw`") }
       return false
     }
-    // A mitigation weight is searched together with the learning rate.
-    return isSolved || mitigationWeightRange == nil
+    return true
   }
 
   /// Returns this arm with a head that is solved for. The fields that configure steps are meant for other arms, and
   /// are ignored.
   private func solved(_ fields: StudyFields, model: ArmModel) throws -> Arm {
     var arm = Arm(
-      name: name, mitigations: mitigations, optimizer: .lbfgs, learningRate: .grid([0]), epochs: 1, batchSize: 1)
+      name: name, mitigations: mitigations, optimizer: .lbfgs, learningRate: 0, epochs: 1, batchSize: 1)
     arm.recommendation = recommendation
     arm.classWeights = .balanced
     try arm.read(ArmSetting.all.filter { !$0.requiresSteps }, from: fields, model: model)

@@ -11,12 +11,12 @@ struct DistinctCombinations {
   /// - Parameter arm: with all files read on which its settings depend.
   mutating func insert(_ arm: Arm, readFrom fields: StudyFields) throws {
     guard let sweep = arm.sweep,
-      let earlier = sweepsBySettings.updateValue(sweep, forKey: try JSONEncoder.stable.encode(arm.canonicalForm)),
+      let earlier = sweepsBySettings.updateValue(
+        sweep, forKey: try JSONEncoder.stable.encode(arm.alternatives.map(\.canonicalForm))),
       let (value, earlierValue) = zip(sweep.values, earlier.values).first(where: { $0 != $1 })
     else { return }
-    let name = value.setting.prefix { $0 != "." && !$0.isNumber }
     let texts = [value, earlierValue].map { StudyField.quoted($0.text) }
-    throw (fields[String(name)] ?? fields.mapping).error(
+    throw (fields[SettingPath(value.setting).root] ?? fields.mapping).error(
       "\(texts[0]) gives the same arm as \(texts[1]); remove one of them")
   }
 }

@@ -22,7 +22,7 @@ extension Experiment {
       "trials_per_arm",
       """
       The number of models per arm; 3 by default. A cross-validation trains each configuration on all folds, and \
-      rounds the number up to a multiple of the folds or, for a grid, of its values times the folds.
+      rounds the number up to a multiple of the folds.
       """
     ) { $0.trialsPerArm = try $1.integer(in: 1...Study.maxTrials) },
     Setting(
@@ -121,11 +121,9 @@ extension Experiment {
 
   /// Rounds the number of trials up, so that each configuration of a cross-validation is trained on all folds.
   private mutating func completeRounds() {
-    guard let foldCount = source.foldCount else { return }
-    let unit = foldCount * (arms.map(\.gridSize).max() ?? 1)
-    guard !trialsPerArm.isMultiple(of: unit) else { return }
+    guard let foldCount = source.foldCount, !trialsPerArm.isMultiple(of: foldCount) else { return }
     requestedTrialsPerArm = trialsPerArm
-    trialsPerArm += unit - trialsPerArm % unit
+    trialsPerArm += foldCount - trialsPerArm % foldCount
   }
 
   private mutating func readArms(_ fields: StudyFields, directory: URL?) throws {
@@ -134,21 +132,29 @@ extension Experiment {
     var combinations = DistinctCombinations()
     var canUseBFloat16 = false
     for armFields in allFields {
-      let key = ArmModel.fieldNames.map { armFields.fields[$0]?.node.flowText }
-      let model = try models[key] ?? ArmModel(armFields.fields, in: self, directory: directory)
-      models[key] = model
-      let arm = try Arm(armFields, model: model, in: self)
-      if model.network != nil { try combinations.insert(arm, readFrom: armFields.fields) }
-      arms.append(arm)
-      if arm.isPretrained, arm.trainableLayers != .all, model.network?.gainsFromBFloat16 == true {
-        canUseBFloat16 = true
+      var hasNetworks = true
+      let arm = try Arm(armFields) { fields, ranges in
+        let key = ArmModel.fieldNames.map { fields[$0]?.node.flowText }
+        let model = try models[key] ?? ArmModel(fields, in: self, directory: directory)
+        models[key] = model
+        let arm = try Arm(name: armFields.name, fields, ranges: ranges, model: model, in: self)
+        if model.network == nil { hasNetworks = false }
+        if arm.isPretrained, arm.trainableLayers != .all, model.network?.gainsFromBFloat16 == true {
+          canUseBFloat16 = true
+        }
+        return arm
       }
+      if hasNetworks { try combinations.insert(arm, readFrom: armFields.fields) }
+      arms.append(arm)
+    }
+    for (arm, armFields) in zip(arms, allFields) where arm.pruner != .none {
+      if let obstacle = obstacleToPruning(arm) { throw try armFields.fields.required("pruner").error(obstacle) }
     }
     usesBFloat16 = canUseBFloat16 && precision.usesBFloat16
     // Arms that are compared learn from the same images, so that `refit` is the default only if it suits all of them.
-    guard arms.allSatisfy({ $0.obstacleToRefitting(on: source) == nil }) else { return }
+    guard alternatives.allSatisfy({ $0.obstacleToRefitting(on: source) == nil }) else { return }
     for (index, armFields) in allFields.enumerated() where armFields.fields["refit"] == nil {
-      arms[index].refit = true
+      arms[index].updateAlternatives { $0.refit = true }
     }
   }
 

@@ -21,9 +21,6 @@ enum MitigationChoice: Equatable {
       guard !list.contains(where: { $0.name == choice.name }) else {
         throw item.error("duplicate mitigation `\(choice.name)`; to compare its settings, add an arm for each")
       }
-      guard !choice.searchesWeight || !list.contains(where: \.searchesWeight) else {
-        throw item.error("only the weight of one mitigation can be searched; set `weight` to a number")
-      }
       list.append(choice)
     }
     return list
@@ -67,13 +64,6 @@ enum MitigationChoice: Equatable {
     switch self {
     case .recommended: "recommended"
     case .stated(let settings): settings.type.name
-    }
-  }
-
-  private var searchesWeight: Bool {
-    switch self {
-    case .recommended: false
-    case .stated(let settings): settings.weightRange != nil
     }
   }
 }

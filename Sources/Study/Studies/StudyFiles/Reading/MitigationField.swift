@@ -9,7 +9,11 @@ extension MitigationSettings {
     let formula = try MitigationKind.formula(in: field)
     let fields = try field.fields(known: Self.fields.names)
     let type = try formula ?? fields.required("type").choice(MitigationKind.self)
-    try type.rejectInapplicable(fields)
+    for (name, reason) in type.inapplicableFields {
+      if let field = fields[name] {
+        throw field.error("does not apply to `\(type.rawValue)`, which \(reason); remove it")
+      }
+    }
     self.init(type)
     try fields.read(Self.settings, into: &self)
   }
@@ -38,14 +42,9 @@ extension MitigationSettings {
       (the whole image), `shifted` (by half the image) and `half` (covers half of the irrelevant region).
       """
     ) { $0.mask = try $1.choice(MaskKind.self) },
-    Setting(
-      "weight",
-      """
-      The factor of the loss or, for `background_exchange`, the fraction of the images. `{low: 1, high: 10}` or \
-      `{values: [...]}` searches it together with the learning rate. With a `sampler`, such as `bayesian`, a range \
-      is searched on its own, as a solved head needs.
-      """
-    ) { try $0.readWeight($1) },
+    Setting("weight", "The factor of the loss or, for `background_exchange`, the fraction of the images.") {
+      try $0.readWeight($1)
+    },
     Setting(
       "scale",
       """
@@ -73,47 +72,39 @@ extension MitigationSettings {
     },
   ]
 
-  /// Reads a number, or a range to search.
   private mutating func readWeight(_ field: StudyField) throws {
-    if field.node.fields == nil {
-      weight = try field.number(in: StudyLimits.mitigationWeight)
-    } else {
-      let range = try MitigationWeightRange(field)
-      // Each trial replaces this weight by one that is sampled from the range.
-      weight = range.limits[0]
-      weightRange = range
-    }
-    let maximum = weightRange?.limits.max() ?? weight
-    guard type.weightMeaning != .fractionOfImages || maximum <= 1 else {
-      throw field.error(expected: "a fraction of the images from 0 to 1", found: "\(maximum)")
+    weight = try field.number(in: StudyLimits.mitigationWeight)
+    guard type.weightMeaning != .fractionOfImages || weight <= 1 else {
+      throw field.error(expected: "a fraction of the images from 0 to 1", found: "\(weight)")
     }
   }
 }
 
 extension MitigationKind {
-  fileprivate func rejectInapplicable(_ fields: StudyFields) throws {
-    func reject(_ names: [String], because reason: String) throws {
-      if let field = names.compactMap({ fields[$0] }).first {
-        throw field.error("does not apply to `\(rawValue)`, which \(reason); remove it")
-      }
+  /// The fields of mitigations that do not apply to this kind, each with the reason as a clause.
+  var inapplicableFields: [(name: String, reason: String)] {
+    var fields: [(name: String, reason: String)] = []
+
+    func add(_ names: [String], because reason: String) {
+      fields += names.map { ($0, reason) }
     }
 
     if !usesActivationMaps {
-      try reject(["method", "target_layers", "target_class"], because: "uses no class activation map")
+      add(["method", "target_layers", "target_class"], because: "uses no class activation map")
     }
-    if explainsContrast { try reject(["target_class"], because: "compares the maps of all classes") }
+    if explainsContrast { add(["target_class"], because: "compares the maps of all classes") }
     if defaultFill == nil {
-      try reject(["fill"], because: weightMeaning == .fractionOfImages ? "is not built in" : "changes no images")
+      add(["fill"], because: weightMeaning == .fractionOfImages ? "is not built in" : "changes no images")
     }
     if predictsRegions {
-      try reject(["mask", "start_epoch"], because: "learns each image's own mask before the first epoch")
-      if weightMeaning == .unused { try reject(["weight"], because: "adds no loss") }
+      add(["mask", "start_epoch"], because: "learns each image's own mask before the first epoch")
+      if weightMeaning == .unused { add(["weight"], because: "adds no loss") }
     } else if weightMeaning == .unused {
-      try reject(
-        ["mask", "weight", "mask_fraction", "start_epoch"], because: "uses no masks and adds no term to the loss")
+      add(["mask", "weight", "mask_fraction", "start_epoch"], because: "uses no masks and adds no term to the loss")
     }
-    if function != nil { try reject(["scale"], because: "is not built in") }
-    if !penalizesInputGradients { try reject(["scale"], because: "penalizes no input gradients") }
+    if function != nil { add(["scale"], because: "is not built in") }
+    if !penalizesInputGradients { add(["scale"], because: "penalizes no input gradients") }
+    return fields
   }
 }
 
@@ -124,22 +115,5 @@ extension StudyField {
       throw error(expected: "a method that losses support, hirescam or gradcam")
     }
     return method
-  }
-}
-
-extension MitigationWeightRange {
-  /// Reads `{low: , high: }` or `{values: [...]}`.
-  fileprivate init(_ field: StudyField) throws {
-    let fields = try field.fields(known: ["low", "high", "values"])
-    guard let list = fields["values"] else {
-      // The bounds must be positive, since weights between them are sampled on a logarithmic scale.
-      let (low, high) = try fields.bounds(in: 1e-9...StudyLimits.mitigationWeight.upperBound)
-      self = .between(low: low, high: high)
-      return
-    }
-    if let field = fields["low"] ?? fields["high"] {
-      throw field.error("cannot be combined with `values`; remove one of them")
-    }
-    self = .values(try list.distinctNumbers(in: StudyLimits.mitigationWeight))
   }
 }

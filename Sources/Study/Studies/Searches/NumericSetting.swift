@@ -1,6 +1,7 @@
-/// A number in a study file that may be a range instead. The learning rate has a `LearningRateSampler`.
+import Mitigations
+
+/// A number in a study file that may be a range instead.
 package struct NumericSetting: Sendable {
-  /// All such numbers. The position in this list decides which dimension of the Sobol sequence a number has.
   package static let all = ArmSetting.all.flatMap(\.numbers)
 
   /// The path of the field, such as `lr_schedule.warmup_ratio`.
@@ -23,20 +24,14 @@ package struct NumericSetting: Sendable {
     self.name = name
     self.limits = Double(limits.lowerBound)...Double(limits.upperBound)
     isInteger = true
-    // A worker may send any number. One that is no integer becomes -1, which `Trial.rejectionReason` finds.
-    self.apply = { apply(&$0, Int(exactly: $1) ?? -1) }
+    self.apply = { apply(&$0, Int($1)) }
   }
 
+  /// Creates the number with a `SettingPath`; `nil` if there is none.
   init?(named name: String) {
-    guard let setting = Self.all.first(where: { $0.name == name }) else { return nil }
+    let path = SettingPath(name)
+    let candidates = path.index == 0 ? Self.all : MitigationSettings.numbers(at: path.index)
+    guard let setting = candidates.first(where: { $0.name == path.withoutNumber }) else { return nil }
     self = setting
-  }
-}
-
-extension Arm {
-  /// Returns the ranges of a field and of the fields within it.
-  /// - Parameter field: a path such as `lr_schedule` or `mitigation.weight`.
-  package func ranges(within field: String) -> [SettingRange] {
-    ranges.filter { $0.setting == field || $0.setting.hasPrefix(field + ".") }
   }
 }

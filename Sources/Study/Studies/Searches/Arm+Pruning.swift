@@ -1,0 +1,44 @@
+import Search
+
+/// The rule by which the trials of a search are stopped early.
+package enum PrunerKind: String, Codable, Sendable, CaseIterable {
+  case none
+
+  /// Asynchronous successive halving by `EpochResult.selectionAccuracy`; see `SuccessiveHalving`.
+  case asha
+}
+
+extension Arm {
+  /// The first epoch, counted from 1, after which the warm-up has ended and all mitigations have been trained with. It
+  /// is `nil` without a pruner, and if a mitigation or a branch of the model is trained only after the last epoch.
+  package var firstComparableEpoch: Int? {
+    guard pruner != .none, !isSolved, !usesCounterexamples, mitigations.allSatisfy(\.type.branches.isEmpty) else {
+      return nil
+    }
+    // The product may be rounded to just above an integer.
+    let warmupEpochs = Int((learningRateSchedule.warmupRatio * Double(epochs) - 1e-9).rounded(.up))
+    return max(warmupEpochs, (mitigations.map(\.startEpoch).max() ?? 0) + 1)
+  }
+
+  /// The epochs after which a trial of this arm can be pruned, counted from 1.
+  package var rungs: [Int] {
+    firstComparableEpoch.map { SuccessiveHalving(firstRung: $0, epochs: epochs).rungs } ?? []
+  }
+}
+
+extension Experiment {
+  /// Returns why the trials of an arm must not be pruned; `nil` if they may be.
+  func obstacleToPruning(_ arm: Arm) -> String? {
+    guard arms.count == 1 else {
+      return """
+        the trials of the \(arms.count) arms of experiment `\(name)` are the replicates of a comparison, which \
+        dropping the weak ones would bias; remove `pruner`, or search in a single arm with `{choice: [...]}`
+        """
+    }
+    guard !searches(arm) else { return nil }
+    return """
+      the trials of arm `\(arm.name)` are replicates, whose mean dropping the weak ones would bias; remove `pruner`, \
+      or give a setting a range or a `{choice: [...]}`
+      """
+  }
+}

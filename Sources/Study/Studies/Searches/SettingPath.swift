@@ -1,0 +1,19 @@
+/// The path of a setting or of a field within it, such as `mitigation.weight`. In a list of several mitigations, these
+/// are numbered from 1: `mitigation2.weight`.
+struct SettingPath {
+  /// The name of the arm's setting, such as `mitigation`.
+  let root: String
+
+  /// The position in a list, from 0.
+  let index: Int
+
+  /// The path as if the list had a single item.
+  let withoutNumber: String
+
+  init(_ path: String) {
+    let rest = path.drop { $0 != "." && !$0.isNumber }
+    root = String(path[..<rest.startIndex])
+    index = Int(rest.prefix(while: \.isNumber)).map { $0 - 1 } ?? 0
+    withoutNumber = root + rest.drop(while: \.isNumber)
+  }
+}

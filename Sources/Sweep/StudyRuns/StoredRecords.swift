@@ -1,0 +1,27 @@
+import Cluster
+import Foundation
+import Studies
+import Synchronization
+
+/// The records of a running study, for its coordinator. A result is decoded once, when it is first needed.
+final class StoredRecords: Sendable {
+  private let run: StudyRun
+  private let cache = Mutex<(reader: StudyReader, records: [Int: TrialRecord])?>(nil)
+
+  init(of run: StudyRun) {
+    self.run = run
+  }
+
+  /// Returns the records of all trials as the store has them now, ordered by number.
+  func current() throws -> [TrialRecord] {
+    try cache.withLock { cache in
+      // The store does not exist before the coordinator has started.
+      var (reader, records) = try cache ?? (StudyReader(directory: run.directory), [:])
+      for stored in try reader.changedTrials() {
+        records[stored.number] = TrialRecord(run.trials[stored.number], stored, in: run.study)
+      }
+      cache = (reader, records)
+      return run.trials.indices.compactMap { records[$0] }
+    }
+  }
+}

@@ -1,0 +1,132 @@
+import Foundation
+import Search
+import Studies
+import StudyTestKit
+import Testing
+
+/// `{choice: [...]}` in study files, and the search spaces that it makes.
+struct ChoiceTests {
+  private func study(_ fields: String, arms: String = "[{name: a}]") throws -> Study {
+    let text = """
+      name: s
+      images: {training: 32, validation: 8, test: 8}
+      experiments: [{name: e, scenario: size}]
+      \(fields)
+      arms: \(arms)
+      trials_per_arm: 16
+      """
+    return try StudyFile(text: text, name: "s.yaml").unresolved
+  }
+
+  private static let head = """
+    model: {layers: [conv 3x3x8, pool, global average, dense 4]}
+    weights: w.safetensors
+    trainable_layers: head
+    """
+
+  /// Defaults follow the choice, as do those of the last layer, of the weight decay and of the learning rate.
+  @Test(arguments: [
+    ("optimizer", ["adam", "adamw", "sgd"]), ("model", ["compact", "resnet18"]), ("batch_size", ["16", "4"]),
+    ("mitigation", ["none", "{type: energy, weight: 2}", "[paper, background_exchange]"]),
+    ("weights", ["none", "w.safetensors"]), ("augmentation", ["none", "{flip: [horizontal, vertical]}"]),
+    ("lr_schedule", ["constant", "{decay: cosine}"]), ("patience", ["none", "2"]), ("keep", ["best", "last"]),
+    ("class_weights", ["none", "[1, 2, 3, 4]"]), ("target_layers", ["conv4", "[conv4, conv5]"]),
+    ("learning_rate", ["0.1", "1e-3"]),
+  ])
+  func `trial is that of a study with only its chosen value`(field: String, values: [String]) throws {
+    let search = try study("sampler: sobol\n\(field): {choice: [\(values.joined(separator: ", "))]}")
+    let fixed = try values.map { try study("\(field): \($0)").trials().map(\.identity) }
+    let chosen = search.trials().map { trial in fixed.firstIndex { $0[trial.number] == trial.identity } }
+    #expect(search.experiments[0].arms.count == 1 && Set(chosen) == Set(values.indices))
+    #expect(Set(zip(search.trials(), chosen).map { "\($0.sampledValues) \($1 ?? -1)" }).count == values.count)
+    #expect(try JSONDecoder().decode(Study.self, from: JSONEncoder().encode(search)).trials() == search.trials())
+  }
+
+  @Test(arguments: [
+    ("optimizer: {choice: [adam, adamw]}\nweight_decay: {low: 0.1, high: 1}", "weight_decay"),
+    ("classification_loss: {choice: [mse, cross_entropy]}\nlabel_smoothing: {choice: [0.1, 0.2]}", "label_smoothing"),
+    ("mitigation: {choice: [none, {type: energy, weight: {low: 1, high: 9}}]}", "mitigation.weight"),
+    (
+      "mitigation: {type: {choice: [right_reasons, energy]}, method: {choice: [hirescam, gradcam]}}",
+      "mitigation.method"
+    ),
+    ("lr_schedule: {choice: [constant, {decay: none, warmup_ratio: {low: 0, high: 1}}]}", "lr_schedule.warmup_ratio"),
+    ("\(head)\noptimizer: {choice: [lbfgs, sgd]}\nepochs: {low: 2, high: 9}", "epochs"),
+  ])
+  func `setting that does not apply to the first choice is inactive there`(fields: String, setting: String) throws {
+    let search = try study("sampler: sobol\n\(fields)")
+    let dimensions = search.experiments[0].sweptSettings
+    let choice = try #require(dimensions.first { $0.name != setting })
+    #expect(dimensions.count == 2)
+    for trial in search.trials() {
+      let isInactive = trial.value(of: choice) == choice.distribution.choices[0]
+      #expect((trial.sampledValues[setting] == nil) == isInactive && trial.rejectionReason == nil)
+      if !isInactive { #expect(SettingColumn(field: setting)?.value(trial) == trial.sampledValues[setting]) }
+    }
+  }
+
+  @Test func `each choice has its own ranges, and is named without them`() throws {
+    let choices = "{type: energy, weight: {low: 1, high: 2}}, {type: dice, weight: {low: 10, high: 20}}"
+    let search = try study("mitigation: {choice: [\(choices)]}")
+    let names: [SettingValue] = [.text("{type: energy}"), .text("{type: dice}")]
+    #expect(search.experiments[0].sweptSettings.map(\.distribution) == [.categorical(names), .float(low: 1, high: 20)])
+    for mitigation in search.trials().flatMap(\.arm.mitigations) {
+      #expect((mitigation.type == .energy ? 1.0...2 : 10.0...20).contains(mitigation.weight))
+    }
+  }
+
+  @Test func `each mitigation of a list has its own weight`() throws {
+    let list = "[{type: energy, weight: {low: 1, high: 2}}, {type: l1, weight: {choice: [10, 20]}}]"
+    let weights = try study("mitigation: \(list)").trials().map { $0.arm.mitigations.map(\.weight) }
+    #expect(Set(weights.map { $0[0] }).count == 16 && weights.allSatisfy { $0[0] <= 2 })
+    #expect(Set(weights.map { $0[1] }) == [10, 20])
+  }
+
+  @Test func `lists make arms, each of which samples the same choices`() throws {
+    let search = try study("epochs: [1, 2]\noptimizer: {choice: [adamw, sgd]}")
+    let experiment = search.experiments[0]
+    let optimizers = search.trials().map(\.arm.optimizer)
+    #expect(experiment.arms.map(\.name) == ["a-epochs_1", "a-epochs_2"])
+    #expect(
+      optimizers.prefix(16) == optimizers.suffix(16) && experiment.areMatched(experiment.arms[0], experiment.arms[1]))
+  }
+
+  @Test func `edit of any choice changes all trials of a Bayesian search`() throws {
+    let fields = "sampler: bayesian\noptimizer: {choice: [adam, sgd]}\nweight_decay: "
+    for (before, after) in try zip(study(fields + "0.1").trials(), study(fields + "0.2").trials()) {
+      #expect(before.identity != after.identity && !after.trainingChanges(since: before).isEmpty)
+    }
+  }
+
+  @Test(arguments: [
+    ("optimizer: {choice: [adam, lion]}", "s.yaml:4: optimizer.choice[1]: expected `adam`, "),
+    ("optimizer: {choice: []}", "optimizer.choice: expected a list of values, found an empty list"),
+    ("optimizer: {choice: adam}", "optimizer.choice: expected a list of values, found `adam`"),
+    ("ema: {choice: [0.5, 5e-1]}", "ema.choice[1]: duplicate value `5e-1`, which equals `0.5`"),
+    ("ema: {choice: [0, {low: 0.5, high: 0.9}]}", "ema.choice[1]: a choice cannot be a range or another choice"),
+    ("ema: {choice: [0.5], low: 0.1}", "ema.low: unknown field"),
+    ("batch_size: {choice: [8, 64]}", "batch_size 64 is larger than the 32 training images"),
+    ("epochs: {low: 1, high: 5}\nmitigation: {type: energy, start_epoch: 2}", "would never start"),
+    ("sampler: {choice: [random, sobol]}", "sampler: applies to all trials of an arm, and cannot be sampled"),
+    ("sampler: grid", "sampler: expected `random`, `sobol` or `bayesian`, found `grid`"),
+    ("learning_rate: {values: [0.1, 0.2]}", "learning_rate: write the values as a list, for an arm each, or as"),
+    (
+      "ema: {sampler: sobol, low: 0.5, high: 0.9}", "ema: `sampler` is a setting of arms; write `sampler: sobol` beside"
+    ),
+    ("pruner: asha", "s.yaml:4: pruner: the trials of arm `a` are replicates"),
+    (
+      "pruner: asha\nema: {low: 0.5, high: 0.9}\nepochs: [4, 8]",
+      "pruner: the trials of the 2 arms of experiment `e` are"
+    ),
+  ])
+  func `invalid searches are reported with field and fix`(fields: String, message: String) throws {
+    let error = try #require(throws: StudyFileError.self) { try study(fields) }
+    #expect(error.description.contains(message), "\(error)")
+  }
+
+  @Test func `pruner is refused beside a baseline, and in shards`() throws {
+    let search = "{name: b, pruner: asha, ema: {low: 0.5, high: 0.9}}"
+    #expect(throws: StudyFileError.self) { try study("", arms: "[{name: a}, \(search)]") }
+    #expect(Shard.indivisibility(of: try study("", arms: "[\(search)]").trials())?.contains("has a pruner") == true)
+  }
+}

@@ -1,0 +1,96 @@
+import Randomness
+import Studies
+import StudyTestKit
+import Testing
+
+/// The decisions of `pruner: asha`, on made-up learning curves.
+@Suite struct PruningTests {
+  private static let search = "trials_per_arm: 6\nepochs: 9\npruner: asha\nlearning_rate: {low: 1e-4, high: 1e-2}"
+
+  /// Returns the numbers of epochs of trials that run one after the other, and each have one accuracy throughout.
+  private func epochCounts(_ sweep: SimulatedSweep, accuracies: [Double]) throws -> [Int?] {
+    let service = try sweep.service()
+    return try accuracies.indices.map { number in
+      try sweep.run(number, service) { _, _ in accuracies[number] }.result?.epochs.count
+    }
+  }
+
+  @Test func `trial stops at the first rung at which it is not in the best third`() throws {
+    let sweep = try SimulatedSweep(Self.search)
+    #expect(try epochCounts(sweep, accuracies: [0.5, 0.4, 0.9, 0.9, 0.1, 0.6]) == [9, 1, 9, 9, 1, 1])
+    let other = try SimulatedSweep(Self.search)
+    #expect(try epochCounts(other, accuracies: [0.9, 0.4, 0.3, 0.2, 0.1, 0.6]) == [9, 1, 1, 1, 1, 3])
+  }
+
+  @Test(arguments: [
+    ("lr_schedule: {warmup_ratio: 0.3, decay: none}", 3), ("mitigation: {type: energy, start_epoch: 3}", 4),
+    ("mitigation: {type: energy, start_epoch: 4}", 9),
+  ])
+  func `no trial is pruned before its warm-up has ended and its mitigation has begun`(field: String, epochs: Int) throws
+  {
+    let sweep = try SimulatedSweep("\(Self.search)\n\(field)")
+    #expect(try epochCounts(sweep, accuracies: [0.9, 0.1]) == [9, epochs])
+    #expect(sweep.study.modelWarnings.contains { $0.contains("`pruner` has no effect") } == (epochs == 9))
+  }
+
+  @Test func `trial is not compared with one whose mitigation has not begun`() throws {
+    let sweep = try SimulatedSweep("\(Self.search)\nmitigation: {type: energy, start_epoch: {choice: [0, 3]}}\nsampler: sobol")
+    let service = try sweep.service()
+    let late = try #require(sweep.trials.first { $0.arm.mitigations[0].startEpoch == 3 })
+    let early = try #require(sweep.trials.first { $0.arm.mitigations[0].startEpoch == 0 })
+    try sweep.run(late.number, service) { _, _ in 0.9 }
+    #expect(try sweep.run(early.number, service) { _, _ in 0.1 }.state == .done)
+  }
+
+  @Test func `trials of different searches are not compared`() throws {
+    let sweep = try SimulatedSweep(Self.search, experiments: "{name: e, scenario: size}, {name: f, scenario: size}")
+    let service = try sweep.service()
+    try sweep.run(0, service) { _, _ in 0.9 }
+    #expect(try [6, 1].map { try sweep.run($0, service) { _, _ in 0.1 }.state } == [.done, .pruned])
+  }
+
+  @Test func `result must agree with the decision`() throws {
+    let sweep = try SimulatedSweep(Self.search)
+    let service = try sweep.service()
+    try sweep.run(0, service) { _, _ in 0.9 }
+    var result = try #require(try sweep.run(1, service) { _, _ in 0.1 }.result)
+    #expect(service.rejectionReason(of: result, for: "e-a-01") == nil)
+    #expect(result.rejectionReason(for: sweep.trials[1], files: []) == nil)
+    #expect(service.rejectionReason(of: result, for: "e-a-02") == "the trial was not pruned")
+    result.epochs += result.epochs
+    #expect(service.rejectionReason(of: result, for: "e-a-01") == "the trial was pruned after epoch 1")
+  }
+
+  /// Three workers train folds in a random order. They are killed and repeat epochs, and the coordinator is restarted.
+  @Test(arguments: 0..<12 as Range<UInt64>)
+  func `all folds of a configuration are pruned or none, and no answer ever changes`(seed: UInt64) throws {
+    let folder = try NoiseFolder()
+    let fields = Self.search.replacing("trials_per_arm: 6", with: "trials_per_arm: 32\npatience: {choice: [none, 1]}")
+    let sweep = try SimulatedSweep(folder.study(fields + "\nsampler: \(seed % 2 == 0 ? "random" : "bayesian")"))
+    var random = RandomGenerator(seed: seed)
+    let curves = sweep.trials.map { _ in (0..<9).map { _ in random.uniform() } }
+    var service = try sweep.service()
+    var waiting = Array(sweep.trials.indices)
+    var running: [(trial: Trial, epochs: Int)] = []
+    var answers: [[Int]: Bool] = [:]
+    while !waiting.isEmpty || !running.isEmpty {
+      if running.count < 3, !waiting.isEmpty { running.append((try sweep.begin(waiting.removeFirst(), service), 0)) }
+      if random.uniform() < 0.05 { service = try sweep.service() }
+      let (trial, completed) = running.remove(at: random.uniform(below: running.count))
+      let accuracies = Array(curves[trial.number].prefix(completed + 1))
+      let isPruned = try sweep.shouldPrune(trial, after: accuracies, service)
+      #expect(answers.updateValue(isPruned, forKey: [trial.number, accuracies.count]) ?? isPruned == isPruned)
+      if random.uniform() < 0.1 {
+        running.append((trial, random.uniform(below: accuracies.count)))
+      } else if isPruned || trial.arm.isComplete(after: SimulatedSweep.epochs(accuracies)) {
+        sweep.finish(trial, accuracies: accuracies, isPruned: isPruned)
+      } else {
+        running.append((trial, accuracies.count))
+      }
+    }
+    let states = Dictionary(grouping: sweep.records.withLock { $0 }, by: \.trial.round).values.map {
+      Set($0.map(\.state))
+    }
+    #expect(Set(states) == [[.done], [.pruned]])
+  }
+}

@@ -1,0 +1,69 @@
+import Foundation
+import Studies
+import StudyRuns
+import TestKit
+import Testing
+
+extension EndToEndTests {
+  /// A Bayesian search with choices and a pruner, in real processes.
+  @Suite struct PrunedSearchTests {
+    private static let text = """
+      name: search
+      seed: 5
+      images: {training: 32, validation: 32, test: 8}
+      trials_per_arm: 12
+      epochs: 6
+      batch_size: 8
+      sampler: bayesian
+      pruner: asha
+      optimizer: {choice: [adam, sgd]}
+      learning_rate: {low: 1e-5, high: 1e-2}
+      weight_decay: {low: 1e-3, high: 0.1}
+      mitigation: {choice: [none, {type: paper, weight: {low: 0.01, high: 10}}]}
+      evaluation: {methods: [hirescam], robustness: false}
+      arms: [{name: a}]
+      experiments: [{name: size, scenario: size}]
+      \(TinyStudy.lightModel)
+      """
+
+    @Test func `decisions survive killed processes, and pruned trials are no failures in any display`() throws {
+      let sandbox = try StudySandbox(study: Self.text)
+      let first = try sandbox.start(SmallStudy.run)
+      try eventually("a trial is pruned; it wrote: \(first.errors)") {
+        try SearchState(in: sandbox.output).trials.values.contains { $0.ending != nil && $0.ending != .completed }
+      }
+      first.signal(SIGKILL)
+      try first.waitForExit()
+      let before = try SearchState(in: sandbox.output)
+      let second = try sandbox.succeed(SmallStudy.run)
+
+      let after = try SearchState(in: sandbox.output)
+      for (id, entry) in before.trials {
+        #expect(after.trials[id]?.values == entry.values)
+        #expect(entry.ending == nil || after.trials[id]?.ending == entry.ending)
+      }
+      let results = try sandbox.results()
+      for (id, row) in results {
+        let entry = try #require(after.trials[id])
+        #expect(row["learning_rate"].flatMap(Double.init) == entry.values?["learning_rate"]?.number)
+        #expect(row["optimizer"] == entry.values?["optimizer"]?.description)
+        guard case .pruned(let epoch) = entry.ending else {
+          #expect(row["state"] == "done" && row["epochs"] == "6")
+          continue
+        }
+        #expect(row["state"] == "pruned" && row["epochs"] == "\(epoch)" && row["validation_accuracy"] != "")
+        #expect(row["test_accuracy"] == "" && !sandbox.exists("models/\(id)/weights.safetensors"))
+        #expect(sandbox.checkpoints(id).isEmpty)
+      }
+
+      let count = results.values.count { $0["state"] == "pruned" }
+      let log = first.errors + second.errors
+      #expect(log.contains(/pruned in .*\): validation accuracy [\d.]+ % after epoch \d, best [\d.]+ %\n/), "\(log)")
+      #expect(log.contains("12/12 trials finished, \(count) pruned, in "), "\(log)")
+      let status = try sandbox.succeed(["status", "output"]).output
+      #expect(status.contains("complete, 12/12 trials finished") && status.contains(" pruned \(count), "), "\(status)")
+      let report = sandbox.text("output/report.html")
+      #expect(report.contains("included, \(count) pruned") && !report.contains("Excluded trials"))
+    }
+  }
+}
