@@ -105,7 +105,8 @@ import Testing
 
   /// The published figures belong to these rates.
   @Test func `default study keeps its learning rates`() throws {
-    let rates = try parse("default").trials().prefix(2).map(\.arm.learningRate)
+    let text = try String(contentsOf: root.appendingPathComponent("cluster/studies/default.yaml"), encoding: .utf8)
+    let rates = try StudyFile.parse(text: text, name: "default").trials().prefix(2).map(\.arm.learningRate)
     #expect(rates == [0.0012010560074962049, 0.0012105941390563664])
   }
 
