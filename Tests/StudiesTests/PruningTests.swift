@@ -34,7 +34,8 @@ import Testing
   }
 
   @Test func `trial is not compared with one whose mitigation has not begun`() throws {
-    let sweep = try SimulatedSweep("\(Self.search)\nmitigation: {type: energy, start_epoch: {choice: [0, 3]}}\nsampler: sobol")
+    let mitigation = "mitigation: {type: energy, start_epoch: {choice: [0, 3]}}"
+    let sweep = try SimulatedSweep("\(Self.search)\nsampler: sobol\n\(mitigation)")
     let service = try sweep.service()
     let late = try #require(sweep.trials.first { $0.arm.mitigations[0].startEpoch == 3 })
     let early = try #require(sweep.trials.first { $0.arm.mitigations[0].startEpoch == 0 })
