@@ -85,7 +85,8 @@ enum StoreSchema {
   /// SQLite would write to a shorter file (SQLite file format, sections 1.3 and 4).
   static func hasValidHeaderAndLength(_ path: String) -> Bool {
     // The log is checked first: a coordinator that stops meanwhile merges its log into the file and removes the log.
-    let hasLog = FileManager.default.fileExists(atPath: "\(path)-wal")
+    // An empty one has no pages, and any reader creates it.
+    let hasLog = (try? FileManager.default.attributesOfItem(atPath: "\(path)-wal"))?[.size] as? Int ?? 0 > 0
     guard let file = FileHandle(forReadingAtPath: path), let header = try? file.read(upToCount: 100),
       header.count == 100, let size = try? file.seekToEnd()
     else { return false }
