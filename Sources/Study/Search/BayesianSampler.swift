@@ -146,7 +146,8 @@ package struct BayesianSampler: Sendable {
 /// - Parameter values: at least one, in descending order.
 private func normalized(_ values: [Double]) -> [Double] {
   let median = values[values.count / 2]
-  let spread = values[0] > median ? values[0] - median : 1
+  // Once a search has converged, half of its values are almost the best. Mediocre trials would then look like failures.
+  let spread = max(values[0] - median, 0.03 * (values[0] - values[values.count - 1]), .leastNormalMagnitude)
   let warped = values.map { ($0 - median) / spread }.map { $0 < 0 ? -log(1 - $0) : $0 }
   let mean = warped.reduce(0, +) / Double(warped.count)
   return warped.map { $0 - mean }
