@@ -119,6 +119,17 @@ import Testing
     #expect(abs(point[0] - 0.3) < 0.02 && point[1] == 0.25)
   }
 
+  /// The maximum is at a bound, where the search would otherwise stay.
+  @Test func `values are repeated only if all have been tried`() {
+    let sampler = CubeSampler(space: [.integer(low: 0, high: 11)], seed: 1)
+    var trials: [Sample] = []
+    for index in 0..<13 {
+      let point = sampler.point(index, observed: trials)
+      trials.append(Sample(point: point, value: point[0]))
+    }
+    #expect(Set(trials.prefix(12).map(\.point)).count == 12 && trials[12].point[0] > 0.9)
+  }
+
   @Test func `one finished trial is enough`() {
     let single = [Sample(point: [0.5, 0.25], value: 1)]
     #expect(sampler.point(6, observed: single) != sampler.point(6))

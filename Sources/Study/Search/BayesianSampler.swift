@@ -113,15 +113,19 @@ package struct BayesianSampler: Sendable {
       return (point, expectedImprovement(mean: mean, variance: variance, best: best))
     }
 
-    var searches = Array(candidates.map(scored).sorted { $0.improvement > $1.improvement }.prefix(3))
-    searches += points.prefix(3).map(scored)
-    for index in searches.indices {
+    var visited = candidates.map(scored).sorted { $0.improvement > $1.improvement }
+    for var current in visited.prefix(3) + points.prefix(3).map(scored) {
       for _ in 0..<40 * space.dimensions.count {
-        let next = scored(neighbor(of: searches[index].point, &random))
-        if next.improvement > searches[index].improvement { searches[index] = next }
+        let next = scored(neighbor(of: current.point, &random))
+        if next.improvement > current.improvement { current = next }
+        visited.append(next)
       }
     }
-    return searches[indexOfMaximum(searches.map(\.improvement))].point
+    // Settings are repeated only if no others are left, since some models are deterministic.
+    let tried = Set(points + running)
+    let untried = visited.filter { !tried.contains($0.point) }
+    let options = untried.isEmpty ? visited : untried
+    return options[indexOfMaximum(options.map(\.improvement))].point
   }
 
   /// Returns a point that differs in one dimension: by a step of any size or, without an order, by another choice.
