@@ -43,7 +43,7 @@ struct DisplayTests {
     .finished(attempt(trial), worker(number), seconds: seconds, kind: .done)
   }
 
-  @Test func `backup and verification are shown as trials of their workers`() throws {
+  @Test func `backup is shown as a trial of its worker`() throws {
     var status = sweep(workers: 5)
 
     func trials() -> [String?] {
@@ -60,21 +60,11 @@ struct DisplayTests {
     let backup = Event.assigned(attempt(0), worker(3), backupReason: "worker-0 does not respond")
     status.apply(backup, at: 0)
     #expect(line(for: backup) == "trial-0 is also assigned to worker-3: worker-0 does not respond")
-    let excluded = Event.excluded(host: "lab2", reason: "r")
-    #expect(line(for: excluded) == "lab2 gets no more trials, and other hosts replace its results: r")
     #expect(trials() == ["trial-0", "trial-1", "trial-2", "trial-0", nil] && status.trials.running == 3)
     status.apply(.stopped(attempt(0), worker(0)), at: 0)
     #expect(trials() == [nil, "trial-1", "trial-2", "trial-0", nil] && status.trials.running == 3)
     status.apply(.failed(attempt(0), worker(3), reason: "r", willRetry: true), at: 0)
     #expect(trials()[3] == nil && status.trials.retrying == 1)
-    status.apply(finished(1, 0, on: 1), at: 0)
-    status.apply(.verifying(attempt(1), worker(4)), at: 0)
-    #expect(trials() == [nil, nil, "trial-2", nil, "trial-1"] && status.trials.done == 1)
-    let difference = Event.hostsDisagree(attempt(1), worker(4), difference: "b differs", needsOtherHost: true)
-    status.apply(difference, at: 0)
-    #expect(trials()[4] == nil && status.trials.done == 1)
-    #expect(line(for: difference) == "WARNING: trial-1: b differs")
-    #expect(status.differences?.map(\.trial) == ["trial-1"] && status.lines.last == "WARNING: trial-1: b differs")
   }
 
   private final class Screen {

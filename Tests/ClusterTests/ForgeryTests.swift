@@ -232,7 +232,7 @@ import ZeroMQ
       let json =
         #"""
         {"attempt":{"trialNumber":0,"number":1,"token":""},"requestNumber":\#(request),\#
-        "trialID":"\#(id)","checkpoints":[],"isIsolated":false,"sharesFiles":false}
+        "trialID":"\#(id)","checkpoints":[],"sharesFiles":false}
         """#
       try send([header, Data(json.utf8), Data("plain".utf8)])
     }

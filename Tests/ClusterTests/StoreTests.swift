@@ -31,11 +31,6 @@ final class StoreTests {
       payload: Data(digest.utf8))
   }
 
-  private func comparison(_ attempt: Int) -> ComparedResult {
-    ComparedResult(
-      attempt: attempt, domain: FailureDomain(host: "h\(attempt)"), content: .summary(Data([UInt8(attempt)])))
-  }
-
   @Test func `changes are persistent`() throws {
     let domains = [FailureDomain(keyName: "lab1", host: "one"), FailureDomain(host: "two")]
     let artifact = TrialFile.artifact("weights", digest: String(repeating: "a", count: 64), size: 4)
@@ -52,9 +47,6 @@ final class StoreTests {
         .fileStored(TrialAttempt(trialNumber: 1, number: 1), artifact, .artifact),
         .leased(TrialAttempt(trialNumber: 2, number: 1), worker: "b"), .requeued(trial: 2),
         .mismatched(result(0, "other"), worker: "b"), .mismatched(result(0, "other"), worker: "b"),
-        .compared(trial: 0, comparison(1), difference: nil),
-        .leased(TrialAttempt(trialNumber: 0, number: 2), worker: "b"),
-        .compared(trial: 0, comparison(2), difference: "b differs"),
         .leased(TrialAttempt(trialNumber: 2, number: 2), worker: "b"),
         .leased(TrialAttempt(trialNumber: 2, number: 12), worker: "a"),
         .closed(TrialAttempt(trialNumber: 2, number: 2)),
@@ -66,9 +58,8 @@ final class StoreTests {
     #expect(try store.beginGeneration() == 2)
     let entries = try store.trials()
     #expect(entries.map(\.state) == [.done, .backoff, .leased])
-    #expect(entries.map(\.attempts) == [2, 1, 12])
-    #expect(entries.map { Set($0.openAttempts) } == [[1, 2], [1], [1, 12]])
-    #expect(entries[0].comparedResults == [comparison(1), comparison(2)])
+    #expect(entries.map(\.attempts) == [1, 1, 12])
+    #expect(entries.map { Set($0.openAttempts) } == [[1], [1], [1, 12]])
     #expect(entries[0].resultDigest == "d")
     #expect(entries[1].lastFailedAttempt == 1 && entries[1].domainsWithFailures == domains)
     #expect(entries[1].artifacts == [artifact])
@@ -80,22 +71,7 @@ final class StoreTests {
     #expect(study.trials.map(\.hasResultMismatch) == [true, false, false])
     #expect(study.sweep.studyText == "text")
     #expect(study.trials[0].result == Data("d".utf8) && study.trials[0].worker == "a")
-    #expect(study.trials.map(\.difference) == ["b differs", nil, nil])
     #expect(study.trials[1].failureReason == "r")
-  }
-
-  @Test func `restarted trial has no result`() throws {
-    let store = try StudyStore(directory: directory, sweep: sweep())
-    let attempt = TrialAttempt(trialNumber: 0, number: 1)
-    try store.apply([
-      .leased(attempt, worker: "a"), .accepted(result(0, "wrong"), worker: "a"),
-      .compared(trial: 0, comparison(1), difference: nil), .restarted(trial: 0),
-    ])
-    let trial = try store.trials()[0]
-    #expect(trial.state == .pending && trial.resultDigest == nil && trial.openAttempts.isEmpty)
-    #expect(trial.comparedResults == [comparison(1)])
-    try store.apply([.accepted(result(0, "right"), worker: "b")])
-    #expect(try StoredStudy(directory: directory).trials[0].result == Data("right".utf8))
   }
 
   @Test func `changes are applied atomically`() throws {
@@ -330,8 +306,7 @@ final class IncidentTests {
     try store.retry([0])
     try record(after: result(ofAttempt: 2))
     try record(after: .cancelled(trial: 1, reason: "by request"))
-    try record(after: .compared(trial: 0, ComparedResult(attempt: 3, domain: .init(host: "h")), difference: "weights"))
-    #expect(Set(revisions).count == 5)
+    #expect(Set(revisions).count == 4)
     _ = try store.beginGeneration()
     #expect(try StoreHeader(directory: directory).revision == revisions.last)
   }

@@ -162,23 +162,6 @@ final class StudyUpdateTests {
     #expect(try StoredStudy(directory: directory).trials.map(\.state) == [.pending, .pending])
   }
 
-  /// Their summaries contain numbers and names of trials.
-  @Test func `results from before an edit are not compared with later ones`() throws {
-    try create(sweep("a=1 b=2"), finished: ["a", "b"])
-    let results = [.summary(Data("summary".utf8)), ComparedResult.Content.void].enumerated().map { trial, content in
-      ComparedResult(attempt: 1, domain: FailureDomain(host: "h\(trial)"), content: content)
-    }
-    do {
-      let store = try StudyStore(directory: directory, sweep: sweep("a=1 b=2"))
-      try store.apply(results.enumerated().map { .compared(trial: $0, $1, difference: nil) })
-    }
-    let edited = try sweep("new=3 a=1 b=2")
-    try update(to: edited)
-    let trials = try StudyStore(directory: directory, sweep: edited).trials()
-    #expect(trials.map { $0.comparedResults.map(\.content) } == [[], [.notCompared], [.void]])
-    #expect(trials[1].comparedResults.first?.domain == results[0].domain)
-  }
-
   @Test func `result of a retried trial is kept until there is a new one`() throws {
     let study = try sweep("a=1 b=2")
     try create(study, finished: ["a", "b"])

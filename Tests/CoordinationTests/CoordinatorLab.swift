@@ -10,7 +10,7 @@ struct CoordinatorLab {
 
   /// - Parameter isRestarted: whether all trials are leased to workers of a previous coordinator.
   init(
-    trials: Int, backoff: Duration = .zero, isRestarted: Bool = false, verification: ResultVerification? = nil,
+    trials: Int, backoff: Duration = .zero, isRestarted: Bool = false, sharedFiles: [SharedFile] = [],
     deviceMatching: DeviceMatching = DeviceMatching(),
     configure: (inout CoordinatorStateMachine.Configuration) -> Void = { _ in }
   ) {
@@ -19,7 +19,6 @@ struct CoordinatorLab {
     timing.failureBackoff = Backoff(initialDelay: backoff, maxDelay: backoff)
     var configuration = CoordinatorStateMachine.Configuration(welcome: welcome, build: "b")
     configuration.token = { "secret \($0) \($1) \($2)" }
-    configuration.verification = verification
     configuration.deviceMatching = deviceMatching
     configure(&configuration)
     machine = CoordinatorStateMachine(
@@ -28,7 +27,8 @@ struct CoordinatorLab {
           PlannedTrial(number: number, id: "t\(number)", payload: Data([UInt8(number)])),
           state: isRestarted ? .leased : .pending,
           attempts: isRestarted ? 1 : 0, openAttempts: isRestarted ? [1] : [])
-      }, configuration: configuration, timing: timing, reattachmentTimeout: timing.leaseDuration)
+      }, sharedFiles: sharedFiles, configuration: configuration, timing: timing,
+      reattachmentTimeout: timing.leaseDuration)
     _ = machine.step(.start, at: .zero)
   }
 

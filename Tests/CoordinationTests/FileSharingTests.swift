@@ -38,25 +38,6 @@ struct FileSharingTests {
     #expect((Self.fileCount...Self.fileCount + 1).contains(hosts.count))
   }
 
-  @Test func `verified files are computed by exactly two hosts`() throws {
-    var scenario = scenario(seed: 1)
-    scenario.verifiesSharedFiles = true
-    #expect(try computingHosts(in: scenario).count == 2 * Self.fileCount)
-  }
-
-  @Test(arguments: UInt64(0)..<20) func `wrong files of a host reach no result if they are verified`(seed: UInt64)
-    throws
-  {
-    var faults = SimulatedFaults()
-    faults.hostFaults[1] = .computesWrongSharedFiles
-    var scenario = scenario(seed: seed, faults: faults)
-    scenario.verifiedTrials = Set(scenario.trials.indices)
-    // All hosts use the same wrong files, so that their results agree.
-    #expect(scenario.violations(in: try scenario.history()).map(\.invariant).contains(.everyTrialEndsOnce))
-    scenario.verifiesSharedFiles = true
-    _ = try computingHosts(in: scenario)
-  }
-
   @Test func `checker finds a file that two workers have to compute`() throws {
     let scenario = scenario(seed: 1)
     var cluster = scenario.cluster
@@ -68,6 +49,27 @@ struct FileSharingTests {
     }
     try cluster.run()
     #expect(scenario.violations(in: cluster.history).map(\.invariant).contains(.sharedFilesAreComputedOnce))
+  }
+
+  @Test func `file that differs from the stored one is refused with a warning`() throws {
+    let key = String(repeating: "a", count: 64)
+    let stored = SharedFile(file: TrialFile(name: key, digest: key, size: 1), domain: FailureDomain(host: "one"))
+    var lab = CoordinatorLab(trials: 1, sharedFiles: [stored]) {
+      $0.fileSharing = FileSharing(isUsed: { _ in true }, maxBytes: 100)
+    }
+    lab.join("a", host: "two")
+    let attempt = try #require(lab.attempt("a"))
+
+    func notices(for file: TrialFile) -> [String] {
+      let offer = FileOffer(attempt: attempt, file: file, kind: .shared, isInSharedDirectory: false)
+      let actions = lab.send(.fileOffer(offer), from: "a")
+      #expect(actions.fileTasks.isEmpty && actions.changes.isEmpty)
+      return actions.events.compactMap { if case .notice(let text) = $0 { text } else { nil } }
+    }
+
+    #expect(notices(for: stored.file) == [])
+    let other = TrialFile(name: key, digest: String(repeating: "b", count: 64), size: 1)
+    #expect(notices(for: other).first?.contains("one has computed other values") == true)
   }
 
   @Test func `files beyond the size limit are not received`() throws {

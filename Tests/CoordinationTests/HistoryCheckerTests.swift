@@ -237,24 +237,6 @@ struct HistoryCheckerTests {
     #expect(violatedInvariants(history(isFinal: false)).contains(.failuresHaveCauses))
   }
 
-  @Test func `verificationIsRight detects wrong reports`() throws {
-    func violated(_ hosts: [String], _ results: [String], _ difference: String?) throws -> Set<
-      HistoryViolation.Invariant
-    > {
-      let comparison = HistoryEvent.compared(trial: 0, hosts: hosts, results: results, difference: difference)
-      return Set(violatedInvariants(try adding((35, comparison), after: accepted)))
-    }
-
-    #expect(try violated(["a", "b"], ["1", "1"], nil).isEmpty)
-    #expect(try violated(["a", "b", "c"], ["1", "2", "1"], "b differs").isEmpty)
-    for (hosts, results, difference) in [
-      (["a", "a"], ["1", "1"], nil), (["a", "b"], ["1", "2"], nil), (["a", "b"], ["1", "1"], "a differs"),
-      (["a", "b", "c"], ["1", "2", "1"], "a differs"),
-    ] {
-      #expect(try violated(hosts, results, difference) == [.verificationIsRight])
-    }
-  }
-
   @Test func `history is printed as lines`() throws {
     var history = History()
     for step in Self.validHistory {

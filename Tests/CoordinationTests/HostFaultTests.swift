@@ -9,14 +9,14 @@ struct HostFaultTests {
   /// Simulates hosts with two workers each.
   /// - Returns: the histories, which violate no invariant.
   private func histories(
-    trials: [SimulatedTrial], hosts: Int, verifiedTrials: Set<Int> = [],
+    trials: [SimulatedTrial], hosts: Int,
     _ fill: (inout SimulatedFaults) -> Void = { _ in }
   ) throws -> [History] {
     var faults = SimulatedFaults()
     fill(&faults)
     return try Self.seeds.map { seed in
       let scenario = SimulatedScenario(
-        seed: seed, trials: trials, workers: 2 * hosts, hosts: hosts, faults: faults, verifiedTrials: verifiedTrials)
+        seed: seed, trials: trials, workers: 2 * hosts, hosts: hosts, faults: faults)
       let history = try scenario.history()
       let violations = scenario.violations(in: history)
       try #require(violations.isEmpty, "seed \(seed): \(violations)\n\(history.lines.joined(separator: "\n"))")
@@ -36,7 +36,7 @@ struct HostFaultTests {
   @Test func `external test ends although one of three hosts disappears and the coordinator is killed`() throws {
     var chunk = SimulatedTrial(seconds: 6, behavior: .succeeds, fileSize: 20_000)
     chunk.isTestChunk = true
-    let histories = try histories(trials: Array(repeating: chunk, count: 15), hosts: 3, verifiedTrials: [0, 7]) {
+    let histories = try histories(trials: Array(repeating: chunk, count: 15), hosts: 3) {
       $0.hostFaults[1] = .disappears(after: 8)
       $0.coordinatorKill = 0.002
     }
@@ -86,35 +86,6 @@ struct HostFaultTests {
       // Silence is noticed after 5 s, and the trials take 10 s. Their leases would expire after 30 s.
       let maxSeconds = disappearance + 5 + 10 + 10 + 3
       #expect((lastResult?.time ?? .zero) < .seconds(maxSeconds))
-    }
-  }
-
-  /// `everyTrialEndsOnce` requires that no wrong result remains.
-  @Test func `hosts that return wrong results are found by majority, and their trials run again`() throws {
-    for history in try histories(
-      trials: trials(6), hosts: 3, verifiedTrials: Set(0..<6), { $0.hostFaults = [1: .returnsWrongResults] })
-    {
-      var reports: [Int: String] = [:]
-      for case .compared(let trial, _, _, let difference) in history.entries.map(\.event) {
-        reports[trial] = difference
-      }
-      #expect(reports.values.allSatisfy { $0.hasPrefix("k1 (h1) ") }, "\(reports)")
-    }
-  }
-
-  /// Killed workers leave checkpoints, from which other hosts resume.
-  @Test func `host is not blamed for the checkpoints of another one`() throws {
-    let trials = Array(repeating: SimulatedTrial(seconds: 10, behavior: .succeeds), count: 8)
-    for seed in Self.seeds {
-      var faults = SimulatedFaults()
-      faults.workerKill = 0.003
-      faults.hostFaults = [1: .returnsWrongResults]
-      let scenario = SimulatedScenario(
-        seed: seed, trials: trials, workers: 8, hosts: 4, faults: faults, verifiedTrials: Set(0..<8))
-      for case .compared(_, _, _, let difference?) in try scenario.history().entries.map(\.event)
-      where !difference.contains("unknown") {
-        #expect(difference.hasPrefix("k1 (h1) "), "seed \(seed)")
-      }
     }
   }
 

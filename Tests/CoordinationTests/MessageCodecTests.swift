@@ -102,7 +102,7 @@ struct MessageCodecTests {
       let json =
         #"""
         {"attempt":{"trialNumber":1,"number":1,"token":""},"requestNumber":1,"trialID":"\#(id)","checkpoints":[],
-        "isIsolated":false,"sharesFiles":false}
+        "sharesFiles":false}
         """#
       let header = Data("heatsweep \(MessageCodec.protocolVersion) assign".utf8)
       return try MessageCodec.decodeCoordinatorMessage([header, Data(json.utf8), Data()])

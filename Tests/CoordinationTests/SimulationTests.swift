@@ -36,7 +36,7 @@ struct SimulationTests {
     for (event, count) in counts.faults {
       #expect(count > clusters / 10, "\(event) occurred only \(count) times")
     }
-    #expect(counts.mismatches > clusters / 500 && counts.verifications > clusters / 10)
+    #expect(counts.mismatches > clusters / 500)
     // Trials fail by mistake only if their workers are killed or cut off again and again.
     #expect(counts.mistakes < clusters / 100)
   }
@@ -151,7 +151,6 @@ private struct EventCounts {
   ]
 
   var mismatches = 0
-  var verifications = 0
 
   /// Trials that failed although they can succeed.
   var mistakes = 0
@@ -159,7 +158,6 @@ private struct EventCounts {
   mutating func add(_ other: EventCounts) {
     faults.merge(other.faults, uniquingKeysWith: +)
     mismatches += other.mismatches
-    verifications += other.verifications
     mistakes += other.mistakes
   }
 
@@ -180,7 +178,6 @@ private struct EventCounts {
       case .failed(let attempt, _, let isFinal):
         faults["failures", default: 0] += 1
         if isFinal, !scenario.trials[attempt.trialNumber].mustFail { mistakes += 1 }
-      case .compared(_, let hosts, _, _) where hosts.count > 1: verifications += 1
       case .cancelled: faults["cancellations", default: 0] += 1
       case .sharedFileStored: faults["shared files", default: 0] += 1
       case .mismatched: mismatches += 1

@@ -94,28 +94,6 @@ extension CoordinatorActions {
     }
     return nil
   }
-
-  var verifiedAttempt: Event.Attempt? {
-    for case .verified(let attempt, _) in events {
-      return attempt
-    }
-    return nil
-  }
-
-  var disagreement: (difference: String, needsOtherHost: Bool)? {
-    for case .hostsDisagree(_, _, let difference, let needsOtherHost) in events {
-      return (difference, needsOtherHost)
-    }
-    return nil
-  }
-
-  /// The hosts of all `excluded` events.
-  var excludedHosts: [String] {
-    events.compactMap { event in
-      guard case .excluded(let host, _) = event else { return nil }
-      return host
-    }
-  }
 }
 
 extension [CoordinatorActions] {

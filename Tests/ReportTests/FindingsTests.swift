@@ -51,15 +51,6 @@ import Testing
     try #require(ReportTests.Reader.read(study.report().html())).text.replacingOccurrences(of: "\u{A0}", with: " ")
   }
 
-  @Test func `report names hosts that returned different results`() throws {
-    var study = SyntheticStudy(trials: [4])
-    #expect(!study.report().caveats.contains { $0.contains("Hosts disagree") })
-    study.records[1].difference = "lab2 gave another result than lab1 and lab3: test_accuracy is 0.5 instead of 0.9"
-    let caveat = try #require(study.report().caveats.first { $0.contains("Hosts disagree") })
-    #expect(caveat.contains("\(study.records[1].trial.id): lab2 gave another result than lab1 and lab3"))
-    #expect(try study.report().html().contains("lab2 gave another result"))
-  }
-
   @Test func `title states a significant effect`() throws {
     let control = Self.fractions(12, around: 0.37, seed: 1)
     let study = Self.study(control, control.enumerated().map { $1 + 0.46 + 0.001 * Double($0) })

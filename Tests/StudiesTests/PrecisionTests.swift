@@ -19,7 +19,7 @@ import Testing
   @Test(arguments: [true, false]) func `study keeps the precision with which it began`(usesBFloat16: Bool) throws {
     let begun = try Self.study(Self.frozen, settings: "precision: \(usesBFloat16 ? "bfloat16" : "float32")")
     let automatic = try Self.study(Self.frozen)
-    for study in [begun, automatic.keepingArithmetic(of: begun)] {
+    for study in [begun, automatic.keepingPrecision(of: begun)] {
       let trial = study.trials()[0]
       #expect((trial.network.bfloat16LayerCount > 0) == usesBFloat16 && trial.identity == begun.trials()[0].identity)
     }

@@ -44,7 +44,7 @@ import Testing
     "classification_loss: cross_entropy", "class_weights: none", "label_smoothing: 0", "mitigation: none",
     "trainable_layers: all", "batch_norm: batch", "optimizer: adam", "lr_schedule: constant",
     "max_grad_norm: 0", "ema: 0", "patience: none", "keep: last", "instruction_set: native", "device: auto",
-    "verify: 0", "sampler: random", "pruner: none",
+    "sampler: random", "pruner: none",
   ])
   func `field with its documented default changes no trial`(field: String) throws {
     let stated = try trials(replacing: "seed: 7", by: "seed: 7\n\(field)")

@@ -88,7 +88,7 @@ extension EndToEndTests {
 
     // MARK: What workers send
 
-    /// An accepted result is verified, shown on the live page and in TensorBoard, and reported.
+    /// An accepted result is shown on the live page and in TensorBoard, and reported.
     private func fuzzResult() throws {
       var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: "")
       try StudyRun(resuming: sandbox.output).configure(&options)
@@ -106,9 +106,6 @@ extension EndToEndTests {
         let record = results.record(of: stored)
         // An error here would let the study fail without a report.
         #expect(throws: Never.self, "\(String(decoding: json, as: UTF8.self))") {
-          let summaries = [regions, record].map { ResultSummary($0, weightsDigest: nil, instructionSet: nil, gpu: nil) }
-          _ = try JSONEncoder().encode(summaries)
-          _ = summaries[0].difference(from: summaries[1])
           _ = DashboardTrial(record, stored, in: page)
           _ = try eventFiles.write(record)
           try FileManager.default.removeItem(at: sandbox.file("tensorboard/\(stored.id)"))

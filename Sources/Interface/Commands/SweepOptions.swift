@@ -168,8 +168,7 @@ struct DeviceOptions: ParsableArguments {
     let contradictsCPU = study == .cpu && device != .auto && device != .cpu
     let contradictsGPU = study == .gpu && device == .cpu
     if contradictsCPU || contradictsGPU {
-      let reason = contradictsCPU ? ", which is also the default with `verify`" : ""
-      throw HeatsweepError("--device \(device.rawValue): the study file sets `device: \(study.rawValue)`\(reason)")
+      throw HeatsweepError("--device \(device.rawValue): the study file sets `device: \(study.rawValue)`")
     }
     guard device == .auto else { return device }
     return switch study {

@@ -96,7 +96,6 @@ struct SweepSession {
     if study.subset == nil { warnOfDiskSpace() }
     let datasets = try studyRun.recordDatasets()
     if isFirstRun { logDeviceAndWarnings(localWorkers, datasets) }
-    if let line = study.verificationNotice { Logger.console.info("\(line)") }
     if !isFirstRun, let line = studyRun.noticeOfOtherBuilds(than: build) { Logger.console.notice("\(line)") }
     StudyRegistry().add(directory)
     let start = ContinuousClock.now

@@ -83,7 +83,6 @@ struct WorkerCommand: ParsableCommand {
     var remark: String?
     let device = try TrainingDevice(device.device, python: device.python) { remark = $0 }
     options.gpu = device.gpu
-    options.instructionSet = InstructionSet.widest.name
     let runner = StudyTrialRunner(
       datasets: cache.makeDatasetStore(warn: warnings.warn), features: cache.makeFeatureCache(warn: warnings.warn),
       device: device, build: options.build, warnings: warnings)

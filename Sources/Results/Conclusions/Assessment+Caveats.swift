@@ -14,7 +14,7 @@ extension Assessment {
       [source.stampedClass.map(Caveat.plantedLetter), source.preprocessing.needsMasks ? .needsMasks : nil],
       [choice?.shortfall.map(Caveat.exploratoryChoice), remainingShortfall.map(Caveat.shortfall)],
       [worseThanGuessing(despite: answer), missingFolds(for: answer)], omissions, harms(besides: answer),
-      [untestedModels, hostsDisagree, verdict.rows.contains(where: \.comparison.isExploratory) ? .exploratory : nil],
+      [untestedModels, verdict.rows.contains(where: \.comparison.isExploratory) ? .exploratory : nil],
       [neglectedClasses], externalLosses(of: chosenArm),
       [verdict.rows.contains { $0.comparison.pooled?.patientCount == 0 } ? .unknownPatients : nil],
       [swapCaveat, unprovenAdjustment], datasetWarnings,
@@ -80,11 +80,6 @@ extension Assessment {
       if count > 0 { return .untestedModels(count: count, total: models.count, testSet: test.name) }
     }
     return nil
-  }
-
-  private var hostsDisagree: Caveat? {
-    let all = records.compactMap { record in record.difference.map { (trial: record.trial.id, difference: $0) } }
-    return all.first.map { .hostsDisagree(count: all.count, trial: $0.trial, difference: $0.difference) }
   }
 
   private var neglectedClasses: Caveat? {

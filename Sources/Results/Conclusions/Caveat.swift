@@ -57,9 +57,6 @@ package enum Caveat: Codable, Sendable, Equatable {
   /// Models that were trained, or trained again, after an external test have no results there.
   case untestedModels(count: Int, total: Int, testSet: String)
 
-  /// The results of some trials differ between hosts. The first is named, with the coordinator's record of it.
-  case hostsDisagree(count: Int, trial: String, difference: String)
-
   /// The main comparison was added when its result was known.
   case exploratory
 

@@ -74,7 +74,7 @@ extension Conclusion {
     let worse = differences.filter { $0.outcome == .worse && $0.metric.method == nil }
     let doubts = caveats.filter { caveat in
       switch caveat {
-      case .harm, .hostsDisagree, .dataset, .emptyMaps, .mixedDevices, .betterModelsExcluded: true
+      case .harm, .dataset, .emptyMaps, .mixedDevices, .betterModelsExcluded: true
       case .leak, .shortfall, .mixedInstructionSets, .mixedBuilds: true
       default: false
       }

@@ -5,17 +5,12 @@ extension CoordinatorStateMachine {
     guard trials.find(number)?.state.isFinal == false else { return }
     trials[number].cancel(reason: cause.description)
     actions.changes.append(.cancelled(trial: number, reason: cause.description))
-    stopWorkers(of: number)
-    emit(.cancelled(eventAttempt(trials[number].stored.latestAttempt), cause))
-  }
-
-  /// Ends the leases on a finished trial.
-  private mutating func stopWorkers(of number: Int) {
     for lease in trials[number].leases {
       // If the message is lost, the worker's next heartbeat triggers another one.
       send(.cancel(Cancellation(attempt: lease.attempt)), to: lease.owner)
       release(lease)
     }
+    emit(.cancelled(eventAttempt(trials[number].stored.latestAttempt), cause))
   }
 
   /// Adds the time since the last call to the trials that are held, and cancels those that exceed the limit.
@@ -31,13 +26,11 @@ extension CoordinatorStateMachine {
     }
   }
 
-  /// Cancels all unfinished trials and verifications if the time of the study is over.
+  /// Cancels all unfinished trials if the time of the study is over.
   mutating func checkStudyTime() {
     guard let limit = configuration.timeLimits.study, let firstLeaseTime, now - firstLeaseTime >= limit else { return }
     for number in trials.indices {
       cancel(number, because: .studyTimeLimit(limit))
-      trials[number].needsVerification = false
-      stopWorkers(of: number)
     }
   }
 }

@@ -155,31 +155,22 @@ extension CoordinatorStateMachine {
 
   /// - Parameter reason: the reason for a backup.
   private mutating func assign(_ number: Int, to worker: WorkerEntry, reason: String? = nil) {
-    let isVerification = trials[number].needsVerification
     matchDevice(of: number, to: worker.device)
     trials[number].beginAttempt()
     let token = configuration.token(number, trials[number].stored.attempts, worker.domain.keyName)
     let attempt = TrialAttempt(trialNumber: number, number: trials[number].stored.attempts, token: token)
     let lease = lease(attempt, to: worker)
     actions.changes.append(.leased(attempt, worker: worker.hello.name))
-    if !isVerification { recordHost(of: attempt, worker.domain) }
     sendAssignment(lease)
-    if isVerification {
-      emit(.verifying(eventAttempt(attempt), Event.Worker(worker)))
-    } else {
-      emit(.assigned(eventAttempt(attempt), Event.Worker(worker), backupReason: reason))
-    }
+    emit(.assigned(eventAttempt(attempt), Event.Worker(worker), backupReason: reason))
   }
 
   private mutating func sendAssignment(_ lease: Lease) {
     trials[lease.attempt.trialNumber].updateLease(of: lease.owner) { [now] in $0.lastSent = now }
     let trial = trials[lease.attempt.trialNumber]
-    // Files of a faulty host may be left in a shared directory, or on hosts that have resumed its training.
-    let hasFaultyFiles = !trial.stored.faultyDomains.isEmpty || isSharingDisputed
     let assignment = Assignment(
       attempt: lease.attempt, requestNumber: lease.requestNumber, trialID: trial.id,
-      checkpoints: trial.stored.checkpoints,
-      isIsolated: trial.needsVerification || hasFaultyFiles, sharesFiles: sharesFiles(trial.number),
+      checkpoints: trial.stored.checkpoints, sharesFiles: sharesFiles(trial.number),
       payload: trial.stored.plan.payload)
     send(.assign(assignment), to: lease.owner)
   }
@@ -198,14 +189,11 @@ extension CoordinatorStateMachine {
     }
     let trial = trials[report.attempt.trialNumber]
     let status: Acknowledgement.Status
-    if trial.isVerified(by: report.attempt, of: identity) {
-      status = verify(report, of: trial, from: worker)
-    } else if trial.stored.resultDigest == report.digest {
+    if trial.stored.resultDigest == report.digest {
       status = .duplicate
       // A worker repeats its report until it is acknowledged, which takes a while on a busy machine. That is no second
-      // result, and neither is the repeated report of a verification.
-      let isVerification = trial.stored.wasCompared(attempt: report.attempt.number)
-      if trial.stored.acceptedAttempt != report.attempt.number, !isVerification {
+      // result.
+      if trial.stored.acceptedAttempt != report.attempt.number {
         emit(.duplicate(eventAttempt(report.attempt), Event.Worker(worker)))
       }
     } else if let reason = rejectionReason(of: report, for: trial) {
@@ -217,9 +205,7 @@ extension CoordinatorStateMachine {
       recordFailure(of: report.attempt, on: worker, reason: "invalid result: \(reason)")
     } else if trial.stored.resultDigest != nil {
       status = .mismatch
-      if storeMismatch(report, from: worker) {
-        emit(.resultMismatch(eventAttempt(report.attempt), Event.Worker(worker), digest: report.digest))
-      }
+      storeMismatch(report, from: worker)
     } else {
       status = .accepted
       accept(report, for: trial, from: worker)
@@ -240,31 +226,18 @@ extension CoordinatorStateMachine {
     longestDuration = max(longestDuration, duration)
     let seconds = duration / .seconds(1)
     emit(.finished(eventAttempt(report.attempt), Event.Worker(worker), seconds: seconds, kind: report.kind))
-    _ = compare(report, from: worker)
   }
 
-  /// Stores at most one result per trial that differs from the accepted one. Returns whether the result was stored.
-  mutating func storeMismatch(_ report: ResultReport, from worker: WorkerEntry) -> Bool {
-    let trial = trials[report.attempt.trialNumber]
-    guard !trial.stored.hasResultMismatch, report.digest != trial.stored.resultDigest else { return false }
-    trials[trial.number].stored.hasResultMismatch = true
+  /// Stores at most one result per trial that differs from the accepted one.
+  private mutating func storeMismatch(_ report: ResultReport, from worker: WorkerEntry) {
+    let number = report.attempt.trialNumber
+    guard !trials[number].stored.hasResultMismatch else { return }
+    trials[number].stored.hasResultMismatch = true
     actions.changes.append(.mismatched(report, worker: worker.hello.name))
-    return true
+    emit(.resultMismatch(eventAttempt(report.attempt), Event.Worker(worker), digest: report.digest))
   }
 
-  /// Voids the attempts at a trial, with their results and files.
-  mutating func restart(_ number: Int) {
-    let trial = trials[number]
-    guard trial.state != .failed, trial.state != .otherShard else { return }
-    cancelLeases(of: number)
-    trials[number].restart()
-    finishedPrefixLength = 0
-    removeUnreferenced(trial.stored.checkpoints, of: number)
-    actions.changes.append(.restarted(trial: number))
-    if trial.state != .cancelled { emit(.requeued(eventAttempt(trial.stored.latestAttempt), nil, reason: nil)) }
-  }
-
-  func rejectionReason(of report: ResultReport, for trial: ScheduledTrial) -> String? {
+  private func rejectionReason(of report: ResultReport, for trial: ScheduledTrial) -> String? {
     // Once a result is accepted, artifacts of other results are not stored, so their absence is no error.
     let hasArtifacts = trial.stored.resultDigest != nil || report.artifacts.allSatisfy(trial.stored.artifacts.contains)
     return hasArtifacts ? report.rejectionReason : "its artifacts are missing"
@@ -304,10 +277,9 @@ extension CoordinatorStateMachine {
     }
   }
 
-  /// The tokens of accepted and compared results stay valid, because copies of the reports may still arrive.
+  /// The token of an accepted result stays valid, because copies of its report may still arrive.
   mutating func close(_ attempt: TrialAttempt) {
     guard let trial = trials.find(attempt.trialNumber), trial.stored.acceptedAttempt != attempt.number,
-      !trial.stored.wasCompared(attempt: attempt.number),
       let index = trial.stored.openAttempts.firstIndex(of: attempt.number)
     else { return }
     trials[attempt.trialNumber].stored.openAttempts.remove(at: index)
@@ -319,7 +291,6 @@ extension CoordinatorStateMachine {
     let number = lease.attempt.trialNumber
     let owner = workers[lease.owner]
     remove(lease)
-    abandonInterruptedVerification(of: number)
     if trials[number].leases.isEmpty, !trials[number].state.isFinal {
       requeue(lease.attempt, by: owner)
     } else if let owner {
@@ -327,7 +298,7 @@ extension CoordinatorStateMachine {
     }
   }
 
-  mutating func cancelLeases(of number: Int, except identity: PeerIdentity? = nil) {
+  private mutating func cancelLeases(of number: Int, except identity: PeerIdentity? = nil) {
     for lease in trials[number].leases {
       if lease.owner != identity { send(.cancel(Cancellation(attempt: lease.attempt)), to: lease.owner) }
       remove(lease)
@@ -363,13 +334,11 @@ extension CoordinatorStateMachine {
 
   mutating func handle(_ report: FailureReport, from identity: PeerIdentity) {
     if let worker = workers[identity], hasValidToken(report.attempt, from: identity) {
-      // A host that cannot verify a result is not asked again.
-      if report.cause != .worker || trials[report.attempt.trialNumber].needsVerification {
-        recordFailure(of: report.attempt, on: worker, reason: report.reason)
-      }
       if report.cause == .worker {
         closeAttempts(of: identity)
         emit(.workerFault(Event.Worker(worker), reason: report.reason.firstLine))
+      } else {
+        recordFailure(of: report.attempt, on: worker, reason: report.reason)
       }
       finishRequest(report.requestNumber, of: identity)
     }
@@ -397,7 +366,6 @@ extension CoordinatorStateMachine {
   /// reports a crash.
   mutating func recordFailure(of attempt: TrialAttempt, on worker: WorkerEntry, reason: String) {
     guard let trial = trials.find(attempt.trialNumber) else { return }
-    guard !trial.needsVerification else { return recordFailedVerification(attempt, on: worker) }
     var domains = trial.stored.domainsWithFailures
     if !domains.contains(worker.domain) { domains.append(worker.domain) }
     let lease = trial.leases.first { $0.attempt == attempt }
@@ -439,17 +407,13 @@ extension CoordinatorStateMachine {
     }
   }
 
-  private mutating func quarantine(_ domain: FailureDomain, lastFailure: String) {
-    let problem = "no trials are assigned for a while: several failed on this machine and none succeeded"
-    withholdTrials(from: domain, problem: problem)
-    emit(.quarantined(host: domain.host, lastFailure: lastFailure.firstLine))
-  }
-
   /// Removes the workers of a host from the queue, and tells them why.
-  mutating func withholdTrials(from domain: FailureDomain, problem: String) {
+  private mutating func quarantine(_ domain: FailureDomain, lastFailure: String) {
+    let notice = Notice(text: "no trials are assigned for a while: several failed on this machine and none succeeded")
     for member in workers where member.domain == domain {
       workers.update(member.identity) { $0.isWaiting = false }
-      send(.notice(Notice(text: problem)), to: member.identity)
+      send(.notice(notice), to: member.identity)
     }
+    emit(.quarantined(host: domain.host, lastFailure: lastFailure.firstLine))
   }
 }

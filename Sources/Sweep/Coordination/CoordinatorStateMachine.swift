@@ -8,16 +8,16 @@
 /// - A trial is cancelled on request or at a time limit (see `TimeLimits`). Its tokens become invalid.
 ///
 /// If a trial makes no progress while another worker is idle, the idle worker also runs it, as a backup. The first
-/// valid result counts. Some finished trials are trained again on another host (see `ResultVerification`).
+/// valid result counts.
 ///
 /// Every message about a trial carries the secret token of its attempt. A token becomes invalid when its worker
 /// abandons the attempt, but not if the coordinator only loses contact with the worker or sees no progress.
 ///
 /// Invariants after every step:
 /// 1. A trial is held by at most two workers, a worker holds at most one trial, and both agree.
-/// 2. Only trials that are leased, running or being verified are held, and the tokens of their workers are valid.
+/// 2. Only trials that are leased or running are held, and the tokens of their workers are valid.
 /// 3. A worker that holds a trial does not wait for another trial.
-/// 4. A trial is done if and only if it has a result, and finished trials are requeued only if a host was faulty.
+/// 4. A trial is done if and only if it has a result, and a finished trial is never requeued.
 /// 5. A cancelled trial has no valid token, and stays cancelled.
 /// 6. A shared file is claimed by at most one worker, which holds a trial.
 package struct CoordinatorStateMachine: Sendable {
@@ -61,7 +61,6 @@ package struct CoordinatorStateMachine: Sendable {
     /// suits only simulations; a `Coordinator` sets a function that depends on the study's secret.
     package var token: @Sendable (_ trialNumber: Int, _ attempt: Int, _ keyName: String) -> String = { _, _, _ in "" }
 
-    package var verification: ResultVerification?
     package var deviceMatching = DeviceMatching()
     package var timeLimits = TimeLimits()
     package var fileSharing: FileSharing?
@@ -149,11 +148,11 @@ package struct CoordinatorStateMachine: Sendable {
     self.reattachmentTimeout = reattachmentTimeout
   }
 
-  /// Whether every trial is finished, and no result remains to be verified.
+  /// Whether every trial is finished.
   package var isComplete: Bool {
     if hasAnnouncedCompletion { return true }
     // Trials are accessed by index, since iterating would copy each of them.
-    return order[finishedPrefixLength...].allSatisfy { trials[$0].state.isFinal } && !canVerify
+    return order[finishedPrefixLength...].allSatisfy { trials[$0].state.isFinal }
   }
 
   /// - Parameter now: a monotonic time; only differences matter.
@@ -189,8 +188,6 @@ package struct CoordinatorStateMachine: Sendable {
     case .drainWhenIdle(let reason): deferredDrainReason = reason
     case .cancel(let number): cancel(number, because: .request)
     }
-    // The time is checked again, since the input may have made a finished trial start over.
-    checkStudyTime()
     while finishedPrefixLength < order.count, trials[order[finishedPrefixLength]].state.isFinal {
       finishedPrefixLength += 1
     }
@@ -208,7 +205,6 @@ package struct CoordinatorStateMachine: Sendable {
     for (number, device) in configuration.deviceMatching.usedDevices {
       matchDevice(of: number, to: device)
     }
-    excludeFormerlyFaultyHosts()
     for entry in trials {
       switch entry.state {
       case .pending, .failed, .cancelled, .otherShard: break
@@ -217,7 +213,6 @@ package struct CoordinatorStateMachine: Sendable {
         if !entry.stored.artifacts.isEmpty {
           actions.fileTasks.append(.publish(entry.stored.artifacts, trial: entry.number))
         }
-        resumeVerification(of: entry.number)
       // The end of the backoff is not stored.
       case .backoff: trials[entry.number].state = .pending
       case .leased, .running:
@@ -259,11 +254,10 @@ package struct CoordinatorStateMachine: Sendable {
     Event.Attempt(trialID: trials[attempt.trialNumber].id, trialNumber: attempt.trialNumber, number: attempt.number)
   }
 
-  /// Whether the attempt was assigned to a worker with the sender's key, and has not ended. Always `false` for hosts
-  /// that have returned a wrong result.
+  /// Whether the attempt was assigned to a worker with the sender's key, and has not ended.
   func hasValidToken(_ attempt: TrialAttempt, from identity: PeerIdentity) -> Bool {
     guard trials.find(attempt.trialNumber)?.stored.openAttempts.contains(attempt.number) == true,
-      let domain = workers[identity]?.domain, !workers.isUnreliable(domain)
+      let domain = workers[identity]?.domain
     else { return false }
     return attempt.token == configuration.token(attempt.trialNumber, attempt.number, domain.keyName)
   }
@@ -323,18 +317,14 @@ package struct OutgoingMessage: Sendable, Equatable {
 
 /// A state change that must survive a crash of the coordinator.
 package enum DurableChange: Sendable, Equatable {
-  /// An attempt was assigned to a worker, or its worker has reconnected. A finished trial stays finished.
+  /// An attempt was assigned to a worker, or its worker has reconnected.
   case leased(TrialAttempt, worker: String)
 
   case requeued(trial: Int)
 
-  /// All attempts at the trial are void, with their results and files. A cancelled trial stays cancelled.
-  case restarted(trial: Int)
-
   /// No attempt at the trial can deliver a result any more.
   case cancelled(trial: Int, reason: String)
 
-  /// Replaces the file with the same key.
   case sharedFileStored(SharedFile)
 
   /// The attempt has ended without a result and is no longer open, so its token is invalid.
@@ -349,11 +339,4 @@ package enum DurableChange: Sendable, Equatable {
 
   /// A result differs from the accepted result of its trial. One such result is kept per trial.
   case mismatched(ResultReport, worker: String)
-
-  /// A host's result for the comparison between hosts. The change is also stored when an attempt begins, without a
-  /// result. `difference` names the hosts whose results differ.
-  case compared(trial: Int, ComparedResult, difference: String?)
-
-  /// The comparisons of a trial were removed; see `StoredTrial.removeComparisons`.
-  case comparisonsRemoved(trial: Int)
 }

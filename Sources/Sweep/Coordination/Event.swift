@@ -71,23 +71,10 @@ package enum Event: Sendable, Equatable {
   /// A later result, with this digest, differs from the accepted one.
   case resultMismatch(Attempt, Worker, digest: String)
 
-  /// A finished trial was assigned to another host, to compare the results.
-  case verifying(Attempt, Worker)
-
-  /// Another host confirmed a result.
-  case verified(Attempt, Worker)
-
-  /// The results of several hosts differ. `difference` names the hosts. If `needsOtherHost`, one more host has to show
-  /// which of them is wrong.
-  case hostsDisagree(Attempt, Worker, difference: String, needsOtherHost: Bool)
-
   // MARK: Hosts
 
   /// A host gets no trials for a while, since several failed there.
   case quarantined(host: String, lastFailure: String)
-
-  /// A host gets no more trials, since it returned a wrong result.
-  case excluded(host: String, reason: String)
 
   /// The state of a host on which workers are launched has changed.
   case hostChanged(Host)

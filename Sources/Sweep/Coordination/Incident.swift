@@ -40,9 +40,6 @@ extension Event {
       return IncidentRecord(kind: .duplicateResult, attempt: attempt, worker: worker.name)
     case .resultMismatch(let attempt, let worker, let digest):
       return IncidentRecord(kind: .resultMismatch, attempt: attempt, worker: worker.name, reason: "digest \(digest)")
-    // The host that settles a difference does not add another one.
-    case .hostsDisagree(let attempt, let worker, let difference, needsOtherHost: true):
-      return IncidentRecord(kind: .resultMismatch, attempt: attempt, worker: worker.name, reason: difference)
     default:
       return nil
     }

@@ -153,9 +153,6 @@ package struct Hello: MessageBody, Equatable {
   /// The name of the GPU; `nil` for the CPU.
   package var gpu: String?
 
-  /// The widest one of the CPU.
-  package var instructionSet: String?
-
   package var name: String
 
   /// An identifier of the worker's machine, which is needed because host names are not unique.
@@ -194,7 +191,6 @@ package struct Hello: MessageBody, Equatable {
     guard protocolVersion == MessageCodec.protocolVersion else { return }
     threads = try values.decode(Int.self, forKey: .threads)
     gpu = try values.decodeIfPresent(String.self, forKey: .gpu)
-    instructionSet = try values.decodeIfPresent(String.self, forKey: .instructionSet)
     machineID = try values.decode(String.self, forKey: .machineID)
     pid = try values.decode(Int.self, forKey: .pid)
     status = try values.decode(WorkerStatus.self, forKey: .status)
@@ -202,7 +198,7 @@ package struct Hello: MessageBody, Equatable {
   }
 
   var isValid: Bool {
-    let texts = [build, name, host, machineID, gpu ?? "", instructionSet ?? ""]
+    let texts = [build, name, host, machineID, gpu ?? ""]
     return texts.allSatisfy { $0.isPrintable() } && (1...4096).contains(threads) && status.isValid
       && MessageLimits.numberRange ~= pid && (crash?.isValid ?? true)
   }

@@ -25,9 +25,6 @@ package struct ScheduledTrial: Sendable, Equatable {
   /// Workers that exited for an unknown reason since the last uploaded file; see `Timing.maxWorkerLosses`.
   var workerLosses = 0
 
-  /// Whether the trial is done and has to be trained again on another host.
-  package internal(set) var needsVerification = false
-
   /// Whether the trial is retried only in a failure domain in which it has not failed yet, if there is one.
   var avoidsFailedDomains = true
 
@@ -53,19 +50,15 @@ package struct ScheduledTrial: Sendable, Equatable {
     set { stored.state = newValue }
   }
 
-  /// Whether the trial waits for a host on which it has neither failed nor been trained.
+  /// Whether the trial waits for a host on which it has not failed.
   var isWaitingForOtherDomain: Bool {
-    let awaitsRetry = state == .pending && avoidsFailedDomains && !stored.domainsWithFailures.isEmpty
-    let awaitsVerification = needsVerification && leases.isEmpty
-    return awaitsRetry || awaitsVerification
+    state == .pending && avoidsFailedDomains && !stored.domainsWithFailures.isEmpty
   }
 
-  /// Whether the worker is on a host that has neither failed the trial nor returned a result. A failed trial keeps its
-  /// kind of device.
+  /// Whether the worker is on a host on which the trial has not failed. A failed trial keeps its kind of device.
   func isNew(to worker: WorkerEntry) -> Bool {
-    let usedDomains = stored.domainsWithFailures + stored.comparedDomains
     let hasMatchingDevice = requiredDevice == nil || requiredDevice == worker.device
-    return !usedDomains.contains(worker.domain) && (needsVerification || hasMatchingDevice)
+    return !stored.domainsWithFailures.contains(worker.domain) && hasMatchingDevice
   }
 
   mutating func beginAttempt() {
@@ -77,11 +70,6 @@ package struct ScheduledTrial: Sendable, Equatable {
 
   func lease(of worker: PeerIdentity) -> Lease? {
     leases.first { $0.owner == worker }
-  }
-
-  /// Returns whether the result of a worker's attempt will be compared with the accepted one.
-  func isVerified(by attempt: TrialAttempt, of worker: PeerIdentity) -> Bool {
-    needsVerification && lease(of: worker)?.attempt == attempt
   }
 
   mutating func updateLease(of worker: PeerIdentity, _ change: (inout Lease) -> Void) {
@@ -123,13 +111,6 @@ package struct ScheduledTrial: Sendable, Equatable {
   mutating func cancel(reason: String) {
     stored.cancel(reason: reason)
     requeueTime = nil
-  }
-
-  /// Voids all attempts with their results and files.
-  mutating func restart() {
-    stored.restart()
-    needsVerification = false
-    heldTime = .zero
   }
 }
 

@@ -82,12 +82,6 @@ package struct StoredTrial: Sendable, Equatable {
 
   package var hasResultMismatch = false
 
-  /// The hosts that have worked on the trial, with their results, if the study verifies results.
-  package var comparedResults: [ComparedResult] = []
-
-  /// The difference between these results, with the name of the wrong host if it is known.
-  package var difference: String?
-
   package init(_ plan: PlannedTrial, state: TrialState = .pending, attempts: Int = 0, openAttempts: [Int] = []) {
     self.plan = plan
     self.state = state
@@ -123,28 +117,10 @@ package struct StoredTrial: Sendable, Equatable {
     artifacts = report.artifacts
   }
 
-  /// Keeps the records of hosts that have returned a wrong result.
-  package mutating func removeComparisons() {
-    comparedResults.removeAll { $0.content != .void }
-    difference = nil
-  }
-
   /// Cancels the trial, after which no attempt can deliver a result.
   package mutating func cancel(reason: String) {
     state = .cancelled
     failureReason = reason
     openAttempts = []
-  }
-
-  /// Voids all attempts with their results and files. A cancelled trial stays cancelled.
-  package mutating func restart() {
-    // A checkpoint that is still being received belongs to an earlier attempt then.
-    attempts += 1
-    if state != .cancelled { state = .pending }
-    resultDigest = nil
-    acceptedAttempt = nil
-    openAttempts = []
-    checkpoints = []
-    artifacts = []
   }
 }

@@ -25,27 +25,23 @@ package struct Assignment: PayloadBody, Equatable {
   /// The checkpoints to resume from, latest first.
   package var checkpoints: [TrialFile]
 
-  /// Whether no files of other attempts may be used except `checkpoints`, because another host may be faulty.
-  package var isIsolated: Bool
-
   /// Whether the worker asks for shared files before it computes them; see `FileSharing`.
   package var sharesFiles: Bool
 
   package var payload = Data()
 
   private enum CodingKeys: CodingKey {
-    case attempt, requestNumber, trialID, checkpoints, isIsolated, sharesFiles
+    case attempt, requestNumber, trialID, checkpoints, sharesFiles
   }
 
   package init(
     attempt: TrialAttempt, requestNumber: Int, trialID: String, checkpoints: [TrialFile] = [],
-    isIsolated: Bool = false, sharesFiles: Bool = false, payload: Data
+    sharesFiles: Bool = false, payload: Data
   ) {
     self.attempt = attempt
     self.requestNumber = requestNumber
     self.trialID = trialID
     self.checkpoints = checkpoints
-    self.isIsolated = isIsolated
     self.sharesFiles = sharesFiles
     self.payload = payload
   }

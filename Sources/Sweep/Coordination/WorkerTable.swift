@@ -92,9 +92,6 @@ package struct WorkerTable: Sendable, Sequence {
   /// Domains that have finished a trial since several others failed there.
   private var provenDomains: Set<FailureDomain> = []
 
-  /// Domains that have returned wrong results. They get no more trials.
-  private var unreliableDomains: Set<FailureDomain> = []
-
   var now: Duration = .zero
 
   /// Iterates over the workers in the order of their registration.
@@ -220,21 +217,12 @@ extension WorkerTable {
     return true
   }
 
-  mutating func recordWrongResult(in domain: FailureDomain) {
-    unreliableDomains.insert(domain)
-  }
-
-  func isUnreliable(_ domain: FailureDomain) -> Bool {
-    unreliableDomains.contains(domain)
-  }
-
-  /// Whether a domain gets no trials now. After failures, always `false` if there is no other domain.
+  /// Whether a domain gets no trials now. Always `false` if there is no other domain.
   func isQuarantined(_ domain: FailureDomain) -> Bool {
-    isUnreliable(domain) || (isSuspicious(domain) && hasAlternative(to: domain))
+    isSuspicious(domain) && hasAlternative(to: domain)
   }
 
   private func isSuspicious(_ domain: FailureDomain) -> Bool {
-    if isUnreliable(domain) { return true }
     guard let quarantineEnd = quarantineEnds[domain] else { return false }
     return now < quarantineEnd
   }

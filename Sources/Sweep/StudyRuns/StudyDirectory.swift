@@ -234,7 +234,7 @@ extension TrialRecord {
     let values = result?.sampledValues ?? (trial.awaitsSampler ? search?.trials[trial.id]?.values : nil)
     self.init(
       trial: values.flatMap { study.applying($0, to: trial) } ?? trial, state: state, result: result,
-      failure: stored.failureReason, worker: stored.worker, attempts: stored.attempts, difference: stored.difference)
+      failure: stored.failureReason, worker: stored.worker, attempts: stored.attempts)
   }
 }
 

@@ -41,7 +41,7 @@ package struct StudyRun: Sendable {
     _ study: Study, text: String, directory: URL, shard: Shard? = nil, datasets: DatasetStore = DatasetStore()
   ) throws {
     let earlier = try? StudyDirectory.study(of: StoreHeader(directory: directory), in: directory)
-    let study = earlier.map(study.keepingArithmetic) ?? study
+    let study = earlier.map(study.keepingPrecision) ?? study
     self.datasets = datasets
     self.study = study
     self.directory = directory
@@ -147,7 +147,6 @@ package struct StudyRun: Sendable {
       // The reason may quote names from the worker's files.
       rejectionReason(of: report, files: files, search)?.sanitized(maxLength: MessageLimits.longTextLength)
     }
-    options.verification = verification
     options.deviceMatching = deviceMatching
     options.timeLimits = TimeLimits(
       trial: study.maxTime?.trial.map { .seconds($0) }, study: study.maxTime?.study.map { .seconds($0) })
@@ -155,15 +154,10 @@ package struct StudyRun: Sendable {
     options.otherShards = otherShards
   }
 
-  /// Lets hosts share the features of frozen pretrained layers, of which they verify the same fraction as of trials.
+  /// Lets hosts share the features of frozen pretrained layers.
   package func featureSharing(maxBytes: Int) -> FileSharing {
     let sharingTrials = Set(TrialOrder.featureKeys(of: trials).keys)
-    let fraction = study.verifiedFraction
-    // The choice is not derived from the study's seed, which workers know.
-    let selectsForVerification: @Sendable (String) -> Bool = { _ in Double.random(in: 0..<1) < fraction }
-    return FileSharing(
-      isUsed: { sharingTrials.contains($0) }, maxBytes: maxBytes,
-      selectsForVerification: fraction > 0 ? selectsForVerification : nil)
+    return FileSharing(isUsed: { sharingTrials.contains($0) }, maxBytes: maxBytes)
   }
 
   /// A line for the user if trials remain, and the stored results are from another build than this one.
@@ -230,34 +224,6 @@ package struct StudyRun: Sendable {
       guard artifact.publishedName == TrialExamples.fileName else { return trial.rejectionReason(ofWeightsAt: file) }
       return (try? TrialExamples(contentsOf: file, of: trial)) == nil ? "its example heatmaps are invalid" : nil
     }.first
-  }
-
-  /// Compares the results of the trials that the study selects for verification; `nil` if it selects none.
-  private var verification: ResultVerification? {
-    let numbers = study.selectVerifiedTrials()
-    guard !numbers.isEmpty else { return nil }
-    let planned = study.comparisons.isEmpty ? [] : study.plannedComparisons
-    return ResultVerification(
-      trialNumbers: numbers,
-      summary: { report, worker in
-        guard let result = try? JSONDecoder().decode(TrialResult.self, from: report.payload) else { return nil }
-        let trial = trials[report.attempt.trialNumber]
-        let record = TrialRecord(
-          trial: result.sampledValues.flatMap { study.applying($0, to: trial) } ?? trial, state: result.state,
-          result: result, failure: nil, worker: nil, attempts: 1)
-        let summary = ResultSummary(
-          record, weightsDigest: report.artifacts.first?.digest,
-          instructionSet: trial.instructionSet?.name ?? worker.instructionSet,
-          gpu: trial.requiredDevice == .cpu ? nil : worker.gpu,
-          plannedMetric: planned.first { $0.experiment == trial.experiment.name }?.metric)
-        return try? JSONEncoder.stable.encode(summary)
-      },
-      difference: { first, second in
-        guard let first = try? JSONDecoder().decode(ResultSummary.self, from: first),
-          let second = try? JSONDecoder().decode(ResultSummary.self, from: second)
-        else { return "it cannot be decoded" }
-        return second.difference(from: first)
-      })
   }
 
   /// The trials that must use the same kind of device. With `device: auto`, all arms train a replicate on the same kind

@@ -64,7 +64,6 @@ var options = WorkerOptions(endpoint: arguments[1], build: arguments[4])
 options.keyFile = URL(filePath: arguments[2])
 options.directory = directory
 options.name = directory.lastPathComponent
-options.instructionSet = InstructionSet.widest.name
 Threads.setCount(1)
 
 let runner = PausingRunner(

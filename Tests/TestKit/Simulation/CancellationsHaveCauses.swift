@@ -19,7 +19,7 @@ struct CancellationsHaveCauses: HistoryInvariant {
   }
 
   mutating func observe(_ event: HistoryEvent, at time: Duration) {
-    for lease in record.apply(event, at: time) where lease.isConfirmed && !lease.isVerification {
+    for lease in record.apply(event, at: time) where lease.isConfirmed {
       guard let limit = limits.trial, time - max(lease.startTime, runningSince) > limit + .seconds(1) else { continue }
       violations.append("\(lease.attempt.text) ran for longer than its limit")
     }
@@ -29,10 +29,7 @@ struct CancellationsHaveCauses: HistoryInvariant {
       firstLeaseTimes = [:]
     case .coordinatorResumed: runningSince = time
     case .cancellationRequested(let trial): requested.insert(trial)
-    // The trial was finished when the request arrived.
-    case .restarted(let trial): requested.remove(trial)
     case .leasedToAttacker(let trial): firstLeaseTimes[trial] = firstLeaseTimes[trial] ?? time
-    case .verifying(let attempt, _): recordLease(of: attempt, at: time)
     case .leased(let attempt, _):
       if requested.contains(attempt.trialNumber) { violations.append("\(attempt.text) began after its cancellation") }
       recordLease(of: attempt, at: time)

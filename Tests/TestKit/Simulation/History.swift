@@ -31,28 +31,19 @@ package enum HistoryEvent: Sendable, Equatable {
   // Changes stored by the coordinator.
   case leased(TrialAttempt, WorkerProcess)
 
-  /// A finished trial was leased again, to compare the results.
-  case verifying(TrialAttempt, WorkerProcess)
-
   /// The lease of a worker ended although the trial is not requeued: another worker holds it, or it is finished.
   case stopped(TrialAttempt, WorkerProcess)
 
   case requeued(trial: Int)
 
-  /// All attempts at a trial were voided, since a host that returned a wrong result has worked on it.
-  case restarted(trial: Int)
-
   /// A trial was leased to a malicious worker, which has no process.
   case leasedToAttacker(trial: Int)
 
   case cancelled(trial: Int, reason: String)
-  case sharedFileStored(key: String, SharedFile.State)
+  case sharedFileStored(key: String)
   case failed(TrialAttempt, failures: Int, isFinal: Bool)
   case accepted(TrialAttempt, digest: String)
   case mismatched(TrialAttempt, digest: String)
-
-  /// The results of a trial from different hosts were compared. `results` are their digests in order of arrival.
-  case compared(trial: Int, hosts: [String], results: [String], difference: String?)
 
   /// A file was written into a trial's directory.
   case fileWritten(trial: Int, String, digest: String)
@@ -148,14 +139,11 @@ extension HistoryEvent {
     case .messageReceived(let worker): ("coordinator", "received a message from \(worker)")
     case .messageLost(let worker): ("network", "lost a message from or to \(worker)")
     case .leased(let attempt, let worker): ("coordinator", "stored: \(attempt.text) leased to \(worker)")
-    case .verifying(let attempt, let worker):
-      ("coordinator", "stored: \(attempt.text) leased to \(worker), to verify it")
     case .stopped(let attempt, let worker): ("coordinator", "ended the lease of \(worker) on \(attempt.text)")
     case .requeued(let trial): ("coordinator", "stored: trial \(trial) requeued")
-    case .restarted(let trial): ("coordinator", "stored: trial \(trial) restarted")
     case .leasedToAttacker(let trial): ("coordinator", "stored: trial \(trial) leased to a malicious worker")
     case .cancelled(let trial, let reason): ("coordinator", "stored: trial \(trial) \(reason)")
-    case .sharedFileStored(let key, let state): ("coordinator", "stored: shared file \(key.prefix(8)) is \(state)")
+    case .sharedFileStored(let key): ("coordinator", "stored: shared file \(key.prefix(8))")
     case .claimGranted(let key, let worker): ("coordinator", "tells \(worker) to compute shared file \(key.prefix(8))")
     case .cancellationRequested(let trial): ("user", "cancels trial \(trial)")
     case .sharedFileComputed(let key, let worker): ("worker \(worker)", "computed shared file \(key.prefix(8))")
@@ -164,11 +152,6 @@ extension HistoryEvent {
     case .accepted(let attempt, let digest): ("coordinator", "stored: result '\(digest)' of \(attempt.text)")
     case .mismatched(let attempt, let digest):
       ("coordinator", "stored: different result '\(digest)' of \(attempt.text)")
-    case .compared(let trial, let hosts, _, let difference):
-      (
-        "coordinator",
-        "compared results of trial \(trial) from \(hosts.joined(separator: ", ")): \(difference ?? "equal")"
-      )
     case .fileWritten(let trial, let name, _): ("coordinator", "wrote \(name) of trial \(trial)")
     case .fileRecorded(let attempt, let name, _): ("coordinator", "stored: file \(name) of \(attempt.text)")
     case .fileRemoved(let trial, let name): ("coordinator", "removed \(name) of trial \(trial)")

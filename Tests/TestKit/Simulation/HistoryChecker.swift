@@ -47,14 +47,10 @@ package struct HistoryViolation: Error, Equatable, CustomStringConvertible {
     /// number of times. It does not fail because of faulty hosts.
     case failuresHaveCauses
 
-    /// Verified results are from different hosts, and a host is reported if and only if its result differs.
-    case verificationIsRight
-
     /// Trials are cancelled if and only if a user requests it or they reach a time limit.
     case cancellationsHaveCauses
 
-    /// A worker is told to compute a shared file only if it is not stored and nobody else is working on it, or to
-    /// verify it.
+    /// A worker is told to compute a shared file only if it is not stored and nobody else is working on it.
     case sharedFilesAreComputedOnce
   }
 
@@ -85,7 +81,7 @@ package struct HistoryChecker {
       check(history, LeasesAreExclusive(timing)), check(history, LeasesExpire(timing)),
       check(history, NoFileIsLost(trials)),
       check(history, WeightsMatchResult(trials)), check(history, FailuresHaveCauses(timing, hosts: hosts)),
-      check(history, VerificationIsRight()), check(history, InvariantsHold()),
+      check(history, InvariantsHold()),
       check(history, CancellationsHaveCauses(timeLimits)), check(history, SharedFilesAreComputedOnce(timing)),
     ].flatMap(\.self)
   }

@@ -16,8 +16,8 @@ struct NoResultIsLost: HistoryInvariant {
 
   private var mismatched: Set<Int> = []
 
-  /// Trials whose attempts were voided.
-  private var voided: Set<Int> = []
+  /// Trials whose attempts were cancelled.
+  private var cancelled: Set<Int> = []
 
   private var acknowledged: Set<Delivery> = []
 
@@ -28,7 +28,7 @@ struct NoResultIsLost: HistoryInvariant {
     switch event {
     case .accepted(let attempt, _): accepted[attempt.trialNumber] = attempt
     case .mismatched(let attempt, _): mismatched.insert(attempt.trialNumber)
-    case .restarted(let trial), .cancelled(let trial, _): voided.insert(trial)
+    case .cancelled(let trial, _): cancelled.insert(trial)
     case .acknowledged(let attempt, let status, let worker):
       let delivery = Delivery(attempt: attempt, worker: worker)
       let wasAcknowledged = !acknowledged.insert(delivery).inserted
@@ -46,7 +46,7 @@ struct NoResultIsLost: HistoryInvariant {
       case .unknownTrial where wasAcknowledged || !pending.contains(delivery): break
       // Another result of the trial counts, so that this one is not needed.
       case .unknownTrial where accepted[attempt.trialNumber].map { $0 != attempt } ?? false: break
-      case .unknownTrial where voided.contains(attempt.trialNumber): break
+      case .unknownTrial where cancelled.contains(attempt.trialNumber): break
       case .unknownTrial: violations.append("\(attempt.text) was reported as unknown")
       case .attemptFailed: break
       }
@@ -123,7 +123,6 @@ struct NoFileIsLost: HistoryInvariant {
       if trials[attempt.trialNumber, default: Trial()].leasedAttempts.insert(attempt.number).inserted {
         trials[attempt.trialNumber]?.firstSteps[attempt.number] = firstStep
       }
-    case .restarted(let trial): trials[trial] = nil
     // The worker has lost its lease, and its further actions do not matter.
     case .requeued(let trial), .cancelled(let trial, _): trials[trial]?.firstSteps = [:]
     case .failed(let attempt, _, _), .stopped(let attempt, _):

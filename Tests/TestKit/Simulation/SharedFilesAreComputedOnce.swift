@@ -7,7 +7,7 @@ struct SharedFilesAreComputedOnce: HistoryInvariant {
   private let timing: Timing
   private var record = LeaseRecord()
   private var claims: [WorkerProcess: (key: String, time: Duration)] = [:]
-  private var states: [String: SharedFile.State] = [:]
+  private var storedKeys: Set<String> = []
   private var lastSeen: [WorkerProcess: Duration] = [:]
 
   init(_ timing: Timing) {
@@ -21,8 +21,8 @@ struct SharedFilesAreComputedOnce: HistoryInvariant {
     switch event {
     case .coordinatorStarted: claims = [:]
     case .messageReceived(let worker): lastSeen[worker] = time
-    case .sharedFileStored(let key, let state):
-      states[key] = state
+    case .sharedFileStored(let key):
+      storedKeys.insert(key)
       claims = claims.filter { $0.value.key != key }
     case .claimGranted(let key, let worker): checkClaim(on: key, of: worker, at: time)
     default: break
@@ -31,11 +31,10 @@ struct SharedFilesAreComputedOnce: HistoryInvariant {
 
   private mutating func checkClaim(on key: String, of worker: WorkerProcess, at time: Duration) {
     let name = "shared file \(key.prefix(8))"
-    if states[key] == .trusted { violations.append("\(worker) has to compute \(name), although it is stored") }
-    if states.values.contains(.disputed) { violations.append("\(name) is shared after a dispute") }
+    if storedKeys.contains(key) { violations.append("\(worker) has to compute \(name), although it is stored") }
     for (other, claim) in claims where claim.key == key && other != worker {
       let isSilent = time - (lastSeen[other] ?? .zero) >= timing.suspectTimeout
-      if !isSilent, time - claim.time < timing.backupDelay, states[key] == nil {
+      if !isSilent, time - claim.time < timing.backupDelay {
         violations.append("\(worker) has to compute \(name), although \(other) is computing it")
       }
       claims[other] = nil

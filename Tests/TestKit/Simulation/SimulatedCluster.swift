@@ -42,7 +42,6 @@ package struct SimulatedCluster {
 
   let faults: SimulatedFaults
   let timing: Timing
-  let verifiedTrials: Set<Int>
   private let faultsEnd: Duration
 
   /// Modifies the coordinator's actions, to test that the checker detects faulty state machines.
@@ -53,7 +52,6 @@ package struct SimulatedCluster {
 
   var timeLimits = TimeLimits()
   var order: [Int]?
-  var verifiesSharedFiles = false
 
   /// Whether messages are encoded and decoded. Slower.
   package var usesCodec = false
@@ -87,12 +85,11 @@ package struct SimulatedCluster {
 
   package init(
     seed: UInt64, trials: [SimulatedTrial], workers count: Int, hosts: Int = 1, faults: SimulatedFaults,
-    verifiedTrials: Set<Int> = [], timing: Timing = Timing()
+    timing: Timing = Timing()
   ) {
     self.hosts = hosts
     self.trials = trials
     self.faults = faults
-    self.verifiedTrials = verifiedTrials
     self.timing = timing
     faultsEnd = .seconds(faults.faultsEnd)
     var random = SplitMix64(seed: seed)

@@ -17,29 +17,16 @@ extension SimulatedCluster {
     let welcome = Welcome(generation: store.generation, study: "simulated", fingerprint: "f", host: "h", directory: "/")
     var configuration = CoordinatorStateMachine.Configuration(welcome: welcome, build: "b")
     configuration.token = token
-    configuration.verification = verifiedTrials.isEmpty ? nil : verification
     configuration.timeLimits = timeLimits
     configuration.order = order
     configuration.formerOwners = store.owners.filter { store.trials[$0.key].state == .leased }
-    let selectsForVerification: @Sendable (String) -> Bool = { _ in true }
-    configuration.fileSharing = FileSharing(
-      isUsed: { [trials] in trials[$0].sharedFileCount > 0 }, maxBytes: .max,
-      selectsForVerification: verifiesSharedFiles ? selectsForVerification : nil)
+    configuration.fileSharing = FileSharing(isUsed: { [trials] in trials[$0].sharedFileCount > 0 }, maxBytes: .max)
     coordinator = CoordinatorStateMachine(
       trials: store.trials, sharedFiles: Array(store.sharedFiles.values), configuration: configuration, timing: timing,
       reattachmentTimeout: timing.leaseDuration)
     record(.coordinatorStarted(generation: store.generation))
     schedule.add(.coordinatorTick(generation: store.generation), at: now)
     try step(.start)
-  }
-
-  /// Compares the digests of results.
-  private var verification: ResultVerification {
-    ResultVerification(
-      trialNumbers: verifiedTrials, summary: { report, _ in Data(report.digest.utf8) },
-      difference: {
-        $0 == $1 ? nil : "\(String(decoding: $1, as: UTF8.self)) instead of \(String(decoding: $0, as: UTF8.self))"
-      })
   }
 
   /// Unpredictable for simulated workers.
@@ -225,25 +212,16 @@ extension SimulatedCluster {
     switch change {
     case .leased(let attempt, _):
       recordLease(of: attempt, events)
-    case .closed, .comparisonsRemoved: break
+    case .closed: break
     case .cancelled(let trial, let reason): record(.cancelled(trial: trial, reason: reason))
     case .sharedFileStored(let shared):
       if store.sharedData[shared.file.digest] == nil { record(.invariantViolated("a recorded shared file is missing")) }
-      record(.sharedFileStored(key: shared.file.name, shared.state))
+      record(.sharedFileStored(key: shared.file.name))
     case .requeued(let trial): record(.requeued(trial: trial))
-    case .restarted(let trial): record(.restarted(trial: trial))
     case .failed(let attempt, let failures, _, _, let state):
       record(.failed(attempt, failures: failures, isFinal: state == .failed))
     case .accepted(let report, _): record(.accepted(report.attempt, digest: report.digest))
     case .mismatched(let report, _): record(.mismatched(report.attempt, digest: report.digest))
-    case .compared(let trial, let result, let difference):
-      // Also stored for attempts without a result, and to exclude a host.
-      guard result.summary != nil else { return }
-      let results = store.trials[trial].comparedResults.filter { $0.summary != nil }
-      record(
-        .compared(
-          trial: trial, hosts: results.map(\.domain.name),
-          results: results.compactMap(\.summary).map { String(decoding: $0, as: UTF8.self) }, difference: difference))
     case .fileStored(let attempt, let file, _): record(.fileRecorded(attempt, file.name, digest: file.digest))
     }
   }
@@ -258,9 +236,6 @@ extension SimulatedCluster {
       case .assigned(let other, let worker, _) where isLeased(other),
         .reattached(let other, let worker) where isLeased(other):
         record(process(of: worker).map { .leased(attempt, $0) } ?? .leasedToAttacker(trial: attempt.trialNumber))
-        return
-      case .verifying(let other, let worker) where isLeased(other):
-        record(process(of: worker).map { .verifying(attempt, $0) } ?? .leasedToAttacker(trial: attempt.trialNumber))
         return
       default:
         continue
@@ -287,10 +262,9 @@ extension CoordinatorStateMachine {
         }
       }
       if trial.leases.count > 2 { return "\(trial.id) is held by \(trial.leases.count) workers" }
-      if !trial.leases.isEmpty, trial.state != .leased, trial.state != .running, !trial.needsVerification {
-        return "\(trial.id) is held although it is neither leased, running nor verified"
+      if !trial.leases.isEmpty, trial.state != .leased, trial.state != .running {
+        return "\(trial.id) is held although it is neither leased nor running"
       }
-      if trial.needsVerification, trial.state != .done { return "\(trial.id) is verified without a result" }
       if trial.state == .cancelled, !trial.stored.openAttempts.isEmpty { return "cancelled \(trial.id) has a token" }
       if (trial.state == .done) != (trial.stored.resultDigest != nil) {
         return "\(trial.id) is done without a result, or has a result and is not done"

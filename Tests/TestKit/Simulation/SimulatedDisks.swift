@@ -40,13 +40,12 @@ struct SimulatedStore: Sendable {
     case .leased(let attempt, let worker):
       owners[attempt.trialNumber] = worker
       trials[attempt.trialNumber].attempts = max(trials[attempt.trialNumber].attempts, attempt.number)
-      if trials[attempt.trialNumber].state != .done { trials[attempt.trialNumber].state = .leased }
+      trials[attempt.trialNumber].state = .leased
       if !trials[attempt.trialNumber].openAttempts.contains(attempt.number) {
         trials[attempt.trialNumber].openAttempts.append(attempt.number)
       }
     case .closed(let attempt): trials[attempt.trialNumber].openAttempts.removeAll { $0 == attempt.number }
     case .requeued(let trial): trials[trial].state = .pending
-    case .restarted(let trial): trials[trial].restart()
     case .failed(let attempt, let failures, _, let domains, let state):
       trials[attempt.trialNumber].domainsWithFailures = domains
       trials[attempt.trialNumber].failures = failures
@@ -64,11 +63,7 @@ struct SimulatedStore: Sendable {
     case .fileStored(_, _, .shared): break
     case .sharedFileStored(let shared): sharedFiles[shared.file.name] = shared
     case .cancelled(let trial, let reason): trials[trial].cancel(reason: reason)
-    case .comparisonsRemoved(let trial): trials[trial].removeComparisons()
     case .mismatched(let report, _): trials[report.attempt.trialNumber].hasResultMismatch = true
-    case .compared(let trial, let result, _):
-      trials[trial].comparedResults.removeAll { $0.attempt == result.attempt }
-      trials[trial].comparedResults.append(result)
     }
   }
 
@@ -128,11 +123,6 @@ struct SimulatedState: Equatable {
     var mixer = SplitMix64(seed: value)
     value = mixer.next()
     step += 1
-  }
-
-  /// As by faulty memory. Later steps continue from the wrong value.
-  mutating func damage() {
-    value ^= 1
   }
 
   /// Digest of the result of this state.

@@ -13,9 +13,6 @@ package struct SimulatedScenario: Sendable, CustomStringConvertible {
 
   package var faults: SimulatedFaults
 
-  /// The numbers of the trials that are trained on two hosts.
-  package var verifiedTrials: Set<Int> = []
-
   package var timing: Timing
   package var timeLimits = TimeLimits()
 
@@ -25,9 +22,6 @@ package struct SimulatedScenario: Sendable, CustomStringConvertible {
   /// See `CoordinatorStateMachine.Configuration.order`.
   package var order: [Int]?
 
-  /// Whether a second host computes each shared file again.
-  package var verifiesSharedFiles = false
-
   /// Up to 8 trials on up to 4 workers, with all kinds of faults.
   package init(seed: UInt64) {
     self.seed = seed
@@ -36,14 +30,12 @@ package struct SimulatedScenario: Sendable, CustomStringConvertible {
     workers = Int.random(in: 1...4, using: &random)
     hosts = Int.random(in: 1...workers, using: &random)
     faults = SimulatedFaults.random(using: &random)
-    if Bool.random(using: &random) { verifiedTrials = Set(trials.indices.filter { _ in Bool.random(using: &random) }) }
     timing = Self.timing
     if random.happens(0.5) { order = trials.indices.shuffled(using: &random) }
     if random.happens(0.2) { timeLimits.trial = .seconds(random.integer(in: 5...60)) }
     if random.happens(0.1) { timeLimits.study = .seconds(random.integer(in: 10...200)) }
     let hasCancellations = random.happens(0.3)
     let sharedFileCount = random.happens(0.4) ? random.integer(in: 1...6) : 0
-    verifiesSharedFiles = random.happens(0.5)
     for number in trials.indices {
       if hasCancellations, random.happens(0.4) { cancellations[number] = Double(random.integer(in: 0...60)) }
       if random.happens(0.8) { trials[number].sharedFileCount = sharedFileCount }
@@ -56,15 +48,13 @@ package struct SimulatedScenario: Sendable, CustomStringConvertible {
   }
 
   package init(
-    seed: UInt64, trials: [SimulatedTrial], workers: Int, hosts: Int = 1, faults: SimulatedFaults = SimulatedFaults(),
-    verifiedTrials: Set<Int> = []
+    seed: UInt64, trials: [SimulatedTrial], workers: Int, hosts: Int = 1, faults: SimulatedFaults = SimulatedFaults()
   ) {
     self.seed = seed
     self.trials = trials
     self.workers = workers
     self.hosts = hosts
     self.faults = faults
-    self.verifiedTrials = verifiedTrials
     timing = Self.timing
   }
 
@@ -81,18 +71,16 @@ package struct SimulatedScenario: Sendable, CustomStringConvertible {
     let behaviors = trials.enumerated().map {
       "  trial \($0): \($1.behavior), \($1.seconds) s, \($1.sharedFileCount) shared files"
     }
-    let title = "seed \(seed): \(workers) workers on \(hosts) hosts, verifies \(verifiedTrials.sorted()), \(faults)"
+    let title = "seed \(seed): \(workers) workers on \(hosts) hosts, \(faults)"
     return ([title, "  \(timeLimits)"] + behaviors).joined(separator: "\n")
   }
 
   /// The cluster in its initial state.
   package var cluster: SimulatedCluster {
     var cluster = SimulatedCluster(
-      seed: seed, trials: trials, workers: workers, hosts: hosts, faults: faults, verifiedTrials: verifiedTrials,
-      timing: timing)
+      seed: seed, trials: trials, workers: workers, hosts: hosts, faults: faults, timing: timing)
     cluster.timeLimits = timeLimits
     cluster.order = order
-    cluster.verifiesSharedFiles = verifiesSharedFiles
     for (trial, seconds) in cancellations.sorted(by: { $0.key < $1.key }) {
       cluster.schedule.add(.cancels(trial: trial), at: .seconds(seconds))
     }
@@ -232,12 +220,6 @@ package enum HostFault: Sendable, Equatable {
 
   /// Every trial ends its worker there.
   case endsWorkers
-
-  /// Every checkpoint and result is wrong, as with faulty memory.
-  case returnsWrongResults
-
-  /// The shared files that it computes are wrong, and with them the results of all trials that use them.
-  case computesWrongSharedFiles
 
   /// Its workers start after this many seconds, as if the program were still being copied.
   case isLate(seconds: Double)

@@ -7,7 +7,6 @@ struct SimulatedPart {
 
   let key: String
 
-  /// The correct content.
   let bytes: Data
 
   init(_ number: Int) {
@@ -25,10 +24,6 @@ extension SimulatedCluster {
   private func content(of part: SimulatedPart, _ slot: Int) -> Data? {
     let sharesFiles = workers[slot].training?.sharesFiles == true
     return workers[slot].ownParts[part.key] ?? (sharesFiles ? workers[slot].receivedParts[part.key] : nil)
-  }
-
-  func usesWrongPart(_ attempt: TrialAttempt, _ slot: Int) -> Bool {
-    parts(of: attempt).contains { content(of: $0, slot) != $0.bytes }
   }
 
   /// Takes the next step to get the missing parts of a trial. Returns `false` if none is missing.
@@ -68,15 +63,13 @@ extension SimulatedCluster {
     guard let training = workers[slot].training, let part = parts(of: attempt).first(where: { $0.key == key }) else {
       return
     }
-    let isFaulty = faults.hostFaults[slot % hosts] == .computesWrongSharedFiles
-    let bytes = isFaulty ? Data(part.bytes.reversed()) : part.bytes
-    workers[slot].ownParts[key] = bytes
+    workers[slot].ownParts[key] = part.bytes
     workers[slot].receivedParts[key] = nil
     record(.sharedFileComputed(key: key, workers[slot].process))
     let time = workers[slot].clock(now)
     var actions = workers[slot].machine?.didProgress(attempt, fraction: 0, description: key, at: time) ?? []
     if training.sharesFiles, !training.computesAlone {
-      let offer = FileOffer(attempt: attempt, file: TrialFile(key, bytes), kind: .shared, isInSharedDirectory: false)
+      let offer = FileOffer(attempt: attempt, file: TrialFile(key, part.bytes), kind: .shared, isInSharedDirectory: false)
       actions += workers[slot].machine?.didComputeSharedFile(offer, at: time) ?? []
     } else {
       continuePreparation(slot)

@@ -30,9 +30,6 @@ struct SimulatedWorker {
 
   var receivedParts: [String: Data] = [:]
 
-  /// Attempts that use none of the other files of their trials.
-  var isolatedAttempts: Set<TrialAttempt> = []
-
   /// The file that is being uploaded. Its content remains available if it is deleted.
   var uploadedFile: (offer: FileOffer, bytes: Data)?
 
@@ -42,11 +39,6 @@ struct SimulatedWorker {
   var diskFullUntil: Duration = .zero
 
   let clock: SimulatedClock
-
-  /// The number of the directory that an attempt uses: that of its trial, or a separate one.
-  func directory(of attempt: TrialAttempt) -> Int {
-    isolatedAttempts.contains(attempt) ? -1 - attempt.trialNumber - 10_000 * attempt.number : attempt.trialNumber
-  }
 
   /// The latest checkpoint in a directory.
   func latestState(_ directory: Int) -> SimulatedState? {
@@ -176,7 +168,6 @@ extension SimulatedCluster {
       switch action {
       case .send(let message): try send(message, slot)
       case .start(let assignment):
-        if assignment.isIsolated { workers[slot].isolatedAttempts.insert(assignment.attempt) }
         workers[slot].training = SimulatedTraining(
           attempt: assignment.attempt, candidates: assignment.checkpoints[...], sharesFiles: assignment.sharesFiles)
         schedule.add(.preparesTraining(assignment.attempt, process), at: now)
@@ -185,7 +176,7 @@ extension SimulatedCluster {
         workers[slot].training = nil
         schedule.add(.stopped(attempt, process), at: now + .milliseconds(100))
       case .deleteResult(let attempt):
-        let directory = workers[slot].directory(of: attempt)
+        let directory = attempt.trialNumber
         workers[slot].files[directory] = nil
         if workers[slot].pendingResults.removeValue(forKey: directory) != nil {
           record(.resultDeleted(attempt, process))
@@ -195,7 +186,7 @@ extension SimulatedCluster {
       case .sendChunk(let request, let offer): try answer(request, offer, slot)
       case .sendPayloadChunk(let request):
         guard let attempt = workers[slot].machine?.attempt,
-          let report = workers[slot].pendingResults[workers[slot].directory(of: attempt)]
+          let report = workers[slot].pendingResults[attempt.trialNumber]
         else { continue }
         try send(.chunk(FileChunk(request, of: report.payload)), slot)
       case .receivedChunk(let chunk): workers[slot].training?.fetched.append(chunk.payload)
@@ -260,7 +251,7 @@ extension SimulatedCluster {
   mutating func prepare(_ attempt: TrialAttempt, _ slot: Int) throws {
     let worker = workers[slot]
     let trial = trials[attempt.trialNumber]
-    let directory = worker.directory(of: attempt)
+    let directory = attempt.trialNumber
     if worker.pendingResults[directory] != nil {
       record(.trainingStarted(attempt, worker.process, step: trial.steps))
       try finish(attempt, SimulatedState(trial: attempt.trialNumber), slot)
@@ -284,7 +275,7 @@ extension SimulatedCluster {
     if let part = workers[slot].training?.downloadedPart { return finishDownload(of: part, slot) }
     guard var training = workers[slot].training, let file = training.candidates.popFirst() else { return }
     if exists, TrialFile.digest(training.fetched) == file.digest {
-      workers[slot].saveCheckpoint(file, training.fetched, in: workers[slot].directory(of: training.attempt))
+      workers[slot].saveCheckpoint(file, training.fetched, in: training.attempt.trialNumber)
       training.candidates = []
     }
     training.fetched = Data()
@@ -298,7 +289,6 @@ extension SimulatedCluster {
     let process = workers[slot].process
     let trial = trials[attempt.trialNumber]
     state.advance()
-    if hostFault(slot) == .returnsWrongResults || usesWrongPart(attempt, slot) { state.damage() }
     workers[slot].training?.state = state
     guard state.step < trial.steps else {
       try finish(attempt, state, slot)
@@ -310,7 +300,7 @@ extension SimulatedCluster {
     }
     let bytes = state.bytes.padded(to: trial.fileSize)
     let file = TrialFile.checkpoint(state, bytes)
-    workers[slot].saveCheckpoint(file, bytes, in: workers[slot].directory(of: attempt))
+    workers[slot].saveCheckpoint(file, bytes, in: attempt.trialNumber)
     schedule.add(.trains(attempt, process), at: now + trial.stepLength)
     if killRandomly(slot) { return }
     let fraction = Double(state.step) / Double(trial.steps)
@@ -339,7 +329,7 @@ extension SimulatedCluster {
       try fail(attempt, .trial, slot)
       return
     }
-    let directory = workers[slot].directory(of: attempt)
+    let directory = attempt.trialNumber
     var report = workers[slot].pendingResults[directory]
     if report == nil {
       guard now >= workers[slot].diskFullUntil else {
@@ -381,7 +371,7 @@ extension SimulatedCluster {
   mutating func answer(_ request: ChunkRequest, _ offer: FileOffer, _ slot: Int) throws {
     if workers[slot].uploadedFile?.offer != offer {
       let worker = workers[slot]
-      let files = offer.kind == .shared ? worker.ownParts : worker.files[worker.directory(of: offer.attempt)]
+      let files = offer.kind == .shared ? worker.ownParts : worker.files[offer.attempt.trialNumber]
       workers[slot].uploadedFile = files?[offer.file.name].map { (offer, $0) }
     }
     guard let bytes = workers[slot].uploadedFile?.bytes else {

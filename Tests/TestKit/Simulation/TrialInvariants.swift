@@ -36,7 +36,6 @@ struct EveryTrialEndsOnce: HistoryInvariant {
     case .messageLost(let worker): lastLostMessage[worker] = time
     case .trainingStarted(let attempt, _, _): preparing[attempt] = nil
     case .requeued(let trial): checkUnfinished(trial, "requeued")
-    case .restarted(let trial): digests[trial] = nil
     case .cancelled(let trial, _):
       checkUnfinished(trial, "cancelled")
       cancelled.insert(trial)
@@ -100,9 +99,6 @@ struct LeaseRecord {
     let worker: WorkerProcess
     let startTime: Duration
 
-    /// Whether the trial is finished, and trained again to compare the results.
-    var isVerification = false
-
     /// Whether the running coordinator knows the lease. After a restart, workers have to reconnect.
     var isConfirmed = true
   }
@@ -119,17 +115,13 @@ struct LeaseRecord {
     switch event {
     case .coordinatorStarted:
       for trial in leases.keys {
-        // Verifications begin again.
-        _ = end(trial) { $0.isVerification }
         leases[trial] = leases[trial]?.map { Lease($0, isConfirmed: false) }
       }
       return []
-    case .leased(let attempt, let worker), .verifying(let attempt, let worker):
+    case .leased(let attempt, let worker):
       // A worker that reconnects has the trial alone.
       let ended = end(attempt.trialNumber) { !$0.isConfirmed || $0.attempt == attempt }
-      let isVerification = if case .verifying = event { true } else { false }
-      leases[attempt.trialNumber, default: []].append(
-        Lease(attempt: attempt, worker: worker, startTime: time, isVerification: isVerification))
+      leases[attempt.trialNumber, default: []].append(Lease(attempt: attempt, worker: worker, startTime: time))
       heldTrials[worker] = attempt.trialNumber
       return ended.filter { $0.attempt != attempt }
     case .stopped(let attempt, _): return end(attempt.trialNumber) { $0.attempt == attempt }
@@ -139,8 +131,7 @@ struct LeaseRecord {
         isFinal || $0.attempt == attempt || !$0.isConfirmed && $0.attempt.number < attempt.number
       }
     case .accepted(let attempt, _): return end(attempt.trialNumber) { _ in true }
-    case .requeued(let trial), .restarted(let trial), .cancelled(let trial, _): return end(trial) { _ in true }
-    case .compared(let trial, let hosts, _, _): return hosts.count > 1 ? end(trial) { _ in true } : []
+    case .requeued(let trial), .cancelled(let trial, _): return end(trial) { _ in true }
     default: return []
     }
   }
@@ -208,7 +199,6 @@ struct LeasesAreExclusive: HistoryInvariant {
     switch event {
     case .messageReceived(let worker): lastSeen[worker] = time
     case .leased(let attempt, let worker): checkLease(attempt, worker, time)
-    case .verifying(let attempt, let worker): checkNumber(attempt, worker)
     case .assigned(let attempt, let worker):
       let leases = record.leases[attempt.trialNumber] ?? []
       if !leases.contains(where: { $0.attempt == attempt && $0.worker == worker }) {
@@ -384,32 +374,5 @@ struct FailuresHaveCauses: HistoryInvariant {
     }
     trial.failures = failures
     trial.lastFailedAttempt = attempt.number
-  }
-}
-
-struct VerificationIsRight: HistoryInvariant {
-  static let name = HistoryViolation.Invariant.verificationIsRight
-
-  private(set) var violations: [String] = []
-
-  /// Their hosts may have returned several results.
-  private var restartedTrials: Set<Int> = []
-
-  mutating func observe(_ event: HistoryEvent, at time: Duration) {
-    if case .restarted(let trial) = event { restartedTrials.insert(trial) }
-    guard case .compared(let trial, let hosts, let results, let difference) = event, !restartedTrials.contains(trial)
-    else { return }
-    if Set(hosts).count < hosts.count { violations.append("trial \(trial) was verified twice on the same host") }
-    if (difference == nil) != (Set(results).count == 1) {
-      violations.append("trial \(trial) has the results \(results) but was reported as: \(difference ?? "equal")")
-    }
-    // If two of three hosts agree, the report begins with the third one.
-    let counts = Dictionary(results.map { ($0, 1) }, uniquingKeysWith: +)
-    if results.count == 3, counts.count == 2, let odd = results.firstIndex(where: { counts[$0] == 1 }),
-      difference?.hasPrefix("\(hosts[odd]) ") != true
-    {
-      violations.append(
-        "\(hosts[odd]) returned a different result of trial \(trial), reported as: \(difference ?? "equal")")
-    }
   }
 }

@@ -248,7 +248,7 @@ struct RandomStudyFile {
     let values: KeyValuePairs = [
       "question": ["Does <b>it</b> & its mask help?"], "equivalence_margin": ["0.1"],
       "subset": ["{trials_per_arm: 1}", "{images_per_split: 20}"], "instruction_set": ["native", "avx2"],
-      "device": ["auto", "cpu", "any"], "verify": ["0.5"], "max_time": ["{trial: 1 h}", "{trial: 1 h, study: 1 d}"],
+      "device": ["auto", "cpu", "any"], "max_time": ["{trial: 1 h}", "{trial: 1 h, study: 1 d}"],
     ]
     draw.some(of: values, 0.08, into: &study)
     if let dataset, dataset.hasFiles, dataset.labels == .names, dataset.masks != .presence {

@@ -64,13 +64,6 @@ extension ConclusionText {
       return CaveatText(
         "The verdict leaves out \(count) of \(total.counted("model")), which have no results on \(testSet.inQuotes).",
         "Run `heatsweep test` again.")
-    case .hostsDisagree(let count, let trial, let difference):
-      return CaveatText(
-        "Hosts disagree on the results of \(count.counted("trial")).",
-        """
-        One of the hosts may be faulty. Unless it is known which one, its other results may be wrong, too. \(trial): \
-        \(difference).
-        """)
     case .exploratory:
       return CaveatText(
         "The main comparison was added when its result was known.",

@@ -43,14 +43,6 @@ extension ResultsColumn {
     return areUnique ? unnumbered : columns(areGroupsNumbered: true)
   }
 
-  /// Returns the columns of all metrics that describe the images of single classes, for comparing two results.
-  static func ofAllClasses(of record: TrialRecord) -> [ResultsColumn] {
-    let maps = mapMetrics(of: [record])
-    return record.trial.experiment.source.format.classes.flatMap { className in
-      ofClass(className, maps: maps).map { ResultsColumn("the \($0.name) of the class '\(className)'", $0.text) }
-    }
-  }
-
   /// Returns the methods that the trials are evaluated with, and the quantities that their datasets allow.
   static func mapMetrics(of records: [TrialRecord]) -> MapMetricKinds {
     let methods = Set(records.flatMap(\.trial.experiment.evaluation.methods))

@@ -30,23 +30,16 @@ package struct TrialRecord: Codable, Sendable, Equatable {
   package var worker: String?
   package var attempts: Int
 
-  /// A description of how the results of several hosts differ; `nil` if they agree.
-  package var difference: String?
-
   /// The values that `TestSets.completing(_:)` adds; see `Metric.needsTestSets(in:)`.
   package var scopedMetrics: [Metric: Double] = [:]
 
-  package init(
-    trial: Trial, state: State, result: TrialResult?, failure: String?, worker: String?, attempts: Int,
-    difference: String? = nil
-  ) {
+  package init(trial: Trial, state: State, result: TrialResult?, failure: String?, worker: String?, attempts: Int) {
     self.trial = trial
     self.state = state
     self.result = result
     self.failure = failure
     self.worker = worker
     self.attempts = attempts
-    self.difference = difference
   }
 
   /// Whether the trial has ended in a way that says something about its settings.

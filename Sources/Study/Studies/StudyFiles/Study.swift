@@ -32,13 +32,7 @@ package struct Study: Codable, Sendable, Equatable {
   /// CPU has.
   package var instructionSet: InstructionSet?
 
-  /// Whether the study file has the field `instruction_set`. Otherwise, a study keeps the set with which it began.
-  package var namesInstructionSet = false
-
   package var device = StudyDevice.auto
-
-  /// The fraction of the trials that are trained a second time on another host, to compare the results.
-  package var verifiedFraction = 0.0
 
   package var maxTime: MaxTime?
 

@@ -114,13 +114,6 @@ extension Study {
       `any`.
       """),
     FieldDefinition(
-      "verify",
-      """
-      The fraction of the trials, 0 (default) to 1, that are trained again on another host, to find hosts with faulty \
-      memory or drivers, and forged results. It changes the defaults to `instruction_set: avx2` and `device: cpu`, \
-      with which results must be equal bit by bit.
-      """),
-    FieldDefinition(
       "max_time",
       "`{trial: 30 min, study: 8 h}` or one of them, in `s`, `min`, `h` or `d`. Unfinished trials are cancelled then."),
   ]
@@ -137,16 +130,10 @@ extension Study {
     let experimentsField = try fields.required("experiments")
     let items = try experimentsField.items(expected: "experiments")
     self.init(name: name, seed: seed, experiments: [])
-    verifiedFraction = try fields["verify"]?.number(in: StudyLimits.fraction) ?? 0
-    // Training amplifies rounding errors until no tolerance tells them from a forgery, so that verified results have to
-    // be equal. All CPUs of other architectures round alike.
-    let verifiesResults = verifiedFraction > 0
-    let commonSet = InstructionSet(rawValue: InstructionSet.avx2.name)
     // `native` means the widest set of each worker's CPU.
     let setName = try fields["instruction_set"]?.choice(among: ["native"] + InstructionSet.allCases.map(\.rawValue))
-    namesInstructionSet = setName != nil
-    instructionSet = setName.map(InstructionSet.init(rawValue:)) ?? (verifiesResults ? commonSet : nil)
-    device = try fields["device"]?.choice(StudyDevice.self) ?? (verifiesResults ? .cpu : .auto)
+    instructionSet = setName.flatMap(InstructionSet.init(rawValue:))
+    device = try fields["device"]?.choice(StudyDevice.self) ?? .auto
     maxTime = try fields["max_time"].map { try MaxTime($0) }
     question = try fields["question"]?.text(expected: "a line of at most 400 characters") { text in
       (1...400).contains(text.count) && text.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }

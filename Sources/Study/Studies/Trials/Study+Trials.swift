@@ -73,11 +73,11 @@ extension Study {
     }
   }
 
-  /// Returns the study with the precision and the instruction set with which it began, unless its file names them.
-  /// Their defaults depend on the machine and on `verify`, and a change would make all results incomparable.
+  /// Returns the study with the precision with which it began, unless its file names one. The default depends on the
+  /// machine, and a change would make all results incomparable.
   /// - Parameter begun: the study of the output directory.
-  package func keepingArithmetic(of begun: Study) -> Study {
-    func keepingPrecision(_ experiment: Experiment) -> Experiment {
+  package func keepingPrecision(of begun: Study) -> Study {
+    func keeping(_ experiment: Experiment) -> Experiment {
       guard experiment.precision == .auto, let earlier = begun.experiments.first(where: { $0.name == experiment.name }),
         experiment.arms.first?.model == earlier.arms.first?.model
       else { return experiment }
@@ -87,9 +87,8 @@ extension Study {
     }
 
     var study = self
-    study.experiments = experiments.map(keepingPrecision)
-    study.subset?.fullExperiments = fullExperiments.map(keepingPrecision)
-    if !namesInstructionSet { study.instructionSet = begun.instructionSet }
+    study.experiments = experiments.map(keeping)
+    study.subset?.fullExperiments = fullExperiments.map(keeping)
     return study
   }
 }

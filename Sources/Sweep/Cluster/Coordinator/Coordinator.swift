@@ -152,7 +152,6 @@ package final class Coordinator {
     var configuration = CoordinatorStateMachine.Configuration(welcome: welcome, build: options.build)
     configuration.token = try store.tokenGenerator()
     configuration.maxFileSize = { [trials = sweep.trials] in options.maxFileSize(trials[$0], $1) }
-    configuration.verification = options.verification
     configuration.deviceMatching = options.deviceMatching
     configuration.timeLimits = options.timeLimits
     configuration.order = options.order

@@ -39,7 +39,6 @@ package struct CoordinatorOptions: Sendable {
   package var describeResult: @Sendable (_ trialNumber: Int) -> String? = { _ in nil }
 
   package var maxFileSize: @Sendable (_ trial: PlannedTrial, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
-  package var verification: ResultVerification?
   package var deviceMatching = DeviceMatching()
   package var timing = Timing()
   package var timeLimits = TimeLimits()

@@ -74,16 +74,12 @@ extension StudyStatus {
         WARNING: \(worker.name) returned a different result for \(attempt.trialID); both are stored. A trial must give \
         the same result on every machine
         """
-    case .hostsDisagree(let attempt, _, let difference, _):
-      return "WARNING: \(attempt.trialID): \(difference)"
     case .quarantined(let host, let lastFailure):
       return "\(host) gets no trials for a while: several failed there and none succeeded. Last failure: \(lastFailure)"
-    case .excluded(let host, let reason):
-      return "\(host) gets no more trials, and other hosts replace its results: \(reason)"
     case .hostChanged(let host):
       return hosts?.first { $0.name == host.name }?.line(at: time)
-    case .complete, .joined, .suspect, .recovered, .left, .progressed, .requeued, .stopped, .duplicate, .verifying,
-      .verified, .hostRemoved, .logged:
+    case .complete, .joined, .suspect, .recovered, .left, .progressed, .requeued, .stopped, .duplicate, 
+      .hostRemoved, .logged:
       return nil
     }
   }

@@ -85,7 +85,7 @@ package final class TrialLogWriter: StudyObserver {
 
   package func handle(_ event: Event, status: StudyStatus) {
     switch event {
-    case .assigned(_, let worker, _), .verifying(_, let worker): nextProgress[worker.name] = nil
+    case .assigned(_, let worker, _): nextProgress[worker.name] = nil
     case .progressed(_, let worker, _, _, _):
       guard status.time >= nextProgress[worker.name] ?? 0 else { return }
       nextProgress[worker.name] = status.time + Self.progressInterval
@@ -103,7 +103,6 @@ package final class TrialLogWriter: StudyObserver {
     return switch event {
     case .assigned(let attempt, let worker, let backupReason):
       (attempt, "started on \(location(of: worker))" + (backupReason.map { ", since \($0)" } ?? ""))
-    case .verifying(let attempt, let worker): (attempt, "started on \(location(of: worker)), to verify the result")
     case .reattached(let attempt, let worker): (attempt, "continues on \(location(of: worker))")
     case .progressed(let attempt, _, _, let text, _), .logged(let attempt, _, let text): (attempt, text)
     case .lost(let worker, let attempt?, let reason): (attempt, "lost \(worker.name): \(reason)")
@@ -114,9 +113,7 @@ package final class TrialLogWriter: StudyObserver {
       (attempt, "failed, \(willRetry ? "retrying" : "not retried"): \(reason)")
     case .finished(let attempt, _, let seconds, let kind):
       (attempt, "\(kind) in \(seconds.formattedDuration)")
-    case .verified(let attempt, _): (attempt, "confirmed the result")
     case .resultMismatch(let attempt, _, _): (attempt, "returned a different result")
-    case .hostsDisagree(let attempt, _, let difference, _): (attempt, difference)
     default: nil
     }
   }

@@ -30,7 +30,6 @@ extension StudyStatus {
     var unstartedCounts = groups.mapValues(\.unfinishedCount)
     for trial in Set(workers.compactMap(\.trial)) {
       let group = Self.group(of: trial)
-      // A trial that is being verified is finished.
       unstartedCounts[group] = max(0, unstartedCounts[group, default: 0] - 1)
     }
     let unstartedCount = unstartedCounts.values.reduce(0, +)

@@ -21,7 +21,7 @@ extension StudyStatus {
       storedTrials[number].result = nil
       adjustCounts(of: trials[number], by: 1)
     }
-    listProblems()
+    listFailures()
   }
 
   /// Updates all values that depend on the time.
@@ -72,14 +72,8 @@ extension StudyStatus {
       updateTrial(of: attempt, to: .leased)
       // The progress is unknown. With a start fraction of 1, none counts until the next report.
       update(worker) { $0.begin(attempt, at: time, startFraction: 1) }
-    case .verifying(let attempt, let worker):
-      update(worker) { $0.begin(attempt, at: time) }
-    case .stopped(let attempt, let worker), .verified(let attempt, let worker),
-      .resultMismatch(let attempt, let worker, _):
+    case .stopped(let attempt, let worker), .resultMismatch(let attempt, let worker, _):
       update(worker) { $0.end(attempt) }
-    case .hostsDisagree(let attempt, let worker, let difference, _):
-      update(worker) { $0.end(attempt) }
-      recordDifference(difference, in: attempt)
     case .progressed(let attempt, let worker, let fraction, let description, let setupFraction):
       update(worker) {
         $0.recordProgress(fraction.rounded(places: 3), description: description, isResumed: attempt.number > 1)
@@ -105,7 +99,7 @@ extension StudyStatus {
     case .hostRemoved(let name):
       hosts?.removeAll { $0.name == name }
       if hosts?.isEmpty == true { hosts = nil }
-    case .began, .complete, .ended, .notice, .rejected, .workerFault, .duplicate, .quarantined, .excluded:
+    case .began, .complete, .ended, .notice, .rejected, .workerFault, .duplicate, .quarantined:
       break
     }
     advance(to: time)
@@ -148,12 +142,6 @@ extension StudyStatus {
     }
   }
 
-  private mutating func recordDifference(_ difference: String, in attempt: Event.Attempt) {
-    guard storedTrials.indices.contains(attempt.trialNumber) else { return }
-    storedTrials[attempt.trialNumber].difference = difference
-    listProblems()
-  }
-
   /// Another worker may still be training the trial of a failed attempt.
   private func stateBeforeRetry(of attempt: Event.Attempt) -> TrialState {
     workers.contains { $0.trial == attempt.trialID } ? .leased : .backoff
@@ -169,7 +157,7 @@ extension StudyStatus {
     storedTrials[number].attempts = attempt.number
     change(&storedTrials[number])
     adjustCounts(of: storedTrials[number], by: 1)
-    if storedTrials[number].failureReason != nil { listProblems() }
+    if storedTrials[number].failureReason != nil { listFailures() }
     guard state != .leased else { return }
     for index in workers.indices {
       workers[index].end(attempt)
@@ -181,7 +169,7 @@ extension StudyStatus {
     groups[Self.group(of: trial.id), default: TrialGroup()].unfinishedCount += trial.state.isFinal ? 0 : change
   }
 
-  private mutating func listProblems() {
+  private mutating func listFailures() {
     let failed = storedTrials.filter { $0.failureReason != nil && (!$0.state.isFinal || $0.state == .failed) }
     failures = failed.prefix(Self.maxFailures).map { trial in
       Failure(
@@ -189,10 +177,6 @@ extension StudyStatus {
         reason: trial.failureReason?.firstLine ?? "")
     }
     omittedFailures = failed.count - failures.count
-    let differing = storedTrials.compactMap { trial in
-      trial.difference.map { Difference(trial: trial.id, reason: $0) }
-    }
-    differences = differing.isEmpty ? nil : Array(differing.prefix(Self.maxFailures))
   }
 
   private mutating func update(_ changed: Event.Host, at time: Double) {

@@ -128,12 +128,6 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
     package var reason: String
   }
 
-  /// A trial whose results from several hosts differ.
-  package struct Difference: Codable, Sendable, Equatable {
-    package var trial: String
-    package var reason: String
-  }
-
   /// A host on which workers are launched.
   package struct Host: Codable, Sendable, Equatable {
     package var name: String
@@ -198,7 +192,6 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   package var incidents: IncidentCounts
   package var failures: [Failure] = []
   package var omittedFailures = 0
-  package var differences: [Difference]?
 
   /// The hosts; `nil` if the coordinator launches no workers on hosts.
   package var hosts: [Host]?
@@ -222,7 +215,7 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
 
   private enum CodingKeys: CodingKey {
     case study, subset, isRunning, generation, time, elapsedSeconds, trialsPerHour, secondsLeft, trials, workers
-    case omittedWorkers, incidents, failures, omittedFailures, differences, hosts, state, error, resumeCommand
+    case omittedWorkers, incidents, failures, omittedFailures, hosts, state, error, resumeCommand
     case mayHaveWorkers
     case queue
   }
@@ -287,8 +280,7 @@ extension StudyStatus {
       lines.append("\(failure.trial): \(state) after \(failure.attempts.counted("attempt")): \(failure.reason)")
     }
     if omittedFailures > 0 { lines.append("... and \(omittedFailures) more failures") }
-    lines += (differences ?? []).map { "WARNING: \($0.trial): \($0.reason)" }
-    if differences == nil, incidents.resultMismatches > 0 {
+    if incidents.resultMismatches > 0 {
       lines.append("WARNING: \(incidents.resultMismatches.counted("result")) differed from the accepted one")
     }
     // Names and reasons may come from the network.

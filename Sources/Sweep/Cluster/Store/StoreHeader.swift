@@ -28,8 +28,8 @@ package struct StoreHeader: Sendable {
 
   fileprivate let counts: StudyStatus.TrialCounts
 
-  /// The trials that have failed at least once, or on which hosts disagree.
-  fileprivate let troubledTrials: [StoredTrial]
+  /// The trials without a result that have failed at least once.
+  fileprivate let failedTrials: [StoredTrial]
 
   fileprivate let incidents: IncidentCounts
   fileprivate let lastStatus: StudyStatus?
@@ -84,15 +84,12 @@ package struct StoreHeader: Sendable {
     incidents = try database.incidents()
     let status: Data? = try database.value("SELECT json FROM status")
     lastStatus = status.flatMap { try? StudyStatus(json: $0) }
-    troubledTrials = try database.trials(
-      where: """
-        number < ? AND (failure NOT NULL AND state NOT IN ('done', 'cancelled')
-          OR number IN (SELECT trial FROM compared_result WHERE difference NOT NULL))
-        """, [trialCount], includesResults: false)
+    failedTrials = try database.trials(
+      where: "number < ? AND failure NOT NULL AND state NOT IN ('done', 'cancelled')", [trialCount],
+      includesResults: false)
     let tally = try Self.tally(of: trialCount, in: database)
     counts = tally.counts
-    let differences = troubledTrials.compactMap(\.difference).joined()
-    revision = blake2b(resolvedStudy + analysisPlan + Data((tally.outcomes + differences).utf8))
+    revision = blake2b(resolvedStudy + analysisPlan + Data(tally.outcomes.utf8))
     guard MessageLimits.numberRange ~= generation else { throw Database.Failure.corrupted }
   }
 
@@ -127,7 +124,7 @@ extension StudyStatus {
     let study = try StoreHeader(directory: directory)
     self.init(
       study: study.name, subset: subset(study), generation: study.generation,
-      trials: study.troubledTrials, incidents: study.incidents, time: Date().timeIntervalSince1970)
+      trials: study.failedTrials, incidents: study.incidents, time: Date().timeIntervalSince1970)
     trials = study.counts
     let last = study.lastStatus
     resumeCommand = last?.resumeCommand

@@ -25,9 +25,6 @@ enum StoreSchema {
       trial INTEGER NOT NULL REFERENCES trial (number), attempt INTEGER NOT NULL, worker TEXT NOT NULL,
       digest TEXT NOT NULL, kind TEXT NOT NULL, payload BLOB NOT NULL, checksum TEXT,
       PRIMARY KEY (trial, attempt, digest)) STRICT;
-    CREATE TABLE compared_result (
-      trial INTEGER NOT NULL REFERENCES trial (number), attempt INTEGER NOT NULL, domain TEXT NOT NULL,
-      summary BLOB NOT NULL, difference TEXT, checksum TEXT, PRIMARY KEY (trial, attempt)) STRICT;
     CREATE TABLE file (
       id INTEGER PRIMARY KEY AUTOINCREMENT, trial INTEGER NOT NULL REFERENCES trial (number), name TEXT NOT NULL,
       kind TEXT NOT NULL, digest TEXT NOT NULL, size INTEGER NOT NULL, checksum TEXT, UNIQUE (trial, name)) STRICT;
@@ -40,7 +37,7 @@ enum StoreSchema {
     """
 
   /// The other tables contain statistics, the current status, and shared files, whose digests workers check.
-  private static let checksummedTables = ["study", "trial", "result", "result_mismatch", "compared_result", "file"]
+  private static let checksummedTables = ["study", "trial", "result", "result_mismatch", "file"]
 
   /// The schema in the form in which SQLite returns it, to be compared with the schema of a file.
   private static let expectedSchema = try? {
@@ -130,20 +127,5 @@ extension Row {
       }
     }
     return hash.hexDigest
-  }
-}
-
-extension ComparedResult.Content {
-  /// The value of the column `summary` in the table `compared_result`.
-  var column: Data {
-    switch self {
-    case .notCompared: Data()
-    case .summary(let summary): summary
-    case .void: Data("void".utf8)
-    }
-  }
-
-  init(column: Data) {
-    self = [.notCompared, .void].first { $0.column == column } ?? .summary(column)
   }
 }

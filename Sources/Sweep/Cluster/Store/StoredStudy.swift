@@ -44,7 +44,7 @@ package struct StoredStudy: Sendable {
 }
 
 extension Database {
-  /// The trials that satisfy a condition, sorted by number, without their files and compared results.
+  /// The trials that satisfy a condition, sorted by number, without their files.
   func trials(
     where condition: String, _ values: [(any Storable)?] = [], includesResults: Bool = true
   ) throws -> [StoredTrial] {
@@ -53,9 +53,7 @@ extension Database {
       SELECT trial.*, \(includesResults ? "result.payload" : "NULL") AS result, result.kind,
         result.worker AS result_worker, iif(is_outdated, NULL, digest) AS digest,
         iif(is_outdated, NULL, result.attempt) AS accepted_attempt,
-        EXISTS (SELECT 1 FROM result_mismatch WHERE trial = number) AS has_mismatch,
-        (SELECT difference FROM compared_result WHERE trial = number ORDER BY compared_result.attempt DESC LIMIT 1)
-          AS difference
+        EXISTS (SELECT 1 FROM result_mismatch WHERE trial = number) AS has_mismatch
       FROM trial LEFT JOIN result ON result.trial = trial.number WHERE \(condition) ORDER BY number
       """, values
     ).map(StoredTrial.init)
@@ -87,7 +85,6 @@ extension StoredTrial {
     resultKind = try row.resultKind()
     worker = try row["result_worker"]
     hasResultMismatch = try row["has_mismatch"]
-    difference = try row["difference"]
   }
 }
 

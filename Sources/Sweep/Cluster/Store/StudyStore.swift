@@ -13,7 +13,7 @@ package final class StudyStore {
   ///
   /// Raise it if the tables, a stored type or the format of model files change, or if a study would get other results.
   /// `FormatVersionTests` notices most such changes.
-  package static let formatVersion = 12
+  package static let formatVersion = 13
 
   let database: Database
   let path: String
@@ -166,30 +166,23 @@ package final class StudyStore {
     }
   }
 
-  /// Forgets the shared files of a complete study, except for a dispute, and returns them.
+  /// Forgets the shared files of a complete study, and returns them.
   func removeSharedFiles() throws -> [SharedFile] {
     let files = try sharedFiles()
     guard !files.isEmpty else { return [] }
-    try writeTransaction {
-      for file in files where file.state != .disputed {
-        try database.execute("DELETE FROM shared_file WHERE key = ?", [file.file.name])
-      }
-    }
+    try writeTransaction { try database.execute("DELETE FROM shared_file") }
     return files
   }
 
-  /// Returns the trials with their files and compared results. The coordinator does not need their results, which may
-  /// be large.
+  /// Returns the trials with their files. The coordinator does not need their results, which may be large.
   package func trials() throws -> [StoredTrial] {
     try withReadableErrors(path: path) {
       let checkpoints = try files(.checkpoint)
       let artifacts = try files(.artifact)
-      let comparedResults = try comparedResults()
       var trials = try database.trials(where: "number < (SELECT trials FROM study)", includesResults: false)
       for number in trials.indices {
         trials[number].checkpoints = checkpoints[number] ?? []
         trials[number].artifacts = artifacts[number] ?? []
-        trials[number].comparedResults = comparedResults[number] ?? []
       }
       return trials
     }
@@ -204,14 +197,6 @@ package final class StudyStore {
         let name: String? = try row["worker"]
         owners[try row["number"]] = name
       }
-    }
-  }
-
-  private func comparedResults() throws -> [Int: [ComparedResult]] {
-    try database.rows("SELECT * FROM compared_result ORDER BY attempt").reduce(into: [:]) { results, row in
-      guard let domain = FailureDomain(json: try row["domain"]) else { throw Database.Failure.corrupted }
-      try results[row["trial"], default: []].append(
-        ComparedResult(attempt: row["attempt"], domain: domain, content: .init(column: row["summary"])))
     }
   }
 
@@ -304,12 +289,11 @@ extension DurableChange {
   func write(to database: Database) throws {
     switch self {
     case .leased(let attempt, let worker):
-      // A finished trial keeps its state and worker. `open_attempts` is a list separated by spaces.
+      // `open_attempts` is a list separated by spaces.
       try database.writeRows(
         of: "trial",
         """
-        UPDATE trial SET attempts = max(attempts, ?1), state = iif(state = 'done', state, 'leased'),
-          worker = iif(state = 'done', worker, ?2),
+        UPDATE trial SET attempts = max(attempts, ?1), state = 'leased', worker = ?2,
           open_attempts = trim(replace(' ' || open_attempts || ' ', ' ' || ?1 || ' ', ' ') || ?1) WHERE number = ?3
         """, [attempt.number, worker, attempt.trialNumber])
     case .closed(let attempt):
@@ -321,22 +305,10 @@ extension DurableChange {
         """, [attempt.number, attempt.trialNumber])
     case .requeued(let trialNumber):
       try database.writeRows(of: "trial", "UPDATE trial SET state = 'pending' WHERE number = ?", [trialNumber])
-    case .restarted(let trialNumber):
-      for table in ["result", "file"] {
-        try database.execute("DELETE FROM \(table) WHERE trial = ?", [trialNumber])
-      }
-      try database.writeRows(
-        of: "trial",
-        "UPDATE trial SET state = iif(state = 'cancelled', state, 'pending'), open_attempts = '' WHERE number = ?",
-        [trialNumber])
     case .cancelled(let trialNumber, let reason):
       try database.writeRows(
         of: "trial", "UPDATE trial SET state = 'cancelled', failure = ?, open_attempts = '' WHERE number = ?",
         [reason, trialNumber])
-    case .comparisonsRemoved(let trialNumber):
-      try database.execute(
-        "DELETE FROM compared_result WHERE trial = ? AND summary != ?",
-        [trialNumber, ComparedResult.Content.void.column])
     case .sharedFileStored(let file):
       try database.execute("INSERT OR REPLACE INTO shared_file VALUES (?, ?)", [file.file.name, file.json])
     case .failed(let attempt, let failures, let reason, let domains, let state):
@@ -370,10 +342,6 @@ extension DurableChange {
       try database.writeRows(
         of: "result_mismatch", "INSERT OR IGNORE INTO result_mismatch VALUES (?, ?, ?, ?, ?, ?, NULL)",
         report.columns(worker))
-    case .compared(let trialNumber, let result, let difference):
-      try database.writeRows(
-        of: "compared_result", "INSERT OR REPLACE INTO compared_result VALUES (?, ?, ?, ?, ?, NULL)",
-        [trialNumber, result.attempt, result.domain.json, result.content.column, difference])
     }
   }
 }

@@ -50,7 +50,7 @@ package struct TrialMatching: Sendable {
 extension StudyStore {
   /// Tables with a column `trial`, and whether their rows have checksums.
   private static let tablesOfTrials = [
-    ("result", true), ("result_mismatch", true), ("compared_result", true), ("file", true), ("incident", false),
+    ("result", true), ("result_mismatch", true), ("file", true), ("incident", false),
   ]
 
   private var modelsDirectory: URL { URL(filePath: path).deletingLastPathComponent().appending(path: "models") }
@@ -77,10 +77,7 @@ extension StudyStore {
       }
       try renumber(numbers)
       try write(sweep.trials, isNew: matching.storedNumbers.map { $0 == nil })
-      if try database.value("SELECT fingerprint FROM study") != sweep.fingerprint {
-        try invalidateAttempts()
-        try removeSummaries()
-      }
+      if try database.value("SELECT fingerprint FROM study") != sweep.fingerprint { try invalidateAttempts() }
       try database.writeRows(
         of: "study", "UPDATE study SET name = ?, fingerprint = ?, text = ?, resolved = ?, plan = ?, trials = ?",
         [sweep.name, sweep.fingerprint, sweep.studyText, sweep.resolvedStudy, sweep.analysisPlan, sweep.trials.count])
@@ -118,13 +115,6 @@ extension StudyStore {
   private func invalidateAttempts() throws {
     try database.writeRows(of: "study", "UPDATE study SET secret = lower(hex(randomblob(32)))")
     try database.writeRows(of: "trial", "UPDATE trial SET state = 'pending' WHERE state = 'leased'")
-  }
-
-  /// Summaries contain numbers, names and metrics that differ in an edited study: hosts would seem to be faulty.
-  private func removeSummaries() throws {
-    try database.writeRows(
-      of: "compared_result", "UPDATE compared_result SET summary = ? WHERE summary != ?",
-      [ComparedResult.Content.notCompared.column, ComparedResult.Content.void.column])
   }
 
   private func delete(_ trial: StoredTrial) throws {
@@ -212,14 +202,7 @@ extension StoredTrial {
       let report = ResultReport(
         attempt: TrialAttempt(trialNumber: number, number: acceptedAttempt ?? attempts), requestNumber: 0,
         digest: resultDigest ?? "", kind: resultKind, payload: result ?? Data())
-      var changes = start
-      changes.append(.accepted(report, worker: worker ?? ""))
-      // Keeps the warning about hosts whose results differ.
-      if let difference {
-        let comparison = ComparedResult(attempt: attempts, domain: FailureDomain(host: ""))
-        changes.append(.compared(trial: number, comparison, difference: difference))
-      }
-      return changes
+      return start + [.accepted(report, worker: worker ?? "")]
     case .failed:
       return start + [.failed(latest, failures: failures, reason: reason, domains: domainsWithFailures, state: .failed)]
     case .cancelled: return start + [.cancelled(trial: number, reason: reason)]

@@ -52,8 +52,7 @@ package final class TrialSession: Sendable {
     logger = log
     self.stateMachineCalls = stateMachineCalls
     usesSharedDirectory =
-      options.directory == nil && !assignment.isIsolated
-      && SharedDirectory.isShared(path: study.directory, nonce: study.nonce)
+      options.directory == nil && SharedDirectory.isShared(path: study.directory, nonce: study.nonce)
     let modelsDirectory: URL
     if usesSharedDirectory {
       modelsDirectory = URL(filePath: study.directory).appending(path: "models")
@@ -61,8 +60,7 @@ package final class TrialSession: Sendable {
       // A worker may serve several studies, whose trials can have the same IDs.
       modelsDirectory = options.stateDirectory.appending(path: String(fingerprint.prefix(16)))
     }
-    directory = modelsDirectory.appending(
-      path: assignment.isIsolated ? "\(assignment.trialID).\(assignment.attempt.number)" : assignment.trialID)
+    directory = modelsDirectory.appending(path: assignment.trialID)
     // The directory is named like a temporary file, so that `removeTemporaryFiles` removes it after a crash.
     artifactDirectory = URL(filePath: DurableFile.temporaryPath(for: directory.appending(path: "artifacts").path))
   }
@@ -211,12 +209,9 @@ package final class TrialSession: Sendable {
 
   private func train(_ runner: any TrialRunner) -> StateMachineCall {
     let attempt = assignment.attempt
-    // No other attempt continues an isolated one, so that its checkpoints are not needed if it stops or fails.
-    var unusedFiles = assignment.isIsolated ? directory : artifactDirectory
-    defer { try? FileManager.default.removeItem(at: unusedFiles) }
+    defer { try? FileManager.default.removeItem(at: artifactDirectory) }
     do {
       let result = try loadOrComputeResult(with: runner)
-      unusedFiles = artifactDirectory
       logger.info("finished trial \(trialNumber)")
       let artifacts = result.artifacts.map { offer($0, .artifact) }
       let report = result.report(for: attempt)

@@ -23,7 +23,6 @@ package struct WorkerOptions: Sendable {
 
   package var threads = 1
   package var gpu: String?
-  package var instructionSet: String?
 
   /// Whether a coordinator on this machine started the worker, which then exits when its standard input is closed.
   package var isSupervised = false
@@ -119,7 +118,6 @@ package final class Worker {
     var profile = Hello(
       build: options.build, threads: options.threads, gpu: options.gpu, name: options.name ?? "\(host)-\(process)",
       host: host, machineID: machineID, pid: process, crash: crashLog?.previousCrash)
-    profile.instructionSet = options.instructionSet
     stateMachine = WorkerStateMachine(
       profile: profile, timing: options.timing, seed: UInt64.random(in: 0...UInt64.max), now: .zero)
     if let endpoint { try connect(to: [endpoint]) }

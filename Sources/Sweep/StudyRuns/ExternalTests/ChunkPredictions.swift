@@ -54,19 +54,6 @@ package struct ChunkPredictions: Codable, Sendable {
       && [regionOverlaps.count, oodLevels.count].allSatisfy([0, images.count].contains)
       && fractions.allSatisfy { (0...1).contains($0) }
   }
-
-  /// The mean over the images of the largest difference between two probabilities of a class.
-  func distance(to other: ChunkPredictions) -> Float {
-    let pairs = [(logits, other.logits), (patientDecisions?.logits, other.patientDecisions?.logits)]
-    return pairs.map { first, second -> Float in
-      guard let first, let second else { return 0 }
-      let differences = (0..<first.imageCount).map { image in
-        zip(first.probabilities(of: image), second.probabilities(of: image))
-          .map { $0.isNaN == $1.isNaN ? Float.maximum(abs($0 - $1), 0) : 1 }.max() ?? 0
-      }
-      return differences.reduce(0, +) / Float(max(1, differences.count))
-    }.max() ?? 0
-  }
 }
 
 extension ChunkPredictions {

@@ -9,16 +9,9 @@ import Studies
 package struct ExternalRun: Sendable {
   static let folderName = "tests"
 
-  /// The largest `ChunkPredictions.distance(to:)` that rounding explains if hosts have different instruction sets.
-  private static let maxRoundingDistance: Float = 0.05
-
   package let sweep: Sweep
   package let directory: URL
   private let works: [ExternalWork]
-  private let verifiedFraction: Double
-
-  /// The maximum difference between the predictions of two hosts.
-  private let maxDistance: Float
 
   /// The work and the chunk of each trial, by trial number.
   private let trialChunks: [(work: Int, chunk: Int)]
@@ -52,8 +45,6 @@ package struct ExternalRun: Sendable {
     self.works = works
     self.data = data
     trialChunks = works.indices.flatMap { work in works[work].chunks.indices.map { (work, $0) } }
-    verifiedFraction = results.study.verifiedFraction
-    maxDistance = results.study.isIndependentOfCPU ? 0 : Self.maxRoundingDistance
     sweep = try Sweep(name: "\(results.study.name)-test", studyText: "", trials: trials)
     directory = results.url.appending(path: "\(Self.folderName)/\(sweep.fingerprint.prefix(16))")
   }
@@ -69,15 +60,6 @@ package struct ExternalRun: Sendable {
       let isValid = all.count == works[work].records.count && all.allSatisfy { $0.isPossible(for: images) }
       return isValid ? nil : "expected the logits of each model for \(images.count) images"
     }
-    let count = Int((verifiedFraction * Double(trialChunks.count)).rounded(.up))
-    guard count > 0 else { return }
-    options.verification = ResultVerification(
-      trialNumbers: Set(trialChunks.indices.shuffled().prefix(count)), summary: { report, _ in report.payload },
-      difference: { first, second in
-        let pairs = zip(Self.predictions(in: first) ?? [], Self.predictions(in: second) ?? [])
-        let distance = pairs.map { $0.distance(to: $1) }.max() ?? 1
-        return distance <= maxDistance ? nil : "the probabilities of a model differ by \(distance) on average"
-      })
   }
 
   /// Returns the results of the finished sweep by experiment, chunk and model.
