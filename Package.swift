@@ -129,8 +129,7 @@ let sweep = group(
       resources: [
         "page.html", "style.css", "helpers.js", "progress.js", "charts.js", "plots.js", "tables.js",
         "logs.js", "search.js",
-        "results.js", "heatmaps.js", "connection.js", "editor.css", "editor.js", "masks.html", "masks.js",
-        "errors.html", "errors.js",
+        "results.js", "heatmaps.js", "connection.js", "masks.html", "masks.css", "masks.js",
       ].map { .embedInCode($0) }),
     .target(
       name: "StudyRuns",

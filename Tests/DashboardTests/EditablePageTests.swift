@@ -55,7 +55,7 @@ import Testing
 
   @Test func `data of the page cannot end their script element`() throws {
     let data = ["study": "</script>"]
-    let html = try EditorPage.masks.html(data: data)
+    let html = try MaskPage.html(data: data)
     let start = try #require(html.range(of: #"id="data">"#)).upperBound
     let json = html[start...].prefix { $0 != "<" }
     #expect(try JSONDecoder().decode([String: String].self, from: Data(json.utf8)) == data)

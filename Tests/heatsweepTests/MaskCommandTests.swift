@@ -13,8 +13,7 @@ let hasPatchWeights: Bool = {
 }()
 
 extension EndToEndTests {
-  /// `heatsweep masks` and `heatsweep counterexamples`, from images to studies with a mitigation. Masks need the
-  /// weights of a pretrained network.
+  /// `heatsweep masks`, which needs the weights of a pretrained network.
   @Suite(
     .integration(if: Chromium.path != nil, "no Chromium (Debian: chromium) is installed"),
     .enabled(if: hasPatchWeights, "downloading facebook/dinov2-small failed"))
@@ -27,7 +26,7 @@ extension EndToEndTests {
 
     /// Writes noisy images of 32 x 32 pixels. A white box in the upper right corner is all that distinguishes the
     /// classes.
-    private func writePhotos(count: Int = 80) throws {
+    private func writePhotos(count: Int) throws {
       for number in 0..<count {
         let hasBox = number.isMultiple(of: 2)
         let folder = sandbox.root.appending(path: "my photos/\(hasBox ? "ill" : "healthy")")
@@ -47,10 +46,6 @@ extension EndToEndTests {
           - {name: photos, data: {folder: my photos, size: [32, 32]}, arms: [{name: baseline}]}
 
         """, to: "photos.yaml")
-    }
-
-    private func text(_ file: String) throws -> String {
-      try String(contentsOf: sandbox.root.appending(path: file), encoding: .utf8)
     }
 
     @Test func `masks are made, and corrected by clicks`() throws {
@@ -78,35 +73,6 @@ extension EndToEndTests {
         run.output.contains("set `masks: heatsweep-masks-photos/masks` in `data` of photos.yaml"), "\(run.output)")
       let masks = sandbox.root.appending(path: "heatsweep-masks-photos/masks/ill")
       #expect(try FileManager.default.contentsOfDirectory(atPath: masks.path).count == 18)
-    }
-
-    /// In the test images, the box is in the other class.
-    @Test func `images that models get wrong become counterexamples`() throws {
-      try writePhotos()
-      let rows = (0..<80).map { number in
-        let folder = number.isMultiple(of: 2) ? "ill" : "healthy"
-        let isTested = number >= 64
-        let label = (folder == "ill") == isTested ? "healthy" : "ill"
-        return "my photos/\(folder)/\(number).png,\(label),\(isTested ? "test" : number < 52 ? "train" : "val")\n"
-      }
-      try sandbox.write("image,label,split\n" + rows.joined(), to: "images.csv")
-      let study = try text("photos.yaml").replacing("folder: my photos", with: "table: images.csv")
-      try sandbox.write(study + "trials_per_arm: 1\n", to: "photos.yaml")
-      let training = try sandbox.start(["run", "photos.yaml"])
-      #expect(try training.waitForExit() == 0, "\(training.errors)")
-      let choice = try sandbox.start(["counterexamples", "photos.yaml", "--web", "0"])
-      let page = try open(choice, "choose counterexamples: ")
-      try page.waitUntil("document.querySelectorAll('.choice').length === 16")
-      #expect(try page.evaluate("(document.getElementById('finish').click(), true)"))
-      try page.waitUntil("document.getElementById('next').textContent.startsWith('choose at least 3 of each class')")
-      #expect(try page.evaluate("(document.querySelectorAll('.choice').forEach((choice) => choice.click()), true)"))
-      try page.waitUntil("document.querySelectorAll('.choice[aria-pressed=true]').length === 16")
-      #expect(try page.evaluate("(document.getElementById('finish').click(), true)"))
-      #expect(try choice.waitForExit() == 0, "\(choice.errors)")
-      #expect(choice.output.contains("run: heatsweep run photos-retrained.yaml"), "\(choice.output)")
-      let run = try sandbox.start(["run", "photos-retrained.yaml", "--output", "output"])
-      #expect(try run.waitForExit() == 0, "\(run.errors)")
-      #expect(Set(try sandbox.results().values.compactMap { $0["arm"] }) == ["baseline", "retrained"])
     }
 
     /// Opens the page that a command serves.

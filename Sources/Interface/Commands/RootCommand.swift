@@ -21,7 +21,8 @@ struct RootCommand: ParsableCommand {
       """,
     subcommands: [HostAgentCommand.self, BundleCommand.self, SlurmCoordinatorCommand.self, PodCommand.self],
     groupedSubcommands: [
-      CommandGroup(name: "Training", subcommands: [CheckCommand.self, RunCommand.self, FetchCommand.self]),
+      CommandGroup(
+        name: "Training", subcommands: [CheckCommand.self, RunCommand.self, MasksCommand.self, FetchCommand.self]),
       CommandGroup(
         name: "Running study",
         subcommands: [
@@ -31,7 +32,6 @@ struct RootCommand: ParsableCommand {
       CommandGroup(name: "Result", subcommands: [ReportCommand.self, CompareCommand.self, MergeCommand.self]),
       CommandGroup(
         name: "Model", subcommands: [PredictCommand.self, TestCommand.self, ExportCommand.self, LayersCommand.self]),
-      CommandGroup(name: "Shortcut", subcommands: [MasksCommand.self, CounterexamplesCommand.self]),
       CommandGroup(name: "Cluster", subcommands: [CoordinatorCommand.self, WorkerCommand.self, KeysCommand.self]),
       CommandGroup(name: "Diagnostic", subcommands: [DoctorCommand.self, BenchCommand.self, ReferenceCommand.self]),
     ])

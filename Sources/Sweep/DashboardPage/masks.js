@@ -5,6 +5,19 @@ const data = JSON.parse(document.getElementById("data").textContent);
 const next = document.getElementById("next");
 let clickCount = data.clickCount ?? 0;
 
+/** Sends a change to the program, and shows what is wrong. Returns the response, or `null` if the change was not accepted. */
+async function send(change) {
+  try {
+    const response = await fetch(`api/change?${change}`, { method: "POST" });
+    const text = (await response.text()).trim();
+    if (response.ok) return text;
+    next.textContent = text;
+  } catch {
+    next.textContent = "heatsweep is not running any more. Run the same command again, and reload this page.";
+  }
+  return null;
+}
+
 function makeShape(name, attributes) {
   const element = document.createElementNS("http://www.w3.org/2000/svg", name);
   for (const [key, value] of Object.entries(attributes)) element.setAttribute(key, value);
@@ -71,6 +84,9 @@ if (data.isServed) {
   });
   const finish = document.getElementById("finish");
   finish.addEventListener("click", async () => {
-    if (await sendAndShow("finish=1")) finish.disabled = true;
+    const response = await send("finish=1");
+    if (response === null) return;
+    next.textContent = response;
+    finish.disabled = true;
   });
 }

@@ -1,3 +1,4 @@
+import Cluster
 import Dashboard
 import DashboardPage
 import DatasetSources
@@ -5,7 +6,9 @@ import Files
 import Foundation
 import Images
 import Kernels
+import Logging
 import Masking
+import StudyRuns
 import Synchronization
 import Training
 
@@ -64,12 +67,29 @@ final class MaskEditor: Sendable {
 
   var hasClicks: Bool { state.withLock { !$0.clicks.isEmpty } }
 
+  /// Serves the page until the user clicks on the button to finish.
   func edit(at address: WebAddress) throws {
-    try EditorPage.masks.serve(at: address, directory: directory, purpose: "correct the masks") { [self] in
-      try html(isServed: true)
-    } change: { [self] fields in
-      try change(fields)
+    let pageServer = try PageServer(at: address, for: .editor(directory))
+    defer { pageServer.close() }
+    try directory.makeDirectory()
+    let link = try pageServer.announce()
+    let finished = DispatchSemaphore(value: 0)
+    let page = EditablePage(styles: MaskPage.styles, scripts: [MaskPage.script]) { [self] in
+      (try? html(isServed: true)) ?? "<!DOCTYPE html><title>heatsweep</title><p>The page cannot be created."
+    } change: { [self] fields throws(HTTPError) in
+      guard fields["finish"] == nil else {
+        finished.signal()
+        return "heatsweep writes the masks. The terminal shows how to continue."
+      }
+      do {
+        return try change(fields)
+      } catch {
+        throw error as? HTTPError ?? HTTPError(status: 500, reason: "the change cannot be stored: \(error)")
+      }
     }
+    pageServer.server.open(page, token: link.token)
+    Logger.console.info("correct the masks: \(link.logText)")
+    finished.wait()
   }
 
   func writePage() throws {
@@ -78,7 +98,6 @@ final class MaskEditor: Sendable {
 
   /// Applies a click, and returns the new outlines of the pictures as JSON.
   private func change(_ fields: [String: String]) throws -> String {
-    if fields["finish"] != nil { return "heatsweep writes the masks. The terminal shows how to continue." }
     try state.withLock { state in
       if fields["more"] != nil {
         state.firstPicture += Self.pictureCount
@@ -143,6 +162,6 @@ final class MaskEditor: Sendable {
     let data = PageData(
       study: directory.lastPathComponent, command: command, width: format.width, height: format.height,
       isServed: isServed, marksObjects: marksObjects, clickCount: clickCount, pictures: shown)
-    return try EditorPage.masks.html(data: data)
+    return try MaskPage.html(data: data)
   }
 }

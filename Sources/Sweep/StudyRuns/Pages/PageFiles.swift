@@ -11,7 +11,7 @@ package struct PageFiles {
     /// The study in an output directory.
     case study(URL)
 
-    /// The masks or counterexamples that are written to a folder.
+    /// The masks that are written to a folder.
     case editor(URL)
 
     /// The folders that may have the files, the preferred one first.
