@@ -80,7 +80,9 @@ enum ResourceUsage {
   /// Returns the sum of user and system CPU time, in seconds.
   static func cpuSeconds(of who: __rusage_who) -> Double {
     let used = usage(of: who)
-    return [used.ru_utime, used.ru_stime].reduce(0) { $0 + Double($1.tv_sec) + Double($1.tv_usec) * 1e-6 }
+    let seconds: Int = used.ru_utime.tv_sec + used.ru_stime.tv_sec
+    let microseconds: Int = used.ru_utime.tv_usec + used.ru_stime.tv_usec
+    return Double(seconds) + Double(microseconds) / 1e6
   }
 
   private static func usage(of who: __rusage_who) -> rusage {

@@ -7,6 +7,7 @@ import Foundation
 import Processes
 import Studies
 import StudyRuns
+import TrialResults
 
 package struct BenchSweepCommand: ParsableCommand {
   package static let configuration = CommandConfiguration(

@@ -2,6 +2,7 @@ import Foundation
 import Studies
 import StudyTestKit
 import Testing
+import TrialResults
 import heatsweep_bench
 
 @Suite struct StudyBenchmarkTests {

@@ -1,4 +1,5 @@
 import Cluster
+import Launchers
 import Testing
 
 struct AgentStateMachineTests {

@@ -1,6 +1,7 @@
 import Cluster
 import Logging
 import Synchronization
+import Terminal
 import Testing
 
 struct ConsoleLogTests {

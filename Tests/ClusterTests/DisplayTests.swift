@@ -2,6 +2,7 @@ import Cluster
 import Coordination
 import Foundation
 import Processes
+import Terminal
 import Testing
 
 /// The state of a study derived from events, and its display on terminals and in logs.

@@ -1,6 +1,7 @@
 import Cluster
 import Files
 import Foundation
+import Launchers
 import Processes
 import Testing
 

@@ -2,6 +2,7 @@ import Cluster
 import Coordination
 import Files
 import Foundation
+import Launchers
 import Processes
 import Testing
 

@@ -2,6 +2,7 @@ import CExtendedAttributes
 import Cluster
 import Documents
 import Foundation
+import Launchers
 import TestKit
 import Testing
 
@@ -60,7 +61,7 @@ import Testing
   }
 
   @Test func `hosts of a launch are not contacted if anybody can have written their file`() throws {
-    let launch = folder.appending(path: LaunchedHosts.fileName)
+    let launch = folder.appending(path: StudyStore.launchedHostsFileName)
     try Data(Self.changed.utf8).write(to: launch)
     try #require(chmod(launch.path, 0o666) == 0)
     let error = #expect(throws: DocumentError.self) { try SSHLauncher.stopWorkers(leftIn: folder) }

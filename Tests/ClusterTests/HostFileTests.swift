@@ -2,6 +2,7 @@ import Cluster
 import Documents
 import Files
 import Foundation
+import Launchers
 import TestKit
 import Testing
 

@@ -1,5 +1,6 @@
 import Cluster
 import Foundation
+import Launchers
 import Testing
 
 /// Rules that decide when workers run on a host.

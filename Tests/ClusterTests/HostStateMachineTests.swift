@@ -1,5 +1,6 @@
 import Cluster
 import Foundation
+import Launchers
 import Processes
 import TestKit
 import Testing

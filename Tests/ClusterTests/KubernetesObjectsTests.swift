@@ -1,6 +1,7 @@
 import Cluster
 import Files
 import Foundation
+import Launchers
 import Testing
 
 /// What heatsweep makes of the objects of a study. `KubernetesTests` has a real cluster.

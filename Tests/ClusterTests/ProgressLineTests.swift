@@ -1,5 +1,6 @@
 import Cluster
 import Synchronization
+import Terminal
 import Testing
 
 @Suite struct ProgressLineTests {

@@ -1,6 +1,7 @@
 import Cluster
 import Coordination
 import Foundation
+import Launchers
 import SQLite
 import Testing
 import ZeroMQ

@@ -2,6 +2,7 @@ import Cluster
 import Coordination
 import Foundation
 import Processes
+import Terminal
 import Testing
 
 /// The status of a study as JSON and text.
@@ -89,11 +90,12 @@ enum StatusSample {
     {"state":"running","generation":2,
     "failures":[{"attempts":3,"is_final":true,"reason":"no \\u001b[2Jluck","trial":"t3"}],
     "incidents":{"result_mismatches":1,"duplicate_results":1,"failures_retried":2,"trials_failed":1,
-    "trials_requeued":1,"workers_lost":1},"is_running":true,"may_have_workers":false,
+    "trials_requeued":1,"workers_lost":1},"may_have_workers":false,
     "subset":"the first trial of each \
     arm","elapsed_seconds":3600,
     "seconds_left":5400,"study":"sample","time":1700000000.5,"trials":{"diverged":1,"done":3,"retrying":1,"failed":1,
-    "pending":4,"planned":10,"running":1},"trials_per_hour":4,"omitted_failures":0,"omitted_workers":0,
+    "pending":4,"planned":10,"running":1,"pruned":0,"cancelled":0,"other_shards":0},
+    "trials_per_hour":4,"omitted_failures":0,"omitted_workers":0,
     "workers":[{"description":"epoch 1/2","finished":4,"fraction":0.5,"gpu":"NVIDIA \
     A100","host":"lab1","is_silent":false,"name":"worker-1",
     "pid":7,"seconds_since_last_seen":0.4,"threads":2,"trial":"t5","trials_per_hour":3.25},{"finished":0,

@@ -2,6 +2,7 @@ import Cluster
 import Dashboard
 import Documents
 import Foundation
+import Terminal
 import TestKit
 import Testing
 

@@ -77,14 +77,14 @@ import Testing
   }
 
   /// Records some masks as `heatsweep masks photos` does, and returns the study that `heatsweep run photos` writes.
-  private static func study(with files: MadeMasks.Files, values: [UInt8], in folder: URL) throws -> Study {
+  private static func study(with files: PseudoMasks.Files, values: [UInt8], in folder: URL) throws -> Study {
     let photos = folder.appending(path: "photos")
-    let record = MadeMasks(files: files, irrelevantValues: values, source: photos, studyText: "", time: 1)
+    let record = PseudoMasks(files: files, irrelevantValues: values, source: photos, studyText: "", time: 1)
     try record.write(to: folder.appending(path: output))
-    #expect(try MadeMasks.latest(for: folder, in: folder) == nil)
+    #expect(try PseudoMasks.latest(for: folder, in: folder) == nil)
     var draft = try StudyDraft(folder: photos, directory: folder, options: StudyDraft.Options(model: "compact"))
     #expect(!record.areUsed(by: draft.text, in: folder))
-    draft.madeMasks = try MadeMasks.latest(for: photos, in: folder)
+    draft.pseudoMasks = try PseudoMasks.latest(for: photos, in: folder)
     #expect(record.areUsed(by: draft.text, in: folder))
     let text = draft.text.replacing("size: [64, 80]", with: "size: [32, 40]")
     return try StudyFile.parse(text: text, name: "photos.yaml", directory: folder)
@@ -105,9 +105,9 @@ import Testing
         (0..<32 * 40).map { sets[split].classIndices[index] == 0 && Self.isMarked($0) }
       }
 
-      let files = try #require(try dataset.settings.imageFiles())
+      let files = try #require(try DatasetLister(settings: dataset.settings).imageFiles())
       let output = folder.appending(path: Self.output)
-      let maskFiles = MaskFiles(directory: output, sets: sets, files: files, marksObjects: false)
+      let maskFiles = MaskFiles(of: .irrelevant, directory: output, sets: sets, files: files)
       let (written, markedCount) = try maskFiles.write(region: region)
       #expect(markedCount == 12)
       let annotations = try JSONSerialization.jsonObject(
@@ -136,8 +136,8 @@ import Testing
       let study = try Self.study("{folder: photos, size: [32, 40]}", in: folder)
       let sets = try ImageSets(ImageSets.Source(of: study.trials()[0]))
       let (written, _) = try MaskFiles(
-        directory: folder.appending(path: Self.output), sets: sets, files: study.experiments[0].source.imageFiles(),
-        marksObjects: true
+        of: .object, directory: folder.appending(path: Self.output), sets: sets,
+        files: study.experiments[0].source.imageFiles()
       ).write(region: { _, _ in (0..<32 * 40).map(Self.isMarked) })
       let masked = try Self.study(with: written, values: [], in: folder)
       let images = try ImageSets(ImageSets.Source(of: masked.trials()[0])).test
@@ -164,7 +164,7 @@ import Testing
       let planted = ImageSets(
         training: Self.images(8, seed: 1), validation: Self.images(200, seed: 2), test: Self.images(100, seed: 3))
       let output = folder.appending(path: "output")
-      let maskFiles = MaskFiles(directory: output, sets: planted, files: nil, marksObjects: false)
+      let maskFiles = MaskFiles(of: .irrelevant, directory: output, sets: planted, files: nil)
       let (written, _) = try maskFiles.write(region: { planted[$0].mask(of: .marker, image: $1) })
       #expect(maskFiles.irrelevantValues == [1, 255] && written == .table(output.appending(path: "images.csv").path))
       let study = try Self.study("{table: output/images.csv, irrelevant: [255]}", in: folder)

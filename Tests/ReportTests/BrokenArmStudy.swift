@@ -4,6 +4,7 @@ import Randomness
 import Report
 import Studies
 import StudyTestKit
+import TrialResults
 
 /// A study whose design is drawn at random, and in which the models of some arms are broken by construction.
 ///

@@ -7,6 +7,7 @@ import Report
 import Studies
 import StudyTestKit
 import Testing
+import TrialResults
 
 /// The rules that choose a model, on made-up results.
 @Suite struct ConclusionTests {

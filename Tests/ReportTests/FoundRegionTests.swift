@@ -6,6 +6,7 @@ import Networks
 import Report
 import Studies
 import Testing
+import TrialResults
 
 /// What the report says about regions that nobody has drawn.
 @Suite struct FoundRegionTests {

@@ -6,6 +6,7 @@ import Report
 import Studies
 import TestKit
 import Testing
+import TrialResults
 
 @Suite struct ModelExamplesTests {
   private let models = FileManager.default.temporaryDirectory.appending(path: "heatsweep-maps-\(UUID().uuidString)")

@@ -3,6 +3,7 @@ import Report
 import Studies
 import StudyTestKit
 import Testing
+import TrialResults
 
 /// Reports of incomplete studies, which state what is missing.
 @Suite struct PartialStudyTests {

@@ -8,6 +8,7 @@ import Search
 import Statistics
 import Studies
 import StudyTestKit
+import TrialResults
 
 /// A study on the user's own images, with generated predictions for each test image and without training.
 struct PatientStudy {

@@ -6,6 +6,7 @@ import Report
 import Statistics
 import Studies
 import Testing
+import TrialResults
 
 /// Metrics of predictions and confusion matrices in the report and in `summary.json`.
 @Suite struct PredictionSectionTests {

@@ -7,6 +7,7 @@ import Report
 import Statistics
 import Studies
 import StudyTestKit
+import TrialResults
 
 /// A study whose design is drawn at random, and whose results are generated from a known truth, without training.
 struct RandomStudy {

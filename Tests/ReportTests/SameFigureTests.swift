@@ -5,6 +5,7 @@ import Statistics
 import Studies
 import StudyTestKit
 import Testing
+import TrialResults
 
 /// An arm has one value of a metric, and two arms have one difference, wherever they are shown.
 @Suite struct SameFigureTests {

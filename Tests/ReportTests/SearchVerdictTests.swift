@@ -4,6 +4,7 @@ import Report
 import Studies
 import StudyTestKit
 import Testing
+import TrialResults
 
 /// The first sentence about a search agrees with the model that `export` and `predict` use.
 struct SearchVerdictTests {

@@ -3,6 +3,7 @@ import Foundation
 import Report
 import Studies
 import Testing
+import TrialResults
 
 /// The effects of swept settings, the best configuration, and trials that were cancelled.
 struct SettingsSectionTests {

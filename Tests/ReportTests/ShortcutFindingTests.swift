@@ -9,6 +9,7 @@ import Search
 import Studies
 import StudyTestKit
 import Testing
+import TrialResults
 
 /// Findings of studies without planned comparisons, for all kinds of datasets.
 @Suite struct ShortcutFindingTests {

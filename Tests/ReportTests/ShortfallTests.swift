@@ -4,6 +4,7 @@ import Report
 import Studies
 import TestKit
 import Testing
+import TrialResults
 
 /// A model that fails where that of another arm does not is never recommended.
 @Suite struct ShortfallTests {

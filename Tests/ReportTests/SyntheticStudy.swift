@@ -6,6 +6,7 @@ import Mitigations
 import Report
 import Studies
 import StudyTestKit
+import TrialResults
 
 /// A study with synthetic results and pictures, without training.
 struct SyntheticStudy {

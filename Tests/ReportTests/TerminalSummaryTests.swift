@@ -4,6 +4,7 @@ import Foundation
 import Report
 import Studies
 import Testing
+import TrialResults
 
 /// The screen with which a study ends, and the first screen of its page.
 @Suite struct TerminalSummaryTests {

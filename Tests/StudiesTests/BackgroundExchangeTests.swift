@@ -11,6 +11,7 @@ import StudyTestKit
 import TestKit
 import Testing
 import Training
+import TrialResults
 
 /// Changes of irrelevant regions, in training and in tests.
 @Suite struct BackgroundExchangeTests {

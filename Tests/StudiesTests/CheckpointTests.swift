@@ -4,6 +4,7 @@ import Randomness
 import Studies
 import Testing
 import Training
+import TrialResults
 
 /// Loading a checkpoint restores the state or fails with one line that names the file.
 @Suite struct CheckpointTests {

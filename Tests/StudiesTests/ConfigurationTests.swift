@@ -3,6 +3,7 @@ import Foundation
 import Studies
 import StudyTestKit
 import Testing
+import TrialResults
 
 /// The configurations of a cross-validation with four folds: their trials, and their values on validation images.
 @Suite struct ConfigurationTests {

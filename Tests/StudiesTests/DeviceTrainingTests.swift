@@ -8,6 +8,7 @@ import StudyTestKit
 import TestKit
 import Testing
 import Training
+import TrialResults
 
 /// Trials with PyTorch's operators. Results differ from those of the CPU only by rounding.
 @Suite(.integration(if: TestDevice.installation != nil, "needs PyTorch"))

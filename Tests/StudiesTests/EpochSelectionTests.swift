@@ -4,6 +4,7 @@ import Studies
 import StudyTestKit
 import Testing
 import Training
+import TrialResults
 
 /// The end of training by `patience`, and the epoch that is tested.
 @Suite struct EpochSelectionTests {

@@ -5,6 +5,7 @@ import Studies
 import StudyTestKit
 import TestKit
 import Testing
+import TrialResults
 
 /// Formulas in study files.
 @Suite struct FormulaFieldTests {

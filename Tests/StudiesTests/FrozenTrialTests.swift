@@ -10,6 +10,7 @@ import StudyTestKit
 import TestKit
 import Testing
 import Training
+import TrialResults
 
 /// The result of a trial with frozen convolutions does not depend on the cache.
 @Suite struct FrozenTrialTests {

@@ -6,6 +6,7 @@ import Studies
 import StudyTestKit
 import Testing
 import Training
+import TrialResults
 
 /// Stripes distinguish the classes, and the brightness as well. In counterexamples, the brightness is that of the other
 /// class.

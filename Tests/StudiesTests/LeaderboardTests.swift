@@ -3,6 +3,7 @@ import Search
 import Studies
 import StudyTestKit
 import Testing
+import TrialResults
 
 /// The swept settings of an experiment, and the ranking of its configurations.
 struct LeaderboardTests {

@@ -9,6 +9,7 @@ import StudyTestKit
 import Synchronization
 import Testing
 import Training
+import TrialResults
 
 /// Mitigations in a list, and hooks of one that the trainer does not know.
 @Suite struct MitigationHookTests {

@@ -7,6 +7,7 @@ import StudyTestKit
 import TestKit
 import Testing
 import Training
+import TrialResults
 
 /// The field `model` of study files.
 @Suite struct ModelTests {

@@ -6,6 +6,7 @@ import Statistics
 import Studies
 import StudyTestKit
 import Testing
+import TrialResults
 
 /// The figures that are computed from the stored logits of a trial.
 @Suite struct PatientResultsTests {

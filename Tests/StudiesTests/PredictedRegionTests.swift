@@ -12,6 +12,7 @@ import Studies
 import StudyTestKit
 import Testing
 import Training
+import TrialResults
 
 /// The regions that a locator finds from boxes or from attention, and what mitigations make of them.
 @Suite struct PredictedRegionTests {

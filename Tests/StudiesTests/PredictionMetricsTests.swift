@@ -8,6 +8,7 @@ import StudyTestKit
 import TestKit
 import Testing
 import Training
+import TrialResults
 
 @Suite struct PredictionMetricsTests {
   private static let images = TrialImages(

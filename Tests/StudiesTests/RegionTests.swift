@@ -11,6 +11,7 @@ import Networks
 import Studies
 import StudyTestKit
 import Testing
+import TrialResults
 
 /// The parts of the mitigations that predict regions.
 @Suite struct RegionTests {
@@ -26,6 +27,15 @@ import Testing
     let probabilities = softmax(matrixProduct(Tensor([30, 3], inputs), regression.kernel, bias: regression.bias)).array
     let expected: [Float] = [0.6172, 0.2799, 0.1029, 0.1659, 0.4309, 0.4032, 0.0346, 0.1921, 0.7733]
     #expect(zip(probabilities, expected).allSatisfy { abs($0 - $1) < 2e-3 }, "\(probabilities.prefix(9))")
+  }
+
+  /// The outputs of a network whose units have died differ between images only in their last bits.
+  @Test func `logistic regression does not learn from rounding errors`() {
+    let inputs = (0..<30).map { Float($0.isMultiple(of: 2) ? 48 : Float(48).nextUp) }
+    let targets = (0..<30).flatMap { sample in (0..<2).map { Float($0 == sample % 2 ? 1 : 0) } }
+    let regression = LogisticRegression(
+      inputs: Tensor([30, 1], inputs), targets: Tensor([30, 2], targets), penalty: 0.1, maxIterations: 100)
+    #expect(regression.kernel.array.allSatisfy { abs($0) < 1 }, "\(regression.kernel.array)")
   }
 
   /// A network whose feature map is the image itself, of 2 x 2 pixels with 3 channels.

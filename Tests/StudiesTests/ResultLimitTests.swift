@@ -10,6 +10,7 @@ import Studies
 import StudyTestKit
 import Testing
 import Training
+import TrialResults
 
 /// Results and files of other machines are limited to what a trial can produce.
 struct ResultLimitTests {

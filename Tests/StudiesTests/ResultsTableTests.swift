@@ -7,6 +7,7 @@ import Images
 import Studies
 import StudyTestKit
 import Testing
+import TrialResults
 
 @Suite struct ResultsTableTests {
   /// The fields of one record by column name.

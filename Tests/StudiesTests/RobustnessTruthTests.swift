@@ -11,6 +11,7 @@ import StudyTestKit
 import TestKit
 import Testing
 import Training
+import TrialResults
 
 /// Robust accuracy against the truth: images on which a shortcut is painted, so that it can be painted on the wrong
 /// class as well, annotated in the ways in which people annotate. Serialized, so that scenarios with the same images

@@ -11,6 +11,7 @@ import StudyTestKit
 import Synchronization
 import TestKit
 import Training
+import TrialResults
 
 /// Minimal study files.
 enum StudySamples {

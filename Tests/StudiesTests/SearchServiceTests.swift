@@ -4,6 +4,7 @@ import Search
 import Studies
 import StudyTestKit
 import Testing
+import TrialResults
 
 /// The values that an adaptive sampler gives to running trials.
 @Suite struct SearchServiceTests {

@@ -3,6 +3,7 @@ import Studies
 import StudyTestKit
 import Synchronization
 import Testing
+import TrialResults
 
 /// A study whose trials ask a `SearchService` as workers do, and whose results are made up.
 final class SimulatedSweep: Sendable {

@@ -30,7 +30,10 @@ import Testing
   }
 
   private func study(_ draft: StudyDraft, _ directory: URL) throws -> Study {
-    try StudyFile.parse(text: draft.text, name: "photos.yaml", directory: directory)
+    let study = try StudyFile.parse(text: draft.text, name: "photos.yaml", directory: directory)
+    // Otherwise, the images would be prepared a second time for the study.
+    #expect(study.experiments[0].source.customDataset?.settings == draft.dataset)
+    return study
   }
 
   @Test func `without masks, only a baseline is trained`() throws {
@@ -86,13 +89,37 @@ import Testing
     }
   }
 
-  @Test func `draft recognizes its text with any group, but not after an edit`() throws {
+  @Test func `stamp tells whether the file was edited, and belongs to one command`() throws {
     try withPhotos { directory in
-      let draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
-      var grouped = draft
-      grouped.group = .column("kind: of scanner")
-      #expect(draft.couldHaveWritten(draft.text) && draft.couldHaveWritten(grouped.text))
-      #expect(!draft.couldHaveWritten(grouped.text.replacing("seed: 1", with: "seed: 2")))
+      var draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
+
+      func stamp(_ text: String) -> DraftStamp? {
+        DraftStamp(in: text, command: "heatsweep run photos")
+      }
+
+      #expect(stamp(draft.text)?.isEdited == false && stamp(draft.text)?.isProvisional == false)
+      for edited in [draft.text.replacing("seed: 1", with: "seed: 2"), draft.text + "epochs: 3\n", "#\n" + draft.text] {
+        #expect(stamp(edited)?.isEdited == true)
+      }
+      #expect(DraftStamp(in: draft.text, command: "heatsweep run photos --epochs 3") == nil)
+      #expect(stamp("name: photos\n") == nil)
+      draft.screening = .failed
+      #expect(stamp(draft.text)?.isEdited == false && stamp(draft.text)?.isProvisional == true)
+    }
+  }
+
+  @Test(arguments: [[], [255]] as [[UInt8]]) func `pseudo-masks become the masks`(irrelevantValues: [UInt8]) throws {
+    try withPhotos { directory in
+      let photos = directory.appending(path: "photos")
+      let folder = directory.appending(path: "predicted")
+      try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: folder.appending(path: "cat/0.png"))
+      let masks = PseudoMasks(
+        files: .folder(folder.path), irrelevantValues: irrelevantValues, source: photos, studyText: "", time: 1)
+      var draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
+      #expect(try !masks.areUsed(by: StudyFile(text: draft.text, name: "photos.yaml", directory: directory)))
+      draft.pseudoMasks = masks
+      #expect(try masks.areUsed(by: StudyFile(text: draft.text, name: "photos.yaml", directory: directory)))
+      #expect(try study(draft, directory).experiments[0].arms.map(\.name) == ["baseline", "recommended"])
     }
   }
 
@@ -149,11 +176,10 @@ import Testing
         try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: photos.appending(path: "masks/\(path)"))
       }
       var draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
-      #expect(draft.dependsOnColumns && !StudyDraft.isUnchecked(draft.text))
+      #expect(draft.dependsOnColumns)
       let plain = try study(draft, directory)
-      draft.group = .unchecked
-      #expect(StudyDraft.isUnchecked(draft.text))
-      draft.group = .column("Marks")
+      draft.screening = .done(
+        backgroundPredictsClass: false, group: StudyDraft.Group(column: "Marks", canBeAdjustedFor: true))
       let adjusted = try study(draft, directory)
       let arm = try #require(adjusted.experiments[0].arms.last)
       #expect(arm.name == "adjusted" && !arm.isRecommended)
@@ -165,8 +191,8 @@ import Testing
   }
 
   @Test func `command in the heading can be pasted`() {
-    let heading = StudyDraft.heading(of: URL(filePath: "/data/my photos"), URL(filePath: "/data"))
-    #expect(heading == "# Written by `heatsweep run 'my photos'`")
+    let folder = URL(filePath: "/data/my photos")
+    #expect(StudyDraft.command(for: folder, .init(), in: URL(filePath: "/data")) == "heatsweep run 'my photos'")
   }
 
   @Test func `the head of a pretrained network is trained by default`() throws {
@@ -182,8 +208,7 @@ import Testing
 
       let other = StudyDraft.Options(model: "resnet18", epochs: 30)
       let text = try StudyDraft(folder: folder, directory: directory, options: other).text
-      #expect(text.hasPrefix(StudyDraft.heading(of: folder, directory, other)))
-      #expect(!text.hasPrefix(StudyDraft.heading(of: folder, directory)))
+      #expect(text.hasPrefix("# Written by `heatsweep run photos --model resnet18 --epochs 30`"))
       // The sides are multiples of 32 pixels, in the shape of the images.
       #expect(text.contains("size: [192, 256] "), "\(text)")
       let resnet = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0]
@@ -216,10 +241,10 @@ import Testing
       let study = try study(draft, directory)
       #expect(study.experiments[0].arms.map(\.name) == ["baseline", "recommended"])
       var frozen = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
-      for surroundings in [StudyDraft.Surroundings.harmless, .revealing, .unchecked] {
-        frozen.surroundings = surroundings
-        let isRevealed = surroundings != .harmless
-        #expect(StudyDraft.isUnchecked(frozen.text) == (surroundings == .unchecked))
+      let harmless = frozen.screening
+      for screening in [harmless, .done(backgroundPredictsClass: true, group: nil), .failed] {
+        frozen.screening = screening
+        let isRevealed = screening != harmless
         let experiment = try StudyFile.parse(text: frozen.text, name: "photos.yaml").experiments[0]
         let names = ["baseline", "recommended", "heatmap_loss"] + (isRevealed ? ["exchange"] : [])
         #expect(experiment.arms.map(\.name) == names && frozen.text.contains("background_exchange"))

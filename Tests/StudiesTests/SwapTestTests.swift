@@ -8,6 +8,7 @@ import Randomness
 import Studies
 import Testing
 import Training
+import TrialResults
 
 /// The sample of the swap test, and the images on which it says nothing.
 @Suite struct SwapTestTests {

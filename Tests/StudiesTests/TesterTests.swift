@@ -11,6 +11,7 @@ import StudyTestKit
 import TestKit
 import Testing
 import Training
+import TrialResults
 
 /// Evaluations are compared with a direct implementation of their definitions.
 @Suite struct TesterTests {

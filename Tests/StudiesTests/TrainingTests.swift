@@ -8,6 +8,7 @@ import StudyTestKit
 import TestKit
 import Testing
 import Training
+import TrialResults
 
 /// Diverged trainings have a valid result.
 @Suite struct DivergenceTests {

@@ -6,6 +6,7 @@ import Statistics
 import Studies
 import StudyTestKit
 import Testing
+import TrialResults
 
 /// Results come from other machines and are validated.
 struct TrialResultTests {

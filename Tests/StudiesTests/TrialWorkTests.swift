@@ -10,6 +10,7 @@ import StudyTestKit
 import Synchronization
 import Testing
 import Training
+import TrialResults
 
 /// What trials on the images with markers compute, and what they report of it.
 @Suite struct TrialWorkTests {

@@ -6,6 +6,7 @@ import StudyTestKit
 import TestKit
 import Testing
 import Training
+import TrialResults
 
 /// Trials with pretrained weights contain the file's digest.
 @Suite final class WeightsFileTests {

@@ -1,9 +1,10 @@
-import Commands
+import Application
 import Foundation
 import Studies
 import StudyRuns
 import Testing
 import Training
+import TrialResults
 
 extension EndToEndTests {
   @Suite struct DiskEstimateTests {

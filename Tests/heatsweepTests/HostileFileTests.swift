@@ -1,6 +1,6 @@
+import Application
 import Attribution
 import Cluster
-import Commands
 import Coordination
 import Dashboard
 import DatasetSources
@@ -17,6 +17,7 @@ import StudyRuns
 import SwiftProtobuf
 import TestKit
 import Testing
+import TrialResults
 
 extension EndToEndTests {
   /// No result or file from a worker, and no file of a model, ends the process that reads and uses it.
@@ -101,7 +102,7 @@ extension EndToEndTests {
       try fuzzer.fuzz(json: #require(stored.result), of: #require(regions.result)) { json in
         var report = Self.report(json, files: TrialResult.fileNames)
         report.attempt.trialNumber = stored.number
-        if let reason = options.rejectionReason(stored.plan, report, nil) { throw HeatsweepError(reason) }
+        if let reason = options.workload.rejectionReason(of: report, files: nil) { throw HeatsweepError(reason) }
         stored.result = json
         let record = results.record(of: stored)
         // An error here would let the study fail without a report.
@@ -165,14 +166,15 @@ extension EndToEndTests {
       }
 
       try test { works in
-        try ExternalRun(works, of: results).configure(&options)
+        options.workload = try ExternalRun(works, of: results)
         chunks = try works[0].predictions { _ in }
         return [chunks]
       }
       var fuzzer = FieldFuzzer("the result of an external test")
       try fuzzer.fuzz(json: JSONEncoder().encode(chunks[0]), of: chunks[0]) { json in
-        let trial = PlannedTrial(number: 0, id: "chunk", payload: Data())
-        if let reason = options.rejectionReason(trial, Self.report(json), nil) { throw HeatsweepError(reason) }
+        if let reason = options.workload.rejectionReason(of: Self.report(json), files: nil) {
+          throw HeatsweepError(reason)
+        }
         chunks[0] = try JSONDecoder().decode([ChunkPredictions].self, from: json)
         #expect(throws: Never.self) {
           try test { _ in [chunks] }

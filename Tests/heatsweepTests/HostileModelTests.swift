@@ -6,6 +6,7 @@ import Kernels
 import ModelExchange
 import Models
 import Networks
+import PixelProcessing
 import SwiftProtobuf
 import TestKit
 import Testing

@@ -157,7 +157,7 @@ extension EndToEndTests {
       #expect(try run.waitForExit() == 0)
       let status = try #require(try JSONSerialization.jsonObject(with: Data(run.output.utf8)) as? [String: Any])
       #expect(status["study"] as? String == "tiny")
-      #expect(status["is_running"] as? Bool == false)
+      #expect(status["state"] as? String == "complete")
       let trials = try #require(status["trials"] as? [String: Int])
       #expect(trials["planned"] == 8 && trials["done"] == 8 && trials["pending"] == 0)
     }

@@ -34,7 +34,7 @@ extension EndToEndTests {
       }
       #expect(status.hasPrefix("tiny: running, "))
       let json = try object(try sandbox.run("status", "output", "--json").output)
-      #expect(json["is_running"] as? Bool == true && (json["workers"] as? [[String: Any]])?.count == 2)
+      #expect(json["state"] as? String == "running" && (json["workers"] as? [[String: Any]])?.count == 2)
 
       kill(worker.identifier, SIGCONT)
       #expect(try study.waitForExit() == 0, "\(study.errors)")
@@ -45,7 +45,7 @@ extension EndToEndTests {
       #expect(watches[0].output.contains("\ntiny: complete, 8/8 trials finished"), "\(watches[0].output)")
       #expect(lines(watches[0]).last?.hasPrefix("report: ") == true, "\(watches[0].output)")
       let last = try object(try #require(lines(watches[1]).last))
-      #expect(last["is_running"] as? Bool == false)
+      #expect(last["state"] as? String == "complete")
       #expect((last["trials"] as? [String: Int])?["done"] == 8)
     }
 

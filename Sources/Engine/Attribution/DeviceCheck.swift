@@ -51,8 +51,12 @@ package enum DeviceCheck {
     network.attributionLayers = ["relu2"]
     let names = network.trainableParameterNames
     let parameters = network.initialParameters(seed: 1).requiringGradients(for: names)
-    let pixels = (0..<4 * 16 * 16 * 3).map { index -> Float in Float(index * 7919 % 1009) / 504 - 1 }
-    let images = Tensor([4, 16, 16, 3], pixels)
+    let shape: Shape = [4, 16, 16, 3]
+    let pixels = (0..<shape.count).map { (index: Int) -> Float in
+      let level: Int = index * 7919 % 1009
+      return Float(level) / 504 - 1
+    }
+    let images = Tensor(shape, pixels)
     let objective = Objective(
       classification: CrossEntropy(),
       heatmap: .init(ActivationMapLoss(loss: EnergyLoss(), method: HiResCAM()), weight: 1))

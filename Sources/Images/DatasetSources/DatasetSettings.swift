@@ -82,6 +82,20 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   package var name: String { source.name }
 
+  /// Whether the pixels that a model sees depend on the mask, so that new images need one too.
+  package var needsMasks: Bool { crop?.center == .mask }
+
+  /// The settings without those that choose among the columns of the prepared images, and change no pixel.
+  package var withoutColumnChoices: DatasetSettings {
+    var settings = self
+    settings.group = nil
+    settings.dismissedColumns = []
+    return settings
+  }
+}
+
+/// Reads the field `data`.
+extension DatasetSettings {
   /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.
   package init(_ field: DocumentField, directory: URL?) throws {
     let fields = try field.fields(known: Self.fields.names)
@@ -218,90 +232,4 @@ package enum ClassBalance: String, Codable, Sendable, CaseIterable {
 
   /// Drops images of larger classes until all classes are as small as the smallest.
   case undersample
-}
-
-/// The rules for class names.
-package enum ClassName {
-  static let requirement = "a class name of 1 to 60 characters on one line"
-
-  /// The numbers of classes that a dataset may have. ImageNet has 1000.
-  package static let allowedCount = 2...1000
-
-  package static func isValid(_ name: String) -> Bool {
-    (1...60).contains(name.unicodeScalars.count)
-      && name.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
-  }
-
-  /// Returns a phrase such as ``class `a` `` or ``classes `a` and `b` ``.
-  package static func phrase(_ names: [String]) -> String {
-    "\(names.count == 1 ? "class" : "classes") \(names.map(quoted).list("and"))"
-  }
-
-  /// Returns the end of an error, with the line that leaves out some classes; empty if too few would remain.
-  package static func advice(omitting omitted: [String], of classes: [String]) -> String {
-    let others = classes.filter { !omitted.contains($0) }.map(YAMLText.scalar)
-    guard allowedCount.contains(others.count) else { return "" }
-    let pronoun = classes.count - others.count == 1 ? "it" : "them"
-    return ". To leave \(pronoun) out, set `classes: [\(others.joined(separator: ", "))]` in `data`"
-  }
-
-  /// Returns the labels sorted numerically if all are integers, else as text.
-  package static func sorted(_ labels: Set<String>) -> [String] {
-    let numbered = labels.compactMap { label in Int(label).map { (number: $0, label: label) } }
-    guard numbered.count == labels.count else { return labels.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) } }
-    return numbered.sorted { ($0.number, $0.label) < ($1.number, $1.label) }.map(\.label)
-  }
-}
-
-extension DocumentField {
-  package func reject(_ reason: String) throws {
-    throw error("not allowed: \(reason)")
-  }
-
-  /// The items of a list of two; `expected` describes the list in errors.
-  func pair(expected: String) throws -> (DocumentField, DocumentField) {
-    guard let items = try? items(expected: expected), items.count == 2 else { throw error(expected: expected) }
-    return (items[0], items[1])
-  }
-}
-
-extension DocumentFields {
-  /// Rejects the first of some fields that is set.
-  func reject(_ names: [String], _ reason: String) throws {
-    try names.compactMap { self[$0] }.first?.reject(reason)
-  }
-}
-
-/// The fraction of images in each split.
-package struct SplitFractions: Codable, Sendable, Equatable {
-  package var training: Double
-  package var validation: Double
-
-  /// The fraction of the images that are tested; `nil` if the dataset defines the test set.
-  package var test: Double?
-
-  package init(training: Double, validation: Double, test: Double?) {
-    self.training = training
-    self.validation = validation
-    self.test = test
-  }
-
-  /// The smallest number of folds. With fewer folds, the training set would be smaller than the other two.
-  package static let minFolds = 3
-
-  package static let standard = SplitFractions(training: 0.7, validation: 0.15, test: 0.15)
-
-  init(_ fields: DocumentFields) throws {
-    func fraction(_ field: DocumentField) throws -> Double {
-      try field.number(in: 0.01...0.98)
-    }
-
-    self.init(
-      training: try fraction(fields.required("training")), validation: try fraction(fields.required("validation")),
-      test: try fields["test"].map(fraction))
-    let sum = training + validation + (test ?? 0)
-    guard abs(sum - 1) < 1e-6 else {
-      throw fields.mapping.error(expected: "fractions with a sum of 1", found: "\((sum * 1e6).rounded() / 1e6)")
-    }
-  }
 }

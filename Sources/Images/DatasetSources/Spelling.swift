@@ -4,7 +4,7 @@ import Foundation
 /// The rules by which different texts in a table or in paths stand for one value or one patient.
 package enum Spelling {
   /// The words for a missing value in a column, in lower case. A label can be `unknown`, and so has fewer of them.
-  private static let missingValues = DatasetSettings.missingValues.union([
+  private static let missingValues = ClassName.missingValues.union([
     "?", "missing", "n.a", "n.a.", "not available", "not known", "undefined", "unk", "unknown",
   ])
 

@@ -3,6 +3,7 @@ import Documents
 import Files
 import Foundation
 import Images
+import PixelProcessing
 import Statistics
 
 /// The numbers of images in a dataset, their properties, and warnings.
@@ -44,19 +45,6 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
     package var second: String
     package var firstSplit: DatasetSplit
     package var secondSplit: DatasetSplit
-  }
-
-  /// The accuracy with which a property that does not depend on what images show predicts their class (see
-  /// `PropertyTest`).
-  package struct PropertyAccuracy: Codable, Sendable, Equatable {
-    /// The property of the images, such as `file format` or `sharpness`.
-    package var property: String
-
-    /// The mean accuracy over the classes, 0 to 1.
-    package var accuracy: Double
-
-    /// The 95 % confidence interval over the patients, or over the images if these are independent.
-    package var interval: ConfidenceInterval?
   }
 
   package var classes: [String]

@@ -3,6 +3,7 @@ import Documents
 import Foundation
 import Images
 import Parallelism
+import PixelProcessing
 import Processes
 
 /// A quick look at a folder of images, for suggesting a study: its files are listed, but only a few images are read.
@@ -57,7 +58,7 @@ package struct DatasetSurvey: Sendable {
     let hasClasses = manifest.entries.contains { !$0.label.isEmpty }
     var classes: [String] = []
     do {
-      if hasClasses { classes = try settings.classNames(manifest) }
+      if hasClasses { classes = try ClassFinder(settings: settings).classNames(manifest) }
     } catch {
       // Labels that are no classes yet need a line in the study file, which reading that file names.
       guard let layout = settings.source.layout, !layout.images.isEmpty, !layout.hasClassFolders else { throw error }
@@ -112,20 +113,5 @@ package struct DatasetSurvey: Sendable {
       largeCounts[$0.label, default: 0] += 1
       return largeCounts[$0.label, default: 0] <= minClassSample
     }
-  }
-}
-
-extension PixelStack {
-  /// The difference between two channels from which a pixel has a color, as a fraction of the brightest value.
-  private static let minChroma: Float = 0.04
-
-  /// Whether a fifth of the pixels of the first slice have a color. Colored text on a scan covers far fewer.
-  fileprivate var isInColor: Bool {
-    guard channels == 3, let values = slices.first, let brightest = values.max() else { return false }
-    let coloredCount = stride(from: 0, to: values.count, by: 3).count { first in
-      let highest = max(values[first], values[first + 1], values[first + 2])
-      return highest - min(values[first], values[first + 1], values[first + 2]) > Self.minChroma * brightest
-    }
-    return 5 * coloredCount > values.count / 3
   }
 }

@@ -1,6 +1,7 @@
 import DatasetSources
 import Documents
 import Foundation
+import PixelProcessing
 
 /// The location of an external test set: an item of the field `external`.
 package struct ExternalDataset: Codable, Sendable, Equatable {
@@ -64,7 +65,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     var table = TableSuggestion.isTable(path) ? TableSuggestion(path: path) : nil
     let stated = layout ?? table?.columns().map { .table(path, columns: $0) }
     let settings = try stated.map { DatasetSettings(source: .files($0)) } ?? DatasetSurvey(folder: path).settings
-    return try settings.classNames(settings.manifest())
+    return try ClassFinder(settings: settings).classNames(DatasetLister(settings: settings).manifest())
   }
 
   /// Whether both select the same files of the same folder or table, however they find classes and masks.
@@ -110,14 +111,13 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     settings.phases = training.phases
     settings.maskFolder = maskFolder
     if layout.maskClass != nil { settings.maskValues = training.maskValues }
-    var manifest = try settings.addingMaskClasses(
-      to: settings.labeledImages(patients: model.patientPatterns, option: patients))
+    let listed = try DatasetLister(settings: settings).labeledImages(patients: model.patientPatterns, option: patients)
+    let manifest = try MaskClassReader(settings: settings).addingClasses(to: listed)
     let labels = Set(manifest.entries.map(\.label))
     guard labels.contains(where: { ClassName.matching($0, among: model.format.classes) != nil }) else {
       throw missingClassesError(model)
     }
-    if maskFolder != nil { try settings.applyAnnotations(to: &manifest) }
-    return manifest
+    return maskFolder == nil ? manifest : try manifest.withMasks(of: settings)
   }
 
   private func missingClassesError(_ model: Preprocessing) -> DatasetError {

@@ -51,7 +51,7 @@ package struct LayoutProposal {
     if let column = candidate.layout.table?.columns["label"], ColumnMeaning(name: column) != .unknown { return }
     var labeled = settings
     labeled.source = .files(candidate.layout)
-    guard let listed = try? labeled.manifest() else { return }
+    guard let listed = try? DatasetLister(settings: labeled).manifest() else { return }
     settings = labeled
     manifest = listed
     notes.append("the class is taken from \(candidate.description). Nothing else could be it")
@@ -109,7 +109,7 @@ extension LayoutProposal {
     guard let proposal = PatternProposal(folder: folder) else {
       return try table.get() ?? tableWithoutImages(in: folder) ?? classFolders()
     }
-    guard proposal.hasClass, let manifest = try? DatasetSettings(source: .files(proposal.layout)).manifest() else {
+    guard proposal.hasClass, let manifest = try? DatasetLister(settings: DatasetSettings(source: .files(proposal.layout))).manifest() else {
       if let listed = try? table.get() { return listed }
       guard let unlabeled = try? ImageLister(proposal.layout).manifest() else {
         return try table.get() ?? classFolders()
@@ -217,11 +217,8 @@ extension LayoutProposal {
   }
 
   private init(listing settings: DatasetSettings) throws {
-    var manifest = try settings.manifest()
-    // The copy gets mask values that a study file does not need.
-    var applied = settings
-    try applied.applyAnnotations(to: &manifest)
-    try settings.checkClassFolders(manifest)
+    let manifest = try DatasetLister(settings: settings).manifest().withMasks(of: settings)
+    try ClassFinder(settings: settings).checkClassFolders(manifest)
     self.init(settings, manifest)
   }
 
@@ -230,13 +227,11 @@ extension LayoutProposal {
     guard let layout = settings.source.layout, !layout.images.isEmpty, !layout.recognizesMasks, !hasMasks,
       Self.hasAnnotations(folder)
     else { return }
-    var applied = settings
-    var annotated = manifest
-    applied.annotations = folder
+    var annotated = settings
+    annotated.annotations = folder
     do {
-      try applied.applyAnnotations(to: &annotated)
-      settings.annotations = folder
-      manifest = annotated
+      manifest = try manifest.withMasks(of: annotated)
+      settings = annotated
     } catch {
       notes.append("\(error)")
     }
@@ -268,7 +263,7 @@ extension LayoutProposal {
   /// Names masks, annotations or boxes in the folder of a dataset that has no masks, with the way to use them; `nil`
   /// if there are none, or if the settings decline them.
   package static func note(onMasksUnusedBy settings: DatasetSettings) -> String? {
-    guard settings.maskSearch == nil, let layout = settings.source.layout, let manifest = try? settings.manifest()
+    guard settings.maskSearch == nil, let layout = settings.source.layout, let manifest = try? DatasetLister(settings: settings).manifest()
     else { return nil }
     let folder = layout.root
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
@@ -277,11 +272,10 @@ extension LayoutProposal {
     let searchesFolder = !layout.images.isEmpty || manifest.entries.evenSample(of: 200).contains(where: hasSidecar)
     var problem: String?
     for candidate in settingsWithMasks(settings, folder: folder, others: (searchesFolder ? [folder] : []) + files) {
-      var applied = candidate
-      var annotated = manifest
       guard let path = candidate.maskFolder ?? candidate.annotations else { continue }
+      let annotated: DatasetManifest
       do {
-        try applied.applyAnnotations(to: &annotated)
+        annotated = try manifest.withMasks(of: candidate)
       } catch {
         // Files with other names may be anything.
         if maskNames.contains(where: { path == "\(folder)/\($0)" }) { problem = problem ?? "\(error)" }

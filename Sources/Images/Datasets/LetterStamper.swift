@@ -1,4 +1,5 @@
 import Images
+import PixelProcessing
 import Randomness
 
 /// Plants a shortcut in a dataset: a letter in the upper left corner of the training and validation images of one

@@ -3,6 +3,7 @@ import Datasets
 import Files
 import Foundation
 import Images
+import PixelProcessing
 import Randomness
 import Synchronization
 

@@ -7,6 +7,7 @@ import Images
 import Processes
 import Report
 import Studies
+import Terminal
 
 struct CheckCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -33,7 +34,7 @@ struct CheckCommand: ParsableCommand {
   @OptionGroup var cache: CacheOptions
 
   func run() throws {
-    let datasets = cache.makeDatasetStore()
+    let datasets = cache.settings.makeDatasetStore()
     let study = try study.load(draft: draft.options, datasets: datasets).study
     let items = try study.loadExperimentImages(from: datasets)
     let directory = URL(filePath: output ?? "heatsweep-data-\(study.name)")
@@ -64,19 +65,5 @@ struct CheckCommand: ParsableCommand {
       [name] + classes.indices.map { index in "\(images.classIndices.count { $0 == index })" }
     }
     return TextTable([["images"] + classes] + rows)
-  }
-}
-
-extension Study {
-  func loadExperimentImages(from datasets: DatasetStore) throws -> [DataReport.Item] {
-    let trials = trials()
-    return try experiments.compactMap { experiment in
-      guard let trial = trials.first(where: { $0.experiment.name == experiment.name }) else { return nil }
-      let summary = try experiment.source.customDataset?.load(from: datasets).summary
-      return DataReport.Item(
-        name: experiment.name, source: experiment.source,
-        sets: try ImageSets(ImageSets.Source(of: trial), from: datasets),
-        summary: summary)
-    }
   }
 }

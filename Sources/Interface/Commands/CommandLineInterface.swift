@@ -1,9 +1,11 @@
+import Application
 import ArgumentParser
 import CProcessor
 import Cluster
 import Files
 import Foundation
 import Logging
+import Terminal
 
 /// The commands of heatsweep, as programs call them.
 package enum CommandLineInterface {
@@ -26,7 +28,12 @@ package enum CommandLineInterface {
       Logger.console.error("\(message)")
       Foundation.exit(ExitCode.validationFailure.rawValue)
     }
-    RootCommand.main()
+    do {
+      var command = try RootCommand.parseAsRoot()
+      try command.run()
+    } catch {
+      exit(withError: error)
+    }
     exit(withError: nil)
   }
 
@@ -41,13 +48,36 @@ package enum CommandLineInterface {
     }
     do {
       try command.run()
-    } catch let code as ExitCode where code.rawValue != StudyState.stopped.exitCode {
+    } catch let request as ExitRequest where request.code != StudyState.stopped.exitCode {
       // The study has ended, and its results say which trials have none.
     }
   }
 
   /// Prints an error as the commands do, and exits with its code; with 0 for `nil`.
   package static func exit(withError error: (any Error)?) -> Never {
-    RootCommand.exit(withError: error)
+    RootCommand.exit(withError: error.map(parserError))
   }
+}
+
+/// Returns the error by which ArgumentParser prints the usage or exits, for one of the application that asks for that.
+private func parserError(_ error: any Error) -> any Error {
+  switch error {
+  case let error as UsageError: ValidationError(error.description)
+  case let request as ExitRequest: ExitCode(request.code)
+  default: error
+  }
+}
+
+/// Runs a check of the application in `validate()`, so that its error is printed with the usage of the command.
+func validating(_ check: () throws -> Void) throws {
+  do {
+    try check()
+  } catch {
+    throw parserError(error)
+  }
+}
+
+/// Throws a `ValidationError` unless the value of an option is in its range.
+func requireOption(_ option: String, _ value: Int, in range: ClosedRange<Int>) throws {
+  try validating { try UsageError.require(option, value, in: range) }
 }

@@ -1,3 +1,4 @@
+import Application
 import ArgumentParser
 import Cluster
 import Documents
@@ -8,6 +9,7 @@ import Report
 import Statistics
 import Studies
 import StudyRuns
+import Terminal
 
 struct CompareCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -114,22 +116,7 @@ struct CompareCommand: ParsableCommand {
   // MARK: The rows of a CSV file
 
   private func compareRows() throws {
-    let table = try CSVTable(path: file)
-    if group == "arm", !table.columns.contains(group) {
-      throw HeatsweepError("\(file): has no column `arm`; name the column that contains the groups with --group")
-    }
-    // The rows of a round repeat one value, which would make any difference significant.
-    let pooled = Metric(.worstGroupAccuracy).name
-    if values.contains(pooled), Set(["trial_id", "fold"]).isSubset(of: table.columns) {
-      throw HeatsweepError(
-        "\(file): \(pooled) is pooled over the folds, whose rows are no separate results; compare the study's directory"
-      )
-    }
-    let all = try values.uniqued().flatMap { try compareExperiments(in: table, by: $0) }
-    let corrected = try all.map(\.experiment).uniqued().flatMap { experiment in
-      let family = all.filter { $0.experiment == experiment }
-      return zip(family, try holm(family.map { $0.statistics.p })).map(CorrectedComparison.init)
-    }
+    let corrected = try TableComparison(file: file, group: group, pair: pair, conditions: conditions).comparisons(by: values)
     if json {
       try printJSON(corrected)
       return
@@ -154,83 +141,6 @@ struct CompareCommand: ParsableCommand {
     return names + countTexts + texts(of: numbers)
   }
 
-  /// The comparisons within each experiment: arms of different experiments are not comparable, even if they have the
-  /// same name.
-  private func compareExperiments(in table: CSVTable, by value: String) throws -> [Comparison] {
-    let isStudy = Set(["experiment", "included"]).isSubset(of: table.columns)
-
-    /// Options override the rules for studies.
-    func isUnused(_ column: String) -> Bool {
-      group != column && !conditions.contains { $0.column == column }
-    }
-
-    var rowConditions = conditions
-    if isStudy, isUnused("included") { rowConditions.append(RowCondition(column: "included", value: "true")) }
-    guard isStudy, isUnused("experiment") else {
-      let column = try groupedColumn(value, of: table, where: rowConditions)
-      if let error = obstacle(to: column, value) { throw error }
-      return try comparePairs(of: column, value, experiment: nil)
-    }
-    let index = try table.index(ofColumn: "experiment")
-    let selected = try GroupedColumn(table: table, value: value, group: "experiment", where: rowConditions).groups
-    // Some metrics are undefined for some datasets, which must not keep the other experiments from being compared.
-    var comparisons: [Comparison] = []
-    for name in table.rows.map({ $0.cells[index] }).uniqued() {
-      guard selected.contains(where: { $0.name == name }) else {
-        let filter = rowConditions.map(\.description).joined(separator: ", ")
-        Logger.console.warning("experiment \(name) is not compared: \(file): has no rows of it where \(filter)")
-        continue
-      }
-      let isInExperiment = RowCondition(column: "experiment", value: name)
-      let column = try groupedColumn(value, of: table, where: rowConditions + [isInExperiment])
-      if let error = obstacle(to: column, value) {
-        Logger.console.warning("experiment \(name) is not compared: \(error.description)")
-      } else {
-        comparisons += try comparePairs(of: column, value, experiment: name)
-      }
-    }
-    guard !comparisons.isEmpty else { throw HeatsweepError("\(file): no experiment can be compared by \(value)") }
-    return comparisons
-  }
-
-  private func groupedColumn(_ value: String, of table: CSVTable, where conditions: [RowCondition]) throws
-    -> GroupedColumn
-  {
-    // In the results of a study, matched trials have the same `match_id`.
-    let matchID = pair ?? table.columns.first { $0 == "match_id" }
-    return try GroupedColumn(table: table, value: value, group: group, matchID: matchID, where: conditions)
-  }
-
-  /// Returns the reason why the groups cannot be compared; `nil` if they can.
-  private func obstacle(to column: GroupedColumn, _ value: String) -> CSVError? {
-    let groups = column.groups
-    guard groups.count >= 2 else {
-      let found = groups.first.map { "only \(CSVError.quoted($0.name))" } ?? "none"
-      return CSVError(file: file, column: group, expected: "at least two groups", found: found)
-    }
-    guard let empty = groups.first(where: \.values.isEmpty) else { return nil }
-    return CSVError(
-      file: file, column: value, expected: "a number in group \(CSVError.quoted(empty.name))",
-      found: "only empty cells")
-  }
-
-  /// Compares all pairs of groups, in the order of the table.
-  private func comparePairs(of column: GroupedColumn, _ value: String, experiment: String?) throws -> [Comparison] {
-    let groups = column.groups
-    if column.skippedRowCount > 0 {
-      let scope = experiment.map { " of experiment \($0)" } ?? ""
-      Logger.console.info(
-        "\(file): skipped \(column.skippedRowCount) of \(column.selectedRowCount) rows\(scope) due to empty cells")
-    }
-    return try groups.indices.flatMap { first in
-      try groups[(first + 1)...].map { b in
-        let a = groups[first]
-        let statistics = try compareGroups(a.values, b.values, pairs: b.pairs(with: a))
-        return Comparison(experiment: experiment, metric: value, a: a.name, b: b.name, statistics: statistics)
-      }
-    }
-  }
-
   // MARK: Output
 
   private func texts(of numbers: [Double?]) -> [String] {
@@ -252,22 +162,6 @@ struct CompareCommand: ParsableCommand {
       print(TextTable([titles] + rows, textColumns: keys.count + 3))
     case .csv: print(([header] + rows).map(CSVWriter.line).joined(), terminator: "")
     }
-  }
-}
-
-/// A comparison with the further field `p_holm`.
-private struct CorrectedComparison: Encodable {
-  let comparison: Comparison
-  let adjustedP: Double?
-
-  private enum CodingKeys: String, CodingKey {
-    case adjustedP = "p_holm"
-  }
-
-  func encode(to encoder: any Encoder) throws {
-    try comparison.encode(to: encoder)
-    var container = encoder.container(keyedBy: CodingKeys.self)
-    try container.encode(adjustedP, forKey: .adjustedP)
   }
 }
 

@@ -1,3 +1,4 @@
+import Application
 import ArgumentParser
 import Cluster
 import Foundation
@@ -45,10 +46,9 @@ struct CoordinatorCommand: ParsableCommand {
     launchOptions.workers = workers == 0 ? nil : workers
     launchOptions.sweep = options
     launchOptions.unattended = unattended
-    let launch = try Launch(launchOptions)
+    let launch = try launchOptions.launch()
     let studyRun = try study.load(
-      subset, draft: draft.options, output: output, datasets: options.cache.makeDatasetStore())
-    try BatchSystem.submittedJobs(of: studyRun.directory)?.requireEnded()
-    try SweepSession(studyRun: studyRun, launch: launch, movesOldResults: study.isFolderOfImages).run()
+      subset, draft: draft.options, output: output, datasets: options.cache.settings.makeDatasetStore())
+    try SweepSession(studyRun: studyRun, launch: launch, movesOldResults: study.source.isFolderOfImages).start(retrying: nil)
   }
 }

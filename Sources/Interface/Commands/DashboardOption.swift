@@ -1,3 +1,4 @@
+import Application
 import ArgumentParser
 import Cluster
 import Dashboard
@@ -5,6 +6,7 @@ import Files
 import Foundation
 import Logging
 import StudyRuns
+import Terminal
 
 /// The option `--web` of `heatsweep status`.
 struct DashboardOption: ParsableArguments {

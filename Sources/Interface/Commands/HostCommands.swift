@@ -2,7 +2,9 @@ import ArgumentParser
 import Cluster
 import Documents
 import Foundation
+import Launchers
 import Logging
+import Terminal
 
 /// `heatsweep bundle`: lists the shared libraries to ship with the program, for `scripts/package`.
 struct BundleCommand: ParsableCommand {

@@ -1,11 +1,14 @@
+import Application
 import ArgumentParser
 import Cluster
 import Coordination
 import Documents
 import Files
 import Foundation
+import Launchers
 import Logging
 import StudyRuns
+import Terminal
 
 struct ListCommand: ParsableCommand {
   static let configuration = CommandConfiguration(

@@ -1,9 +1,8 @@
+import Application
 import ArgumentParser
-import Cluster
 import Documents
 import Files
 import Foundation
-import Logging
 import Models
 import Networks
 import Studies
@@ -18,35 +17,14 @@ struct ModelChoice: ParsableArguments {
 
   @Option(help: .value("name", "The experiment, if the study has several.")) var experiment: String?
 
+  var selection: ModelSelection { ModelSelection(trial: trial, arm: arm, experiment: experiment) }
+
   var isEmpty: Bool { trial == nil && arm == nil && experiment == nil }
 
   func validate() throws {
     guard trial == nil || (arm == nil && experiment == nil) else {
       throw ValidationError("--trial names one model; remove --arm and --experiment")
     }
-  }
-
-  /// Returns the trials whose mean is the chosen model.
-  func members(in results: StudyDirectory) throws -> [TrialRecord] {
-    try trial.map { [try results.trainedTrial($0)] } ?? results.members(experiment: experiment, arm: arm)
-  }
-
-  /// Says which study and which of its models are used.
-  func announce(_ members: [TrialRecord], in results: StudyDirectory) {
-    let model = members.count == 1 ? "the model \(members[0].trial.id)" : "the mean of \(members.count) models"
-    let hasOthers = arm == nil && trial == nil && results.study.experiments.flatMap(\.arms).count > 1
-    results.announce("\(model) of the arm \(members[0].trial.arm.name)\(hasOthers ? "; --arm selects another" : "")")
-  }
-}
-
-extension StudyDirectory {
-  /// Says that this study is used, since a folder of images may have several.
-  /// - Parameter part: a phrase for what is used of it.
-  func announce(_ part: String) {
-    Logger.console.info("using the study \(study.name) in \(url.relativePath): \(part)")
-    guard (try? KubernetesJobs(directory: url).activeName) != nil else { return }
-    let command = "heatsweep report \(url.relativePath.shellWord)"
-    Logger.console.warning("the study is on Kubernetes, where it may have more models; to fetch them, run: \(command)")
   }
 }
 

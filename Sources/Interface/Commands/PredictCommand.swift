@@ -1,19 +1,12 @@
+import Application
 import ArgumentParser
 import Attribution
-import Cluster
-import DatasetSources
-import Datasets
 import Documents
 import Files
 import Foundation
-import Images
 import Kernels
 import Logging
-import Models
-import Networks
 import Processes
-import Studies
-import StudyRuns
 
 struct PredictCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -81,9 +74,6 @@ struct PredictCommand: ParsableCommand {
   @OptionGroup var skip: SkipOption
   @OptionGroup var choice: ModelChoice
 
-  /// The number of files that are in memory at a time.
-  private static let chunkSize = 200
-
   func validate() throws {
     try requireOption("--count", count, in: 1...10_000)
     if let sensitivity, !(0.01...1).contains(sensitivity) {
@@ -98,124 +88,31 @@ struct PredictCommand: ParsableCommand {
 
   func run() throws {
     Threads.setCount(AvailableCores.count)
+    let result: PredictionRequest.Output
     switch try model.read() {
     case .file(let pipeline):
       guard !images.isEmpty else { throw ValidationError("expected image files or folders") }
       guard choice.isEmpty else { throw ValidationError("--trial, --arm and --experiment apply only to studies") }
-      try classifyFiles(with: try predictor(for: pipeline))
+      result = try request.classify(by: pipeline)
     case .study(let results):
-      try classify(withModelsOf: results)
+      result = try request.classify(by: choice.selection, of: results, testImageCount: count)
     }
+    try write(result.table)
+    if let warning = result.warning { Logger.console.warning("\(warning)") }
   }
 
-  private func classify(withModelsOf results: StudyDirectory) throws {
-    let members = try choice.members(in: results)
-    choice.announce(members, in: results)
-    guard images.isEmpty, mask.isEmpty else {
-      try classifyFiles(with: try predictor(for: results.pipeline(of: members)))
-      return
-    }
-    // In a cross-validation, the other models have learned from the test images of each.
-    let trial = members[0].trial
-    var predictor = try predictor(for: results.pipeline(of: trial.fold == nil ? members : [members[0]]))
-    let datasets = try CacheOptions.ofLastLaunch(in: results.url).makeDatasetStore()
-    let test = try ImageSets(ImageSets.Source(of: trial), from: datasets).test
-    // All images of a patient are taken, so that the patient is classified as in the study.
-    let first = 0..<min(count, test.count)
-    let shown =
-      test.hasPatients ? test.imagesByPatient.filter { first.contains($0[0]) }.joined().sorted() : Array(first)
-    let rows = try predictor.rows(for: test.subset(shown), hasLabels: true)
-    try write(PredictionTable(rows, classes: predictor.pipeline.classes))
-  }
-
-  private func predictor(for trained: Pipeline) throws -> Predictor {
-    var pipeline = trained
-    if let sensitivity {
-      guard let adjusted = trained.withSensitivity(sensitivity) else {
-        throw HeatsweepError("--sensitivity: needs two classes, and a study or a .\(Pipeline.fileExtension) file")
-      }
-      pipeline = adjusted
-    }
-    guard mask.isEmpty || usesMasks(pipeline) else {
-      throw ValidationError("--mask applies to heatmaps; add --heatmaps FOLDER")
-    }
-    for warning in pipeline.warnings {
-      Logger.console.warning("\(warning)")
-    }
-    if let threshold = pipeline.operatingPoint.threshold, threshold != 0.5 {
-      Logger.console.info(
-        "\(pipeline.classes[1]) is predicted above a probability of \(String(format: "%.3g", threshold))")
-    }
-    var predictor = Predictor(pipeline: pipeline)
-    guard let heatmaps else { return predictor }
-    let methods = method.isEmpty ? [.hirescam] : method.uniqued()
-    let plan = EvaluationPlan(methods: methods, slowMethodImages: 0)
-    let networks = pipeline.models.flatMap(\.branches).map(\.network.network)
-    if let error = networks.compactMap(plan.unsupportedMethod).first {
-      throw HeatsweepError("--method: \(error)")
-    }
-    let classIndex = try explainedClass.map { name in
-      guard let index = pipeline.classes.firstIndex(of: name) else {
-        throw HeatsweepError("--class \(name): expected one of \(pipeline.classes.joined(separator: ", "))")
-      }
-      return index
-    }
-    predictor.pictures = Predictor.Pictures(
-      writer: HeatmapWriter(directory: URL(filePath: heatmaps)), methods: methods, classIndex: classIndex)
-    return predictor
-  }
-
-  private func usesMasks(_ pipeline: Pipeline) -> Bool {
-    heatmaps != nil || pipeline.preprocessing.needsMasks
-  }
-
-  /// - Throws: `UnusableFiles` after all files have been read, unless they may be left out.
-  private func classifyFiles(with predictor: Predictor) throws {
-    var predictor = predictor
-    let preprocessing = predictor.pipeline.preprocessing
-    var list = try ImageList(paths: images, masks: mask, patients: patients.rule, for: preprocessing)
-    var unusable = UnusableFiles(list.unusableFiles)
-    guard list.count + unusable.files.count > 0 else {
-      throw HeatsweepError("\(images.joined(separator: ", ")): contains no images")
-    }
-    if list.patientCount > 0, list.patientCount < list.count {
-      Logger.console.info("\(list.count.counted("file")) of \(list.patientCount.counted("patient"))")
-    }
-    if !usesMasks(predictor.pipeline) { list.removeMasks() }
-    var rows: [PredictionTable.Row] = []
-    var warnings: [String] = []
-    var remarks: [FileRemark] = []
-    var doneCount = 0
-    let progress = ProgressLine()
-    for chunk in list.chunks(ofSize: Self.chunkSize) {
-      progress.update("Reading images: \(doneCount) of \(list.count)")
-      let new = try preprocessing.read(chunk, allowsMismatch: mismatch.isAllowed)
-      defer { doneCount += chunk.count }
-      unusable.append(new.unusableFiles)
-      // If the command is going to fail, the other files are only read, so that the error names all.
-      if unusable.areFatal(skipping: skip.skipDamaged) { continue }
-      remarks += new.remarks
-      warnings += [predictor.pipeline.models.viewWarning(for: new.images)].compactMap(\.self) + new.warnings
-
-      func report(_ fraction: Double) {
-        let count = doneCount + Int((fraction * Double(chunk.count)).rounded())
-        progress.update("Classifying images: \(count) of \(list.count)")
-      }
-
-      report(0)
-      rows += try predictor.rows(for: new.images, hasLabels: false, progress: report)
-    }
-    progress.update(nil)
-    try unusable.check(skipping: skip.skipDamaged)
-    for line in [unusable.listing].compactMap(\.self) + list.omissions + remarks.lines {
-      Logger.console.warning("\(line)")
-    }
-    if let first = warnings.first {
-      let others = warnings.count > 1 ? " (and \((warnings.count - 1).counted("more such warning")))" : ""
-      Logger.console.warning("\(first)\(others)")
-    }
-    try write(PredictionTable(rows, classes: predictor.pipeline.classes))
-    if predictor.shift.isOutOfDistribution { Logger.console.warning("\(DistributionShift.adviceToTest)") }
+  private var request: PredictionRequest {
+    var request = PredictionRequest()
+    request.images = images
+    request.masks = mask
+    request.patients = patients.rule
+    request.allowsMismatch = mismatch.isAllowed
+    request.skipsDamagedFiles = skip.skipDamaged
+    request.sensitivity = sensitivity
+    request.heatmaps = heatmaps
+    request.methods = method
+    request.explainedClass = explainedClass
+    return request
   }
 
   private func write(_ table: PredictionTable) throws {

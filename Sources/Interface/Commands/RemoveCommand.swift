@@ -2,6 +2,7 @@ import ArgumentParser
 import Cluster
 import Files
 import Foundation
+import Launchers
 
 struct RemoveCommand: ParsableCommand {
   static let configuration = CommandConfiguration(

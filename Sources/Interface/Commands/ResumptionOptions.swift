@@ -1,9 +1,5 @@
+import Application
 import ArgumentParser
-import Cluster
-import Coordination
-import Files
-import Foundation
-import StudyRuns
 
 /// The options of `heatsweep run` for the output directory of a study.
 struct ResumptionOptions: ParsableArguments {
@@ -33,7 +29,8 @@ struct ResumptionOptions: ParsableArguments {
   /// The stored options that the command line switches off.
   var removedOptions: [LaunchSettings.Name] { without + (local ? LaunchSettings.Name.launchers : []) }
 
-  var retriesTrials: Bool { retryFailed || !retry.isEmpty }
+  /// The finished trials to train again; `nil` for none.
+  var trialRetry: TrialRetry? { retryFailed ? .failed : retry.isEmpty ? nil : .trials(retry) }
 
   /// The name of one of the options that the command line has; `nil` if it has none.
   var givenOption: String? {
@@ -47,24 +44,5 @@ struct ResumptionOptions: ParsableArguments {
   func validate() throws {
     if retryFailed, !retry.isEmpty { throw ValidationError("expected either --retry or --retry-failed") }
     if queueOnly, !retryFailed, retry.isEmpty { throw ValidationError("--queue-only needs --retry or --retry-failed") }
-  }
-
-  /// Requeues the finished trials that the options select, if any.
-  /// - Parameter name: the directory as the user has written it.
-  func requeueTrials(in directory: URL, named name: String) throws {
-    guard retriesTrials else { return }
-    let lock = try StudyStore.lock(directory)
-    defer { withExtendedLifetime(lock) {} }
-    let study = try StudyDirectory(directory)
-    var trials = retryFailed ? study.storedTrials.filter { $0.state == .failed } : []
-    for id in retry {
-      let trial = study.storedTrials[try study.trial(id).trial.number]
-      guard trial.state.isFinal else {
-        throw HeatsweepError("\(name): the trial '\(id)' is not finished; run: heatsweep run \(name.shellWord)")
-      }
-      trials.append(trial)
-    }
-    guard !trials.isEmpty else { throw HeatsweepError("\(name): has no failed trials") }
-    try study.retry(trials)
   }
 }

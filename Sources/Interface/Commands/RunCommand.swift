@@ -1,8 +1,8 @@
+import Application
 import ArgumentParser
 import Cluster
-import Files
 import Foundation
-import Logging
+import Launchers
 import Studies
 import StudyRuns
 
@@ -53,8 +53,8 @@ struct RunCommand: ParsableCommand {
   @OptionGroup var options: LaunchOptions
 
   func validate() throws {
-    guard study.isOutputDirectory else {
-      try options.requireConsistent()
+    guard study.source.isOutputDirectory else {
+      try validating { try LaunchSettings(options).requireConsistent(in: options.mode) }
       guard let option = resumption.givenOption else { return }
       throw ValidationError("\(option) needs the output directory of a study, and \(study.study) is not one")
     }
@@ -72,40 +72,27 @@ struct RunCommand: ParsableCommand {
 
   func run() throws {
     try options.unattended.begin()
+    let given = LaunchSettings(options)
     guard !resumption.queueOnly else {
-      let directory = try loadStudy(options.sweep.cache).directory
+      let directory = try loadStudy(given.cache).directory
       // A change of the directory would be lost if the volume held the study.
       let jobs = KubernetesJobs(directory: directory)
       if jobs.isSubmitted { try jobs.requireEnded() }
-      try resumption.requeueTrials(in: directory, named: study.study)
+      try resumption.trialRetry?.requeue(in: directory)
       return
     }
     let launch =
-      study.isOutputDirectory
-      ? try Launch(resuming: URL(filePath: study.study), with: options, without: resumption.removedOptions)
-      : try Launch(options)
-    let studyRun = try loadStudy(launch.options.sweep.cache)
-    let session = SweepSession(studyRun: studyRun, launch: launch, movesOldResults: study.isFolderOfImages)
-    let kubernetes = launch.options.kubernetes.workerCount.map { KubernetesSession(session: session, workerCount: $0) }
-    if let kubernetes {
-      if options.kubernetes.isDryRun { return try kubernetes.printManifests() }
-      if !resumption.retriesTrials, try kubernetes.isRunning() { return try kubernetes.run() }
-    }
-    try BatchSystem.submittedJobs(of: studyRun.directory)?.requireEnded()
-    try resumption.requeueTrials(in: studyRun.directory, named: study.study)
-    if study.isOutputDirectory { Logger.console.info("\(launch.resumptionLine)") }
-    if let kubernetes {
-      try kubernetes.run()
-    } else if let count = launch.options.slurm.workerCount {
-      try session.submitToSlurm(workerCount: count)
-    } else {
-      try session.run()
-    }
+      study.source.isOutputDirectory
+      ? try Launch(resuming: URL(filePath: study.study), with: given, without: resumption.removedOptions, mode: options.mode)
+      : try options.launch()
+    let studyRun = try loadStudy(launch.settings.cache)
+    try SweepSession(studyRun: studyRun, launch: launch, movesOldResults: study.source.isFolderOfImages)
+      .start(retrying: resumption.trialRetry)
   }
 
-  private func loadStudy(_ cache: CacheOptions) throws -> StudyRun {
+  private func loadStudy(_ cache: CacheSettings) throws -> StudyRun {
     let datasets = cache.makeDatasetStore()
-    guard study.isOutputDirectory else {
+    guard study.source.isOutputDirectory else {
       return try study.load(subset, draft: draft.options, output: output, datasets: datasets)
     }
     let movedFiles = resumption.data.map { URL(filePath: $0) }

@@ -1,20 +1,16 @@
+import Application
 import ArgumentParser
 import Cluster
 import Datasets
-import Documents
 import Files
 import Foundation
-import Images
 import Kernels
 import Logging
-import Masking
-import Models
 import Processes
 import Report
-import Statistics
 import Studies
 import StudyRuns
-import Training
+import Terminal
 
 struct TestCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -63,9 +59,13 @@ struct TestCommand: ParsableCommand {
       guard hosts.path == nil else {
         throw HeatsweepError("\(model.path): --hosts is for the models of a study; name its directory")
       }
-      let images = try images(for: pipeline)
-      try printMetrics(of: pipeline, on: images)
-      try printSwapTest(of: pipeline, on: images)
+      let audit = try ModelAudit(pipeline, path: model.path, on: dataset)
+      let (lines, warning) = try audit.metricLines()
+      print(lines.joined(separator: "\n"))
+      if let warning { Logger.console.warning("\(warning)") }
+      for line in try audit.swapTestLines(swapTest) {
+        print(line)
+      }
     case .study(let results):
       guard swapTest == .auto else {
         throw HeatsweepError(
@@ -80,7 +80,7 @@ struct TestCommand: ParsableCommand {
   }
 
   private func test(_ results: StudyDirectory) throws {
-    let cache = try CacheOptions.ofLastLaunch(in: results.url)
+    let cache = try CacheSettings.ofLastLaunch(in: results.url)
     let datasets = cache.makeDatasetStore()
     guard let hostFile = try hosts.hostFile() else {
       try results.test(on: dataset, datasets: datasets, warn: { Logger.console.warning("\($0)") })
@@ -93,78 +93,7 @@ struct TestCommand: ParsableCommand {
         .run(of: results, on: dataset, datasets: datasets)
     } catch is HostTest.Stopped {
       Logger.console.info("stopped; progress is saved. To resume, run: \(CurrentExecutable.commandLine)")
-      throw ExitCode(StudyState.stopped)
-    }
-  }
-
-  private func images(for pipeline: Pipeline) throws -> ImageDataset {
-    var external = try ExternalImages(
-      dataset, preprocessing: pipeline.preprocessing, progress: { _ in }, warn: { Logger.console.warning("\($0)") })
-    external.exclude(pipeline.trainingImages)
-    let omissions =
-      external.omissions.map { "\(folder): \($0.text)" } + external.unusableFiles.lines.map { "left out \($0)" }
-    for line in pipeline.warnings + omissions {
-      Logger.console.warning("\(line)")
-    }
-    guard !external.evidence.isEmpty else {
-      throw HeatsweepError("\(folder): \(model.path) has learned from all of these images; test it on new ones")
-    }
-    return external.images.subset(external.evidence)
-  }
-
-  private func printSwapTest(of pipeline: Pipeline, on images: ImageDataset) throws {
-    guard swapTest != .never, !images.format.masksMarkIrrelevantRegion else { return }
-    guard swapTest == .always || !images.seemsToShowBody else {
-      Logger.console.info("\(SwapResult.skipped(because: .body).sentences[0]) To test it, add: --swap-test always")
-      return
-    }
-    let progress = ProgressLine()
-    defer { progress.update(nil) }
-    let locate: SwapTest.Locator = { indices in
-      try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
-      return try images.locatedObjects(in: indices) { progress.update("Finding the objects: \($0)") }
-    }
-    let test = try SwapTest(
-      on: images, objectCount: SwapTest.objectCount(forImages: images.count), seed: 1,
-      locate: locate)
-    progress.update("Swapping the surroundings")
-    let sentences = try test.result(of: pipeline).sentences
-    progress.update(nil)
-    print(([""] + StudyReport.lines(sentences)).joined(separator: "\n"))
-  }
-
-  private func printMetrics(of pipeline: Pipeline, on images: ImageDataset) throws {
-    let all = try pipeline.decisions(for: images)
-    let patients = images.imagesByPatient
-    let isPerPatient = images.hasPatients && patients.allSatisfy { Set($0.map { images.classIndices[$0] }).count == 1 }
-    let counted = isPerPatient ? patients.map { $0[0] } : Array(0..<images.count)
-    let decisions = isPerPatient ? counted.map { all.patients[$0] } : all.images
-    let trueClasses = counted.map { images.classIndices[$0] }
-    let classes = pipeline.classes
-    guard let predictions = ClassifierPredictions(decisions, trueClasses: trueClasses) else {
-      throw HeatsweepError("\(model.path): the outputs are not finite")
-    }
-    let metrics = PredictionMetrics(predictions, classes: classes)
-    let counts = classes.enumerated().map { index, name in "\(trueClasses.count { $0 == index }) of \(name)" }
-    print((isPerPatient ? "patients: " : "") + counts.joined(separator: ", "))
-    let positive = classes.count == 2 ? " (\(classes[1]))" : ""
-    let rows = Metric.Quantity.predictionQuantities.compactMap { quantity -> [String]? in
-      guard let estimate = metrics.overall[quantity] else { return nil }
-
-      func text(_ value: Double) -> String {
-        String(format: "%.3f", value)
-      }
-
-      let interval = estimate.interval.map { "\(text($0.lower)) to \(text($0.upper))" }
-      let name = Metric(quantity).name + ([.sensitivity, .auroc, .averagePrecision].contains(quantity) ? positive : "")
-      return [name, text(estimate.value), interval ?? ""]
-    }
-    print(TextTable([["metric", "value", "95 % interval"]] + rows))
-    guard !all.oodLevels.isEmpty else { return }
-    print(
-      "out-of-distribution: \(all.oodLevels.count { $0 == .outOfDistribution }) of \(images.count.counted("image"))")
-    if DistributionShift(all.oodLevels, patients: images.imagesByPatient).isOutOfDistribution {
-      Logger.console.warning("\(folder): \(DistributionShift.testSetWarning)")
+      throw ExitRequest(StudyState.stopped)
     }
   }
 }

@@ -3,10 +3,12 @@ import Cluster
 import Files
 import Foundation
 import Kernels
+import Launchers
 import Logging
 import Processes
 import Studies
 import StudyRuns
+import Terminal
 
 struct WorkerCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -84,7 +86,7 @@ struct WorkerCommand: ParsableCommand {
     let device = try TrainingDevice(device.device, python: device.python) { remark = $0 }
     options.gpu = device.gpu
     let runner = StudyTrialRunner(
-      datasets: cache.makeDatasetStore(warn: warnings.warn), features: cache.makeFeatureCache(warn: warnings.warn),
+      datasets: cache.settings.makeDatasetStore(warn: warnings.warn), features: cache.settings.makeFeatureCache(warn: warnings.warn),
       device: device, build: options.build, warnings: warnings)
     let worker = try Worker(options: options, runner: runner, log: log)
     // Not before the options have been checked, so that errors remain a single line.

@@ -1,5 +1,6 @@
 import Statistics
 import Studies
+import TrialResults
 
 /// The answer to an experiment's question. It follows the `Choice`, and never makes one.
 package enum Answer: Codable, Sendable, Equatable {

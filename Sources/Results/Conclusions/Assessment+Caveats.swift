@@ -1,5 +1,6 @@
 import Documents
 import Studies
+import TrialResults
 
 /// The rules by which caveats are found.
 extension Assessment {

@@ -1,4 +1,5 @@
 import Studies
+import TrialResults
 
 /// All evidence about an experiment, and the one choice of a model that follows from it. Its `Conclusion` is what can
 /// be said without tables and figures.

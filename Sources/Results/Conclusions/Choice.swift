@@ -1,5 +1,6 @@
 import Search
 import Studies
+import TrialResults
 
 /// The model that `predict`, `export` and Python use unless another one is named: the best configuration of one arm.
 ///

@@ -1,4 +1,5 @@
 import Studies
+import TrialResults
 
 /// What an experiment has found, which model to use, and what to do next, as a value without prose.
 ///

@@ -1,6 +1,7 @@
 import Conclusions
 import Statistics
 import Studies
+import TrialResults
 
 /// The main numbers of a comparison of two arms, for programs. `summary.json` has all of them.
 package struct ComparisonResult: Sendable {

@@ -4,6 +4,7 @@ import Foundation
 import Images
 import Parallelism
 import Studies
+import TrialResults
 
 /// Results of a study as files: a CSV table, a JSON summary, a report and its figures. Unfinished studies can be
 /// reported too; the report states what is missing.

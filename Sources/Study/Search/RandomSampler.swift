@@ -20,6 +20,11 @@ package struct RandomSampler: Sendable {
   package static func position(seed: UInt64) -> Double {
     var generator = RandomGenerator(seed: seed)
     let bits = generator.next()
-    return (0..<32).reversed().reduce(0) { ($0 + Double((bits >> $1) & 1)) / 2 }
+    var position = 0.0
+    for index in (0..<32).reversed() {
+      let bit: UInt64 = (bits >> index) & 1
+      position = (position + Double(bit)) / 2
+    }
+    return position
   }
 }

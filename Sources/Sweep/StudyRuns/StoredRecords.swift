@@ -2,6 +2,7 @@ import Cluster
 import Foundation
 import Studies
 import Synchronization
+import TrialResults
 
 /// The records of a running study, for its coordinator. A result is decoded once, when it is first needed.
 final class StoredRecords: Sendable {

@@ -3,6 +3,7 @@ import Documents
 import Files
 import Models
 import Studies
+import TrialResults
 
 /// The trained models of a study.
 extension StudyDirectory {

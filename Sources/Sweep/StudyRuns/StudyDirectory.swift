@@ -4,9 +4,11 @@ import Coordination
 import Documents
 import Files
 import Foundation
+import Launchers
 import Processes
 import Report
 import Studies
+import TrialResults
 
 /// A study's output directory: the study and the results of its trials. Commands, dashboard and report read it through
 /// this type. `StudyWatcher` finds later changes.
@@ -74,7 +76,7 @@ package struct StudyDirectory: Sendable {
   package static func checkForUnrelatedFiles(in directory: URL) throws {
     // Files that may exist before the study's store is created.
     let studyFiles =
-      ["study.lock", "logs", "endpoint", "launch.json", LaunchedHosts.fileName, "web-token", "keys", "lost+found"]
+      ["study.lock", "logs", "endpoint", "launch.json", StudyStore.launchedHostsFileName, "web-token", "keys", "lost+found"]
       + BatchSystem.allCases.map(\.folderName)
     let files = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
     guard !containsStudy(directory),

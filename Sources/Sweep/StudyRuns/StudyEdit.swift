@@ -5,6 +5,7 @@ import Foundation
 import Networks
 import Studies
 import Training
+import TrialResults
 
 extension StudyRun {
   /// Adapts the output directory, which must be locked, if the study file was edited since the last run. If the process
@@ -30,7 +31,7 @@ extension StudyRun {
   package func isComplete() throws -> Bool {
     guard isStored else { return false }
     let status = try StudyStatus(directory: directory) { _ in nil }
-    return status.state == .complete && status.trials.otherShards == nil
+    return status.state == .complete && status.trials.otherShards == 0
   }
 
   private func isEdit(of old: StoreHeader) -> Bool {

@@ -5,6 +5,7 @@ import Files
 import Foundation
 import Report
 import Studies
+import TrialResults
 
 /// Combines output directories with parts of one study, such as its shards.
 package struct StudyMerge {

@@ -6,6 +6,7 @@ import Files
 import Foundation
 import Report
 import Studies
+import Terminal
 
 /// What `heatsweep status` shows: the progress of a study, its conclusions, its report and its dashboard.
 package struct StudyOverview: WatchedStatus {

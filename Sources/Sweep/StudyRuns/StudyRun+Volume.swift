@@ -3,6 +3,7 @@ import Datasets
 import Files
 import Foundation
 import Images
+import Launchers
 import Studies
 
 /// A study on a volume of Kubernetes. It keeps the paths of the user's machine, so that its results work there. Its

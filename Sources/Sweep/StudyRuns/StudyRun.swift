@@ -7,9 +7,9 @@ import Foundation
 import Images
 import Studies
 import Training
+import TrialResults
 
-/// A study that is run in an output directory. Tells the coordinator, to which trials are opaque data, what it needs to
-/// know about them.
+/// A study that is run in an output directory.
 package struct StudyRun: Sendable {
   package let study: Study
   package let directory: URL
@@ -132,21 +132,8 @@ package struct StudyRun: Sendable {
 
   /// Sets the options that depend on the study.
   package func configure(_ options: inout CoordinatorOptions) throws {
-    let records = StoredRecords(of: self)
-    let search = try SearchService(study, directory: directory) { try records.current() }
-    let progress = SearchProgress(of: self, records: records)
     options.subset = study.subset?.description
-    options.loadData = loadData
-    options.answerQuery = { query, trialID in try search?.answer(to: query, for: trialID) }
-    options.describeResult = { progress.description(ofTrial: $0) }
-    options.maxFileSize = { planned, kind in
-      let trial = trials[planned.number]
-      return maxFileSize(of: search?.assigned(trial) ?? trial, kind)
-    }
-    options.rejectionReason = { _, report, files in
-      // The reason may quote names from the worker's files.
-      rejectionReason(of: report, files: files, search)?.sanitized(maxLength: MessageLimits.longTextLength)
-    }
+    options.workload = try StudyWorkload(self)
     options.deviceMatching = deviceMatching
     options.timeLimits = TimeLimits(
       trial: study.maxTime?.trial.map { .seconds($0) }, study: study.maxTime?.study.map { .seconds($0) })
@@ -173,57 +160,6 @@ package struct StudyRun: Sendable {
       \(others.count.counted("trial")); this one is \(current), and its results may differ. See the column \
       worker_build of results.csv
       """
-  }
-
-  /// Returns the images and pretrained weights that trials need, by the names under which workers on other machines
-  /// request them.
-  private var loadData: @Sendable (String) throws -> (bytes: Data, path: String?)? {
-    let sources = trials.map { ImageSets.Source(of: $0) }
-    let images = Dictionary(sources.map { ($0.name, $0) }) { first, _ in first }
-    let files = study.experiments.flatMap(\.alternatives).compactMap(\.weights)
-    let weights = Dictionary(files.map { ($0.name, $0) }) { first, _ in first }
-    return { name in
-      if let source = images[name] {
-        do {
-          if source.imageSource.generator != nil, let file = generatedImages?.appending(path: source.fileName) {
-            return (try Data(contentsOf: file, options: .alwaysMapped), file.path)
-          }
-          return try source.encodedImages(from: datasets)
-        } catch {
-          throw HeatsweepError("\(error)", kind: error.isDiskFull ? .diskFull : .other)
-        }
-      }
-      return weights[name]?.dataForWorkers
-    }
-  }
-
-  /// The size in bytes of the largest file that a trial can produce.
-  private func maxFileSize(of trial: Trial, _ kind: FileOffer.Kind) -> Int {
-    switch kind {
-    case .checkpoint: Checkpoint.maxSize(for: trial)
-    case .artifact: max(trial.maxWeightsFileSize, TrialExamples.maxFileSize(for: trial.experiment.source.format))
-    // Shared files are limited by `FileSharing.maxBytes` instead.
-    case .shared: 0
-    }
-  }
-
-  /// The reason to reject a result, which a faulty or malicious worker may have made up; `nil` if it is valid.
-  /// - Parameter files: the directory of the result's artifacts, if they are stored.
-  private func rejectionReason(of report: ResultReport, files: URL?, _ search: SearchService?) -> String? {
-    let planned = trials[report.attempt.trialNumber]
-    let trial = search?.assigned(planned) ?? planned
-    guard let result = try? JSONDecoder().decode(TrialResult.self, from: report.payload) else {
-      return "it cannot be decoded"
-    }
-    guard result.kind == report.kind else { return "its report and its payload disagree on how the training ended" }
-    if let reason = search?.rejectionReason(of: result, for: trial.id) { return reason }
-    if let reason = result.rejectionReason(for: trial, files: report.artifacts.map(\.publishedName)) { return reason }
-    guard let files else { return nil }
-    return report.artifacts.lazy.compactMap { artifact in
-      let file = files.appending(path: artifact.name)
-      guard artifact.publishedName == TrialExamples.fileName else { return trial.rejectionReason(ofWeightsAt: file) }
-      return (try? TrialExamples(contentsOf: file, of: trial)) == nil ? "its example heatmaps are invalid" : nil
-    }.first
   }
 
   /// The trials that must use the same kind of device. With `device: auto`, all arms train a replicate on the same kind
@@ -259,7 +195,7 @@ package struct StudyRun: Sendable {
 }
 
 extension WeightsFile {
-  /// The data that workers request (see `CoordinatorOptions.loadData`); `nil` if the file is missing or has changed.
+  /// The data that workers request (see `Workload.data(named:)`); `nil` if the file is missing or has changed.
   var dataForWorkers: (bytes: Data, path: String?)? {
     (try? contents()).map { (bytes: $0, path: nil) }
   }

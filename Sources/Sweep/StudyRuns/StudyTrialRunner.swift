@@ -7,6 +7,7 @@ import Kernels
 import Networks
 import Studies
 import Training
+import TrialResults
 
 /// Decodes and trains trials, which are opaque data to the cluster. The trials of an external test classify images
 /// instead.

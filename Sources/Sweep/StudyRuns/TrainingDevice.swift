@@ -6,6 +6,7 @@ import Foundation
 import Logging
 import Processes
 import PyTorch
+import Terminal
 
 /// The device on which a worker process trains.
 package struct TrainingDevice: Sendable {

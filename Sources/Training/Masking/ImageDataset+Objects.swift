@@ -3,6 +3,7 @@ import Datasets
 import Images
 import Mitigations
 import Models
+import PixelProcessing
 import Training
 
 extension ImageDataset {

@@ -47,17 +47,12 @@ struct BackgroundExchange: Mitigation {
 }
 
 extension MitigationKind {
-  package static let backgroundExchange: MitigationKind = {
-    var kind = MitigationKind(
-      name: "background_exchange", title: "background exchange",
-      definition: """
-        no extra loss term: in each epoch, a random fraction of the images, given by the weight, gets the irrelevant \
-        region of another image; by default, marked objects also get the color, contrast and sharpness of others
-        """,
-      reference: "Teso, S., Kersting, K. (2019). Explanatory interactive machine learning. AIES, 239–245."
-    ) { BackgroundExchange(fraction: $0.weight, fill: $0.fill ?? .exchangeAll) }
-    kind.weightMeaning = .fractionOfImages
-    kind.defaultFill = .exchangeAll
-    return kind
-  }()
+  package static let backgroundExchange = MitigationKind(
+    name: "background_exchange", title: "background exchange", mechanism: .imageEdit(defaultFill: .exchangeAll),
+    definition: """
+      no extra loss term: in each epoch, a random fraction of the images, given by the weight, gets the irrelevant \
+      region of another image; by default, marked objects also get the color, contrast and sharpness of others
+      """,
+    reference: "Teso, S., Kersting, K. (2019). Explanatory interactive machine learning. AIES, 239–245."
+  ) { BackgroundExchange(fraction: $0.weight, fill: $0.fill ?? .exchangeAll) }
 }

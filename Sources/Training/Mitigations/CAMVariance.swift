@@ -77,17 +77,12 @@ struct CAMVariance: Mitigation {
 }
 
 extension MitigationKind {
-  package static let camVariance: MitigationKind = {
-    var kind = MitigationKind(
-      name: "cam_variance", title: "CAM variance loss",
-      definition: """
-        a linear head on the frozen network classifies the mean features of the predicted region, as in region \
-        pooling, and the loss is the variance of its class activation map over the cells outside the regions of the \
-        training images, averaged over the classes; it is quadratic in the weights, so that the head is solved
-        """
-    ) { CAMVariance(settings: $0) }
-    kind.predictsRegions = true
-    kind.penalizesHead = true
-    return kind
-  }()
+  package static let camVariance = MitigationKind(
+    name: "cam_variance", title: "CAM variance loss", mechanism: .penalizedRegionPooling,
+    definition: """
+      a linear head on the frozen network classifies the mean features of the predicted region, as in region \
+      pooling, and the loss is the variance of its class activation map over the cells outside the regions of the \
+      training images, averaged over the classes; it is quadratic in the weights, so that the head is solved
+      """
+  ) { CAMVariance(settings: $0) }
 }

@@ -34,20 +34,16 @@ struct GroupAdjustment: Mitigation {
 }
 
 extension MitigationKind {
-  package static let groupAdjustment: MitigationKind = {
-    var kind = MitigationKind(
-      name: "group_adjustment", title: "group adjustment",
-      definition: """
-        no extra loss term: in the training and the calibration, the logit of each class gets a fixed offset, the \
-        logarithm of the frequency of the image's group in that class, among the training or the held-out images; \
-        predictions get none, and need no group
-        """,
-      reference: """
-        Liu, S., Zhang, X., Sekhar, N., Wu, Y., Singhal, P., Fernandez-Granda, C. (2023). Avoiding spurious \
-        correlations via logit correction. ICLR.
-        """
-    ) { _ in GroupAdjustment() }
-    kind.weightMeaning = .unused
-    return kind
-  }()
+  package static let groupAdjustment = MitigationKind(
+    name: "group_adjustment", title: "group adjustment", mechanism: .headCorrection,
+    definition: """
+      no extra loss term: in the training and the calibration, the logit of each class gets a fixed offset, the \
+      logarithm of the frequency of the image's group in that class, among the training or the held-out images; \
+      predictions get none, and need no group
+      """,
+    reference: """
+      Liu, S., Zhang, X., Sekhar, N., Wu, Y., Singhal, P., Fernandez-Granda, C. (2023). Avoiding spurious \
+      correlations via logit correction. ICLR.
+      """
+  ) { _ in GroupAdjustment() }
 }

@@ -25,19 +25,15 @@ struct LastLayerRetraining: Mitigation {
 }
 
 extension MitigationKind {
-  package static let lastLayerRetraining: MitigationKind = {
-    var kind = MitigationKind(
-      name: "last_layer_retraining", title: "last-layer retraining",
-      definition: """
-        no extra loss term: after the training, the last layer is replaced by one that is trained on images in which \
-        the shortcut is absent or misleads, and as many others
-        """,
-      reference: """
-        Kirichenko, P., Izmailov, P., Wilson, A. G. (2023). Last layer re-training is sufficient for robustness to \
-        spurious correlations. ICLR.
-        """
-    ) { _ in LastLayerRetraining() }
-    kind.weightMeaning = .unused
-    return kind
-  }()
+  package static let lastLayerRetraining = MitigationKind(
+    name: "last_layer_retraining", title: "last-layer retraining", mechanism: .headCorrection,
+    definition: """
+      no extra loss term: after the training, the last layer is replaced by one that is trained on images in which \
+      the shortcut is absent or misleads, and as many others
+      """,
+    reference: """
+      Kirichenko, P., Izmailov, P., Wilson, A. G. (2023). Last layer re-training is sufficient for robustness to \
+      spurious correlations. ICLR.
+      """
+  ) { _ in LastLayerRetraining() }
 }

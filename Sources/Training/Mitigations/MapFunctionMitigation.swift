@@ -24,10 +24,9 @@ struct MapFunctionMitigation: Mitigation {
 extension MitigationKind {
   /// Creates the type of mitigation that adds a function of maps to the loss.
   package init(_ function: any MapFunction, name: String, title: String, definition: String, reference: String? = nil) {
-    self.init(name: name, title: title, definition: definition, reference: reference) {
+    self.init(name: name, title: title, mechanism: .mapFunction(function), definition: definition, reference: reference) {
       MapFunctionMitigation(function: function, settings: $0)
     }
-    self.function = function
   }
 
   /// Creates the type of mitigation that adds a formula to the loss. The formula is its name, which identifies it in

@@ -27,30 +27,36 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
   /// The publication: authors (year). Title. Journal. `nil` if there is none.
   package let reference: String?
 
+  package let mechanism: Mechanism
   package let make: @Sendable (MitigationSettings) -> any Mitigation
 
-  /// The built-in loss that the mitigation adds; `nil` if it adds none.
-  package var loss: (any NamedLoss.Type)?
+  /// The way in which a mitigation acts on a model, from which follows which of its settings have an effect.
+  package enum Mechanism: Sendable {
+    /// Adds a built-in loss.
+    case namedLoss(any NamedLoss.Type)
 
-  /// The loss that the mitigation adds, if it is defined outside heatsweep; otherwise `nil`.
-  package var function: (any MapFunction)?
+    /// Adds a loss that is defined outside heatsweep.
+    case mapFunction(any MapFunction)
 
-  package var weightMeaning = WeightMeaning.factor
+    /// Changes a fraction of the training images, given by the weight.
+    /// - Parameter defaultFill: the default of the field `fill`; `nil` if the mitigation has no such field.
+    case imageEdit(defaultFill: RegionFill?)
 
-  /// Whether the model has a locator, which predicts the regions of the masks.
-  package var predictsRegions = false
+    /// Pools the features in the regions that a localizer predicts.
+    case regionPooling
 
-  /// Whether the mitigation adds an `ImageStep`, which it fits with the pretrained network.
-  package var addsStep = false
+    /// The same, and adds a `QuadraticPenalty`, which needs a linear probe.
+    case penalizedRegionPooling
 
-  /// Whether the mitigation adds a `QuadraticPenalty`, for which the head has to be solved.
-  package var penalizesHead = false
+    /// Adds an `ImageStep` that crops each image to the region that a localizer predicts.
+    case regionCropping
 
-  /// The mitigations that replace this one, each in a branch of the model; empty for a single branch.
-  package var branches: [MitigationKind] = []
+    /// Trains a branch of the model with each of some mitigations, and averages their logits.
+    case ensemble([MitigationKind])
 
-  /// The default of the field `fill`; `nil` if the mitigation has no such field.
-  package var defaultFill: RegionFill?
+    /// Corrects the head with labels or groups, without masks.
+    case headCorrection
+  }
 
   /// The meaning of `MitigationSettings.weight`.
   package enum WeightMeaning: Sendable {
@@ -64,15 +70,45 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
   }
 
   package init(
-    name: String, title: String, definition: String, reference: String? = nil,
+    name: String, title: String, mechanism: Mechanism, definition: String, reference: String? = nil,
     make: @escaping @Sendable (MitigationSettings) -> any Mitigation
   ) {
     self.name = name
     self.title = title
+    self.mechanism = mechanism
     self.definition = definition
     self.reference = reference
     self.make = make
   }
+
+  package var weightMeaning: WeightMeaning {
+    switch mechanism {
+    case .namedLoss, .mapFunction, .regionPooling, .penalizedRegionPooling: .factor
+    case .imageEdit: .fractionOfImages
+    case .regionCropping, .ensemble, .headCorrection: .unused
+    }
+  }
+
+  /// Whether the model has a localizer, which predicts the regions of the masks.
+  package var predictsRegions: Bool {
+    switch mechanism {
+    case .regionPooling, .penalizedRegionPooling, .regionCropping: true
+    case .ensemble(let branches): branches.contains(where: \.predictsRegions)
+    case .namedLoss, .mapFunction, .imageEdit, .headCorrection: false
+    }
+  }
+
+  package var loss: (any NamedLoss.Type)? { if case .namedLoss(let loss) = mechanism { loss } else { nil } }
+
+  package var function: (any MapFunction)? { if case .mapFunction(let function) = mechanism { function } else { nil } }
+
+  package var defaultFill: RegionFill? { if case .imageEdit(let fill) = mechanism { fill } else { nil } }
+
+  package var branches: [MitigationKind] { if case .ensemble(let branches) = mechanism { branches } else { [] } }
+
+  package var addsStep: Bool { if case .regionCropping = mechanism { true } else { false } }
+
+  package var penalizesHead: Bool { if case .penalizedRegionPooling = mechanism { true } else { false } }
 
   package var addsLossTerm: Bool { loss != nil || function != nil || penalizesHead }
 

@@ -69,16 +69,12 @@ private struct LocatorLoss: ExplanationLoss {
 }
 
 extension MitigationKind {
-  package static let regionPooling: MitigationKind = {
-    var kind = MitigationKind(
-      name: "region_pooling", title: "region pooling",
-      definition: """
-        a linear layer on the last feature map learns from the masks of the training images which cells show each \
-        region, and the classifier takes the mean features of each region, weighted by the squared probabilities; \
-        if earlier layers are trained, the cross-entropy between map and masks is added to the loss
-        """
-    ) { RegionPooling(settings: $0) }
-    kind.predictsRegions = true
-    return kind
-  }()
+  package static let regionPooling = MitigationKind(
+    name: "region_pooling", title: "region pooling", mechanism: .regionPooling,
+    definition: """
+      a linear layer on the last feature map learns from the masks of the training images which cells show each \
+      region, and the classifier takes the mean features of each region, weighted by the squared probabilities; \
+      if earlier layers are trained, the cross-entropy between map and masks is added to the loss
+      """
+  ) { RegionPooling(settings: $0) }
 }

@@ -4,6 +4,7 @@ import Foundation
 import Networks
 import Randomness
 import Studies
+import TrialResults
 
 /// A checkpoint of a training run: a safetensors file with everything but the tensors as metadata, and with a digest.
 package struct Checkpoint {

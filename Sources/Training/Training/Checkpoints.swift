@@ -1,6 +1,7 @@
 import Foundation
 import Networks
 import Studies
+import TrialResults
 
 /// The latest two checkpoints in a trial's directory. If the newer one is damaged, training resumes from the older one.
 package struct Checkpoints {

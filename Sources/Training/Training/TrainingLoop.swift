@@ -6,6 +6,7 @@ import Models
 import Networks
 import Statistics
 import Studies
+import TrialResults
 
 /// Trains a model for the remaining epochs of its state, and validates it after each.
 ///

@@ -2,6 +2,7 @@ import Attribution
 import Networks
 import Randomness
 import Studies
+import TrialResults
 
 /// The state of a training run between two steps, which determines all further steps.
 package struct TrainingState {

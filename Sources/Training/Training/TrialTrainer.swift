@@ -8,6 +8,7 @@ import Networks
 import Randomness
 import Statistics
 import Studies
+import TrialResults
 
 /// Trains and tests the model of one trial, resuming from its latest checkpoint. If it is cancelled, it saves a
 /// checkpoint and throws `CancellationError`.

@@ -1,5 +1,5 @@
 import Statistics
-import Studies
+import TrialResults
 
 /// A model's decisions on the validation images. They are calibrated, like those on test images. The rule is usually
 /// fitted to these images, which makes the accuracy a little optimistic if they are few.
@@ -16,7 +16,7 @@ struct Validation {
     decisions = heldOut.logits.map { rule($0) }
     let isCorrect = zip(decisions, heldOut.classes).map { $0.classIndex == $1 }
     accuracy = Double(isCorrect.count { $0 }) / Double(isCorrect.count)
-    let balanced = Studies.balancedAccuracy(isCorrect, classes: heldOut.classes)
+    let balanced = TrialResults.balancedAccuracy(isCorrect, classes: heldOut.classes)
     balancedAccuracy = balanced == accuracy ? nil : balanced
   }
 }

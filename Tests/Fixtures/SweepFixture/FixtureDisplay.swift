@@ -1,6 +1,7 @@
 import Cluster
 import Coordination
 import Processes
+import Terminal
 
 /// A plain display that also prints repeated results, which users do not see.
 final class FixtureDisplay: StudyObserver {

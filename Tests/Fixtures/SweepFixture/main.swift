@@ -44,10 +44,7 @@ func runCoordinator() throws -> Int32 {
     build: environment["FIXTURE_BUILD"] ?? "fixture")
   options.endpoint = try arguments.count > 4 ? Endpoint(arguments[4]) : nil
   options.keyDirectory = environment["FIXTURE_KEYS"].map { KeyDirectory(URL(filePath: $0)) }
-  options.answerQuery = { query, trial in
-    throw HeatsweepError("cannot store the result of the query '\(query)' of \(trial): no space left")
-  }
-  options.rejectionReason = { _, result, _ in result.payload == Data("garbage".utf8) ? "it is garbage" : nil }
+  options.workload = FixtureWorkload()
   options.timing = timing()
   options.maxStorePages = environment["FIXTURE_PAGE_LIMIT"].flatMap(Int.init)
   let coordinator = try Coordinator(

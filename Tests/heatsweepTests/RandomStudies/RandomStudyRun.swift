@@ -10,6 +10,7 @@ import StudyRuns
 import TestKit
 import Testing
 import Training
+import TrialResults
 
 /// A guarantee that a study does not keep.
 struct Violation: Error, CustomStringConvertible {
@@ -193,8 +194,9 @@ final class RandomStudyRun {
       guard let other = found[name(row)] else { throw Violation(description: "\(model) leaves out \(name(row))") }
       return (other, row)
     }
-    // An ONNX file classifies single images.
-    try requireEqual(pairs, "\(model) on \(path)", withPatients: model[0] != "exported.onnx")
+    // An ONNX file classifies single images, and a subset may lack some images of a test patient.
+    let isCut = path == "data/images.csv" && file.study["subset"]?.contains("images_per_split") == true
+    try requireEqual(pairs, "\(model) on \(path)", withPatients: model[0] != "exported.onnx" && !isCut)
   }
 
   private func requireEqual(_ pairs: [(Row, Row)], _ subject: String, withPatients: Bool = true) throws {

@@ -8,6 +8,7 @@ import StudyRuns
 import TestKit
 import Testing
 import Training
+import TrialResults
 
 extension EndToEndTests {
   /// A worker cannot crash its coordinator, and a crash is told from a kill.

@@ -3,6 +3,7 @@ import Studies
 import StudyRuns
 import TestKit
 import Testing
+import TrialResults
 
 extension EndToEndTests {
   /// A Bayesian search with choices and a pruner, in real processes.

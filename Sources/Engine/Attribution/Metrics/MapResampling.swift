@@ -38,18 +38,22 @@ package struct BilinearUpsampling: Sendable {
     precondition(map.count == geometry.cellCount, "a map has a value for each cell")
     let columns = geometry.columns.cellCount
     let width = horizontal.count
-    let wideRows = stride(from: 0, to: map.count, by: columns).map { start in
-      horizontal.map { (1 - $0.weight) * map[start + $0.first] + $0.weight * map[start + $0.second] }
+    let wideRows = stride(from: 0, to: map.count, by: columns).map { (start: Int) -> [Float] in
+      horizontal.map { tap in Self.blend(map[start + tap.first], map[start + tap.second], weight: tap.weight) }
     }
     var result = [Float](repeating: 0, count: vertical.count * width)
     for (y, tap) in vertical.enumerated() {
       let upper = wideRows[tap.first]
       let lower = wideRows[tap.second]
       for x in 0..<width {
-        result[y * width + x] = (1 - tap.weight) * upper[x] + tap.weight * lower[x]
+        result[y * width + x] = Self.blend(upper[x], lower[x], weight: tap.weight)
       }
     }
     return result
+  }
+
+  private static func blend(_ first: Float, _ second: Float, weight: Float) -> Float {
+    (1 - weight) * first + weight * second
   }
 }
 

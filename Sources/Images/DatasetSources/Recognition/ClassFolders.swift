@@ -72,12 +72,12 @@ extension DatasetLayout {
 }
 
 /// Checks of folders that would silently become wrong classes.
-extension DatasetSettings {
+extension ClassFinder {
   /// - Throws: `DatasetError` if the folders of the classes seem to be something else.
   package func checkClassFolders(_ manifest: DatasetManifest) throws {
-    guard let layout = source.layout, layout.hasClassFolders else { return }
+    guard let layout = settings.source.layout, layout.hasClassFolders else { return }
     let entries = manifest.entries.filter {
-      counterexampleFolder == nil || $0.group != CounterexampleGroup.counterexamples.name
+      settings.counterexampleFolder == nil || $0.group != CounterexampleGroup.counterexamples.name
     }
     let names = Set(entries.map(\.label))
     guard names.count > 1 else {

@@ -1,6 +1,7 @@
 import DatasetSources
 import Documents
 import Images
+import PixelProcessing
 
 /// Checks of what the preparation removes from the images.
 extension DatasetChecks {

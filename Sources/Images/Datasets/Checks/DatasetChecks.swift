@@ -1,6 +1,7 @@
 import DatasetSources
 import Documents
 import Images
+import PixelProcessing
 
 /// Checks a dataset for problems to consider before training. A check is a method that calls `warn` for each problem.
 /// To add one, write it in an extension, and list it in `run`.

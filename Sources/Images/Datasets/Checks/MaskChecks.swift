@@ -1,6 +1,7 @@
 import DatasetSources
 import Documents
 import Foundation
+import PixelProcessing
 
 /// Checks of masks.
 extension DatasetChecks {
@@ -16,12 +17,14 @@ extension DatasetChecks {
   /// If the preparation empties a larger fraction of the masks that mark something, the rest do not stand for all.
   private static let maxLostFraction = 0.1
 
+  private var validator: MaskValidator { MaskValidator(settings: settings) }
+
   private var areManyMasksLost: Bool {
-    Double(samples.count { $0.maskLoss != nil }) > Self.maxLostFraction * Double(settings.markingMaskCount(samples))
+    Double(samples.count { $0.maskLoss != nil }) > Self.maxLostFraction * Double(validator.markingMaskCount(samples))
   }
 
   func checkMaskLosses() {
-    for (text, advice) in settings.maskLosses(samples) {
+    for (text, advice) in validator.maskLosses(samples) {
       warn(isSerious: areManyMasksLost, "\(text.prefix(1).uppercased())\(text.dropFirst()).", details: "\(advice).")
     }
   }
@@ -88,11 +91,11 @@ extension DatasetChecks {
       The accuracy with exchanged surroundings cannot be measured.
       """
     let missing = names { $0.allSatisfy { $0.maskContent == .missing } }
-    if !missing.isEmpty { warn(isSerious: true, "No image of \(list(missing)) has a mask.", details: consequence) }
+    if !missing.isEmpty { warn(isSerious: true, "No image of \(shortList(missing)) has a mask.", details: consequence) }
     // Other warnings name the masks that the settings have emptied.
     let empty = names { $0.contains { $0.maskContent == .nothing && $0.maskLoss == nil } }
     if !empty.isEmpty {
-      warn("The masks of \(list(empty)) are empty, as for images without a finding. \(consequence)")
+      warn("The masks of \(shortList(empty)) are empty, as for images without a finding. \(consequence)")
     }
   }
 
@@ -128,92 +131,9 @@ extension DatasetChecks {
   }
 }
 
-/// Checks whether the values in masks fit to those in the study file.
-extension DatasetSettings {
-  /// Rejects masks that mark nothing: a heatmap loss would have no target. Datasets without masks are valid.
-  func checkMasks(_ images: StoredImages) throws {
-    let hasOnlyIgnoredBoxes = maskValues.ignoredValue != nil && maskValues.assignedValues.isEmpty
-    guard hasOnlyIgnoredBoxes || images.entries.contains(where: { $0.mask != nil }) else {
-      // Without masks, it is an error if the study file assigns mask values to regions, as this has no effect.
-      let defaults = MaskValues.defaults(for: source)
-      guard maskValues.assignedValues != defaults.assignedValues else { return }
-      let field =
-        if maskValues.marksIrrelevantRegion {
-          "irrelevant"
-        } else if maskValues.relevant == defaults.relevant {
-          "regions"
-        } else {
-          "relevant"
-        }
-      throw DatasetError(
-        source.path, "no image has a mask. Set `masks` or `annotations`, or remove `\(field)` from the study file")
-    }
-    let marksAnything = images.samples.contains { (maskValues.markedFraction(of: $0) ?? 0) > 0 }
-    if !marksAnything, let loss = maskLosses(images.samples).first {
-      throw DatasetError(source.path, "\(loss.problem). \(loss.advice)")
-    }
-    try rejectMissingValues(images.masks)
-    guard !marksAnything else { return }
-    if !ignoredBoxes.isEmpty, images.masks.presentValues.contains(where: { $0 != 0 }) {
-      throw DatasetError(source.path, "the boxes of `ignore` cover everything that the masks mark")
-    }
-    let values = maskValues.assignedValues.map(String.init).joined(separator: ", ")
-    throw DatasetError(
-      source.path,
-      "all masks are empty: no pixel has " + (values.isEmpty ? "a value other than 0" : "one of the values \(values)"))
-  }
-
-  /// The number of masks that mark something in their files.
-  fileprivate func markingMaskCount(_ samples: [Sample]) -> Int {
-    samples.count { $0.maskLoss != nil || (maskValues.markedFraction(of: $0) ?? 0) > 0 }
-  }
-
-  /// A text for each step of the preparation that empties masks, with their number and the fix.
-  fileprivate func maskLosses(_ samples: [Sample]) -> [(problem: String, advice: String)] {
-    MaskLoss.allCases.compactMap { loss in
-      let lost = samples.filter { $0.maskLoss == loss }
-      guard let first = lost.first else { return nil }
-      let consequence =
-        maskValues.marksIrrelevantRegion ? "these images count as unmarked" : "treated as images without a mask"
-      let problem = """
-        \(loss.step(self)) empties \(lost.count) of \(markingMaskCount(samples).counted("mask")), such as that of \
-        \(first.name): \(consequence)
-        """
-      return (problem, loss.advice(self))
-    }
-  }
-
-  /// Rejects a field of the study file if no mask has any of its values, although masks have values without a region.
-  private func rejectMissingValues(_ masks: MaskHistogram) throws {
-    let unassignedValues = masks.presentValues.filter { value in
-      value != 0 && !maskValues.assignedValues.contains(value)
-    }
-    guard let example = unassignedValues.max(by: { masks.counts[Int($0)] < masks.counts[Int($1)] }),
-      let (field, missing) = explicitMaskValues.first(where: { $0.values.allSatisfy { masks.counts[Int($0)] == 0 } })
-    else { return }
-    let colors = masks.otherColorNames(maskValues)
-
-    func name(_ value: UInt8) -> String {
-      maskValues.name(of: value) ?? "\(value)"
-    }
-
-    let contents = list(colors.isEmpty ? masks.presentValues.map(name) : ["black"] + colors)
-    let suggestion = colors.first.map { "\"\($0)\"" } ?? name(example)
-    let alternative = field.hasPrefix("regions") ? ", or list the other values in `relevant`" : ""
-    throw DatasetError(
-      source.path,
-      "no mask has \(maskValues.description(of: missing)); masks contain \(contents). Change `\(field)` in the study "
-        + "file, for example to [\(suggestion)]\(alternative)")
-  }
-
-  fileprivate var explicitMaskValues: [(field: String, values: [UInt8])] {
-    maskValues.explicitValues(except: .defaults(for: source))
-  }
-}
-
 extension DatasetChecks {
   func checkMaskValues() {
-    for (field, values) in settings.explicitMaskValues {
+    for (field, values) in validator.explicitMaskValues {
       let missing = values.filter { images.masks.counts[Int($0)] == 0 }
       if !missing.isEmpty { warn("No mask has \(settings.maskValues.description(of: missing)) of `\(field)`.") }
     }
@@ -252,7 +172,7 @@ extension DatasetChecks {
     let colors = images.masks.otherColorNames(settings.maskValues)
     if settings.maskValues.assignedValues.isEmpty, colors.count > 1 {
       warn(
-        "Masks have the colors \(list(colors)): all of them are relevant. To distinguish them, list some, such as "
+        "Masks have the colors \(shortList(colors)): all of them are relevant. To distinguish them, list some, such as "
           + "`relevant: [\"\(colors[0])\"]`.")
     }
   }
@@ -292,31 +212,4 @@ extension DatasetChecks {
     case .labels: break
     }
   }
-}
-
-extension MaskHistogram {
-  /// Colors except black that the study file does not list, or their names, sorted.
-  fileprivate func otherColorNames(_ maskValues: MaskValues) -> [String] {
-    remarkCounts.keys.compactMap { remark -> String? in
-      guard case .otherColor(let color) = remark else { return nil }
-      return maskValues.colors?.first { $0.value == color.name }?.key ?? color.name
-    }.sorted()
-  }
-}
-
-extension MaskValues {
-  /// Mask values, or the names that the study file uses for them.
-  fileprivate func description(of values: [UInt8]) -> String {
-    let names = values.compactMap { name(of: $0) }
-    guard names.count < values.count else { return names.map(quoted).joined(separator: " or ") }
-    return "\(values.count == 1 ? "the value" : "the values") \(list(values.map(String.init)))"
-  }
-}
-
-/// A list such as `0, 1 and 255`, shortened if it is long.
-private func list(_ items: [String]) -> String {
-  let maxCount = 8
-  let names = items.prefix(maxCount) + (items.count > maxCount ? ["\(items.count - maxCount) more"] : [])
-  guard names.count > 1, let last = names.last else { return names.joined() }
-  return names.dropLast().joined(separator: ", ") + " and \(last)"
 }

@@ -42,9 +42,10 @@ package struct MaskValueArea: Codable, Sendable, Equatable {
     let total = Double(counts.reduce(0, +))
     return runs.map { run in
       let name = settings.maskValues.name(of: run[0]) ?? "\(run[0])"
+      let count: Int = run.map { counts[Int($0)] }.reduce(0, +)
       return MaskValueArea(
         name: run.count == 1 ? name : "\(run[0]) to \(run[run.count - 1])",
-        fraction: Double(run.reduce(0) { $0 + counts[Int($1)] }) / total, meaning: meaning(run[0]))
+        fraction: Double(count) / total, meaning: meaning(run[0]))
     }
   }
 }
@@ -63,10 +64,16 @@ extension DatasetChecks {
     else { return }
 
     func relevant(without others: UInt8...) -> String {
-      "`relevant: [\(values.filter { $0 != 0 && !others.contains($0) }.map(String.init).joined(separator: ", "))]`"
+      let omitted: [UInt8] = others + [0]
+      let names: [String] = values.filter { !omitted.contains($0) }.map { "\($0)" }
+      return "`relevant: [\(names.joined(separator: ", "))]`"
     }
 
-    let commonest = values.max { counts[Int($0)] < counts[Int($1)] } ?? 0
+    func count(_ value: UInt8) -> Int {
+      counts[Int(value)]
+    }
+
+    let commonest: UInt8 = values.max { count($0) < count($1) } ?? 0
     if values == [1, 2, 3] {
       warn(
         isSerious: true,

@@ -1,6 +1,7 @@
 import DatasetSources
 import Documents
 import Images
+import PixelProcessing
 
 /// Checks of classes, patients and splits.
 extension DatasetChecks {

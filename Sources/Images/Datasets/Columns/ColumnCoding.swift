@@ -2,6 +2,7 @@ import DatasetSources
 import Documents
 import Foundation
 import Images
+import PixelProcessing
 
 /// An image with what its table and its path say about it.
 protocol DescribedImage {

@@ -2,6 +2,7 @@ import DatasetSources
 import Documents
 import Foundation
 import Images
+import PixelProcessing
 
 /// What the files of a dataset were like before they were prepared, like the dataset fingerprint of nnU-Net (Isensee et
 /// al., 2021). A model stores it, and `FileConversion` compares new files with it. It says nothing about single files.
@@ -105,15 +106,4 @@ extension Array where Element: Comparable {
     guard let lowest = self.min(), let highest = self.max() else { return nil }
     return lowest...highest
   }
-}
-
-extension ClosedRange {
-  /// Returns a text such as `1 to 3`, or a single value if both bounds look the same.
-  func text(_ format: (Bound) -> String) -> String {
-    [lowerBound, upperBound].map(format).uniqued().joined(separator: " to ")
-  }
-}
-
-extension ClosedRange<Double> {
-  var text: String { text { String(format: "%.5g", $0) } }
 }

@@ -1,5 +1,6 @@
 import DatasetSources
 import Images
+import PixelProcessing
 
 /// The settings that make a new file like the training files of a model, and the differences that remain.
 struct FileConversion {

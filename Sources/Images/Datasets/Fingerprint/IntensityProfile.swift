@@ -1,5 +1,6 @@
 import DatasetSources
 import Images
+import PixelProcessing
 
 /// The intensities of those files of a dataset that have one depth, and become gray levels in one way.
 struct IntensityProfile: Codable, Sendable, Equatable {

@@ -3,6 +3,7 @@ import Documents
 import Foundation
 import Images
 import Parallelism
+import PixelProcessing
 import Processes
 import Randomness
 

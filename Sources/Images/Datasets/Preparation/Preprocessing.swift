@@ -1,6 +1,7 @@
 import DatasetSources
 import Foundation
 import Images
+import PixelProcessing
 
 /// The preparation that a model's training images went through. It is the first step of the model, and prepares new
 /// images in the same way.

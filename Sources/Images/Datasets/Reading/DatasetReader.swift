@@ -4,6 +4,7 @@ import Files
 import Foundation
 import Images
 import Parallelism
+import PixelProcessing
 import Processes
 
 /// Reads and prepares images on all processor cores, and adds their pixels to a `DatasetDraft`. It reads both the
@@ -134,7 +135,7 @@ extension DatasetReader {
   /// - Parameter format: the format of all images; `nil` for the first one, which determines it.
   private func images(of entries: ArraySlice<ManifestEntry>, _ format: StoredFormat?) throws -> StoredImages {
     let first = entries[entries.startIndex]
-    var stack = try target?.readStack(first) ?? settings.readStack(first)
+    var stack = try target?.readStack(first) ?? StackReader.read(first, for: settings)
     let hash = try stack.hash(of: first)
     stack.turn(to: planes)
     // A wrong slice number does not affect the other slices of the volume.
@@ -184,10 +185,9 @@ extension DatasetReader {
 
   /// The masks of a stack with the ignored boxes. If masks mark the irrelevant region, images without one are relevant.
   private func masks(of stack: PixelStack) -> [[UInt8]]? {
-    let emptyMask = [UInt8](repeating: 0, count: stack.size.rows * stack.size.columns)
-    let emptyMasks = settings.maskValues.marksIrrelevantRegion ? stack.slices.map { _ in emptyMask } : nil
+    let emptyMasks = settings.maskValues.marksIrrelevantRegion ? stack.emptyMasks : nil
     guard let masks = stack.masks ?? emptyMasks else { return nil }
-    return settings.markingIgnoredBoxes(in: converted(masks), stack.size, imageSize: stack.fullSize)
+    return markingIgnoredBoxes(of: settings, in: converted(masks), stack.size, imageSize: stack.fullSize)
   }
 
   /// Converts the values in the masks of a file to those that are stored.
@@ -258,19 +258,6 @@ extension PixelStack {
       slice.withUnsafeBytes { hash.update($0) }
     }
     return hash.shortDigest
-  }
-
-  /// Rejects the number of a slice that the file does not have.
-  func checkSlice(of entry: ManifestEntry) throws {
-    guard let slice = entry.slice else { return }
-    guard isVolume else {
-      throw DatasetError(entry.location, "the image is not a volume: remove \(slice) from the column `slice`")
-        .caused(by: .missingSlice)
-    }
-    guard slice < slices.count else {
-      throw DatasetError(entry.location, expected: "a slice from 0 to \(slices.count - 1)", found: "\(slice)")
-        .caused(by: .missingSlice)
-    }
   }
 
   func name(of entry: ManifestEntry, slice: Int) -> String {

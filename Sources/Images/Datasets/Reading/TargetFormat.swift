@@ -1,5 +1,6 @@
 import DatasetSources
 import Images
+import PixelProcessing
 
 /// The format of a model's training images, into which `DatasetReader` brings new images and their masks.
 ///
@@ -37,7 +38,7 @@ struct TargetFormat: Sendable {
     }
     if settings.slices == .masked, !settings.needsMasks { settings.slices = .all }
     if format.hasSoftMasks { settings.maskValues.areSoft = true }
-    let drawn = settings.drawnMaskValues(format)
+    let drawn = Self.drawnMaskValues(format, settings)
     if let drawn { settings.maskValues = drawn.maskValues }
     let region = format.masksMarkIrrelevantRegion ? Region.marker : .inside
     let marked = format.segments.first { $0.region == region && $0.value != 0 }?.value
@@ -85,38 +86,28 @@ struct TargetFormat: Sendable {
         """
       ).caused(by: .missingMask)
     }
-    return try settings.readStack(entry)
+    return try StackReader.read(entry, for: settings)
   }
 
   /// Returns the masks of a file with the values of the training masks.
   func converted(_ masks: [[UInt8]]) -> [[UInt8]] {
     guard !format.hasSoftMasks else { return MaskEncoding.weights.normalized(masks) }
-    return masks.map { mask in
-      var isPresent = [Bool](repeating: false, count: 256)
-      for value in mask {
-        isPresent[Int(value)] = true
-      }
-      guard !hasManyLabels, isPresent.count(where: { $0 }) > Self.maxLabels else {
-        return mask.map { trainingValues[Int($0)] }
-      }
-      let threshold = (mask.max() ?? 0) / 2
-      return mask.map { $0 > threshold ? trainingValues[255] : 0 }
-    }
+    return masks.map { MaskEncoding.translated($0, by: trainingValues, maxValues: hasManyLabels ? 256 : Self.maxLabels) }
   }
 }
 
-extension DatasetSettings {
+extension TargetFormat {
   /// Returns the settings that read mask files for a model whose training masks were drawn or had names for their
   /// colors; `nil` for other files. Since users do not know the values of such masks, `markedValue` replaces all
   /// nonzero values.
-  fileprivate func drawnMaskValues(_ format: ImageFormat) -> (maskValues: MaskValues, markedValue: UInt8)? {
+  private static func drawnMaskValues(_ format: ImageFormat, _ settings: DatasetSettings) -> (maskValues: MaskValues, markedValue: UInt8)? {
     let marksIrrelevantRegion = format.masksMarkIrrelevantRegion
-    // If masks consist only of ignored boxes, `applyAnnotations` makes them mark the irrelevant region.
-    let hasOnlyBoxes = !ignoredBoxes.isEmpty && marksIrrelevantRegion && !maskValues.marksIrrelevantRegion
+    // If masks consist only of ignored boxes, `MaskAssigner` makes them mark the irrelevant region.
+    let hasOnlyBoxes = !settings.ignoredBoxes.isEmpty && marksIrrelevantRegion && !settings.maskValues.marksIrrelevantRegion
     let region = marksIrrelevantRegion ? Region.marker : .inside
     let unnamed = /background|ignored box|value \d+|#[0-9a-f]{6}/
-    let hasNames = maskFolder != nil && format.segments.contains { $0.name.wholeMatch(of: unnamed) == nil }
-    guard annotations != nil || hasNames || hasOnlyBoxes,
+    let hasNames = settings.maskFolder != nil && format.segments.contains { $0.name.wholeMatch(of: unnamed) == nil }
+    guard settings.annotations != nil || hasNames || hasOnlyBoxes,
       let marked = format.segments.first(where: { $0.region == region && $0.value != 0 })?.value
     else { return nil }
     var values = MaskValues()

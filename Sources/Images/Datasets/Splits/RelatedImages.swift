@@ -1,6 +1,7 @@
 import DatasetSources
 import Foundation
 import Images
+import PixelProcessing
 
 /// Images of a dataset that are not independent: copies, neighboring frames, and DICOM files of one patient.
 struct RelatedImages {
@@ -194,86 +195,5 @@ private struct DisjointSets {
       unite(firstByKey[key, default: number], number)
       firstByKey[key] = firstByKey[key] ?? number
     }
-  }
-}
-
-/// Finds images that are in a dataset twice, even if a few of their pixels differ, or if one is mirrored or turned.
-struct DuplicateFinder {
-  /// A small change usually affects only one of these parts of an image.
-  private static let partCount = 4
-
-  /// The fraction of bytes in which duplicates differ.
-  private static let maxDifference = 0.01
-
-  let pixels: StoredPixels
-
-  /// Returns the digest of all pixels, for each part the digest of the pixels outside it, and one that no turn changes.
-  /// Duplicates have at least one digest in common.
-  static func digests(_ image: UnsafeRawBufferPointer, size: PixelSize) -> [Int] {
-    let pixelCount = size.rows * size.columns
-    let bytesPerPixel = image.count / pixelCount
-    let bounds = (0...partCount).map { $0 * pixelCount / partCount * bytesPerPixel }
-    let parts = zip(bounds, bounds.dropFirst()).map { image[$0..<$1] }
-    let partDigests = parts.map { part in
-      var hasher = Hasher()
-      hasher.combine(bytes: UnsafeRawBufferPointer(rebasing: part))
-      return hasher.finalize()
-    }
-    // A digest is omitted if it covers only plain parts, in which all pixels are equal: different objects can have the
-    // same background.
-    let isPlain = parts.map { $0.dropFirst(bytesPerPixel).elementsEqual($0.dropLast(bytesPerPixel)) }
-    var digests = [partDigests.hashValue]
-    for part in 0..<partCount where (0..<partCount).contains(where: { $0 != part && !isPlain[$0] }) {
-      var otherParts = partDigests
-      otherParts[part] = 0
-      digests.append(otherParts.hashValue)
-    }
-    return digests + [projectionDigest(image, size: size, bytesPerPixel: bytesPerPixel)]
-  }
-
-  /// Returns a digest of the sums of rows and of columns, which a turn only reverses or exchanges.
-  private static func projectionDigest(_ image: UnsafeRawBufferPointer, size: PixelSize, bytesPerPixel: Int) -> Int {
-    var rowSums = [Int](repeating: 0, count: size.rows)
-    var columnSums = [Int](repeating: 0, count: size.columns)
-    for row in 0..<size.rows {
-      for column in 0..<size.columns {
-        let value = Int(image[(row * size.columns + column) * bytesPerPixel])
-        rowSums[row] += value
-        columnSums[column] += value
-      }
-    }
-    return Set([rowSums, rowSums.reversed(), columnSums, columnSums.reversed()]).hashValue
-  }
-
-  /// Returns, for each sample, the index of the first sample that it duplicates; `nil` if there is none.
-  func originals(of samples: [Sample]) -> [Int?] {
-    var firstByDigest: [Int: Int] = [:]
-    var originals: [Int?] = []
-    for (index, sample) in samples.enumerated() {
-      var original: Int?
-      for digest in sample.digests {
-        guard let first = firstByDigest[digest] else {
-          firstByDigest[digest] = index
-          continue
-        }
-        let isTurned = digest == sample.digests.last
-        if original == nil, areDuplicates(samples[first], sample, isTurned: isTurned) { original = first }
-      }
-      originals.append(original)
-    }
-    return originals
-  }
-
-  private func areDuplicates(_ first: Sample, _ second: Sample, isTurned: Bool) -> Bool {
-    // Equal pixels are stored only once.
-    guard first.pixelPosition != second.pixelPosition else { return true }
-    let firstBytes = pixels.bytes(of: first)
-    let secondBytes = pixels.bytes(of: second)
-    guard !isTurned else {
-      let size = pixels.size
-      return SliceTurn.all.contains { $0.apply(to: firstBytes, rows: size.rows, columns: size.columns) == secondBytes }
-    }
-    let differenceCount = zip(firstBytes, secondBytes).count { $0 != $1 }
-    return Double(differenceCount) <= Self.maxDifference * Double(pixels.bytesPerImage)
   }
 }

@@ -1,6 +1,7 @@
 import DatasetSources
 import Documents
 import Images
+import PixelProcessing
 import Randomness
 
 /// Assigns every sample to a split.

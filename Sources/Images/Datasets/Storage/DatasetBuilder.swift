@@ -1,5 +1,6 @@
 import DatasetSources
 import Images
+import PixelProcessing
 
 /// Balances and orders the prepared images of each split, and describes the dataset.
 struct DatasetBuilder {

@@ -2,28 +2,22 @@ import DatasetSources
 import Files
 import Foundation
 
-extension DatasetSettings {
-  /// A digest of everything that determines the prepared images. Files are represented by their size and `ctime`, which
-  /// programs cannot set, so that a replaced file is noticed.
-  func key(of manifest: DatasetManifest, seed: UInt64, build: String) -> String {
-    var hash = DatasetKeyHash()
-    // The file has all columns, among which these settings choose when it is opened.
-    var settings = self
-    settings.group = nil
-    settings.dismissedColumns = []
-    // Settings can always be encoded: they are sent to workers as JSON.
-    let json = (try? JSONEncoder.stable.encode(settings)) ?? Data()
-    hash.add(build, "\(seed)", String(decoding: json, as: UTF8.self))
-    var manifestWithoutEntries = manifest
-    manifestWithoutEntries.entries = []
-    hash.add("\(manifestWithoutEntries)")
-    // The arrays in an archive are not files of their own, so the archive itself is added.
-    if case .archive(let path, _) = source { hash.add(file: path) }
-    for entry in manifest.entries {
-      hash.add(entry)
-    }
-    return hash.digest
+/// A digest of everything that determines the prepared images. Files are represented by their size and `ctime`, which
+/// programs cannot set, so that a replaced file is noticed.
+func datasetKey(_ settings: DatasetSettings, _ manifest: DatasetManifest, seed: UInt64, build: String) -> String {
+  var hash = DatasetKeyHash()
+  // Settings can always be encoded: they are sent to workers as JSON.
+  let json = (try? JSONEncoder.stable.encode(settings.withoutColumnChoices)) ?? Data()
+  hash.add(build, "\(seed)", String(decoding: json, as: UTF8.self))
+  var manifestWithoutEntries = manifest
+  manifestWithoutEntries.entries = []
+  hash.add("\(manifestWithoutEntries)")
+  // The arrays in an archive are not files of their own, so the archive itself is added.
+  if case .archive(let path, _) = settings.source { hash.add(file: path) }
+  for entry in manifest.entries {
+    hash.add(entry)
   }
+  return hash.digest
 }
 
 /// Computes the hash for `DatasetSettings.key`.

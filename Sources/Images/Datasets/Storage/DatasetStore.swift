@@ -47,11 +47,13 @@ package final class DatasetStore: Sendable {
   package func dataset(
     _ settings: DatasetSettings, seed: UInt64, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
-    let request = Request(settings: settings, seed: seed)
-    if let known = opened.withLock({ $0.first { $0.request == request }?.dataset }) { return known }
+    let request = Request(settings: settings.withoutColumnChoices, seed: seed)
+    if let known = opened.withLock({ $0.first { $0.request == request }?.dataset }) {
+      return try known.choosingColumns(of: settings)
+    }
     defer { report(nil) }
     try progress("Looking for images")
-    let dataset = try settings.prepare(seed: seed, in: self, progress: progress)
+    let dataset = try DatasetPreparer(settings, seed: seed).prepare(in: self, progress: progress)
     keep(dataset, for: request)
     return dataset
   }

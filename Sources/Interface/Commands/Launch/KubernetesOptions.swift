@@ -18,11 +18,4 @@ struct KubernetesOptions: ParsableArguments {
 
   @Flag(name: .customLong("dry-run"), help: "Check the study and print the manifests, without contacting the cluster.")
   var isDryRun = false
-
-  func validate() throws {
-    if let workerCount { try requireOption("--kubernetes", workerCount, in: 1...1000) }
-    if let image, image.wholeMatch(of: /\w[\w.\/:@-]*/) == nil {
-      throw ValidationError("--image: expected a name such as REGISTRY/heatsweep:TAG, found '\(image)'")
-    }
-  }
 }

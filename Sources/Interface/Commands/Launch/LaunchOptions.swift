@@ -1,6 +1,6 @@
+import Application
 import ArgumentParser
-import Cluster
-import Files
+import Foundation
 
 /// The options of `heatsweep run` that say how a study is launched. Its output directory stores them as
 /// `LaunchSettings`, which is why an option that is not given has no value.
@@ -31,38 +31,16 @@ struct LaunchOptions: ParsableArguments {
 
   @OptionGroup(title: "Options for Kubernetes") var kubernetes: KubernetesOptions
 
-  /// Throws `ValidationError` if the options do not fit together. This is not `validate`, since a command line may
-  /// lack options that a directory has stored.
-  func requireConsistent() throws {
-    let settings = LaunchSettings(self)
-    let launchers = LaunchSettings.Name.launchers.filter(settings.contains)
-    guard launchers.count <= 1 else {
-      throw ValidationError("expected either \(launchers[0].spelling) or \(launchers[1].spelling)")
-    }
-    for name in settings.options.map(\.name) {
-      guard let allowed = name.launchers, !allowed.contains(settings.launcher) else { continue }
-      guard allowed.contains(nil) else {
-        let subject = name == .sbatch ? "what follows -- is for sbatch, and" : name.spelling
-        throw ValidationError(
-          "\(subject) requires \(allowed.compactMap { $0?.spelling }.joined(separator: " or "))")
-      }
-      throw ValidationError(
-        """
-        \(name.spelling) cannot be used with \(launchers[0].spelling); to run a study on this machine instead, resume \
-        it with --local
-        """)
-    }
-    if settings.launcher == .kubernetes {
-      if kubernetes.image == nil { throw ValidationError("--kubernetes requires --image") }
-      if sweep.web != nil {
-        throw ValidationError("--web cannot be used with --kubernetes; remove it, or add --without web if it is stored")
-      }
-    } else if kubernetes.isDryRun {
-      throw ValidationError("--dry-run requires --kubernetes; to check a study, run 'heatsweep check'")
-    }
-    if hasExternalWorkers, hosts.bind == nil { throw ValidationError("--external-workers requires --bind") }
-    if let workers { try requireOption("--workers", workers, in: (settings.launcher == nil ? 1 : 0)...1024) }
+  func validate() throws {
+    try validating(LaunchSettings(self).validateValues)
   }
+
+  /// Returns the launch that these options describe.
+  func launch() throws -> Launch {
+    try Launch(LaunchSettings(self), mode: mode)
+  }
+
+  var mode: Launch.Mode { kubernetes.isDryRun ? .dryRun : unattended.detach ? .detached : .attached }
 }
 
 /// `--advertise`: addresses of a coordinator for workers that find it through the output directory.
@@ -75,10 +53,6 @@ struct AdvertiseOption: ParsableArguments {
       its own addresses: HOST, HOST:PORT, or a network interface such as ib0; repeatable.
       """))
   var advertise: [String] = []
-
-  func addresses() throws -> [AdvertisedAddress] {
-    try advertise.map(AdvertisedAddress.init)
-  }
 }
 
 struct SlurmOptions: ParsableArguments {
@@ -95,31 +69,65 @@ struct SlurmOptions: ParsableArguments {
 
   @Argument(parsing: .postTerminator, help: .value("sbatch-option", "Options of sbatch for the jobs of the workers."))
   var workerOptions: [String] = []
+}
 
-  /// The options of `sbatch` with which jobs would not be found or not run, and the remedy for each.
-  private static let refusedOptions: [(long: String, short: String?, advice: String)] = [
-    ("--array", "-a", "give the number of workers with --slurm"),
-    ("--clusters", "-M", "set SLURM_CLUSTERS instead, also for 'status' and 'stop'"),
-    ("--job-name", "-J", "heatsweep finds the jobs by their names"),
-    ("--wait", "-W", "wait with 'heatsweep status --watch'"),
-    ("--wrap", nil, "give commands with --prologue"),
-  ]
+extension LaunchSettings {
+  init(_ given: LaunchOptions) {
+    let directory = FileManager.default.currentDirectoryPath
+    self.init(
+      options: Name.allCases.compactMap { name in
+        Self.values(of: name, in: given).map { Option(name: name, values: $0, directory: directory) }
+      })
+  }
 
-  func validate() throws {
-    if let workerCount { try requireOption("--slurm", workerCount, in: 1...10_000) }
-    for word in coordinatorOptions + workerOptions {
-      for (long, short, advice) in Self.refusedOptions
-      where word.prefix(while: { $0 != "=" }) == long || short.map(word.hasPrefix) == true {
-        throw ValidationError("\(word): this option cannot be passed to sbatch; \(advice)")
-      }
+  /// Returns `nil` if the option is not given.
+  private static func values(of name: Name, in given: LaunchOptions) -> [String]? {
+    func value(_ value: (some CustomStringConvertible)?) -> [String]? {
+      value.map { [$0.description] }
     }
-    for words in [coordinatorOptions, workerOptions] {
-      // `sbatch` would take a word that is neither an option nor its value for the script, and run that instead.
-      for (previous, word) in zip([""] + words, words) where !word.hasPrefix("-") {
-        guard !previous.hasPrefix("-") || previous.contains("=") else { continue }
-        throw ValidationError(
-          "\(word): expected an option of sbatch, such as --partition=gpu; give commands with --prologue")
-      }
+
+    func path(_ path: String?) -> [String]? {
+      value(path.map { $0.isEmpty ? $0 : URL(filePath: $0).absoluteURL.path })
+    }
+
+    func list(_ values: [String]) -> [String]? {
+      values.isEmpty ? nil : values
+    }
+
+    func flag(_ isSet: Bool) -> [String]? {
+      isSet ? [] : nil
+    }
+
+    let python = given.sweep.device.pythonOption.givenPython
+    return switch name {
+    case .hosts: path(given.hosts.path)
+    case .slurm: value(given.slurm.workerCount)
+    case .kubernetes: value(given.kubernetes.workerCount)
+    case .image: value(given.kubernetes.image)
+    case .patch: list(given.kubernetes.patches.flatMap { path($0) ?? [] })
+    case .context: value(given.kubernetes.context)
+    case .namespace: value(given.kubernetes.namespace)
+    case .externalWorkers: flag(given.hasExternalWorkers)
+    case .bind: value(given.hosts.bind)
+    case .advertise: list(given.addresses.advertise)
+    case .keys: path(given.sweep.keys.keys)
+    case .workers: value(given.workers)
+    case .workersPerGPU: value(given.sweep.givenWorkersPerGPU)
+    case .threads: value(given.sweep.givenThreads)
+    case .device: value(given.sweep.device.givenDevice?.rawValue)
+    // A name without a slash is looked up on the `PATH`.
+    case .python: python?.contains("/") == true ? path(python) : value(python)
+    case .cache: path(given.sweep.cache.cache)
+    case .cacheLimit: value(given.sweep.cache.givenLimit)
+    case .web: value(given.sweep.web)
+    case .tensorboard: flag(given.sweep.writesTensorBoard)
+    case .noSharedFeatures: flag(given.sweep.computesFeaturesPerHost)
+    case .onFinish: value(given.unattended.onFinish)
+    case .prologue: list(given.slurm.prologue)
+    case .coordinatorOption: list(given.slurm.coordinatorOptions)
+    case .sbatch: list(given.slurm.workerOptions)
     }
   }
 }
+
+extension LaunchSettings.Name: ExpressibleByArgument {}

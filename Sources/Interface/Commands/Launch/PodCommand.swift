@@ -1,7 +1,9 @@
+import Application
 import ArgumentParser
 import Cluster
 import Files
 import Foundation
+import Launchers
 import Processes
 import StudyRuns
 
@@ -27,7 +29,7 @@ struct PodCommand: ParsableCommand {
       do {
         try coordinate()
         unlink(failurePath)
-      } catch let error where !(error is ExitCode) {
+      } catch let error where !(error is ExitRequest) {
         try? DurableFile.write(Data("the coordinator has failed: \(error)".utf8), to: failurePath)
         throw error
       }
@@ -42,7 +44,7 @@ struct PodCommand: ParsableCommand {
       var launch = try LaunchOptions.parse(["--external-workers", "--bind=tcp://0.0.0.0:\(KubernetesManifests.port)"])
       launch.sweep = options
       launch.sweep.keys.keys = keys.path
-      try SweepSession(studyRun: .onVolume(), launch: Launch(launch)).runWithoutReport()
+      try SweepSession(studyRun: .onVolume(), launch: launch.launch()).runWithoutReport()
     }
   }
 

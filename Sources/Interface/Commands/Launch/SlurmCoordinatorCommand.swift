@@ -1,7 +1,9 @@
+import Application
 import ArgumentParser
 import Cluster
 import Files
 import Foundation
+import Launchers
 import StudyRuns
 
 /// `heatsweep slurm-coordinator`: the program of the job that `run --slurm` submits; not for manual use.
@@ -20,17 +22,14 @@ struct SlurmCoordinatorCommand: ParsableCommand {
     guard SlurmJobs(directory: results.url).isSubmitted else {
       throw HeatsweepError("\(results.directory): was launched in another way since this job was submitted")
     }
-    var launch = try Launch(options)
+    var launch = try options.launch()
     launch.hookDirectory = hookDirectory
     let studyRun: StudyRun
     do {
-      studyRun = try StudyRun(resuming: results.url, datasets: options.sweep.cache.makeDatasetStore())
+      studyRun = try StudyRun(resuming: results.url, datasets: launch.settings.cache.makeDatasetStore())
     } catch {
       // A job starts unattended, and its node may lack files that the login node has.
-      if let command = options.unattended.onFinish, let status = try? StudyDirectory.status(of: results.url) {
-        StudyEnding(state: .failed, trials: status.trials, verdict: "\(error)")
-          .run(command, in: hookDirectory, study: status.study, directory: results.url)
-      }
+      launch.announceFailure(error, of: results.url)
       throw error
     }
     try SweepSession(studyRun: studyRun, launch: launch).run()

@@ -4,6 +4,8 @@ import Cluster
 import DatasetSources
 import Documents
 import Foundation
+import Images
+import Launchers
 import Mitigations
 import Report
 import Studies

@@ -22,11 +22,11 @@ public struct ImageMitigation: Sendable {
     name: String, title: String, definition: String, reference: String? = nil, needsMasks: Bool = true,
     change: @escaping @Sendable (inout TrainingImage) -> Void
   ) {
-    var kind = MitigationKind(name: name, title: title, definition: definition, reference: reference) { settings in
+    kind = MitigationKind(
+      name: name, title: title, mechanism: .imageEdit(defaultFill: nil), definition: definition, reference: reference
+    ) { settings in
       Hooks(name: name, fraction: settings.weight, needsMasks: needsMasks, change: change)
     }
-    kind.weightMeaning = .fractionOfImages
-    self.kind = kind
   }
 
   private struct Hooks: Mitigation {

@@ -1,6 +1,7 @@
 import Foundation
 import Studies
 import StudyRuns
+import TrialResults
 
 /// A trial, which trains and tests one model, and its result.
 public struct TrialOutcome: Sendable {

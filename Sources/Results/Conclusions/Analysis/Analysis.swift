@@ -1,6 +1,7 @@
 import Documents
 import Statistics
 import Studies
+import TrialResults
 
 /// The study's records, grouped by experiment and arm, and all planned comparisons.
 package struct Analysis: Sendable {

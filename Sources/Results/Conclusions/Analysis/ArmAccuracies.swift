@@ -1,5 +1,6 @@
 import Statistics
 import Studies
+import TrialResults
 
 /// The accuracies of the models that `predict` would use for an arm, by fold.
 struct ArmAccuracies {

@@ -1,6 +1,7 @@
 import Attribution
 import Statistics
 import Studies
+import TrialResults
 
 /// The trials of an arm, and the values of its included models.
 package struct ArmAnalysis: Sendable {

@@ -1,5 +1,6 @@
 import Statistics
 import Studies
+import TrialResults
 
 /// A comparison of the included models of two arms, those that reach the experiment's minimum accuracies. All
 /// differences are the arm's value minus the reference's.

@@ -2,6 +2,7 @@ import Datasets
 import Images
 import Statistics
 import Studies
+import TrialResults
 
 /// Whether the models of an experiment follow a column, and what adjusting for it has changed.
 package struct ColumnAnalysis: Sendable {
@@ -50,7 +51,7 @@ package struct ColumnAnalysis: Sendable {
     package let accuracies: [Double?]
 
     /// Whether the accuracies are more than noise.
-    package var isLarge: Bool { patientCount >= PooledPredictions.minPatientsPerCell }
+    package var isLarge: Bool { patientCount >= Metric.Quantity.minPatientsPerCell }
   }
 
   /// An arm that is adjusted for the column, against the same arm without the adjustment.

@@ -1,6 +1,7 @@
 import Documents
 import Statistics
 import Studies
+import TrialResults
 
 /// The arms of an experiment, their comparisons, and the metric by which they are judged.
 package struct ExperimentAnalysis: Sendable {

@@ -1,4 +1,5 @@
 import Studies
+import TrialResults
 
 /// Whether an arm's models rely on the irrelevant region: their accuracy on unchanged images, compared with that if the
 /// region indicates a wrong class.

@@ -1,5 +1,6 @@
 import Statistics
 import Studies
+import TrialResults
 
 /// Whether models rely on the surroundings of the objects: their accuracy on objects in the surroundings of another
 /// class, against that on the same objects in other surroundings of their own class. Both images have the same seams.

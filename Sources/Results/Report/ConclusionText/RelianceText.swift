@@ -3,6 +3,7 @@ import Documents
 import Files
 import Statistics
 import Studies
+import TrialResults
 
 extension SurroundingsReliance {
   /// A few words for a table.

@@ -3,6 +3,7 @@ import Datasets
 import Images
 import Statistics
 import Studies
+import TrialResults
 
 /// Tables of the results for each value of the site, the group and the other columns that are named.
 extension StudyReport {

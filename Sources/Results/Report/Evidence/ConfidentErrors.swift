@@ -2,6 +2,7 @@ import Conclusions
 import Documents
 import Statistics
 import Studies
+import TrialResults
 
 /// A test image that most of the models which were tested on it classify wrongly.
 private struct Misclassification {

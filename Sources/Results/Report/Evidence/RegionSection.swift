@@ -1,6 +1,7 @@
 import Conclusions
 import Images
 import Studies
+import TrialResults
 
 extension StudyReport {
   /// Returns the section that shows the regions that models have predicted; `nil` if no model predicts regions.

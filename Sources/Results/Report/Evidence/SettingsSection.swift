@@ -3,6 +3,7 @@ import Documents
 import Search
 import Statistics
 import Studies
+import TrialResults
 
 /// What a search has found: its best configurations, and the effects of its settings. Both describe; neither is a test.
 extension StudyReport {

@@ -2,6 +2,7 @@ import Conclusions
 import Images
 import Models
 import Studies
+import TrialResults
 
 /// Example images of each class, and heatmaps of one model of each arm. Figure numbers in comments refer to the paper
 /// that heatsweep implements (see `README.md`).

@@ -1,6 +1,7 @@
 import Conclusions
 import Statistics
 import Studies
+import TrialResults
 
 extension ExperimentAnalysis {
   /// Means and quartiles of all metrics over the included models of each arm; `nil` if no model is included.

@@ -1,6 +1,7 @@
 import Foundation
 import Images
 import Studies
+import TrialResults
 
 /// The example heatmaps that a report shows, from the files that workers have saved. They come from each arm's
 /// `medianModel`. If an experiment has only one arm, they include that model's errors.

@@ -1,5 +1,6 @@
 import Images
 import Studies
+import TrialResults
 
 /// A test image with the region that a model has predicted.
 package struct RegionExample: Sendable, Equatable {

@@ -2,6 +2,7 @@ import Conclusions
 import Documents
 import Search
 import Studies
+import TrialResults
 
 /// The validation metric against each swept setting, with a point per finished trial.
 extension ExperimentAnalysis {

@@ -1,5 +1,6 @@
 import Conclusions
 import Studies
+import TrialResults
 
 /// A picture of the swap test, with what a model has predicted for it.
 package struct SwapExample: Sendable, Equatable {

@@ -2,6 +2,7 @@ import Conclusions
 import Documents
 import Statistics
 import Studies
+import TrialResults
 
 /// Figures of the accuracy and the gradient norms by epoch.
 extension ExperimentAnalysis {

@@ -2,6 +2,7 @@ import Conclusions
 import Documents
 import Statistics
 import Studies
+import TrialResults
 
 /// The results of the model that a user takes away, at its operating point. The page and `summary.json` have them, and
 /// so does the terminal if there are no arms to compare.

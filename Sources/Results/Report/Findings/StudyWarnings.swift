@@ -3,6 +3,7 @@ import Documents
 import Files
 import Statistics
 import Studies
+import TrialResults
 
 /// A warning about a custom dataset, with the experiments that use the dataset.
 package struct DataWarning: Sendable, Equatable {

@@ -3,6 +3,7 @@ import Files
 import Foundation
 import Statistics
 import Studies
+import TrialResults
 
 /// `summary.json`: trial counts and planned comparisons with all statistics, for scripts.
 struct Summary: Encodable {

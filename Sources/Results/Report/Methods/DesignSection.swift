@@ -1,6 +1,7 @@
 import Conclusions
 import Documents
 import Studies
+import TrialResults
 
 /// The study's design: the arms' differing settings as a table, shared settings as a line, and the outcomes of the
 /// trials.

@@ -2,6 +2,7 @@ import Conclusions
 import Documents
 import Statistics
 import Studies
+import TrialResults
 
 /// Parts of sentences and tables about a comparison.
 extension ArmComparison {

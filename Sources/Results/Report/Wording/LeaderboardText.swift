@@ -3,6 +3,7 @@ import Files
 import Foundation
 import Search
 import Studies
+import TrialResults
 
 /// The words for the ranking of a search, which `status`, the live page, the terminal and the report share.
 extension Leaderboard {

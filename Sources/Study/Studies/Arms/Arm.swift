@@ -1,3 +1,4 @@
+import Images
 import Mitigations
 import Networks
 import Search

@@ -1,4 +1,5 @@
 import Documents
+import Images
 import Mitigations
 import Networks
 

@@ -58,19 +58,3 @@ extension SettingColumn {
     return all.filter { Set(arms.compactMap($0.valueInArm)).count > 1 }
   }
 }
-
-extension [ResultsColumn] {
-  /// Returns these columns with one more, after `seed`, for each other setting that varies among the trials. A setting
-  /// whose name is taken, such as `epochs`, gets the prefix `setting_`.
-  func addingSettings(of trials: [Trial]) -> [ResultsColumn] {
-    let position = firstIndex { $0.name == "seed" }.map { $0 + 1 } ?? 0
-    let listed = Set(self[..<position].map(\.name))
-    let taken = Set(map { $0.name.lowercased() })
-    let added = SettingColumn.varying(among: trials).filter { !listed.contains($0.name) }.map { setting in
-      ResultsColumn(taken.contains(setting.name) ? "setting_\(setting.name)" : setting.name) {
-        $0.trial.awaitsSampler ? nil : setting.value($0.trial)?.description
-      }
-    }
-    return self[..<position] + added + self[position...]
-  }
-}

@@ -9,7 +9,7 @@ extension Experiment {
   ///   - test: the test images of each fold.
   ///   - validation: the validation images of each fold.
   /// - Throws: `WeightsError` if such a file is missing or has changed.
-  func leaks(test: [ImageDataset], validation: [ImageDataset]) throws -> [DatasetWarning] {
+  package func leaks(test: [ImageDataset], validation: [ImageDataset]) throws -> [DatasetWarning] {
     let arms = alternatives
     return try arms.compactMap(\.weights).uniqued().compactMap { file -> DatasetWarning? in
       let learned = try file.trainingImages()

@@ -5,7 +5,7 @@ package enum Precision: String, Codable, Sendable, CaseIterable {
   case auto, float32, bfloat16
 
   /// Whether a study that begins on this machine computes in bfloat16.
-  var usesBFloat16: Bool { self == .bfloat16 || (self == .auto && Self.hasBFloat16Instructions) }
+  package var usesBFloat16: Bool { self == .bfloat16 || (self == .auto && Self.hasBFloat16Instructions) }
 
   /// Asks the kernel, since oneDNN's answer would keep this process from pinning an instruction set later.
   private static var hasBFloat16Instructions: Bool { InstructionSet.widest == .avx512 && Processor.hasBFloat16 }

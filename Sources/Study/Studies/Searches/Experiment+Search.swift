@@ -26,7 +26,7 @@ extension Experiment {
 
   /// Returns the sampled settings in which the configurations of an arm differ. The folds of a cross-validation make up
   /// one model, even if each has its own learning rate.
-  func distinguishingSettings(of arm: Arm) -> [String] {
+  package func distinguishingSettings(of arm: Arm) -> [String] {
     arm.searchSpace.dimensions.filter { source.foldCount == nil || !onlyVariesReplicates($0, of: arm) }.map(\.name)
   }
 

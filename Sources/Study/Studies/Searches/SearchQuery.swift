@@ -16,7 +16,7 @@ package enum SearchQuery: Equatable, Sendable {
   }
 
   /// Parses the text of a trial's query; `nil` if it is none, or that of another trial.
-  init?(_ text: String, trialID: String) {
+  package init?(_ text: String, trialID: String) {
     let words = text.split(separator: " ").map(String.init)
     if words.count == 5, let epoch = Int(words[2]), let value = Double(words[3]), let isLast = Bool(words[4]) {
       guard StudyLimits.epochs.contains(epoch), StudyLimits.fraction.contains(value) else { return nil }

@@ -63,6 +63,25 @@ package struct StudyFile {
   {
     try Study(root, files: Context(directory: directory, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles))
   }
+
+  /// Returns an experiment with the format and digest of its images, but without its arms, which may need masks or
+  /// weights that do not exist yet.
+  /// - Parameter experiment: the name of the experiment; `nil` for the first one.
+  /// - Throws: `StudyFileError` if there is no such experiment; `DatasetError`.
+  package func resolvedImages(
+    of experiment: String?, with datasets: DatasetStore, skippingDamagedFiles skipsDamagedFiles: Bool
+  ) throws -> Experiment {
+    let names = unresolved.experiments.map(\.name)
+    let wanted = experiment ?? names[0]
+    guard let index = names.firstIndex(of: wanted) else {
+      let hint = SpellingSuggestion.text(for: wanted, among: names)
+      throw StudyFileError(file: name, "has no experiment `\(wanted)`; it has \(names.joined(separator: ", "))\(hint)")
+    }
+    let fields = try root.fields(known: Study.topLevelNames)
+    let field = try fields.required("experiments").items(expected: "experiments")[index]
+    let context = Context(directory: directory, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles)
+    return try Experiment(withoutArms: Experiment.ownFields(of: field), in: fields, seed: unresolved.seed, files: context)
+  }
 }
 
 /// An error in a study file, in the form `FILE:LINE: FIELD: PROBLEM`.
@@ -118,8 +137,10 @@ extension Study {
       "`{trial: 30 min, study: 8 h}` or one of them, in `s`, `min`, `h` or `d`. Unfinished trials are cancelled then."),
   ]
 
+  fileprivate static let topLevelNames = fields.names + Experiment.fieldNames + Experiment.sourceFields.names
+
   init(_ field: StudyField, files: StudyFile.Context?) throws {
-    let fields = try field.fields(known: Self.fields.names + Experiment.fieldNames + Experiment.sourceFields.names)
+    let fields = try field.fields(known: Self.topLevelNames)
     for name in Experiment.sourceFields.names {
       guard let field = fields[name] else { continue }
       throw field.error("this is a field of experiments: `experiments: [{name: NAME, \(name): ...}]`")

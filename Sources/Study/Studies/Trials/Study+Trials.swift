@@ -37,13 +37,12 @@ extension Study {
   }
 
   /// Returns the seed of the Sobol sequence and of the Bayesian sampler, which is the same for all arms.
-  func searchSeed(of experiment: Experiment) -> UInt64 {
+  package func searchSeed(of experiment: Experiment) -> UInt64 {
     RandomGenerator.derive(seed, "experiment", experiment.name, "search")
   }
 
   private func trial(number: Int, id: String, replicate: Int, of arm: Arm, in experiment: Experiment) -> Trial {
     let values = arm.searchSpace.values(at: point(replicate: replicate, of: arm, in: experiment))
-    let imageSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "images")
     let trainingSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "training", "\(replicate)")
     var experiment = experiment
     experiment.arms = []
@@ -51,7 +50,7 @@ extension Study {
       experiment.images = folds[replicate % folds.count].limited(to: subset?.imagesPerSplit ?? .max)
     }
     var trial = Trial(
-      number: number, id: id, replicate: replicate, seed: trainingSeed, imageSeed: imageSeed, experiment: experiment,
+      number: number, id: id, replicate: replicate, seed: trainingSeed, imageSeed: imageSeed(of: experiment), experiment: experiment,
       arm: arm.applying(values) ?? arm, instructionSet: instructionSet, requiredDevice: device.requiredDevice)
     if !arm.isAdaptive { trial.sampledValues = values }
     return trial
@@ -71,6 +70,11 @@ extension Study {
       return RandomSampler.position(
         seed: RandomGenerator.derive(seed, "experiment", experiment.name, stream, "\(index)"))
     }
+  }
+
+  /// Returns the seed of the images that all trials of an experiment share.
+  package func imageSeed(of experiment: Experiment) -> UInt64 {
+    RandomGenerator.derive(seed, "experiment", experiment.name, "images")
   }
 
   /// Returns the study with the precision with which it began, unless its file names one. The default depends on the

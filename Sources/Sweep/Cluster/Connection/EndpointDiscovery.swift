@@ -29,7 +29,7 @@ package struct EndpointFile {
     try DurableFile.write(Data("\(text)\n".utf8), to: path)
   }
 
-  func remove() {
+  package func remove() {
     unlink(path)
   }
 

@@ -36,9 +36,9 @@ package struct KeyDirectory: Sendable {
 
   package var allowListPath: String { url.appending(path: "allowed").path }
 
-  var coordinatorKeyPath: String { url.appending(path: "coordinator.key").path }
+  package var coordinatorKeyPath: String { url.appending(path: "coordinator.key").path }
 
-  func workerKeyFile(name: String) -> URL {
+  package func workerKeyFile(name: String) -> URL {
     url.appending(path: "workers/\(name).key")
   }
 

@@ -52,7 +52,7 @@ extension Coordinator {
   private func publish(_ event: Event, at time: Double) throws {
     status.apply(event, at: time)
     if case .finished(let attempt, _, _, _) = event {
-      status.latestResult = options.describeResult(attempt.trialNumber)
+      status.latestResult = options.workload.describeResult(ofTrial: attempt.trialNumber)
     }
     for observer in observers {
       observer.handle(event, status: status)

@@ -78,7 +78,7 @@ package final class Coordinator {
     FaultPoint.directoryLocked.hit()
     store = try Self.openStore(of: sweep, in: directory, options)
     crash = CoordinatorCrash(recordingIn: directory)
-    files = try FileTransfers(directory: directory, options: options)
+    files = try FileTransfers(directory: directory, workload: options.workload)
 
     let usesNetwork = options.endpoint?.usesNetwork ?? false
     let needsSocketDirectory = options.endpoint == nil || (usesNetwork && options.localWorkers > 0)
@@ -151,7 +151,7 @@ package final class Coordinator {
       nonce: try SharedDirectory.writeNonce(to: directory))
     var configuration = CoordinatorStateMachine.Configuration(welcome: welcome, build: options.build)
     configuration.token = try store.tokenGenerator()
-    configuration.maxFileSize = { [trials = sweep.trials] in options.maxFileSize(trials[$0], $1) }
+    configuration.maxFileSize = { options.workload.maxFileSize($1, ofTrial: $0) }
     configuration.deviceMatching = options.deviceMatching
     configuration.timeLimits = options.timeLimits
     configuration.order = options.order

@@ -1,8 +1,7 @@
 import Coordination
-import Foundation
 import ZeroMQ
 
-/// The settings of a coordinator, and the callbacks through which it learns what its trials mean.
+/// The settings of a coordinator.
 package struct CoordinatorOptions: Sendable {
   /// The address to listen on; `nil` for a private socket that only local workers can use.
   package var endpoint: Endpoint?
@@ -25,20 +24,7 @@ package struct CoordinatorOptions: Sendable {
 
   package var build: String
 
-  /// Data that workers on other machines request by name (`RemoteData`). `path`: a file with these bytes, if any.
-  /// Called once per known name. Errors stop the coordinator.
-  package var loadData: @Sendable (_ name: String) throws -> (bytes: Data, path: String?)? = { _ in nil }
-
-  /// Answers a query of a trial. The same query must always get the same answer. Errors stop the coordinator.
-  package var answerQuery: @Sendable (_ query: String, _ trialID: String) throws -> Data? = { _, _ in nil }
-
-  /// `files` is the directory of the result's artifacts, if they are stored. Called on several threads.
-  package var rejectionReason: @Sendable (PlannedTrial, ResultReport, _ files: URL?) -> String? = { _, _, _ in nil }
-
-  /// Returns a phrase for the line of a finished trial, whose result is stored.
-  package var describeResult: @Sendable (_ trialNumber: Int) -> String? = { _ in nil }
-
-  package var maxFileSize: @Sendable (_ trial: PlannedTrial, _ kind: FileOffer.Kind) -> Int = { _, _ in .max }
+  package var workload: any Workload = OpaqueWorkload()
   package var deviceMatching = DeviceMatching()
   package var timing = Timing()
   package var timeLimits = TimeLimits()

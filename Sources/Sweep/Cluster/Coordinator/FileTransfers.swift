@@ -28,7 +28,7 @@ final class FileTransfers: Sendable {
   let events: Mailbox<Event>
   private let modelsDirectory: URL
   private let dataDirectory: URL
-  private let options: CoordinatorOptions
+  private let workload: any Workload
   private let queue = DispatchQueue(label: "files")
 
   /// The queue for the checks of results, which may take seconds.
@@ -41,10 +41,10 @@ final class FileTransfers: Sendable {
 
   private let checkedPeers = Mutex<Set<PeerIdentity>>([])
 
-  init(directory: URL, options: CoordinatorOptions) throws {
+  init(directory: URL, workload: any Workload) throws {
     modelsDirectory = directory.appending(path: "models")
     dataDirectory = directory.appending(path: "data")
-    self.options = options
+    self.workload = workload
     events = try Mailbox()
   }
 
@@ -106,8 +106,9 @@ final class FileTransfers: Sendable {
       reply(to: identity) { [self] state in .dataInfo(try dataInfo(for: query.name, &state)) }
     case .answerQuery(let query, let trialNumber, let identity):
       let trialID = trials[trialNumber].id
-      reply(to: identity) { [options] _ in
-        .queryResult(QueryResult(query: query.text, payload: try options.answerQuery(query.text, trialID) ?? Data()))
+      reply(to: identity) { [workload] _ in
+        let answer = try workload.answer(to: query.text, ofTrial: trialID)
+        return .queryResult(QueryResult(query: query.text, payload: answer ?? Data()))
       }
     }
   }
@@ -188,7 +189,7 @@ final class FileTransfers: Sendable {
   private func dataInfo(for name: String, _ state: inout State) throws -> DataInfo {
     if let info = state.dataInfo[name] { return info }
     // Unknown names are not cached, since workers may send any number of them.
-    guard let data = try options.loadData(name) else { return DataInfo(name: name, digest: nil, size: nil) }
+    guard let data = try workload.data(named: name) else { return DataInfo(name: name, digest: nil, size: nil) }
     let digest = blake2b(data.bytes)
     let path = dataDirectory.appending(path: digest).path
     try dataDirectory.makeDirectory()
@@ -219,8 +220,8 @@ final class FileTransfers: Sendable {
     // Once a result is accepted, files of other results are not stored.
     let hasFiles = trial.resultDigest == nil && report.artifacts.allSatisfy(trial.artifacts.contains)
     var report = report
-    report.rejectionReason = options.rejectionReason(
-      trial.plan, report, hasFiles ? modelsDirectory.appending(path: trial.id) : nil)
+    report.rejectionReason = workload.rejectionReason(
+      of: report, files: hasFiles ? modelsDirectory.appending(path: trial.id) : nil)
     return report
   }
 

@@ -55,7 +55,7 @@ package struct StudyControl {
   }
 
   /// The requests for this process, which removes their files when it has stored their effects.
-  func receive() -> [(path: String, request: ControlRequest)] {
+  package func receive() -> [(path: String, request: ControlRequest)] {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
     return names.filter { $0.hasPrefix(Self.prefix) }.sorted().compactMap { name in
       let path = directory.appending(path: name).path

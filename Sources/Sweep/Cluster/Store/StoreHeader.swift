@@ -136,7 +136,8 @@ extension StudyStatus {
         state = .died
         error = crash
       }
-      mayHaveWorkers = LaunchedHosts(directory: directory).exists
+      let hostsFile = directory.appending(path: StudyStore.launchedHostsFileName)
+      mayHaveWorkers = FileManager.default.fileExists(atPath: hostsFile.path)
       return
     }
     // The remaining values are known only to a running coordinator, which saves them.

@@ -9,6 +9,9 @@ import SQLite
 package final class StudyStore {
   package static let fileName = "study.sqlite"
 
+  /// The file beside the store that exists as long as workers may be running on hosts.
+  package static let launchedHostsFileName = "launch-hosts.yaml"
+
   /// The format version of a study's output directory. Directories with any other version are refused.
   ///
   /// Raise it if the tables, a stored type or the format of model files change, or if a study would get other results.
@@ -234,21 +237,6 @@ package final class StudyStore {
     try writeTransaction { try database.execute("INSERT OR REPLACE INTO status VALUES (1, ?)", [status]) }
   }
 
-  /// Ends a study that has no coordinator: stops the workers that it has left on its hosts. A study that has died is
-  /// stopped afterwards.
-  /// - Returns: a line for each host that could not be reached.
-  package static func stopWithoutCoordinator(in directory: URL) throws -> [String] {
-    var status = try StudyStatus(directory: directory) { _ in nil }
-    let lock = try lock(directory)
-    defer { withExtendedLifetime(lock) {} }
-    let failures = try SSHLauncher.stopWorkers(leftIn: directory)
-    if status.state == .died {
-      status.end()
-      try StudyStore(StoredStudy(directory: directory)).save(status: status.json())
-    }
-    return failures
-  }
-
   func writeTransaction<Value>(_ work: () throws -> Value) throws -> Value {
     try withReadableErrors(path: path) {
       let value = try database.transaction(isWriting: true) {
@@ -263,7 +251,7 @@ package final class StudyStore {
   }
 }
 
-func withReadableErrors<Value>(path: String, _ work: () throws -> Value) throws -> Value {
+package func withReadableErrors<Value>(path: String, _ work: () throws -> Value) throws -> Value {
   do {
     return try work()
   } catch let error as Database.Failure {

@@ -117,7 +117,7 @@ package final class TrialSession: Sendable {
     stateMachineCalls.post { $0.didSaveCheckpoint(offer, at: $1) }
   }
 
-  /// Waits for the answer of `CoordinatorOptions.answerQuery`. Throws `WorkerFault` for unknown queries.
+  /// Waits for the answer of `Workload.answer(to:ofTrial:)`. Throws `WorkerFault` for unknown queries.
   package func query(_ query: String) throws -> Data {
     stateMachineCalls.post { $0.request(.query(Query(text: query)), at: $1) }
     guard case .queryResult(let result) = try nextResponse(), !result.payload.isEmpty else {

@@ -115,7 +115,7 @@ package final class Worker {
     crashLog = options.identity == nil ? CrashLog.acquire(in: options.stateDirectory.appending(path: "crashes")) : nil
     let host = ProcessInfo.processInfo.hostName
     let process = Int(getpid())
-    var profile = Hello(
+    let profile = Hello(
       build: options.build, threads: options.threads, gpu: options.gpu, name: options.name ?? "\(host)-\(process)",
       host: host, machineID: machineID, pid: process, crash: crashLog?.previousCrash)
     stateMachine = WorkerStateMachine(

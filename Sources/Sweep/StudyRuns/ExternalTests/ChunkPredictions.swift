@@ -1,6 +1,7 @@
 import Images
 import Models
 import Studies
+import TrialResults
 
 /// A model's predictions for a chunk of an external test set.
 package struct ChunkPredictions: Codable, Sendable {

@@ -6,7 +6,7 @@ import Studies
 
 /// An external test as the cluster runs it: a sweep with a trial per chunk, in a directory of its own within the
 /// study's directory. The same models and images have the same directory, so that an interrupted test is resumed.
-package struct ExternalRun: Sendable {
+package struct ExternalRun: Workload {
   static let folderName = "tests"
 
   package let sweep: Sweep
@@ -17,7 +17,7 @@ package struct ExternalRun: Sendable {
   private let trialChunks: [(work: Int, chunk: Int)]
 
   /// The data that workers can request, by name.
-  private let data: [String: @Sendable () throws -> (bytes: Data, path: String?)?]
+  private let loaders: [String: @Sendable () throws -> (bytes: Data, path: String?)?]
 
   package init(_ works: [ExternalWork], of results: StudyDirectory) throws {
     var data: [String: @Sendable () throws -> (bytes: Data, path: String?)?] = [:]
@@ -43,23 +43,27 @@ package struct ExternalRun: Sendable {
       }
     }
     self.works = works
-    self.data = data
+    loaders = data
     trialChunks = works.indices.flatMap { work in works[work].chunks.indices.map { (work, $0) } }
     sweep = try Sweep(name: "\(results.study.name)-test", studyText: "", trials: trials)
     directory = results.url.appending(path: "\(Self.folderName)/\(sweep.fingerprint.prefix(16))")
   }
 
-  package func configure(_ options: inout CoordinatorOptions) {
-    options.loadData = { try data[$0]?() }
+  package func data(named name: String) throws -> (bytes: Data, path: String?)? {
+    try loaders[name]?()
+  }
+
+  package func maxFileSize(_ kind: FileOffer.Kind, ofTrial number: Int) -> Int {
     // A chunk has neither checkpoints nor weights. The limit of artifacts does not apply to its result.
-    options.maxFileSize = { _, _ in 0 }
-    options.rejectionReason = { trial, report, _ in
-      let (work, chunk) = trialChunks[trial.number]
-      let images = works[work].images(ofChunk: chunk)
-      let all = Self.predictions(in: report.payload) ?? []
-      let isValid = all.count == works[work].records.count && all.allSatisfy { $0.isPossible(for: images) }
-      return isValid ? nil : "expected the logits of each model for \(images.count) images"
-    }
+    0
+  }
+
+  package func rejectionReason(of report: ResultReport, files: URL?) -> String? {
+    let (work, chunk) = trialChunks[report.attempt.trialNumber]
+    let images = works[work].images(ofChunk: chunk)
+    let all = Self.predictions(in: report.payload) ?? []
+    let isValid = all.count == works[work].records.count && all.allSatisfy { $0.isPossible(for: images) }
+    return isValid ? nil : "expected the logits of each model for \(images.count) images"
   }
 
   /// Returns the results of the finished sweep by experiment, chunk and model.

@@ -3,6 +3,7 @@ import Foundation
 import Images
 import Models
 import Studies
+import TrialResults
 
 /// The test of an experiment's models on an external test set, divided into chunks of whole patients.
 ///

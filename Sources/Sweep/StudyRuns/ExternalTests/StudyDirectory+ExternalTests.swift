@@ -5,6 +5,7 @@ import Images
 import Models
 import Processes
 import Studies
+import TrialResults
 
 /// The results of a study's models on external test sets.
 extension StudyDirectory {

@@ -6,6 +6,7 @@ import Files
 import Report
 import Search
 import Studies
+import TrialResults
 
 extension DashboardStudy {
   /// The maximum number of metrics per experiment. The report shows all metrics.

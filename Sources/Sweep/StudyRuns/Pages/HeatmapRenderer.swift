@@ -3,6 +3,7 @@ import Dashboard
 import Foundation
 import Report
 import Studies
+import TrialResults
 
 /// Renders the heatmaps of the models that were finished last, one model per update, while the page is open in a
 /// browser.

@@ -1,6 +1,7 @@
 import Kernels
 import Networks
 import Studies
+import TrialResults
 
 extension Study {
   /// Returns the estimated bytes that the models of the full study take in its output directory.

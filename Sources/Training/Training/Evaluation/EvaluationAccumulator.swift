@@ -1,5 +1,6 @@
 import Attribution
 import Studies
+import TrialResults
 
 /// Accumulates the mean of several evaluations: either over the images of a class, or over the classes.
 package struct EvaluationAccumulator {

@@ -2,6 +2,7 @@ import Attribution
 import Images
 import Networks
 import Studies
+import TrialResults
 
 /// Computes the loss and accuracy of a network in training.
 package struct Evaluator {
@@ -38,7 +39,7 @@ package struct Evaluator {
     }
     let loss = lossSum / Double(images.count)
     let accuracy = Double(isCorrect.count { $0 }) / Double(images.count)
-    let balancedAccuracy = Studies.balancedAccuracy(isCorrect, classes: images.classIndices)
+    let balancedAccuracy = TrialResults.balancedAccuracy(isCorrect, classes: images.classIndices)
     return (loss, accuracy, balancedAccuracy, logits)
   }
 

@@ -1,10 +1,10 @@
 import DatasetSources
-import Foundation
 import Images
 import Kernels
 import Statistics
 import Studies
 import Synchronization
+import TrialResults
 
 /// Checks whether an exchange of the surroundings removes the whole shortcut.
 ///
@@ -59,10 +59,8 @@ package struct RelatedObjects {
   /// The fraction of the variance of a class that the brightness and contrast of the surroundings explain, for the
   /// class in which it is largest; `nil` if the masks are too few to tell. For scans, which have no swap test.
   package var varianceExplainedBySurroundings: Double? {
-    let channels = images.format.channels
     let samples = sample(perClass: Self.imageCountsForSurroundings) { image in
-      let pixels = images.pixels(of: image, channels: channels)
-      return properties(of: pixels, ignoring: images.irrelevantPixels(of: image).map { !$0 })
+      return images.appearance(of: image, ignoring: images.irrelevantPixels(of: image).inverted)
     }
     return samples.map { explainedClass(of: $0.map(\.classIndex), by: $0.map(\.value)) }
   }
@@ -109,35 +107,9 @@ package struct RelatedObjects {
   /// The properties of an object and of its surroundings; `nil` if one of them is tiny.
   private func appearances(of image: Int) -> (object: [Double], rest: [Double])? {
     let isIrrelevant = images.irrelevantPixels(of: image)
-    let pixels = images.pixels(of: image, channels: images.format.channels)
-    guard let object = properties(of: pixels, ignoring: isIrrelevant),
-      let rest = properties(of: pixels, ignoring: isIrrelevant.map { !$0 })
+    guard let object = images.appearance(of: image, ignoring: isIrrelevant),
+      let rest = images.appearance(of: image, ignoring: isIrrelevant.inverted)
     else { return nil }
-    return (object + placement(isIrrelevant), rest)
-  }
-
-  /// The appearance of the pixels outside a region, on scales that suit a linear regression; `nil` for a few pixels.
-  /// The means of the channels come first.
-  private func properties(of pixels: [Float], ignoring region: [Bool]) -> [Double]? {
-    guard region.count(where: { !$0 }) > 20 else { return nil }
-    let format = images.format
-    let appearance = ImageDetails(pixels, width: format.width, channels: format.channels, ignoring: region).appearance
-    let fine = log(appearance.fineContrast + 1e-3)
-    let finest = log(appearance.finestContrast + 1e-3)
-    return appearance.color + appearance.contrasts.map { log($0 + 1e-2) } + [fine, finest, fine - finest]
-  }
-
-  /// The size and position of an object.
-  private func placement(_ isIrrelevant: [Bool]) -> [Double] {
-    let width = images.format.width
-    var count = 0
-    var rows = 0
-    var columns = 0
-    for pixel in isIrrelevant.indices where !isIrrelevant[pixel] {
-      count += 1
-      rows += pixel / width
-      columns += pixel % width
-    }
-    return [log(Double(count)), Double(rows) / Double(count), Double(columns) / Double(count)]
+    return (object + images.placement(ofObjectIn: image), rest)
   }
 }

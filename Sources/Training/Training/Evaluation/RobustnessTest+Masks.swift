@@ -2,6 +2,7 @@ import Images
 import Randomness
 import Statistics
 import Studies
+import TrialResults
 
 /// Checks of the masks. Each returns a reason to doubt the accuracies, or `nil` if it finds none.
 extension RobustnessTest {
@@ -92,7 +93,7 @@ extension RobustnessTest {
   func checkMaskCompleteness(_ misleadingClasses: [Int]) throws -> Robustness.Unreliability? {
     let checkedImages = Array(imagesWithKnownRegion.prefix(Self.maxCheckedImages))
     // Most object masks are never enlarged.
-    guard checkedImages.contains(where: { region(of: $0, .enlarged) != region(of: $0, .exact) }) else { return nil }
+    guard checkedImages.contains(where: { images.enlargedIrrelevantPixels(of: $0).area != images.irrelevantPixels(of: $0).area }) else { return nil }
 
     /// The accuracy with regions of the same class minus that with regions of another class.
     func reliance(_ extent: Extent) throws -> Double {
@@ -123,66 +124,8 @@ extension RobustnessTest {
   func region(of image: Int, _ extent: Extent) -> [Bool] {
     switch extent {
     case .exact: return images.irrelevantPixels(of: image)
-    case .enlarged: return enlargedRegion(of: image)
-    case .enlargedAndShifted: return enlargedRegion(of: image).shiftedByHalf(width: images.format.width)
+    case .enlarged: return images.enlargedIrrelevantPixels(of: image)
+    case .enlargedAndShifted: return images.enlargedIrrelevantPixels(of: image).shiftedByHalf(width: images.format.width)
     }
-  }
-
-  /// An artefact is enlarged by its thickness, but at most by an eighth of the image's side. If a box marks an object,
-  /// only an ellipse in the box counts as the object. Other object masks are not changed: without its edge, an object
-  /// is harder to classify, and the model would rely more on the background even if the mask is exact.
-  private func enlargedRegion(of image: Int) -> [Bool] {
-    let region = images.irrelevantPixels(of: image)
-    let format = images.format
-    let marked = region.indices.filter { region[$0] == format.masksMarkIrrelevantRegion }
-    let rows = marked.map { $0 / format.width }
-    let columns = marked.map { $0 % format.width }
-    guard let top = rows.min(), let bottom = rows.max(), let left = columns.min(), let right = columns.max() else {
-      return region
-    }
-    let height = bottom - top + 1
-    let width = right - left + 1
-    if format.masksMarkIrrelevantRegion {
-      let margin = max(2, min(height, width, format.height / 8, format.width / 8))
-      return region.enlarged(by: margin, width: format.width)
-    }
-    guard marked.count == height * width else { return region }
-    return region.indices.map { pixel in
-      let y = Double(2 * (pixel / format.width) - top - bottom) / Double(height)
-      let x = Double(2 * (pixel % format.width) - left - right) / Double(width)
-      return y * y + x * x > Self.ellipseDiameter * Self.ellipseDiameter
-    }
-  }
-
-  /// The diameter of the ellipse, as a fraction of the sides of the box.
-  private static let ellipseDiameter = 0.85
-}
-
-extension [Bool] {
-  /// The set pixels, and all pixels at most `margin` rows and columns away from one.
-  func enlarged(by margin: Int, width: Int) -> [Bool] {
-    guard margin > 0, width > 0 else { return self }
-
-    /// Enlarges the region along lines of `length` pixels, from the elements `starts`, that are `step` elements apart.
-    func enlargedAlongLines(_ pixels: [Bool], starts: [Int], length: Int, step: Int) -> [Bool] {
-      var result = pixels
-      for start in starts {
-        // The number of set pixels before each one of the line.
-        var counts = [0]
-        for index in 0..<length {
-          counts.append(counts[index] + (pixels[start + index * step] ? 1 : 0))
-        }
-        for index in 0..<length {
-          let first = Swift.max(0, index - margin)
-          let end = Swift.min(length, index + margin + 1)
-          result[start + index * step] = counts[end] > counts[first]
-        }
-      }
-      return result
-    }
-
-    let height = count / width
-    let enlargedRows = enlargedAlongLines(self, starts: (0..<height).map { $0 * width }, length: width, step: 1)
-    return enlargedAlongLines(enlargedRows, starts: [Int](0..<width), length: height, step: width)
   }
 }

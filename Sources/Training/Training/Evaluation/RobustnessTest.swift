@@ -3,6 +3,7 @@ import Models
 import Randomness
 import Statistics
 import Studies
+import TrialResults
 
 /// Measures accuracy after changes to the irrelevant regions of test images, on which a model should not rely.
 package struct RobustnessTest {
@@ -191,7 +192,7 @@ package struct RobustnessTest {
   }
 
   private func balancedAccuracy(_ isCorrect: [Bool]) -> Double {
-    Studies.balancedAccuracy(isCorrect, classes: imagesWithKnownRegion.map { images.classIndices[$0] })
+    TrialResults.balancedAccuracy(isCorrect, classes: imagesWithKnownRegion.map { images.classIndices[$0] })
   }
 
   func accuracy(_ margins: [Float]) -> Double {

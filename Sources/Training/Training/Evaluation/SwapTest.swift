@@ -5,6 +5,7 @@ import Models
 import Randomness
 import Statistics
 import Studies
+import TrialResults
 
 /// Pastes held-out objects into the surroundings of another class and, as a control, into other surroundings of their
 /// own class, as in the backgrounds challenge (Xiao et al., ICLR 2021).
@@ -97,7 +98,7 @@ package struct SwapTest {
         contrasts[image] = object?.contrast
       }
     }
-    objects = objects.filter { _, object in Self.areas.contains(Double(object.count { $0 }) / Double(object.count)) }
+    objects = objects.filter { _, object in Self.areas.contains(Double(object.area) / Double(object.count)) }
     guard !contrasts.isEmpty else { return [] }
     let median = contrasts.values.sorted()[(contrasts.count - 1) / 2]
     return Set(contrasts.filter { $0.value < Self.minRelativeContrast * median }.keys)
@@ -155,7 +156,7 @@ package struct SwapTest {
     let format = images.format
     // What is left of the donor's object would speak for its class, and pass for a shortcut.
     let hole = objects[donor, default: []].enlarged(by: (format.height + format.width) / 48, width: format.width)
-    return .exchange(objects[image, default: []].map { !$0 }, with: donor, region: hole.map { !$0 })
+    return .exchange(objects[image, default: []].inverted, with: donor, region: hole.inverted)
   }
 }
 

@@ -6,6 +6,7 @@ import Models
 import Networks
 import Statistics
 import Studies
+import TrialResults
 
 /// Evaluates a trained model: its predictions, its attribution maps, and its robustness. The masks of the test images
 /// serve these metrics only.
@@ -164,7 +165,7 @@ package struct Tester {
       for (method, heatmaps) in try maps(batch, range, of: images, predicted, &slowMethodTime) {
         for (map, mask) in zip(heatmaps, masks) {
           if let mask { tuners[method, default: ThresholdTuner()].add(map, region: mask) }
-          if let map { means[method, default: Mean()].add(Double(map.pixels.reduce(0, +)) / Double(map.pixels.count)) }
+          if let map { means[method, default: Mean()].add(map.mean) }
         }
       }
     }

@@ -70,7 +70,7 @@ struct DeviceAugmentation {
     white = bits == 8 ? 255 : 65_535
     var random = RandomGenerator(seed: seed)
     let count = max(Self.normalNumberCount, 4 * valuesPerImage)
-    normalNumbers = augmentation.noise > 0 ? Tensor([count], (0..<count).map { _ in Float(random.normal()) }) : nil
+    normalNumbers = augmentation.noise > 0 ? Tensor([count], random.normals(count, deviation: 1)) : nil
   }
 
   /// Changes images (batch x height x width x channels, from -1 to 1) like `Augmentation.apply`, but with other noise.

@@ -105,7 +105,17 @@ extension Experiment {
   ///   - study: the fields of the study, which the experiment inherits.
   ///   - files: `nil` to read no other files.
   init(_ field: StudyField, in study: StudyFields, seed: UInt64, files: StudyFile.Context?) throws {
-    let ownFields = try field.fields(known: ["name"] + Self.sourceFields.names + Self.fieldNames)
+    let ownFields = try Self.ownFields(of: field)
+    try self.init(withoutArms: ownFields, in: study, seed: seed, files: files)
+    try readArms(ownFields.inheriting(study), directory: files?.directory)
+    completeRounds()
+  }
+
+  static func ownFields(of field: StudyField) throws -> StudyFields {
+    try field.fields(known: ["name"] + sourceFields.names + fieldNames)
+  }
+
+  init(withoutArms ownFields: StudyFields, in study: StudyFields, seed: UInt64, files: StudyFile.Context?) throws {
     self = .defaults
     name = try ownFields.required("name").name()
     try Self.check(ownFields)
@@ -115,8 +125,6 @@ extension Experiment {
     if evaluation.sensitivity != nil, source.format.classes.count > 2, let field = fields["evaluation"] {
       throw field.error("`sensitivity` needs two classes, found \(source.format.classes.count); remove it")
     }
-    try readArms(fields, directory: files?.directory)
-    completeRounds()
   }
 
   /// Rounds the number of trials up, so that each configuration of a cross-validation is trained on all folds.

@@ -9,10 +9,9 @@ extension MitigationSettings {
     let formula = try MitigationKind.formula(in: field)
     let fields = try field.fields(known: Self.fields.names)
     let type = try formula ?? fields.required("type").choice(MitigationKind.self)
-    for (name, reason) in type.inapplicableFields {
-      if let field = fields[name] {
-        throw field.error("does not apply to `\(type.rawValue)`, which \(reason); remove it")
-      }
+    for name in Field.allCases {
+      guard let field = fields[name.rawValue], let reason = name.reasonForNoEffect(on: type) else { continue }
+      throw field.error("does not apply to `\(type.name)`, which \(reason); remove it")
     }
     self.init(type)
     try fields.read(Self.settings, into: &self)
@@ -25,35 +24,35 @@ extension MitigationSettings {
     ] + settings.map(\.definition)
 
   private static let settings: [Setting<MitigationSettings>] = [
-    Setting("method", "`hirescam` or `gradcam`: the class activation map that the loss is computed from.") {
+    Setting(Field.method.rawValue, "`hirescam` or `gradcam`: the class activation map that the loss is computed from.") {
       $0.method = try $1.lossMethod()
     },
-    Setting("target_layers", "A list of layers, whose losses are averaged; by default those of the experiment.") {
+    Setting(Field.targetLayers.rawValue, "A list of layers, whose losses are averaged; by default those of the experiment.") {
       $0.targetLayers = try $1.items(expected: "layer names").map { try $0.name() }
     },
     Setting(
-      "target_class", "`true` (default) or `predicted`: the class whose logit the map explains. Not for `contrastive`."
+      Field.targetClass.rawValue, "`true` (default) or `predicted`: the class whose logit the map explains. Not for `contrastive`."
     ) { $0.targetClass = try $1.choice(TargetClass.self) },
     Setting(
-      "mask",
+      Field.mask.rawValue,
       """
       `inside` (default) is the image's own mask, and `object` the same without the background, for masks that mark an \
       artefact. Controls are `random` (the mask's cells in random order), `shuffled` (another image's mask), `whole` \
       (the whole image), `shifted` (by half the image) and `half` (covers half of the irrelevant region).
       """
     ) { $0.mask = try $1.choice(MaskKind.self) },
-    Setting("weight", "The factor of the loss or, for `background_exchange`, the fraction of the images.") {
+    Setting(Field.weight.rawValue, "The factor of the loss or, for `background_exchange`, the fraction of the images.") {
       try $0.readWeight($1)
     },
     Setting(
-      "scale",
+      Field.scale.rawValue,
       """
       `automatic` (default) or `none`, for `right_reasons` and `better_reasons`. Multiplies the weight by how much the \
       irrelevant regions differ between images, so that 1 suits small patches and large backgrounds.
       """
     ) { $0.scalesWeight = try $1.choice(among: ["automatic", "none"]) == "automatic" },
     Setting(
-      "fill",
+      Field.fill.rawValue,
       """
       For `background_exchange`, the new content of the irrelevant region. `exchange_all` (default) takes the region \
       of a random other image and, if masks mark objects, gives the object another color, contrast and sharpness. \
@@ -61,13 +60,13 @@ extension MitigationSettings {
       """
     ) { $0.fill = try $1.choice(RegionFill.self) },
     Setting(
-      "mask_fraction",
+      Field.maskFraction.rawValue,
       """
       The fraction of the training images whose masks are used, 0 to 1; all by default. On a pretrained network, the \
       others get [predicted regions](how-mitigations-work.md#the-locator).
       """
     ) { $0.maskFraction = try $1.number(in: StudyLimits.fraction) },
-    Setting("start_epoch", "Epochs to train before the mitigation is enabled; 0 by default.") {
+    Setting(Field.startEpoch.rawValue, "Epochs to train before the mitigation is enabled; 0 by default.") {
       $0.startEpoch = try $1.integer(in: 0...StudyLimits.epochs.upperBound)
     },
   ]
@@ -80,31 +79,42 @@ extension MitigationSettings {
   }
 }
 
-extension MitigationKind {
-  /// The fields of mitigations that do not apply to this kind, each with the reason as a clause.
-  var inapplicableFields: [(name: String, reason: String)] {
-    var fields: [(name: String, reason: String)] = []
+extension MitigationSettings {
+  /// A field of a mitigation besides `type` and `formula`.
+  enum Field: String, CaseIterable {
+    case method
+    case targetLayers = "target_layers"
+    case targetClass = "target_class"
+    case fill, mask, weight
+    case maskFraction = "mask_fraction"
+    case startEpoch = "start_epoch"
+    case scale
 
-    func add(_ names: [String], because reason: String) {
-      fields += names.map { ($0, reason) }
+    /// Returns a clause such as `changes no images` if the field has no effect on a kind of mitigation, else `nil`.
+    func reasonForNoEffect(on kind: MitigationKind) -> String? {
+      switch (self, kind.mechanism) {
+      case (.method, _), (.targetLayers, _):
+        kind.usesActivationMaps ? nil : "uses no class activation map"
+      case (.targetClass, _) where kind.explainsContrast:
+        "compares the maps of all classes"
+      case (.targetClass, _):
+        Field.method.reasonForNoEffect(on: kind)
+      case (.fill, .imageEdit(defaultFill: nil)), (.scale, .mapFunction):
+        "is not built in"
+      case (.fill, _):
+        kind.defaultFill == nil ? "changes no images" : nil
+      case (.scale, _):
+        kind.penalizesInputGradients ? nil : "penalizes no input gradients"
+      case (_, .headCorrection):
+        "uses no masks and adds no term to the loss"
+      case (.mask, _), (.startEpoch, _):
+        kind.predictsRegions ? "learns each image's own mask before the first epoch" : nil
+      case (.weight, _):
+        kind.weightMeaning == .unused ? "adds no loss" : nil
+      case (.maskFraction, _):
+        nil
+      }
     }
-
-    if !usesActivationMaps {
-      add(["method", "target_layers", "target_class"], because: "uses no class activation map")
-    }
-    if explainsContrast { add(["target_class"], because: "compares the maps of all classes") }
-    if defaultFill == nil {
-      add(["fill"], because: weightMeaning == .fractionOfImages ? "is not built in" : "changes no images")
-    }
-    if predictsRegions {
-      add(["mask", "start_epoch"], because: "learns each image's own mask before the first epoch")
-      if weightMeaning == .unused { add(["weight"], because: "adds no loss") }
-    } else if weightMeaning == .unused {
-      add(["mask", "weight", "mask_fraction", "start_epoch"], because: "uses no masks and adds no term to the loss")
-    }
-    if function != nil { add(["scale"], because: "is not built in") }
-    if !penalizesInputGradients { add(["scale"], because: "penalizes no input gradients") }
-    return fields
   }
 }
 

@@ -30,7 +30,7 @@ struct SampledField {
     // The fields of a mitigation are meant for the chosen types to which they apply.
     return try FieldVariant.ofParts(of: field, setting: setting, expanding: expand).map { variant in
       let type = variant.field.node[entry: "type"]?.text.flatMap(MitigationKind.init(rawValue:))
-      let names = type?.inapplicableFields.map(\.name) ?? []
+      let names = MitigationSettings.Field.allCases.filter { type.flatMap($0.reasonForNoEffect) != nil }.map(\.rawValue)
       return FieldVariant(
         field: variant.field.removingEntries(named: names),
         origins: variant.origins.filter { origin in !names.contains { origin.dimension.name == "\(setting).\($0)" } })

@@ -10,7 +10,7 @@ extension ImageSource {
   static let placeholder = ImageSource.generated(CardiacImages(.size))
 
   /// The variants of all scenarios. A study file can name their metrics.
-  static let allVariants = ImageVariant.builtIn
+  package static let allVariants = ImageVariant.builtIn
 
   private enum Scenario: String, CaseIterable {
     /// Synthetic images; see `SyntheticDataset`.

@@ -1,0 +1,47 @@
+import Documents
+import Files
+import Foundation
+
+/// What a path in a study file has to lead to.
+package enum PathKind: Sendable {
+  case file, directory, fileOrDirectory
+}
+
+extension DocumentField {
+  /// A path. If `directory` is set, the path is resolved against it and must exist.
+  package func path(_ directory: URL?, expected: String, kind: PathKind = .file) throws -> String {
+    let path = try nonEmptyText(expected: "the path of \(expected)")
+    guard let directory else { return path }
+    let expanded = UserDirectory.expandingTilde(in: path)
+    let absolute = expanded.hasPrefix("/") ? URL(fileURLWithPath: expanded) : directory.appendingPathComponent(path)
+    let url = absolute.standardizedFileURL
+    let shown = Self.sanitized(url.path.unicodeScalars)
+    guard let found = DatasetFolder.kind(of: url.path) else { throw error("file not found: \(shown)") }
+    guard kind == .fileOrDirectory || kind == found else {
+      throw error(expected: expected, found: "a \(found == .directory ? "directory" : "file") at \(shown)")
+    }
+    return url.path
+  }
+
+  /// Returns text that is not empty and has no null characters.
+  func nonEmptyText(expected: String) throws -> String {
+    try text(expected: expected) { !$0.isEmpty && !$0.utf8.contains(0) }
+  }
+
+  package func reject(_ reason: String) throws {
+    throw error("not allowed: \(reason)")
+  }
+
+  /// The items of a list of two; `expected` describes the list in errors.
+  func pair(expected: String) throws -> (DocumentField, DocumentField) {
+    guard let items = try? items(expected: expected), items.count == 2 else { throw error(expected: expected) }
+    return (items[0], items[1])
+  }
+}
+
+extension DocumentFields {
+  /// Rejects the first of some fields that is set.
+  func reject(_ names: [String], _ reason: String) throws {
+    try names.compactMap { self[$0] }.first?.reject(reason)
+  }
+}

@@ -1,0 +1,112 @@
+import Documents
+import Images
+
+/// Lists the images that the settings of a dataset describe, from files or from arrays. It reads no pixels.
+package struct DatasetLister {
+  package let settings: DatasetSettings
+
+  package init(settings: DatasetSettings) {
+    self.settings = settings
+  }
+
+  /// Lists the images of a study, with their classes and the splits that the dataset defines.
+  package func manifest() throws -> DatasetManifest {
+    var manifest = try labeledImages(patients: settings.patients.patterns)
+    try checkPatientPatterns(&manifest)
+    if settings.folds == .sites { manifest.entries.set(\.split, to: nil) }
+    manifest.removeImagesOutsideSplits()
+    manifest.assignMissingSplits()
+    if let counterexampleFolder = settings.counterexampleFolder { try addCounterexamples(in: counterexampleFolder, to: &manifest) }
+    return manifest
+  }
+
+  /// Lists the images that have a label, or all if masks define the classes.
+  /// - Parameter patients: the patterns for images whose patient the layout does not name.
+  package func labeledImages(patients: [WildcardPattern], option: PatientRule = .unstated) throws -> DatasetManifest {
+    var manifest =
+      switch settings.source {
+      case .files(let layout):
+        try labeledImages(
+          of: ImageLister(layout, patients: patients, option: option, classes: settings.classes ?? [], needsLabels: true))
+      case .archive(let path, let names): try NumPyLayout.manifest(archive: path, names: names)
+      case .arrays(let names): try NumPyLayout.manifest(files: names)
+      }
+    if settings.source.maskClass == nil { removeUnlabeledImages(from: &manifest) }
+    return manifest
+  }
+
+  private func labeledImages(of lister: ImageLister) throws -> DatasetManifest {
+    let layout = lister.layout
+    var manifest = try lister.manifest()
+    try layout.labelRule.requireLabel(in: manifest.entries, location: layout.path)
+    if layout.isACDC { manifest.entries.removeAll { entry in !settings.phases.contains { $0.rawValue == entry.view } } }
+    if layout.hasClassFolders, let note = ClassFinder.note(onClassFoldersOf: manifest.entries) { manifest.notes.append(note) }
+    guard !lister.hasClasses else {
+      guard settings.annotations != nil, settings.maskFolder != nil else { return manifest }
+      throw DatasetError(
+        layout.path, "`label` defines the classes, and `masks` the masks. Remove `annotations`, which have no effect")
+    }
+    guard let annotations = settings.annotations, lister.classCandidates.isEmpty, try addClasses(ofAnnotations: annotations, to: &manifest)
+    else { throw lister.missingClassError }
+    return manifest
+  }
+
+  /// Rejects patterns in `patients` that match no image, and counts the images without a patient.
+  private func checkPatientPatterns(_ manifest: inout DatasetManifest) throws {
+    let others = manifest.entries.filter { !$0.patient.isNamed }
+    if others.count < manifest.entries.count {
+      manifest.notes.add("Images without a patient each count as one", others.map(\.name), kind: .remark)
+    } else if let first = others.first, let pattern = settings.patients.patterns.first {
+      throw DatasetError(
+        settings.source.path,
+        "`patients`: \(quoted(pattern.text)) does not match the end of \(quoted(first.path)), or of any path")
+    }
+  }
+
+  private func addCounterexamples(in folder: String, to manifest: inout DatasetManifest) throws {
+    guard settings.group == nil, manifest.entries.allSatisfy({ $0.group == nil }) else {
+      throw DatasetError(settings.source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
+    }
+    let names = Set(settings.classes ?? manifest.entries.map(\.label))
+    let added = try ImageLister(.folder(folder), patients: settings.patients.patterns).manifest().entries.filter {
+      settings.classes == nil || names.contains($0.label)
+    }
+    let counts = Dictionary(grouping: added, by: \.label).mapValues(\.count)
+    // Each fold of a cross-validation tests some of them.
+    guard Set(counts.keys) == names, counts.values.allSatisfy({ $0 >= SplitFractions.minFolds }) else {
+      let found = counts.sorted { $0.key < $1.key }.map { "\($0.value) of \(quoted($0.key))" }
+      throw DatasetError(
+        folder,
+        expected: "at least \(SplitFractions.minFolds) images of each class: \(names.sorted().map(quoted).list("and"))",
+        found: found.list("and"))
+    }
+    manifest.entries.set(\.group, to: CounterexampleGroup.ordinary.name)
+    manifest.entries += added.map { entry in
+      var entry = entry
+      entry.name = "\(CounterexampleGroup.counterexamples.name)/\(entry.name)"
+      entry.group = CounterexampleGroup.counterexamples.name
+      entry.split = nil
+      if !entry.patient.isNamed { entry.patient = .unknown(file: entry.name) }
+      return entry
+    }
+  }
+
+  /// Leaves out images whose label stands for a missing value, unless the study file lists it as a class.
+  private func removeUnlabeledImages(from manifest: inout DatasetManifest) {
+    // Every folder has a name, even `NA`.
+    if settings.source.layout?.hasClassFolders == true { return }
+    let labels = Set(manifest.entries.map(\.label))
+    let numbers = Set(labels.compactMap(decimalNumber))
+    let missing = labels.subtracting(settings.classes ?? []).filter { label in
+      // Beside 0 and 1, as in CheXpert, -1 means uncertain or unlabeled.
+      let isUncertain = decimalNumber(label) == -1 && numbers.isSuperset(of: [0, 1])
+      return ClassName.missingValues.contains(label.lowercased()) || isUncertain
+    }
+    manifest.labelSpellings = LabelSpelling.all(in: manifest.entries, missing: missing, classes: settings.classes)
+    let images = manifest.entries.filter { missing.contains($0.label) }
+    guard let first = images.first else { return }
+    manifest.entries.removeAll { missing.contains($0.label) }
+    manifest.notes.append(
+      .omission("Left out \(images.count.counted("image")) without a label, such as \(quoted(first.name))."))
+  }
+}

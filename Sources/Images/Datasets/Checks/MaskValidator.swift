@@ -1,0 +1,116 @@
+import Attribution
+import DatasetSources
+import Documents
+import PixelProcessing
+
+/// Compares the masks of the prepared images with what the settings say about them.
+struct MaskValidator {
+  let settings: DatasetSettings
+
+  /// Rejects masks that mark nothing: a heatmap loss would have no target. Datasets without masks are valid.
+  func validate(_ images: StoredImages) throws {
+    let hasOnlyIgnoredBoxes = settings.maskValues.ignoredValue != nil && settings.maskValues.assignedValues.isEmpty
+    guard hasOnlyIgnoredBoxes || images.entries.contains(where: { $0.mask != nil }) else {
+      // Without masks, it is an error if the study file assigns mask values to regions, as this has no effect.
+      let defaults = MaskValues.defaults(for: settings.source)
+      guard settings.maskValues.assignedValues != defaults.assignedValues else { return }
+      let field =
+        if settings.maskValues.marksIrrelevantRegion {
+          "irrelevant"
+        } else if settings.maskValues.relevant == defaults.relevant {
+          "regions"
+        } else {
+          "relevant"
+        }
+      throw DatasetError(
+        settings.source.path, "no image has a mask. Set `masks` or `annotations`, or remove `\(field)` from the study file")
+    }
+    let marksAnything = images.samples.contains { (settings.maskValues.markedFraction(of: $0) ?? 0) > 0 }
+    if !marksAnything, let loss = maskLosses(images.samples).first {
+      throw DatasetError(settings.source.path, "\(loss.problem). \(loss.advice)")
+    }
+    try rejectMissingValues(images.masks)
+    guard !marksAnything else { return }
+    if !settings.ignoredBoxes.isEmpty, images.masks.presentValues.contains(where: { $0 != 0 }) {
+      throw DatasetError(settings.source.path, "the boxes of `ignore` cover everything that the masks mark")
+    }
+    let values = settings.maskValues.assignedValues.map(String.init).joined(separator: ", ")
+    throw DatasetError(
+      settings.source.path,
+      "all masks are empty: no pixel has " + (values.isEmpty ? "a value other than 0" : "one of the values \(values)"))
+  }
+
+  /// The number of masks that mark something in their files.
+  func markingMaskCount(_ samples: [Sample]) -> Int {
+    samples.count { $0.maskLoss != nil || (settings.maskValues.markedFraction(of: $0) ?? 0) > 0 }
+  }
+
+  /// A text for each step of the preparation that empties masks, with their number and the fix.
+  func maskLosses(_ samples: [Sample]) -> [(problem: String, advice: String)] {
+    MaskLoss.allCases.compactMap { loss in
+      let lost = samples.filter { $0.maskLoss == loss }
+      guard let first = lost.first else { return nil }
+      let consequence =
+        settings.maskValues.marksIrrelevantRegion ? "these images count as unmarked" : "treated as images without a mask"
+      let problem = """
+        \(loss.step(settings)) empties \(lost.count) of \(markingMaskCount(samples).counted("mask")), such as that of \
+        \(first.name): \(consequence)
+        """
+      return (problem, loss.advice(settings))
+    }
+  }
+
+  /// Rejects a field of the study file if no mask has any of its values, although masks have values without a region.
+  private func rejectMissingValues(_ masks: MaskHistogram) throws {
+    let unassignedValues = masks.presentValues.filter { value in
+      value != 0 && !settings.maskValues.assignedValues.contains(value)
+    }
+    guard let example = unassignedValues.max(by: { masks.counts[Int($0)] < masks.counts[Int($1)] }),
+      let (field, missing) = explicitMaskValues.first(where: { $0.values.allSatisfy { masks.counts[Int($0)] == 0 } })
+    else { return }
+    let colors = masks.otherColorNames(settings.maskValues)
+
+    func name(_ value: UInt8) -> String {
+      settings.maskValues.name(of: value) ?? "\(value)"
+    }
+
+    let contents = shortList(colors.isEmpty ? masks.presentValues.map(name) : ["black"] + colors)
+    let suggestion = colors.first.map { "\"\($0)\"" } ?? name(example)
+    let alternative = field.hasPrefix("regions") ? ", or list the other values in `relevant`" : ""
+    throw DatasetError(
+      settings.source.path,
+      "no mask has \(settings.maskValues.description(of: missing)); masks contain \(contents). Change `\(field)` in the study "
+        + "file, for example to [\(suggestion)]\(alternative)")
+  }
+
+  var explicitMaskValues: [(field: String, values: [UInt8])] {
+    settings.maskValues.explicitValues(except: .defaults(for: settings.source))
+  }
+}
+
+extension MaskHistogram {
+  /// Colors except black that the study file does not list, or their names, sorted.
+  func otherColorNames(_ maskValues: MaskValues) -> [String] {
+    remarkCounts.keys.compactMap { remark -> String? in
+      guard case .otherColor(let color) = remark else { return nil }
+      return maskValues.colors?.first { $0.value == color.name }?.key ?? color.name
+    }.sorted()
+  }
+}
+
+extension MaskValues {
+  /// Mask values, or the names that the study file uses for them.
+  func description(of values: [UInt8]) -> String {
+    let names = values.compactMap { name(of: $0) }
+    guard names.count < values.count else { return names.map(quoted).joined(separator: " or ") }
+    return "\(values.count == 1 ? "the value" : "the values") \(shortList(values.map(String.init)))"
+  }
+}
+
+/// A list such as `0, 1 and 255`, shortened if it is long.
+func shortList(_ items: [String]) -> String {
+  let maxCount = 8
+  let names = items.prefix(maxCount) + (items.count > maxCount ? ["\(items.count - maxCount) more"] : [])
+  guard names.count > 1, let last = names.last else { return names.joined() }
+  return names.dropLast().joined(separator: ", ") + " and \(last)"
+}

@@ -1,0 +1,29 @@
+/// Random changes of the training images and their masks. They depend only on the trial's seed, the epoch and the
+/// image, so that matched trials see the same images in every arm.
+package struct Augmentation: Codable, Sendable, Equatable {
+  /// A reflection, applied with probability 1/2. Horizontal flips swap left and right.
+  package enum Flip: String, Codable, Sendable, CaseIterable {
+    case horizontal, vertical
+  }
+
+  package var flips: [Flip]
+
+  /// The maximum in each direction as a fraction of the image's side, 0...0.5.
+  package var shift: Double
+
+  /// The maximum to either side in degrees, 0...180.
+  package var rotation: Double
+
+  /// The standard deviation of normal noise, as a fraction of the range from black to white, 0...1.
+  package var noise: Double
+
+  package init(flips: [Flip] = [], shift: Double = 0, rotation: Double = 0, noise: Double = 0) {
+    self.flips = flips
+    self.shift = shift
+    self.rotation = rotation
+    self.noise = noise
+  }
+
+  /// Whether any image may be changed. Otherwise, there is no augmentation.
+  package var changesImages: Bool { self != Augmentation() }
+}

@@ -1,0 +1,59 @@
+import Documents
+import Images
+
+/// A fact about a file that users should know, since it can change what a model sees.
+package struct FileRemark: Sendable, Equatable {
+  package enum Topic {
+    case header, maskHeader, slicing, orientation, plane, channels, color, transparency, spacing, size
+    case intensities, window, singleImage, padding
+    case ignoredChannel, lostContrast, lostContent
+  }
+
+  let topic: Topic
+
+  /// The remark, without the name of the file and without a period.
+  package let text: String
+
+  /// The name of the file; empty while it is being read.
+  package private(set) var file = ""
+
+  package init(_ topic: Topic, _ text: String) {
+    self.topic = topic
+    self.text = text
+  }
+
+  /// Whether the file differs from the training files of a model in a way that cannot be undone.
+  package var isMismatch: Bool { [.plane, .channels, .intensities].contains(topic) }
+
+  /// Whether the preparation leaves next to nothing of what the file shows.
+  package var isLoss: Bool { [.lostContrast, .lostContent].contains(topic) }
+
+  package func about(_ file: String) -> FileRemark {
+    var remark = self
+    remark.file = file
+    return remark
+  }
+}
+
+extension FileRemark {
+  /// Fails if there are no contradictions.
+  package init?(contradictions: [String], ofMask: Bool) {
+    guard !contradictions.isEmpty else { return nil }
+    let header = ofMask ? "the header of its mask" : "the header"
+    self.init(ofMask ? .maskHeader : .header, "\(header) contradicts itself: \(contradictions.joined(separator: "; "))")
+  }
+}
+
+extension [FileRemark] {
+  /// A line per topic, with the remark about the first file and the names of some others.
+  package var lines: [String] {
+    map(\.topic).uniqued().map { topic in
+      let remarks = filter { $0.topic == topic }
+      let files = remarks.map(\.file).uniqued().map { DocumentField.sanitized($0.unicodeScalars) }
+      let named = files.dropFirst().prefix(3)
+      let unnamedCount = files.count - 1 - named.count
+      let others = [String](named) + (unnamedCount > 0 ? [unnamedCount.counted("more file")] : [])
+      return "\(files[0]): \(remarks[0].text)\(others.isEmpty ? "" : " (similarly \(others.list("and")))")"
+    }
+  }
+}

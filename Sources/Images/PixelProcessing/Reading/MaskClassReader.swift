@@ -1,0 +1,70 @@
+import DatasetSources
+import Images
+import Parallelism
+import Processes
+
+/// Derives the classes of images from their masks, for the field `label_from_mask`.
+package struct MaskClassReader {
+  package let settings: DatasetSettings
+
+  package init(settings: DatasetSettings) {
+    self.settings = settings
+  }
+
+  /// Reads the masks if they define the classes, and returns the manifest with an entry for each image or slice whose
+  /// mask shows one class.
+  package func addingClasses(to manifest: DatasetManifest) throws -> DatasetManifest {
+    guard let maskClass = settings.source.maskClass else { return manifest }
+    let masked = manifest.entries.filter { $0.mask != nil }
+    let results = concurrentMap(masked.count, threads: AvailableCores.count) { index in
+      Result { try slices(of: masked[index], maskClass) }
+    }
+    var entries: [ManifestEntry] = []
+    var labeled = manifest
+    for (entry, result) in zip(masked, results) {
+      do {
+        entries += try result.get()
+      } catch {
+        labeled.unusableFiles.append(try UnusableFile(entry.name, error))
+      }
+    }
+    labeled.entries = entries.filter { !$0.label.isEmpty }
+    let omissions = [
+      ("images without a mask, which would define their class", manifest.entries.filter { $0.mask == nil }),
+      ("images whose masks have several values, since an image has one class", entries.filter(\.label.isEmpty)),
+    ]
+    for (reason, omitted) in omissions where !omitted.isEmpty {
+      labeled.notes.append(.omission("Left out \(reason): \(omitted.count), such as \(quoted(omitted[0].name))."))
+    }
+    return labeled
+  }
+
+  /// Returns an entry for the image, or for each slice of a volume. Its label is empty if the mask has several classes.
+  private func slices(of entry: ManifestEntry, _ maskClass: MaskClass) throws -> [ManifestEntry] {
+    // The image is not reduced, since a small mark could vanish from its mask.
+    let stack = try StackReader.read(entry, maskValues: settings.maskValues)
+    try stack.checkSlice(of: entry)
+    var masks = stack.masks ?? []
+    var histogram = MaskHistogram()
+    histogram.add(stack)
+    // The noise of lossy compression would count as further values.
+    if MaskEncoding(settings.maskValues, histogram) == .noisyBinary { masks = MaskEncoding.noisyBinary.normalized(masks) }
+    let regions = settings.maskValues.regions
+    // Unless the study file lists colors, all of them have one value.
+    let colors = stack.maskRemarks.compactMap { if case .otherColor(let color) = $0 { color.name } else { nil } }
+    let usesColors = !colors.isEmpty && settings.maskValues.assignedValues.isEmpty && !stack.isVolume
+    return masks.enumerated().compactMap { slice, mask in
+      guard entry.slice == nil || entry.slice == slice else { return nil }
+      var isPresent = [Bool](repeating: false, count: regions.count)
+      for value in mask {
+        isPresent[Int(value)] = true
+      }
+      let values = (1...UInt8.max).filter { isPresent[Int($0)] && regions[Int($0)] == .inside }
+      let names = usesColors ? colors : values.map { settings.maskValues.name(of: $0) ?? "\($0)" }
+      var labeled = entry
+      labeled.label = maskClass.className(values: names) ?? ""
+      if stack.isVolume { labeled.slice = slice }
+      return labeled
+    }
+  }
+}

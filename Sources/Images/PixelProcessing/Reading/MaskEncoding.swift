@@ -1,0 +1,65 @@
+import DatasetSources
+
+/// The meaning of the values in the masks of a dataset.
+package enum MaskEncoding {
+  /// Each value stands for a region.
+  case labels
+
+  /// The values are 0 and 255, with the noise of lossy compression.
+  case noisyBinary
+
+  /// The values are weights, as in eye-gaze maps.
+  case weights
+
+  /// Determines the encoding from the study file or, if it does not state one, from the values in the files.
+  package init(_ values: MaskValues, _ histogram: MaskHistogram) {
+    if values.areSoft == true {
+      self = .weights
+    } else if values.areBinary, histogram.isBinaryWithNoise {
+      self = .noisyBinary
+    } else if values.mayBeSoft, histogram.isGradual {
+      self = .weights
+    } else {
+      self = .labels
+    }
+  }
+
+  /// Converts the masks of a file to the values that datasets store. The largest weight of each file becomes 255.
+  package func normalized(_ masks: [[UInt8]]) -> [[UInt8]] {
+    switch self {
+    case .labels: return masks
+    case .noisyBinary: return masks.map { mask in mask.map { $0 >= MaskHistogram.threshold ? 255 : 0 } }
+    case .weights:
+      let maximum = max(1, Int(masks.compactMap { $0.max() }.max() ?? 0))
+      return masks.map { mask in mask.map { UInt8((Int($0) * 255 + maximum / 2) / maximum) } }
+    }
+  }
+}
+
+extension MaskEncoding {
+  /// Replaces each value of a mask by its entry in a table of 256. A mask with more than `maxValues` different values
+  /// is taken for a blurred binary mask, and is thresholded first.
+  package static func translated(_ mask: [UInt8], by table: [UInt8], maxValues: Int) -> [UInt8] {
+    var isPresent = [Bool](repeating: false, count: 256)
+    for value in mask {
+      isPresent[Int(value)] = true
+    }
+    guard isPresent.count(where: { $0 }) > maxValues else { return mask.map { table[Int($0)] } }
+    let threshold = (mask.max() ?? 0) / 2
+    return mask.map { $0 > threshold ? table[255] : 0 }
+  }
+}
+
+extension MaskValues {
+  /// Whether the study file leaves it open what mask values mean.
+  package var mayBeSoft: Bool { areSoft == nil && assignedValues.isEmpty && labels.isEmpty }
+}
+
+extension DatasetSettings {
+  /// The settings for preparing masks that have an encoding.
+  package func resolving(_ encoding: MaskEncoding) -> DatasetSettings {
+    var settings = self
+    if encoding == .weights { settings.maskValues.areSoft = true }
+    return settings
+  }
+}

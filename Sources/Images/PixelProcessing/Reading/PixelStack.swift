@@ -1,0 +1,271 @@
+import DatasetSources
+import Documents
+import Foundation
+import Images
+
+/// Images that are normalized together: the slices of a volume, or a single image.
+package struct PixelStack {
+  /// The range of intensities by the file's type. Inferring it from values would treat dark images differently.
+  package enum BitDepth: String, Codable {
+    /// 0 is black and 255 white: image files of 8 bits and arrays of type `uint8`.
+    case uint8
+
+    /// 0 is black and 65,535 white: image files of 16 bits.
+    case uint16
+
+    /// The range is not defined, as in gray DICOM files, volumes, and arrays that are not `uint8`.
+    case unknown
+  }
+
+  package var bitDepth: BitDepth
+
+  /// Whether the header of a NIfTI or DICOM file limits its values to bytes, from 0 to 255.
+  var hasByteValues = false
+
+  /// The frames, one per slice of a DICOM file or series; empty for other files.
+  package var dicomFrames: [DICOMHeader.Frame] = []
+
+  package var isCT = false
+
+  package var size: PixelSize
+
+  /// The size of the image in the file, as displayed. Larger than `size` if the image was reduced while it was decoded.
+  package var fullSize: PixelSize
+
+  /// The number of channels, 1 or 3.
+  package var channels: Int
+
+  /// The slices, each with rows x columns x channels finite values.
+  package var slices: [[Float]]
+
+  /// The mask of each slice, rows x columns; `nil` without masks.
+  package var masks: [[UInt8]]?
+
+  package var origin = FileOrigin()
+
+  /// See `DecodedImage.backdrop`.
+  package var backdrop: Backdrop?
+
+  /// Whether these are the slices of a volume, even if there is only one.
+  package var isVolume = false
+
+  /// Millimeters per pixel; `nil` unless a NIfTI or DICOM file states them.
+  package var spacing: (rows: Double, columns: Double)?
+
+  /// The position of a volume's voxels in space; `nil` if its file states none, and once they are rearranged.
+  package var grid: VoxelGrid?
+
+  /// The axis of the file along which the slices were acquired; see `Volume.sliceAxis`.
+  var sliceAxis = 2
+
+  /// The orientation of the slices in the file, before they are turned; `nil` if it states none.
+  package var orientation: SliceOrientation?
+
+  /// The turn that has given the slices the orientation of the dataset.
+  package var turn = SliceTurn.identity
+
+  /// The ways in which the header of the file contradicts itself.
+  var contradictions: [String] = []
+
+  package var remarks: [FileRemark] = []
+
+  /// Whether image and mask both state a position in space, or neither does.
+  package var hasConsistentMaskPosition = true
+
+  package var maskRemarks: Set<MaskRemark> = []
+
+  /// The values that the mask of a single image lost when it was scaled to `size`.
+  package var lostMaskValues: Set<UInt8> = []
+
+  package static func validate(_ values: [Float], width: Int, channels: Int, location: String) throws {
+    guard let index = values.firstIndex(where: { !$0.isFinite }) else { return }
+    let pixel = index / channels
+    throw DatasetError(
+      location, expected: "finite intensities",
+      found: "\(values[index]) at row \(pixel / width), column \(pixel % width) (from 0)"
+    ).caused(by: .invalidIntensities)
+  }
+
+  /// Reading files that store scaled numbers can give 1.0000153 for 1.
+  private static let roundingTolerance: Float = 0.02
+
+  package static func maskValues(_ values: [Float], width: Int, location: String) throws -> [UInt8] {
+    try values.enumerated().map { index, value in
+      guard abs(value - value.rounded()) <= roundingTolerance, let maskValue = UInt8(exactly: value.rounded()) else {
+        let mayBeWeight = (value > 0 && value < 1) || (value > 255 && value.isFinite)
+        let advice = mayBeWeight ? ". If the values are weights, set `soft_masks: true`" : ""
+        throw DatasetError(
+          location, expected: "mask values, integers from 0 to 255",
+          found: "\(value) at row \(index / width), column \(index % width) (from 0)\(advice)"
+        ).caused(by: .invalidMaskValues)
+      }
+      return maskValue
+    }
+  }
+}
+
+/// Reads the pixels of manifest entries. All functions can be called from several threads.
+package enum StackReader {
+  /// Reads an image, or all slices of a volume, with masks. To save time, photographs are decoded at a reduced size if
+  /// it is larger than `target`.
+  /// - Throws: `DatasetError`, with a `defect` if the entry's files are at fault.
+  package static func read(
+    _ entry: ManifestEntry, reducingTo target: PixelSize? = nil, maskValues: MaskValues = MaskValues()
+  ) throws -> PixelStack {
+    var stack = try pixels(entry, reducingTo: target)
+    if let remark = FileRemark(contradictions: stack.contradictions, ofMask: false) { stack.remarks.append(remark) }
+    do {
+      if let mask = entry.mask { try stack.readMasks(mask, maskValues, location: entry.location) }
+    } catch let error as DatasetError {
+      throw error.defect.map { error.caused(by: $0.inMask) } ?? error
+    }
+    // Masks without a position have the voxel order of the file, and so they are read first.
+    stack.cutAlongSliceAxis()
+    return stack
+  }
+
+  private static func pixels(_ entry: ManifestEntry, reducingTo target: PixelSize?) throws -> PixelStack {
+    let location = entry.location
+    switch entry.pixels {
+    case .image(let url):
+      let image = try withErrorLocation(location) {
+        try ImageDecoder.read(url, reducingTo: target.map { ($0.rows, $0.columns) })
+      }
+      guard image.dicom?.kind != .segmentation else {
+        throw DatasetError(
+          location, "the file is a DICOM segmentation, not an image. Name it as the mask of its series"
+        ).caused(by: .unsupportedFile)
+      }
+      return try stack([image], location)
+    case .series(let urls): return try series(urls, location)
+    case .array(let url):
+      let array = try withErrorLocation(location) { try NumPyArray(contentsOf: url) }
+      let shape = array.shape
+      let hasChannels = shape.count == 3 && (shape[2] == 1 || shape[2] == 3)
+      guard !array.isString, shape.count == 2 || hasChannels, !shape.contains(0) else {
+        throw DatasetError(
+          location, expected: "a numeric array, rows x columns or rows x columns x 1 or 3, in \(quoted(entry.name))",
+          found: array.contents
+        ).caused(by: .unsupportedFile)
+      }
+      let values = try withErrorLocation(location) { try numbers(array) }
+      let size = PixelSize(rows: shape[0], columns: shape[1])
+      return try stack(array.isUInt8 ? .uint8 : .unknown, size, shape.count == 3 ? shape[2] : 1, [values], location)
+    case .arrayEntry(let array, let index):
+      let values = try array.values(at: index)
+      return try stack(array.isUInt8 ? .uint8 : .unknown, array.size, array.channels, [values], location)
+    case .volume(let url): return try volume(url, location)
+    }
+  }
+
+  package static func series(_ urls: [URL], _ location: String) throws -> PixelStack {
+    try stack(urls.map { url in try withErrorLocation(location) { try ImageDecoder.read(url) } }, location)
+  }
+
+  /// - Parameter images: one, or the slices of a series.
+  package static func stack(_ images: [DecodedImage], _ location: String) throws -> PixelStack {
+    let image = images[0]
+    let formats = Set(images.map { [$0.height, $0.width, $0.channels, $0.whiteLevel] })
+    guard formats.count == 1 else {
+      throw DatasetError(location, "the slices of the series differ in size or color").caused(by: .unsupportedFile)
+    }
+    let bitDepth: PixelStack.BitDepth =
+      switch image.whiteLevel {
+      case 255: .uint8
+      case 65_535: .uint16
+      default: .unknown
+      }
+    let size = PixelSize(rows: image.height, columns: image.width)
+    let slices = images.flatMap { $0.frames(of: $0.values) }
+    var stack = try stack(bitDepth, size, image.channels, slices, location, isVolume: slices.count > 1)
+    stack.fullSize = PixelSize(rows: image.fullHeight, columns: image.fullWidth)
+    stack.origin = image.origin
+    stack.backdrop = image.backdrop
+    if image.hasIgnoredChannel {
+      let text = "only \(image.channels) of its \(image.channels + 1) channels can be used; the last one is left out"
+      stack.remarks.append(FileRemark(.ignoredChannel, text))
+    }
+    stack.dicomFrames = images.flatMap { $0.dicom?.frames ?? [] }
+    stack.isCT = image.dicom?.isCT == true
+    stack.hasByteValues = stack.dicomFrames.first?.hasByteValues == true
+    stack.orientation = SliceOrientation(stack.dicomFrames)
+    stack.contradictions = images.flatMap { $0.dicom?.contradictions ?? [] }.uniqued()
+    let planes = stack.dicomFrames.compactMap(\.plane)
+    guard planes.count == slices.count else { return stack }
+    stack.grid = VoxelGrid(planes: planes, rows: size.rows, columns: size.columns)
+    stack.spacing = planes[0].spacing
+    return stack
+  }
+
+  private static func stack(
+    _ bitDepth: PixelStack.BitDepth, _ size: PixelSize, _ channels: Int, _ slices: [[Float]], _ location: String,
+    isVolume: Bool = false
+  ) throws -> PixelStack {
+    let sides = 1...PixelSize.maxSourceSide
+    guard sides.contains(size.rows), sides.contains(size.columns) else {
+      throw DatasetError(location, expected: "1 to \(PixelSize.maxSourceSide) rows and columns", found: "\(size)")
+        .caused(by: .unsupportedFile)
+    }
+    // Files with a known bit depth contain integers, which are finite.
+    for (index, slice) in slices.enumerated() where bitDepth == .unknown {
+      let location = isVolume ? "\(location): slice \(index)" : location
+      try PixelStack.validate(slice, width: size.columns, channels: channels, location: location)
+    }
+    return PixelStack(
+      bitDepth: bitDepth, size: size, fullSize: size, channels: channels, slices: slices, isVolume: isVolume)
+  }
+
+  package static func volume(_ url: URL, _ location: String) throws -> PixelStack {
+    let volume = try withErrorLocation(location) { try Volume(contentsOf: url) }
+    guard volume.frameCount == 1, volume.sliceCount >= 1 else {
+      throw DatasetError(
+        location, expected: "a volume with one time frame in \(quoted(url.lastPathComponent))",
+        found: "\(volume.frameCount) frames of \(volume.sliceCount) slices"
+      ).caused(by: .unsupportedFile)
+    }
+    let slices = (0..<volume.sliceCount).map { volume.slice($0, frame: 0) }
+    let size = PixelSize(rows: volume.height, columns: volume.width)
+    var stack = try stack(.unknown, size, 1, slices, location, isVolume: true)
+    var distances = [volume.spacing.x, volume.spacing.y, volume.spacing.z]
+    distances.remove(at: volume.sliceAxis)
+    stack.spacing = (distances[1], distances[0])
+    stack.sliceAxis = volume.sliceAxis
+    stack.orientation = volume.orientation
+    stack.contradictions = volume.contradictions
+    stack.hasByteValues = volume.hasByteValues
+    stack.grid = volume.affine.flatMap {
+      VoxelGrid($0, sliceCount: slices.count, rows: size.rows, columns: size.columns)
+    }
+    return stack
+  }
+
+  /// All numbers of an array in C order.
+  static func numbers(_ array: NumPyArray) throws -> [Float] {
+    try (0..<array.shape[0]).flatMap { try array.numbers(at: $0) }
+  }
+}
+
+extension StackReader {
+  /// Reads an entry of a dataset, at a reduced size if the settings allow it.
+  package static func read(_ entry: ManifestEntry, for settings: DatasetSettings) throws -> PixelStack {
+    // The size of a crop is in pixels of the file, and percentiles would differ in a smaller image.
+    var target = settings.crop == nil ? settings.size : nil
+    if case .percentiles? = settings.intensities { target = nil }
+    return try read(entry, reducingTo: target, maskValues: settings.maskValues)
+  }
+}
+
+extension PixelStack {
+  /// Rejects the number of a slice that the file does not have.
+  package func checkSlice(of entry: ManifestEntry) throws {
+    guard let slice = entry.slice else { return }
+    guard isVolume else {
+      throw DatasetError(entry.location, "the image is not a volume: remove \(slice) from the column `slice`")
+        .caused(by: .missingSlice)
+    }
+    guard slice < slices.count else {
+      throw DatasetError(entry.location, expected: "a slice from 0 to \(slices.count - 1)", found: "\(slice)")
+        .caused(by: .missingSlice)
+    }
+  }
+}

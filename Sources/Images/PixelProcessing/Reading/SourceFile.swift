@@ -1,0 +1,122 @@
+import DatasetSources
+import Foundation
+import Images
+
+/// The file of an image or volume, before preparation.
+package final class SourceFile: Sendable {
+  /// The description of the image's file, without pixels and masks.
+  package let stack: PixelStack
+
+  /// The size of the file's decoded pixels, in bytes.
+  package let pixelBytes: Int
+
+  package let minIntensity: Float
+  package let maxIntensity: Float
+
+  /// The intensity that the file's type defines as white; `nil` if there is none, or if the values do not fit it.
+  package let whiteLevel: Double?
+
+  /// The fraction of the pixels that are not gray.
+  package let colorFraction: Double
+
+  /// The measures of the image's noise (see `ImageProperties.noise`); empty for large images and for volumes.
+  let noise: [Float]
+
+  /// The extension in lower case; empty if the image is not in a file of its own.
+  package let format: String
+
+  let byteCount: Int
+
+  /// See `PixelStack.hash(of:)`.
+  package let hash: UInt64
+
+  /// - Parameter keepsDetail: `false` if the images are reduced before they are enlarged.
+  package init(_ pixels: PixelSource, _ stack: PixelStack, hash: UInt64, keepsDetail: Bool) {
+    self.hash = hash
+    var emptyStack = stack
+    emptyStack.slices = []
+    emptyStack.masks = stack.masks.map { _ in [] }
+    self.stack = emptyStack
+    pixelBytes = stack.slices.reduce(0) { $0 + $1.count * MemoryLayout<Float>.size }
+    (minIntensity, maxIntensity) = IntensityWindow.bounds(stack)
+    whiteLevel = stack.whiteLevel
+    colorFraction = stack.colorFraction(span: maxIntensity - minIntensity)
+    // Larger images are never enlarged.
+    let canBeEnlarged =
+      keepsDetail && stack.fullSize.isAllowed && stack.fullSize == stack.size && stack.bitDepth == .uint8
+      && !stack.isVolume
+    if canBeEnlarged {
+      let gray = Intensities.gray(stack.slices[0], channels: stack.channels)
+      noise = ImageProperties.noise(gray, stack.size)
+    } else {
+      noise = []
+    }
+    guard case .image(let url) = pixels else {
+      format = ""
+      byteCount = 1
+      return
+    }
+    format = url.pathExtension.lowercased().replacing("jpeg", with: "jpg")
+    byteCount = max((try? url.resourceValues(forKeys: [.fileSizeKey]))?.fileSize ?? 1, 1)
+  }
+}
+
+extension PixelStack {
+  /// The span of 14 bits. Detectors write their 10 to 14 bits into files of 16, and do not say so.
+  private static let maxDetectorSpan = 16_383
+
+  fileprivate var whiteLevel: Double? {
+    switch bitDepth {
+    case .uint8: 255
+    case .uint16: whiteLevelOf16Bits
+    case .unknown: hasByteValues ? 255 : nil
+    }
+  }
+
+  /// The span decides, and not the maximum, since signed values are stored with an offset. Black and white do not
+  /// count, since padding and burned-in text have them at any depth.
+  private var whiteLevelOf16Bits: Double? {
+    var isPresent = [Bool](repeating: false, count: 1 << 16)
+    for slice in slices {
+      for value in slice {
+        isPresent[min(max(Int(value), 0), 65_535)] = true
+      }
+    }
+    let values = (1..<65_535).filter { isPresent[$0] }
+    // An image that was converted from 8 bits has only multiples of one of these factors, however faint it is.
+    for factor in [257, 256] where values.allSatisfy({ $0.isMultiple(of: factor) }) {
+      return Double(255 * factor)
+    }
+    return values[values.count - 1] - values[0] > Self.maxDetectorSpan ? 65_535 : nil
+  }
+
+  /// - Parameter span: the difference between the highest and the lowest intensity.
+  fileprivate func colorFraction(span: Float) -> Double {
+    guard channels == 3 else { return 0 }
+    // Lossy compression and scanners tint gray pixels slightly.
+    let tolerance = max(span / 32, bitDepth == .unknown ? 0 : 2)
+    var count = 0
+    for values in slices {
+      for start in stride(from: 0, to: values.count, by: 3) {
+        let (red, green, blue) = (values[start], values[start + 1], values[start + 2])
+        if max(red, max(green, blue)) - min(red, min(green, blue)) > tolerance { count += 1 }
+      }
+    }
+    return Double(count) / Double(slices.count * size.rows * size.columns)
+  }
+}
+
+extension PixelStack {
+  /// The difference between two channels from which a pixel has a color, as a fraction of the brightest value.
+  private static let minChroma: Float = 0.04
+
+  /// Whether a fifth of the pixels of the first slice have a color. Colored text on a scan covers far fewer.
+  package var isInColor: Bool {
+    guard channels == 3, let values = slices.first, let brightest = values.max() else { return false }
+    let coloredCount = stride(from: 0, to: values.count, by: 3).count { first in
+      let highest = max(values[first], values[first + 1], values[first + 2])
+      return highest - min(values[first], values[first + 1], values[first + 2]) > Self.minChroma * brightest
+    }
+    return 5 * coloredCount > values.count / 3
+  }
+}

@@ -1,0 +1,113 @@
+import DatasetSources
+import Foundation
+import Images
+
+/// A prepared image with its metadata.
+package struct Sample {
+  /// The position of the pixels in a `DatasetDraft`.
+  package var pixelPosition: Int
+
+  /// The position of the mask; `nil` if there is no mask or no relevant region.
+  package var maskPosition: Int?
+
+  package var maskContent: MaskContent
+
+  /// The step of the preparation that removed all that the mask marks; `nil` if none did.
+  package var maskLoss: MaskLoss?
+
+  /// The fraction of the image that the relevant region covers, 0 to 1.
+  package var insideFraction: Double
+
+  package var classIndex: Int
+  package var patient: Patient
+
+  /// The split of the image; `nil` until it is assigned.
+  package var split: DatasetSplit?
+
+  package var fold: Int?
+
+  /// Whether the image is for validation while another site is tested; see `SplitMetadata.isForValidation`.
+  package var isForValidation: Bool?
+
+  package var group: String?
+  package var view: String?
+  package var site: String?
+
+  /// See `ManifestEntry.cells`.
+  package var cells: [String]
+
+  /// The file and, for volumes, the slice.
+  package var name: String
+
+  /// The digests by which duplicates are found; see `DuplicateFinder`.
+  package var digests: [Int]
+
+  /// The `SourceFile.hash` and, unless the image is a slice, the hash of its prepared pixels. The first stays the same
+  /// if the image is prepared in another way, and the second if its file is saved again without loss.
+  package var hashes: [UInt64]
+
+  package var file: SourceFile
+
+  package init(pixelPosition: Int, maskPosition: Int? = nil, maskContent: MaskContent, maskLoss: MaskLoss? = nil, insideFraction: Double, classIndex: Int, patient: Patient, split: DatasetSplit? = nil, fold: Int? = nil, isForValidation: Bool? = nil, group: String? = nil, view: String? = nil, site: String? = nil, cells: [String], name: String, digests: [Int], hashes: [UInt64], file: SourceFile) {
+    self.pixelPosition = pixelPosition
+    self.maskPosition = maskPosition
+    self.maskContent = maskContent
+    self.maskLoss = maskLoss
+    self.insideFraction = insideFraction
+    self.classIndex = classIndex
+    self.patient = patient
+    self.split = split
+    self.fold = fold
+    self.isForValidation = isForValidation
+    self.group = group
+    self.view = view
+    self.site = site
+    self.cells = cells
+    self.name = name
+    self.digests = digests
+    self.hashes = hashes
+    self.file = file
+  }
+}
+
+/// The kind of content that the mask of an image marks.
+package enum MaskContent {
+  /// The image has no mask.
+  case missing
+
+  case relevantRegion
+
+  /// No pixel is in the relevant region.
+  case nothing
+
+  /// No pixel is in the relevant region, and some pixels have values that stand for no region.
+  case unmappedValues
+}
+
+extension MaskValues {
+  /// The fraction of an image that its mask marks, as relevant or as irrelevant; `nil` without a relevant region.
+  package func markedFraction(of image: Sample) -> Double? {
+    guard image.maskPosition != nil else { return nil }
+    return marksIrrelevantRegion ? 1 - image.insideFraction : image.insideFraction
+  }
+}
+
+extension Sample {
+  /// The name of the file, without the slice.
+  package var fileName: String {
+    guard file.stack.isVolume, let ending = name.range(of: " slice ", options: .backwards) else { return name }
+    return String(name[..<ending.lowerBound])
+  }
+}
+
+extension [Sample] {
+  /// The name of each patient. A patient whom the dataset does not name gets the name of their first file, since they
+  /// may have been recognized by identifiers in DICOM files, which must not be displayed.
+  package var patientNames: [Patient: String] {
+    let names = map { sample -> (Patient, String) in
+      guard case .named(let name) = sample.patient else { return (sample.patient, sample.fileName) }
+      return (sample.patient, name)
+    }
+    return Dictionary(names) { first, _ in first }
+  }
+}

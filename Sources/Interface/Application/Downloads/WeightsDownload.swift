@@ -1,0 +1,83 @@
+import Cluster
+import Downloads
+import Files
+import Foundation
+import Logging
+import Networks
+import Studies
+import Terminal
+
+/// Downloads pretrained weights from the Hugging Face Hub, or from the mirror that the environment variable
+/// `HF_ENDPOINT` names. Files in Hugging Face's cache are copied instead.
+package enum WeightsDownload {
+  /// Downloads the weights that a study names, if they are missing.
+  static func fetchMissing(for file: StudyFile) throws {
+    let directory = file.directory
+    let names = file.unresolved.experiments.flatMap { experiment in
+      experiment.alternatives.compactMap { $0.weights?.path }
+    }
+    try fetchMissing(names.filter { !FileManager.default.fileExists(atPath: directory.appending(path: $0).path) })
+  }
+
+  /// - Parameter names: the names of weights. Names that are no repositories are ignored.
+  static func fetchMissing(_ names: [String]) throws {
+    for name in Set(names).sorted() {
+      guard let weights = HubWeights(repository: name), !weights.isDownloaded else { continue }
+      do {
+        try fetch(weights)
+        Logger.console.info("stored the pretrained weights \(name) in \(weights.directory.path)")
+      } catch {
+        throw HeatsweepError(
+          """
+          \(error). To bring the weights from another machine, run 'heatsweep fetch \(name)' there, copy the \
+          printed folder, and run 'heatsweep fetch \(name) --from FOLDER' here. To train without them, from \
+          random weights, add '--model compact' for a folder of images, or remove `weights` from the study; on \
+          photographs, this usually costs 20 to 30 points of accuracy
+          """)
+      }
+    }
+  }
+
+  /// - Parameter folder: a folder with the files, or a copy of Hugging Face's cache; `nil` to look in this machine's
+  ///   cache, and to download what it lacks.
+  package static func fetch(_ weights: HubWeights, from folder: String? = nil) throws {
+    let environment = ProcessInfo.processInfo.environment
+    let given = folder.map { URL(filePath: $0) }
+    let cache = given.map(HubCache.init(directory:)) ?? HubCache(environment: environment)
+    let local = cache.snapshot(of: weights) ?? given
+    let isOffline = ["1", "on", "true", "yes"].contains(environment["HF_HUB_OFFLINE", default: ""].lowercased())
+    let endpoint = environment["HF_ENDPOINT"].flatMap { $0.isEmpty ? nil : $0 } ?? "https://huggingface.co"
+    do {
+      try weights.fetch { file, target in
+        if let source = local?.appending(path: file),
+          given != nil || FileManager.default.fileExists(atPath: source.path)
+        {
+          try copy(source, to: target)
+        } else if isOffline {
+          throw HeatsweepError(
+            "\(cache.directory.path) has no \(file) of \(weights.repository); to download it, unset HF_HUB_OFFLINE")
+        } else {
+          try download("\(endpoint)/\(weights.repository)/resolve/main/\(file)", to: target)
+        }
+      }
+    } catch let error as WeightsError {
+      throw HeatsweepError(error.description)
+    }
+  }
+
+  private static func copy(_ source: URL, to target: URL) throws {
+    // The cache consists of relative links, whose copies would lead nowhere.
+    guard let data = try? Data(contentsOf: source, options: .mappedIfSafe) else {
+      throw HeatsweepError("\(source.path): cannot read the file")
+    }
+    try DurableFile.write(data, to: target.path)
+  }
+
+  private static func download(_ address: String, to target: URL) throws {
+    do throws(DownloadError) {
+      try Download.file(address, to: target)
+    } catch {
+      throw HeatsweepError("cannot download \(address) (\(error)); check the name and the connection")
+    }
+  }
+}

@@ -1,0 +1,207 @@
+import Attribution
+import CProcessor
+import Cluster
+import Documents
+import Files
+import Foundation
+import Kernels
+import Processes
+import PyTorch
+import Report
+import StudyRuns
+import ZeroMQ
+
+/// Checks that this machine can run studies.
+package struct MachineCheck {
+  private let output: URL
+  private let endpoint: Endpoint
+  private let python: String
+  private let cache: CacheSettings
+  private let keys: KeyDirectory
+
+  package init(output: URL, endpoint: Endpoint, python: String, cache: CacheSettings, keys: KeyDirectory) {
+    self.output = output
+    self.endpoint = endpoint
+    self.python = python
+    self.cache = cache
+    self.keys = keys
+  }
+
+  package func run() -> [CheckResult] {
+    [processorChecks, gpuChecks, [memoryCheck], libraryChecks, [outputCheck], cacheChecks, [portCheck, keyCheck]]
+      .flatMap(\.self)
+  }
+
+  private var processorChecks: [CheckResult] {
+    // `main` has already checked for AVX2.
+    let widest = InstructionSet.widest.name
+    let cpu: CheckResult
+    if heatsweep_cpu_has_avx512() != 0, InstructionSet.widest != .avx512 {
+      cpu = .warning(
+        "CPU", "\(Processor.model), limited to \(widest) by HEATSWEEP_MAX_CPU_ISA",
+        fix: "unset HEATSWEEP_MAX_CPU_ISA to use AVX-512")
+    } else {
+      cpu = .ok("CPU", "\(Processor.model), \(widest)")
+    }
+    let available = AvailableCores.count
+    let all = ProcessInfo.processInfo.processorCount
+    return [cpu, .ok("cores", available == all ? "\(all)" : "\(available) of \(all)")]
+  }
+
+  /// The checks of the GPU. A missing GPU is not a problem, since studies then run on the CPU.
+  private var gpuChecks: [CheckResult] {
+    let installation: TorchInstallation
+    do throws(GPUSearch.Failure) {
+      installation = try GPUSearch.run(python: python)
+    } catch {
+      let message = "\(error); studies use the CPU"
+      guard let fix = error.fix else { return [.ok("GPU", message)] }
+      return [.warning("GPU", message, fix: fix)]
+    }
+    let pyTorch: CheckResult
+    do {
+      let device = try TorchDevice(installation, installation.gpus[0].type, index: installation.gpus[0].index)
+      try device.describingErrors { try DeviceCheck.run(on: device) }
+      pyTorch = .ok("PyTorch", installation.version)
+    } catch {
+      let fix = error is HeatsweepError ? GPUSearch.installFix : GPUSearch.driverFix
+      pyTorch = .warning(
+        "PyTorch", "\(installation.version): \(error)", fix: "\(fix); until then, run studies with --device cpu")
+    }
+    return installation.gpus.map { gpu in
+      let free = Double(gpu.freeMemory).formattedBytes
+      let total = Double(gpu.totalMemory).formattedBytes
+      return .ok("GPU \(gpu.index)", "\(gpu.name), \(free) of \(total) free")
+    } + [pyTorch]
+  }
+
+  private var memoryCheck: CheckResult {
+    guard let available = AvailableMemory().free.map(Double.init) else {
+      return .warning("memory", "/proc/meminfo cannot be read", fix: "mount /proc")
+    }
+    // The memory of a worker that trains the compact network, or VGG16 with batch size 8, images included
+    // (`scripts/bench` prints the peak).
+    let compactWorkerBytes = 200_000_000.0
+    let vgg16WorkerBytes = 1_000_000_000.0
+    let message = "\(available.formattedBytes) available"
+    if available < compactWorkerBytes {
+      return .error(
+        "memory", message, fix: "close other programs; a worker needs about \(compactWorkerBytes.formattedBytes)")
+    }
+    guard available < Double(AvailableCores.count) * vgg16WorkerBytes else { return .ok("memory", message) }
+    let workers = max(1, Int(available / vgg16WorkerBytes))
+    return .warning(
+      "memory", "\(message) for \(AvailableCores.count.counted("core"))",
+      fix: "train VGG16 with --workers \(workers); each worker needs about \(vgg16WorkerBytes.formattedBytes)")
+  }
+
+  private var libraryChecks: [CheckResult] {
+    let versions = SoftwareVersions.current
+    let curve: CheckResult
+    do {
+      try Curve.require()
+      curve = .ok("ZeroMQ", "\(versions.zeroMQ), with CURVE")
+    } catch {
+      curve = .error(
+        "ZeroMQ", "\(versions.zeroMQ), built without CURVE; workers cannot connect over a network",
+        fix: "install a libzmq with libsodium support, such as Debian's libzmq5")
+    }
+    return [
+      .ok("heatsweep", versions.heatsweep), .ok("oneDNN", versions.oneDNN), curve, .ok("SQLite", versions.sqlite),
+    ]
+  }
+
+  /// Whether the output directory is writable, and the disk has enough space.
+  private var outputCheck: CheckResult {
+    let directory = DiskSpace(directory: output).nearestExisting
+    let probe = directory.appending(path: ".heatsweep-doctor-\(UUID().uuidString)")
+    do {
+      try Data("x".utf8).write(to: probe)
+      try FileManager.default.removeItem(at: probe)
+    } catch {
+      return .error(
+        "output directory", "\(directory.path) is not writable",
+        fix: "choose another directory with --output, or change its owner or mode")
+    }
+    guard let free = DiskSpace(directory: output).freeBytes else { return .ok("output directory", directory.path) }
+    let message = "\(directory.path), \(free.formattedBytes) free"
+    // 500 MB are enough for the weights, checkpoints and report of a hundred small models.
+    guard free < 500_000_000 else { return .ok("output directory", message) }
+    return .error(
+      "output directory", message, fix: "free some space; 100 compact models take about 0.1 GB, 100 VGG16 models 6 GB")
+  }
+
+  /// Whether the disk has enough space for the feature cache; empty without a cache.
+  private var cacheChecks: [CheckResult] {
+    guard cache.limit > 0, let directory = cache.directory else { return [] }
+    let limit = cache.limit * 1e9
+    guard let free = DiskSpace(directory: directory).freeBytes, free < limit else {
+      return [.ok("feature cache", "\(directory.path), up to \(limit.formattedBytes)")]
+    }
+    // Suggests half of the free space.
+    let message = "\(directory.path), \(free.formattedBytes) free; the cache may need \(limit.formattedBytes)"
+    let fix = "set --cache-limit \(max(0, Int(free / 2e9))), or choose another directory with --cache"
+    return [.warning("feature cache", message, fix: fix)]
+  }
+
+  private var portCheck: CheckResult {
+    do {
+      let socket = try Socket(.router, in: Context())
+      try socket.bind(endpoint.description)
+      return .ok("port", "\(endpoint) is free")
+    } catch {
+      return .error(
+        "port", "\(error)",
+        fix: "choose another port with --bind, or stop the program that uses it (see: ss --listening --processes)")
+    }
+  }
+
+  private var keyCheck: CheckResult {
+    do {
+      let count = try keys.list().count
+      guard count > 0 else {
+        return .ok("keys", "none in \(keys.url.path); create one for workers on tcp://: heatsweep keys make NAME")
+      }
+      return .ok("keys", "\(count) in \(keys.url.path)")
+    } catch {
+      return .error("keys", "\(error)", fix: "repair the file, or create new keys: heatsweep keys make NAME")
+    }
+  }
+}
+
+/// The result of one check of `heatsweep doctor`.
+package struct CheckResult: Encodable {
+  package enum Status: String, Encodable {
+    case ok
+
+    /// Studies run, but slower or less securely.
+    case warning
+
+    case error
+  }
+
+  let name: String
+  package let status: Status
+  let message: String
+
+  /// The advice for the user; `nil` if the status is `ok`.
+  let fix: String?
+
+  static func ok(_ name: String, _ message: String) -> CheckResult {
+    CheckResult(name: name, status: .ok, message: message, fix: nil)
+  }
+
+  static func warning(_ name: String, _ message: String, fix: String) -> CheckResult {
+    CheckResult(name: name, status: .warning, message: message, fix: fix)
+  }
+
+  static func error(_ name: String, _ message: String, fix: String) -> CheckResult {
+    CheckResult(name: name, status: .error, message: message, fix: fix)
+  }
+
+  /// `ok       CPU: AMD EPYC, AVX-512`, and the fix on a second line.
+  package var text: String {
+    let label = status.rawValue.padding(toLength: 8, withPad: " ", startingAt: 0)
+    return "\(label) \(name): \(message)" + (fix.map { "\n         -> \($0)" } ?? "")
+  }
+}

@@ -1,0 +1,43 @@
+import Files
+import Launchers
+import Logging
+import Studies
+import StudyRuns
+import Terminal
+import TrialResults
+
+/// The trained models of a study that a user has chosen. Without a choice, they are those of the recommended arm.
+package struct ModelSelection {
+  private let trial: String?
+  private let arm: String?
+  private let experiment: String?
+
+  package init(trial: String?, arm: String?, experiment: String?) {
+    self.trial = trial
+    self.arm = arm
+    self.experiment = experiment
+  }
+
+  /// Returns the trials whose mean is the chosen model.
+  func members(in results: StudyDirectory) throws -> [TrialRecord] {
+    try trial.map { [try results.trainedTrial($0)] } ?? results.members(experiment: experiment, arm: arm)
+  }
+
+  /// Says which study and which of its models are used.
+  package func announce(_ members: [TrialRecord], in results: StudyDirectory) {
+    let model = members.count == 1 ? "the model \(members[0].trial.id)" : "the mean of \(members.count) models"
+    let hasOthers = arm == nil && trial == nil && results.study.experiments.flatMap(\.arms).count > 1
+    results.announce("\(model) of the arm \(members[0].trial.arm.name)\(hasOthers ? "; --arm selects another" : "")")
+  }
+}
+
+extension StudyDirectory {
+  /// Says that this study is used, since a folder of images may have several.
+  /// - Parameter part: a phrase for what is used of it.
+  package func announce(_ part: String) {
+    Logger.console.info("using the study \(study.name) in \(url.relativePath): \(part)")
+    guard (try? KubernetesJobs(directory: url).activeName) != nil else { return }
+    let command = "heatsweep report \(url.relativePath.shellWord)"
+    Logger.console.warning("the study is on Kubernetes, where it may have more models; to fetch them, run: \(command)")
+  }
+}

@@ -1,0 +1,120 @@
+import DatasetSources
+import Datasets
+import Documents
+import Files
+import Foundation
+import Images
+import Logging
+import Studies
+import Terminal
+import Training
+
+/// The study file of a folder of images, in the current directory.
+///
+/// The first command for a folder surveys it, prepares the images if the arms depend on them, and writes the file.
+/// The same command later finds that file by its `DraftStamp`.
+struct FolderStudy {
+  /// The fraction of the variance of the class from which the background counts as a shortcut. The patient's anatomy
+  /// explains up to 22 % in public datasets, where exchanging it has not helped.
+  private static let minExplainedVariance = 0.5
+
+  let folder: URL
+  let options: StudyDraft.Options
+
+  /// The masks that `heatsweep masks` has predicted for the folder; `nil` for none.
+  let pseudoMasks: PseudoMasks?
+
+  let skipsDamagedFiles: Bool
+
+  private let directory = URL.currentDirectory()
+
+  /// Returns the file of an earlier command, unless it is unedited and out of date. Otherwise, writes a new one.
+  func file(datasets: DatasetStore) throws -> StudyFile {
+    let (name, stamp) = findFile()
+    let path = "\(name).yaml"
+    if let stamp, stamp.isEdited || !stamp.isProvisional {
+      let file = try StudyFile(path: path)
+      let unusedMasks = pseudoMasks?.areUsed(by: file) == false ? pseudoMasks : nil
+      if stamp.isEdited || unusedMasks == nil {
+        Logger.console.info("study file: \(path)")
+        if let fields = unusedMasks?.fieldList(from: directory) {
+          Logger.console.warning(
+            "\(path) was edited, and does not use the masks of `heatsweep masks`; set \(fields) in `data`, or delete it")
+        }
+        return file
+      }
+    }
+    try writeDraft(name: name, to: path, datasets: datasets)
+    return try StudyFile(path: path)
+  }
+
+  /// Returns the name of the study, and the stamp of its file; `nil` if it has no file yet.
+  private func findFile() -> (name: String, stamp: DraftStamp?) {
+    let command = StudyDraft.command(for: folder, options, in: directory)
+    let folderName = StudyDraft.name(of: folder)
+    var name = folderName
+    var number = 1
+    while FileManager.default.fileExists(atPath: "\(name).yaml") {
+      let text = (try? String(contentsOfFile: "\(name).yaml", encoding: .utf8)) ?? ""
+      if let stamp = DraftStamp(in: text, command: command) { return (name, stamp) }
+      // This file is for another command, or the user wrote it. A name has at most 40 characters.
+      number += 1
+      name = "\(folderName.prefix(36))-\(number)"
+    }
+    return (name, nil)
+  }
+
+  private func writeDraft(name: String, to path: String, datasets: DatasetStore) throws {
+    var draft = try ProgressLine.showing("Looking for images") {
+      try StudyDraft(folder: folder, name: name, directory: directory, options: options)
+    }
+    draft.pseudoMasks = pseudoMasks
+    for note in draft.notes {
+      Logger.console.notice("\(note)")
+    }
+    if draft.needsImages {
+      // A missing connection should show before the images have taken minutes.
+      try WeightsDownload.fetchMissing([draft.architecture.pretrainedWeights].compactMap(\.self))
+      do {
+        draft.screening = try screening(for: draft, datasets: datasets)
+      } catch {
+        // The remedy may be a setting, for which the user needs the file.
+        draft.screening = .failed
+        try DurableFile.write(Data(draft.text.utf8), to: path)
+        throw error
+      }
+    }
+    try DurableFile.write(Data(draft.text.utf8), to: path)
+    let subject = pseudoMasks == nil ? "these images" : "these images and the masks of `heatsweep masks`"
+    Logger.console.info("study file: \(path), written for \(subject); it explains how to continue")
+  }
+
+  /// Prepares the images, which the study then finds in the store, and returns what they show.
+  private func screening(for draft: StudyDraft, datasets: DatasetStore) throws -> StudyDraft.Screening {
+    var settings = draft.dataset
+    settings.skipsDamagedFiles = skipsDamagedFiles
+    let images = try datasets.dataset(settings, seed: StudyDraft.seed, progress: datasets.report)
+    return .done(
+      backgroundPredictsClass: draft.dependsOnBackground && backgroundPredictsClass(in: images.sets),
+      group: draft.dependsOnColumns ? group(in: images) : nil)
+  }
+
+  private func backgroundPredictsClass(in sets: ImageSets) -> Bool {
+    // In photographs, the background swap test measures what this can only guess.
+    guard sets.training.seemsToShowBody, let explained = RelatedObjects(sets.all).varianceExplainedBySurroundings else {
+      return false
+    }
+    let percent = Int(100 * max(explained, 0))
+    Logger.console.info("the background of the masks explains \(percent) % of the variance of the class")
+    return explained > Self.minExplainedVariance
+  }
+
+  private func group(in images: PreparedDataset) -> StudyDraft.Group? {
+    guard let column = images.summary.screening.proposedGroup else { return nil }
+    let consequence =
+      column.canBeAdjustedFor
+      ? "the arm `adjusted` is trained against it" : "too few training images contradict it for an adjusted arm"
+    Logger.console.info("the column \(quoted(column.name)) is associated with the class; \(consequence)")
+    return StudyDraft.Group(column: column.name, canBeAdjustedFor: column.canBeAdjustedFor)
+  }
+}

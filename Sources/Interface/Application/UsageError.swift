@@ -1,0 +1,14 @@
+/// An option with an invalid value, or options that do not fit together.
+package struct UsageError: Error, CustomStringConvertible {
+  package let description: String
+
+  package init(_ description: String) {
+    self.description = description
+  }
+
+  /// Throws unless the value of an option is in its range.
+  package static func require(_ option: String, _ value: Int, in range: ClosedRange<Int>) throws {
+    guard !range.contains(value) else { return }
+    throw UsageError("\(option): expected a number from \(range.lowerBound) to \(range.upperBound), found \(value)")
+  }
+}

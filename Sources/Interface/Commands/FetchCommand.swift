@@ -1,0 +1,57 @@
+import Application
+import ArgumentParser
+import Files
+import Studies
+
+struct FetchCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "fetch", abstract: "Download a public dataset, or pretrained weights.",
+    discussion: """
+      Stores the files in ~/.local/share/heatsweep.
+
+      Datasets come from their publisher, from a Debian package or from PyPI, and the SHA-256 digest of each file is \
+      verified. To train on one, set 'dataset' in a study file to its name, and 'scenario' to one of these values:
+        fashion-mnist, mnist  decoy, clean
+        solar-cells           stamp, moving_stamp, clean
+
+      A name with a slash is a repository of the Hugging Face Hub, with the weights of an image classifier and their \
+      preprocessing. 'heatsweep run' downloads the weights that a study names by itself. timm/NAME.TAG contains \
+      timm's weights, or torchvision's if the tag starts with 'tv'. The environment variable HF_ENDPOINT selects a \
+      mirror. Files in Hugging Face's cache (HF_HUB_CACHE, HF_HOME) are copied from there, and HF_HUB_OFFLINE=1 \
+      forbids downloads. For models that are not built in, see heatsweep-export-model.
+
+      Examples: heatsweep fetch fashion-mnist
+                heatsweep fetch timm/resnet18.a1_in1k
+      """)
+
+  @Argument(
+    help: .value("name", "fashion-mnist, mnist, solar-cells, or a repository such as timm/resnet18.a1_in1k."),
+    completion: .list(DatasetDownload.names))
+  var name: String
+
+  @Option(
+    help: .value(
+      "folder", "Copy the files from this folder instead, such as one that the command printed on another machine."),
+    completion: .directory)
+  var from: String?
+
+  func run() throws {
+    if name.contains("/") {
+      try fetchWeights()
+    } else {
+      try DatasetDownload(dataset: name, from: from).install()
+    }
+  }
+
+  private func fetchWeights() throws {
+    guard let weights = HubWeights(repository: name) else {
+      throw HeatsweepError("\(name): expected a repository of the Hugging Face Hub, such as timm/resnet18.a1_in1k")
+    }
+    guard !weights.isDownloaded else {
+      print("\(weights.repository) is already downloaded: \(weights.directory.path)")
+      return
+    }
+    try WeightsDownload.fetch(weights, from: from)
+    print("\(weights.repository): \(weights.directory.path)")
+  }
+}

@@ -1,0 +1,65 @@
+import Application
+import ArgumentParser
+import Dashboard
+import Files
+import Masking
+
+struct MasksCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "masks", abstract: "Make and correct masks of the objects in photographs.",
+    discussion: """
+      Writes a mask for each image, as PNG and COCO. `heatsweep run` for the same folder then uses them.
+
+      The masks show what the dataset's own masks or boxes mark or, without any, what stands out in the images. If you \
+      mean something else, or if masks are wrong, correct some of them in the page of --web. Each click teaches \
+      heatsweep to distinguish the object from its surroundings in all images.
+
+      Examples: heatsweep masks photos
+                heatsweep masks photos --web 8080
+                heatsweep masks scans --web 8080 --irrelevant    # click on what models must ignore, such as a ruler
+      """)
+
+  @OptionGroup var study: StudyArgument
+
+  @Flag(help: "The masks mark what models must ignore, such as a ruler. Needs clicks: --web.") var irrelevant = false
+
+  @Option(
+    help: .value(
+      "n",
+      """
+      Size of the images in pixels, as the side of a square. Masks of small objects need 448, which takes five times \
+      as long.
+      """
+    ))
+  var size = 224
+
+  @Option(help: .value("address", "Serve the page for corrections: PORT or ADDRESS:PORT, such as 8080.")) var web:
+    String?
+
+  @Option(help: .value("name", "Experiment whose images are used (default: the first one).")) var experiment: String?
+
+  @Option(help: .value("directory", "Output directory (default: heatsweep-masks-NAME)."), completion: .directory)
+  var output: String?
+
+  @OptionGroup var cache: CacheOptions
+
+  func validate() throws {
+    try requireOption("--size", size, in: 112...504)
+  }
+
+  func run() throws {
+    let session = MaskSession(
+      study: study.source, experiment: experiment, subject: irrelevant ? .irrelevant : .object, side: size,
+      cache: cache.settings, command: command)
+    print(try session.run(output: output, editorAddress: web.map { try WebAddress($0) }))
+  }
+
+  private var command: String {
+    var words = ["heatsweep", "masks", study.study]
+    if irrelevant { words.append("--irrelevant") }
+    if let experiment { words += ["--experiment", experiment] }
+    if let output { words += ["--output", output] }
+    if size != 224 { words += ["--size", "\(size)"] }
+    return words.map(\.shellWord).joined(separator: " ")
+  }
+}

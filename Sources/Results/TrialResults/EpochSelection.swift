@@ -1,0 +1,36 @@
+import Studies
+
+/// The end of training by `patience`, and the epoch to keep. Both depend only on the completed epochs.
+extension Arm {
+  /// Whether training ends after the epochs with these results.
+  package func isComplete(after results: [EpochResult]) -> Bool {
+    guard results.count < epochs else { return true }
+    // `max` returns the first of several equally accurate epochs.
+    guard let patience,
+      let best = comparedEpochs(results).max(by: { results[$0].selectionAccuracy < results[$1].selectionAccuracy })
+    else { return false }
+    return results.count - 1 - best >= patience
+  }
+
+  /// The index of the epoch to keep if training ends after the epochs with these results; `nil` without epochs.
+  package func keptEpoch(of results: [EpochResult]) -> Int? {
+    let last = results.indices.last
+    guard keep == .best else { return last }
+    let best = comparedEpochs(results).max { results[$0].isWorse(than: results[$1]) }
+    return best ?? last
+  }
+
+  /// Epochs since the start of the last mitigation, since earlier models were trained without it.
+  private func comparedEpochs(_ results: [EpochResult]) -> Range<Int> {
+    let lastStart = mitigations.map(\.startEpoch).max() ?? 0
+    return min(lastStart, results.count)..<results.count
+  }
+}
+
+extension EpochResult {
+  /// Whether the other epoch is preferred: it has the higher accuracy or, with equal accuracy, the lower loss.
+  package func isWorse(than other: EpochResult) -> Bool {
+    guard selectionAccuracy == other.selectionAccuracy else { return selectionAccuracy < other.selectionAccuracy }
+    return validationLoss > other.validationLoss
+  }
+}

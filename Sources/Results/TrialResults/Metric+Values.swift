@@ -1,0 +1,34 @@
+import Attribution
+import Studies
+
+extension Metric {
+  /// Returns the metric of a trial; `nil` if the model was not tested or the metric is undefined for all test images.
+  package func value(of record: TrialRecord) -> Double? {
+    needsTestSets(in: record.trial.experiment.source) ? record.scopedMetrics[self] : record.result.flatMap(value)
+  }
+
+  /// Returns whether a model's result does not contain the metric, which `TestSets.completing(_:)` then adds.
+  package func needsTestSets(in source: ImageSource) -> Bool {
+    !scope.isEmpty || (quantity == .worstGroupAccuracy && source.customDataset != nil)
+  }
+
+  package func value(of result: TrialResult) -> Double? {
+    guard scope.isEmpty, let test = result.test else { return nil }
+    if let method { return test[method]?.value(of: quantity) }
+    if let variant = quantity.variant {
+      let outcome = result.variantResults?[variant]
+      return quantity.isFlipRate ? outcome?.flipRate : outcome?.accuracy
+    }
+    let robustness = result.robustness
+    return switch quantity {
+    case .testAccuracy: test.accuracy
+    case .robustAccuracy: robustness?.robustAccuracy
+    case .accuracyRegionRemoved: robustness?.accuracyRegionRemoved
+    case .accuracyRegionAdded: robustness?.accuracyRegionAdded
+    case .swapAccuracy, .swapControlAccuracy: result.swap?[quantity]?.accuracy?.value
+    case .worstClassAccuracy: result.testByClass.values.map(\.accuracy).min()
+    case .worstGroupAccuracy: robustness?.accuracyByGroup.values.min()
+    default: result.predictionMetrics?.overall[quantity]?.value
+    }
+  }
+}

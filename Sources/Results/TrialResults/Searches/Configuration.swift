@@ -1,0 +1,103 @@
+import Search
+import Studies
+
+/// The trials of an arm that have the same settings, and their value on validation images.
+///
+/// Configurations are compared on the same folds, each of which counts equally. A model that is missing counts against
+/// its configuration: an excluded or pruned one with its own value, and a diverged or failed one as chance. A trial
+/// that says nothing about its settings, such as a cancelled one, does not count.
+package struct Configuration: Sendable {
+  /// The trials, in any state; at least one.
+  package let trials: [TrialRecord]
+
+  /// The mean of the validation metric, 0...1.
+  package let value: Double
+
+  /// The number of folds on which a trial counts; 1 without a cross-validation.
+  package let foldCount: Int
+
+  /// What distinguishes a configuration from the others.
+  private enum Key: Hashable {
+    case values(arm: String, [SettingValue?])
+
+    /// The values are unknown.
+    case round(arm: String, Int)
+  }
+
+  /// Returns the configurations of an experiment that have a value, in the order of their first trials.
+  /// - Parameter value: returns the validation metric of a trial that `isValidated`.
+  static func all(
+    of records: [TrialRecord], in experiment: Experiment, by value: (TrialRecord) -> Double?
+  ) -> [Configuration] {
+    let keys = keys(of: records, in: experiment)
+    let indicesByKey = Dictionary(grouping: records.indices) { keys[$0] }
+    let groups = indicesByKey.values.sorted { $0[0] < $1[0] }.map { indices in indices.map { records[$0] } }
+    let byFold = groups.map { $0.valuesByFold(value) }
+    let difficulties = difficulties(byFold)
+    return zip(groups, byFold).compactMap { trials, values in
+      guard let mean = values.sorted(by: { $0.key < $1.key }).map({ $1 + difficulties[$0, default: 0] }).mean else {
+        return nil
+      }
+      return Configuration(trials: trials, value: min(max(mean, 0), 1), foldCount: values.count)
+    }
+  }
+
+  private static func keys(of records: [TrialRecord], in experiment: Experiment) -> [Key] {
+    let settingsByArm = Dictionary(experiment.arms.map { ($0.name, experiment.distinguishingSettings(of: $0)) }) { $1 }
+    var keysByRound: [Key: Key] = [:]
+    for trial in records.map(\.trial) where !trial.awaitsSampler {
+      let values = settingsByArm[trial.arm.name, default: []].map { trial.sampledValues[$0] }
+      keysByRound[.round(arm: trial.arm.name, trial.round)] = .values(arm: trial.arm.name, values)
+    }
+    return records.map { record in
+      let round = Key.round(arm: record.trial.arm.name, record.trial.round)
+      return keysByRound[round] ?? round
+    }
+  }
+
+  /// Returns by how much each fold is harder than the mean of all, for the configurations that have all folds. Adding
+  /// this leaves their means as they are, and keeps the others from winning by lacking a hard fold.
+  private static func difficulties(_ valuesByFold: [[Int: Double]]) -> [Int: Double] {
+    let folds = Set(valuesByFold.flatMap(\.keys)).sorted()
+    guard valuesByFold.contains(where: { (1..<max(folds.count, 1)).contains($0.count) }) else { return [:] }
+    let complete = valuesByFold.filter { $0.count == folds.count }
+    let known = complete.isEmpty ? valuesByFold : complete
+    let means = folds.map { fold in known.compactMap { $0[fold] }.mean ?? 0 }
+    let overall = means.mean ?? 0
+    return Dictionary(uniqueKeysWithValues: zip(folds, means.map { overall - $0 }))
+  }
+
+  package var arm: Arm { trials[0].trial.arm }
+
+  /// Whether the value can stand for all folds: a trial has ended on each, and most of them count.
+  package var isRepresentative: Bool {
+    let count = trials[0].trial.experiment.source.foldCount ?? 1
+    return 2 * foldCount > count && Set(trials.filter { $0.state != .pending }.map(\.trial.fold)).count == count
+  }
+
+  /// The included models, whose mean is the model of the configuration. Identical models count once.
+  package var members: [TrialRecord] {
+    var folds: Set<Int?> = []
+    return trials.filter { $0.isIncluded && (!$0.trial.arm.isDeterministic || folds.insert($0.trial.fold).inserted) }
+  }
+
+  /// The mean validation loss of the trained models, which breaks ties; `nil` unless it is finite.
+  package var loss: Double? {
+    trials.filter { $0.state == .done }.mean { $0.result?.selectedEpoch?.validationLoss }
+  }
+}
+
+extension [TrialRecord] {
+  /// Returns the mean of a validation metric, in which folds and missing models count as in a `Configuration`; `nil` if
+  /// no trial counts.
+  package func meanCountingMissingModels(of value: (TrialRecord) -> Double?) -> Double? {
+    valuesByFold(value).sorted { $0.key < $1.key }.map(\.value).mean
+  }
+
+  fileprivate func valuesByFold(_ value: (TrialRecord) -> Double?) -> [Int: Double] {
+    let ended = filter(\.hasKnownOutcome).map { (fold: $0.trial.fold ?? 0, value: $0.isValidated ? value($0) : nil) }
+    // Models that a shortcut misleads are worse than chance, and a failure must not improve their mean.
+    let missing = ended.compactMap(\.value).reduce(first?.trial.experiment.source.chanceAccuracy ?? 0, Swift.min)
+    return Dictionary(grouping: ended, by: \.fold).compactMapValues { $0.map { $0.value ?? missing }.mean }
+  }
+}

@@ -1,0 +1,145 @@
+import Files
+import Foundation
+import Search
+import Studies
+import Synchronization
+
+/// Runs the adaptive samplers and the pruners of a study on its coordinator. A decision is stored before it is
+/// returned, and never changes.
+///
+/// It decides for a whole `Trial.round`, so that a cross-validation trains or prunes a configuration on all folds.
+package final class SearchService: Sendable {
+  private let study: Study
+  private let trials: [String: Trial]
+  private let directory: URL
+  private let records: @Sendable () throws -> [TrialRecord]
+  private let state: Mutex<SearchState>
+
+  /// Creates the service of a study; `nil` if no trial depends on others.
+  /// - Parameters:
+  ///   - directory: the study's output directory, from which earlier decisions are read.
+  ///   - records: returns the current records of all trials.
+  /// - Throws: `HeatsweepError` if the file of these decisions is damaged.
+  package init?(_ study: Study, directory: URL, records: @escaping @Sendable () throws -> [TrialRecord]) throws {
+    guard study.experiments.flatMap(\.arms).contains(where: { $0.isAdaptive || $0.pruner != .none }) else { return nil }
+    self.study = study
+    trials = Dictionary(uniqueKeysWithValues: study.trials().map { ($0.id, $0) })
+    self.directory = directory
+    self.records = records
+    state = Mutex(try SearchState(in: directory))
+  }
+
+  /// Returns the answer in JSON to a `SearchQuery` of the worker that runs a trial; `nil` if the query is not valid.
+  /// - Throws: `FileError` if the decision cannot be stored.
+  package func answer(to text: String, for trialID: String) throws -> Data? {
+    guard let trial = trials[trialID] else { return nil }
+    switch SearchQuery(text, trialID: trialID) {
+    case .trial where trial.arm.isAdaptive:
+      let values = try decide(for: trial) { state, arm in sample(trial, among: arm, &state) }
+      return try study.applying(values, to: trial).map(JSONEncoder().encode)
+    case .shouldPrune(let epoch, let value, let isLast) where trial.arm.pruner != .none:
+      let assigned = assigned(trial)
+      let ending = try decide(for: trial) { state, arm in
+        report(value, of: assigned, epoch: epoch, isLast: isLast, among: arm, &state)
+      }
+      guard case .pruned(let lastEpoch) = ending else { return try JSONEncoder().encode(false) }
+      return try JSONEncoder().encode(epoch >= lastEpoch || isLast)
+    default:
+      return nil
+    }
+  }
+
+  /// Returns a trial with the values that the sampler has chosen for it, or unchanged if it has chosen none.
+  package func assigned(_ trial: Trial) -> Trial {
+    state.withLock { $0[trial.id].values }.flatMap { study.applying($0, to: trial) } ?? trial
+  }
+
+  /// Returns why a result contradicts the decision of the pruner; `nil` if it does not.
+  package func rejectionReason(of result: TrialResult, for trialID: String) -> String? {
+    guard case .pruned(let epoch) = state.withLock({ $0[trialID].ending }) else {
+      return result.isPruned ? "the trial was not pruned" : nil
+    }
+    return result.test == nil && result.epochs.count <= epoch ? nil : "the trial was pruned after epoch \(epoch)"
+  }
+
+  /// Stores the changes that a decision makes to the state. If that fails, the decision has not been made.
+  /// - Parameter body: gets the records of the trial's arm.
+  private func decide<Decision: Sendable>(
+    for trial: Trial, _ body: (inout SearchState, [TrialRecord]) -> Decision
+  ) throws -> Decision {
+    try state.withLock { state in
+      let arm = try records().filter {
+        $0.trial.experiment.name == trial.experiment.name && $0.trial.arm.name == trial.arm.name
+      }
+      var changed = state
+      let decision = body(&changed, arm)
+      if changed != state { try changed.write(to: directory) }
+      state = changed
+      return decision
+    }
+  }
+
+  // MARK: Sampling
+
+  private func sample(_ trial: Trial, among records: [TrialRecord], _ state: inout SearchState) -> SettingValues {
+    let round = records.filter { $0.trial.round == trial.round }
+    let earlier = round.compactMap { state.entry(of: $0).values }
+    let valid = earlier.first { trial.arm.searchSpace.subspaceIndex(of: $0) != nil }
+    let values = valid ?? suggestion(for: trial, among: records, state)
+    for record in round {
+      state[record.trial.id].values = values
+    }
+    return values
+  }
+
+  /// A pruned trial counts with the value of its last epoch.
+  private func suggestion(for trial: Trial, among records: [TrialRecord], _ state: SearchState) -> SettingValues {
+    var experiment = trial.experiment
+    experiment.arms = [trial.arm]
+    var objectives: [Int: Double] = [:]
+    for configuration in Configuration.all(of: records, in: experiment, by: \.result?.selectedEpoch?.selectionAccuracy)
+    {
+      objectives.merge(configuration.trials.map { ($0.trial.round, configuration.value) }) { $1 }
+    }
+    var observed: [Observation] = []
+    var pending: [SettingValues] = []
+    for (number, round) in Dictionary(grouping: records, by: \.trial.round).sorted(by: { $0.key < $1.key }) {
+      guard let values = round.compactMap({ state.entry(of: $0).values }).first else { continue }
+      if round.contains(where: \.hasKnownOutcome), !round.contains(where: { $0.state == .pending }) {
+        // Without any validated model, a round has no value, so that the search avoids its settings.
+        let objective = round.contains(where: \.isValidated) ? objectives[number] : nil
+        observed.append(Observation(values: values, objective: objective))
+      } else {
+        pending.append(values)
+      }
+    }
+    let sampler = BayesianSampler(space: trial.arm.searchSpace, seed: study.searchSeed(of: trial.experiment))
+    return sampler.values(trial.round, observed: observed, pending: pending)
+  }
+
+  // MARK: Pruning
+
+  /// Records the value of an epoch, and returns how the trial's round ends; `nil` if that is still open.
+  ///
+  /// The first fold that reaches a rung decides for its round, since waiting for the others could block all workers. It
+  /// is compared only with trials on the same fold.
+  private func report(
+    _ value: Double, of trial: Trial, epoch: Int, isLast: Bool, among records: [TrialRecord], _ state: inout SearchState
+  ) -> SearchState.Ending? {
+    let round = records.filter { $0.trial.round == trial.round }
+    let entries = round.map(state.entry)
+    var ending = entries.compactMap(\.ending).first
+    if ending == nil, isLast {
+      ending = .completed
+    } else if ending == nil, trial.arm.rungs.contains(epoch), entries.allSatisfy({ $0.reports[epoch] == nil }) {
+      let others = records.filter { $0.trial.fold == trial.fold }.compactMap { state.entry(of: $0).reports[epoch] }
+      if !SuccessiveHalving.promotes(value, among: others) { ending = .pruned(epoch: epoch) }
+    }
+    let isComparable = trial.arm.firstComparableEpoch.map { $0 <= epoch && epoch <= trial.arm.epochs } ?? false
+    if isComparable, state[trial.id].reports[epoch] == nil { state[trial.id].reports[epoch] = value }
+    for record in round where ending != nil {
+      state[record.trial.id].ending = ending
+    }
+    return ending
+  }
+}

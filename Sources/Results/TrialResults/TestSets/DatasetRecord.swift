@@ -1,0 +1,113 @@
+import DatasetSources
+import Datasets
+import Images
+import Studies
+
+/// The facts that a report states about the user's own images in an experiment. They are stored with the results, so
+/// that a report can be written without the images.
+package struct DatasetRecord: Codable, Sendable, Equatable {
+  package var experiment: String
+
+  /// A description of how related images were grouped; see `DatasetSummary.grouping`.
+  package var grouping: String?
+
+  package var warnings: [DatasetWarning]
+
+  /// The warnings about initial weights that were trained on test or validation images.
+  package var leaks: [DatasetWarning] = []
+
+  /// The files that `--skip-damaged` has left out.
+  package var unusableFiles = UnusableFiles()
+
+  /// The columns that the report shows.
+  package var screening = ColumnScreening()
+
+  /// The test images of each fold of a cross-validation, or of the only split.
+  package var folds: [TestImages]
+
+  package init(experiment: String, grouping: String? = nil, warnings: [DatasetWarning] = [], folds: [TestImages] = []) {
+    self.experiment = experiment
+    self.grouping = grouping
+    self.warnings = warnings
+    self.folds = folds
+  }
+}
+
+/// The files, subgroups and patients of test images. Each array has an element per image, or is empty.
+package struct TestImages: Codable, Sendable, Equatable {
+  package var files: [String]
+  package var groups: [String]
+
+  /// The number of each image's patient; see `ImageDataset.patientIndices`.
+  package var patients: [Int]
+
+  /// The name of each image's patient; see `ImageDataset.patientNames`.
+  package var patientNames: [String]
+
+  /// The values of the images in the columns of `DatasetRecord.screening`; empty for external test sets.
+  package var columns: [ImageColumn] = []
+
+  package init(files: [String], groups: [String] = [], patients: [Int] = [], patientNames: [String] = []) {
+    self.patientNames = patientNames
+    self.files = files
+    self.groups = groups
+    self.patients = patients
+  }
+
+  package init(_ images: ImageDataset) {
+    self.init(
+      files: images.names, groups: images.format.groups == nil ? [] : images.groupNames,
+      patients: images.patientIndices, patientNames: images.patientNames)
+  }
+
+  /// Returns a column; `nil` unless it has a valid value for each image, since it comes from a file.
+  package func column(_ screened: ScreenedColumn) -> ImageColumn? {
+    columns.first { $0.name == screened.name && $0.values == screened.values && $0.isValid(imageCount: files.count) }
+  }
+}
+
+extension Study {
+  /// Returns a record for each experiment on the user's own images.
+  /// - Throws: `DatasetError` or `ImageError` if the images cannot be read or have changed; `WeightsError` if initial
+  ///   weights have.
+  package func datasetRecords(from store: DatasetStore) throws -> [DatasetRecord] {
+    try experiments.compactMap { experiment in
+      guard let dataset = experiment.source.customDataset else { return nil }
+      let prepared = try dataset.load(from: store)
+      let foldCount = prepared.foldCount ?? 1
+      let screening = prepared.summary.screening.reported
+      let columns = prepared.columns.filter { column in screening.columns.contains { $0.name == column.name } }
+      let setsByFold = (0..<foldCount).map { prepared.sets.fold($0, of: foldCount) }
+
+      func used(_ images: ImageDataset) -> ImageDataset {
+        images.subset(0..<min(images.count, subset?.imagesPerSplit ?? .max))
+      }
+
+      let folds = setsByFold.map { sets in
+        let test = used(sets.test)
+        var images = TestImages(test)
+        images.columns = columns.map { $0.subset(sets.positions(of: .test).prefix(test.count)) }
+        return images
+      }
+      let weightsClasses = experiment.alternatives.allSatisfy { $0.classWeights != .equal }
+      let warnings = prepared.summary.warnings.filter { !(weightsClasses && $0.isSolvedByClassWeights) }
+      var record = DatasetRecord(
+        experiment: experiment.name, grouping: prepared.summary.grouping, warnings: warnings,
+        folds: folds)
+      record.unusableFiles = prepared.summary.unusableFiles
+      record.screening = screening
+      record.leaks = try experiment.leaks(
+        test: setsByFold.map { used($0.test) }, validation: setsByFold.map { used($0.validation) })
+      return record
+    }
+  }
+}
+
+extension [DatasetRecord] {
+  /// The images on which a trial's model is tested; `nil` for demo datasets.
+  package func testImages(of trial: Trial) -> TestImages? {
+    let folds = first { $0.experiment == trial.experiment.name }?.folds ?? []
+    let fold = trial.fold ?? 0
+    return folds.indices.contains(fold) ? folds[fold] : nil
+  }
+}

@@ -1,0 +1,120 @@
+import DatasetSources
+import Datasets
+import Documents
+import Images
+import Models
+import Studies
+
+/// The prepared images of an external test set, and which of them are no evidence about the models of an experiment.
+package struct ExternalImages {
+  package let images: ImageDataset
+
+  /// A warning for each reason for which images were left out or are no evidence.
+  package private(set) var omissions: [DatasetWarning]
+
+  /// The files that were left out, which one of the `omissions` counts.
+  package let unusableFiles: UnusableFiles
+
+  private let fingerprints: [UInt64]
+  private var excluded: Set<Int> = []
+
+  /// Reads the images, and compares them with the images of the experiment.
+  /// - Throws: `DatasetError` if there are no images of the classes; `UnusableFiles` unless they may be left out.
+  package init(
+    _ dataset: ExternalDataset, for experiment: Experiment, datasets: DatasetStore, warn: (String) -> Void
+  ) throws {
+    try self.init(dataset, preprocessing: experiment.source.preprocessing, progress: datasets.report, warn: warn)
+    guard let own = experiment.source.customDataset else { return }
+    guard let prepared = try? own.load(from: datasets) else {
+      omissions.append(
+        DatasetWarning("The study’s own images are not available, so that copies of them cannot be recognized."))
+      return
+    }
+    excludeImages(of: prepared)
+  }
+
+  /// Reads the images for a model without its study.
+  package init(
+    _ dataset: ExternalDataset, preprocessing: Preprocessing, progress: (String) -> Void, warn: (String) -> Void
+  ) throws {
+    let list = try ImageList(dataset, for: preprocessing, warn: warn)
+    let new = try preprocessing.read(list, allowsMismatch: dataset.allowsMismatch, progress: progress)
+    let images = new.images
+    try new.unusableFiles.check(skipping: dataset.skipsDamagedFiles)
+    if let first = new.warnings.first { warn(first) }
+    if new.warnings.count > 1 { warn("\(dataset.path): \(new.warnings.count - 1) more images have such problems") }
+    for line in new.remarks.filter({ !$0.isMismatch }).lines {
+      warn(line)
+    }
+    self.images = images
+    unusableFiles = new.unusableFiles
+    // The report has to say that the results include such files.
+    let mismatches = new.remarks.filter(\.isMismatch).lines.map { "Tested despite a mismatch: \($0)." }
+    omissions = (list.omissions + [new.unusableFiles.summary].compactMap(\.self) + mismatches).map {
+      DatasetWarning($0)
+    }
+    fingerprints = (0..<images.count).map { images.isBlank($0) ? 0 : images.fingerprint(of: $0) }
+    var seen: Set<UInt64> = [0]
+    let repeated = fingerprints.indices.filter { !seen.insert(fingerprints[$0]).inserted && fingerprints[$0] != 0 }
+    exclude(repeated, because: "they repeat other images of this test set")
+  }
+
+  /// The indices of the images that count as evidence.
+  package var evidence: [Int] { (0..<images.count).filter { !excluded.contains($0) } }
+
+  /// The images as they are stored with the results.
+  package var withoutPredictions: ExternalTest.Predictions {
+    var stored = ExternalTest.Predictions(images: TestImages(images), trueClasses: images.classIndices)
+    stored.excludedImages = excluded.sorted()
+    stored.fingerprints = fingerprints
+    return stored
+  }
+
+  /// Excludes the patients of the images that some models or their initial weights were trained on.
+  package mutating func exclude(_ trainingImages: ImageHashes) {
+    let known = Set(trainingImages.indices(in: images))
+    exclude(
+      Array(images.imagesByPatient.filter { !known.isDisjoint(with: $0) }.joined()),
+      because: "they or other images of their patients were training images of the model or its initial weights")
+  }
+
+  /// Excludes the patients that a model may have learned from. In a cross-validation, these are all of the study.
+  private mutating func excludeImages(of dataset: PreparedDataset) {
+    let own = dataset.sets.all
+    let learnedCount = dataset.foldCount == nil ? own.count - dataset.test.count : own.count
+    let originals = images.copies(of: own)
+    let patients = images.imagesByPatient
+    let copied = patients.filter { members in members.contains { originals[$0].map { $0 < learnedCount } ?? false } }
+    exclude(Array(copied.joined()), because: "the training images include them, their copies, or related images")
+    let learnedNames = Set(own.patientNames.prefix(learnedCount).compactMap(Spelling.ofPatient))
+    // Whether the classes agree says nothing, since a diagnosis can change.
+    exclude(
+      images.patientNames.indices.filter {
+        Spelling.ofPatient(images.patientNames[$0]).map(learnedNames.contains) == true
+      },
+      because: """
+        training patients have the same names, and are taken for the same people; if they are not, put the site \
+        before the names of this test set
+        """)
+    let testedCount = evidence.count { originals[$0] != nil }
+    if testedCount > 0 {
+      omissions.append(
+        DatasetWarning(
+          "\(testedCount) of the images are the study’s own test images, and say nothing about other sources."))
+    }
+  }
+
+  private mutating func exclude(_ indices: [Int], because reason: String) {
+    let new = indices.filter { !excluded.contains($0) }.sorted()
+    guard !new.isEmpty else { return }
+    excluded.formUnion(new)
+    let names = new.map { image in
+      images.patientNames.isEmpty || images.patientNames[image].isEmpty
+        ? images.names[image] : images.patientNames[image]
+    }.uniqued()
+    let examples = names.prefix(5).joined(separator: ", ") + (names.count > 5 ? " and \(names.count - 5) more" : "")
+    omissions.append(
+      DatasetWarning(
+        "\(new.count) of \(images.count.counted("image")) do not count: \(reason).", details: "They are \(examples)."))
+  }
+}

@@ -1,0 +1,127 @@
+import Datasets
+import Foundation
+import Models
+import Statistics
+import Studies
+
+/// The results of a study's models on an external test set: images that were used neither for training nor for any
+/// decision.
+package struct ExternalTest: Codable, Sendable, Equatable {
+  package var name: String
+
+  /// The location of the images, on which later models are tested too.
+  package var dataset: ExternalDataset
+
+  /// The number of images that count as evidence, by class.
+  package var imageCounts: [String: Int] = [:]
+
+  /// The metrics on the images that count as evidence, by trial ID.
+  package var metrics: [String: PredictionMetrics] = [:]
+
+  /// The predictions by experiment, since these may have different classes.
+  package var predictions: [String: Predictions] = [:]
+
+  /// The overlap of predicted regions and masks by trial ID, for the models that predict regions.
+  package var regionOverlaps: [String: RegionOverlap] = [:]
+
+  /// The encoded examples of predicted regions by trial ID, for one model of each arm that predicts regions; see
+  /// `TrialExamples.encoded(format:)`.
+  package var regionExamples: [String: Data] = [:]
+
+  /// The `TrialResult.modelDigest` of each model that was tested, by trial ID.
+  package var modelDigests: [String: String] = [:]
+
+  /// A warning for each reason for which images were left out or are no evidence, or for which their results may
+  /// mislead.
+  package var omissions: [DatasetWarning] = []
+
+  /// A line for each file that `--skip-damaged` has left out, with its problem.
+  package var unusableFiles: [String] = []
+
+  /// The predictions of an experiment's models.
+  package struct Predictions: Codable, Sendable, Equatable {
+    package var images: TestImages
+    package var trueClasses: [Int]
+
+    /// The calibrated logits of the images, by trial ID.
+    package var logits: [String: ClassLogits] = [:]
+
+    /// The decisions on the patients by trial ID; see `TrialResult.patientDecisions`.
+    package var patientDecisions: [String: PatientDecisions] = [:]
+
+    /// How far each image is out-of-distribution, by the trial IDs of the models that can tell.
+    package var oodLevels: [String: [OODLevel]] = [:]
+
+    /// The indices of the images that are no evidence, since the models may have learned from them or since they are
+    /// listed twice.
+    package var excludedImages: [Int] = []
+
+    /// The `ImageDataset.fingerprint(of:)` of each image, or 0 if it is blank.
+    package var fingerprints: [UInt64]
+
+    package init(images: TestImages, trueClasses: [Int]) {
+      self.images = images
+      self.trueClasses = trueClasses
+      fingerprints = Array(repeating: 0, count: trueClasses.count)
+    }
+
+    /// The indices of the images that count as evidence.
+    var evidence: [Int] {
+      let excluded = Set(excludedImages)
+      return trueClasses.indices.filter { !excluded.contains($0) }
+    }
+
+    /// Whether the images that count as evidence are out-of-distribution as a whole to most of the models that can
+    /// tell.
+    package var isOutOfDistribution: Bool {
+      let patients = Array(Dictionary(grouping: evidence) { images.patients.isEmpty ? $0 : images.patients[$0] }.values)
+      let count = oodLevels.values.count { DistributionShift($0, patients: patients).isOutOfDistribution }
+      return 2 * count > oodLevels.count
+    }
+  }
+
+  package init(name: String, dataset: ExternalDataset) {
+    self.name = name
+    self.dataset = dataset
+  }
+
+  /// Adds the results of an experiment's models.
+  /// - Parameter records: the trials that have logits in `stored`, and any others.
+  package mutating func add(_ stored: Predictions, of experiment: Experiment, records: [TrialRecord]) {
+    let classes = experiment.source.format.classes
+    let evidence = stored.evidence
+    for record in records {
+      guard let logits = stored.logits[record.trial.id] else { continue }
+      modelDigests[record.trial.id] = record.result?.modelDigest
+      let all = logits.predictions(trueClasses: stored.trueClasses, record.result?.operatingPoint)
+      metrics[record.trial.id] = all?.subset(evidence).map { PredictionMetrics($0, classes: classes) }
+    }
+    predictions[experiment.name] = stored
+    let countsByClass = Dictionary(grouping: evidence) { classes[stored.trueClasses[$0]] }.mapValues(\.count)
+    imageCounts.merge(countsByClass, uniquingKeysWith: max)
+  }
+
+  /// Returns whether the model of a trial was tested.
+  package func hasResults(of trial: Trial) -> Bool {
+    metrics[trial.id] != nil || predictions[trial.experiment.name]?.logits[trial.id] != nil
+  }
+
+  /// Returns whether any image counts as evidence about the models of an experiment.
+  package func isEvidence(about experiment: String) -> Bool {
+    predictions[experiment].map { $0.excludedImages.count < $0.trueClasses.count } ?? false
+  }
+
+  /// Removes the results of models that have been replaced since they were tested.
+  package mutating func removeOutdatedResults(_ records: [TrialRecord]) {
+    for record in records where modelDigests[record.trial.id] != record.result?.modelDigest {
+      let id = record.trial.id
+      metrics[id] = nil
+      regionOverlaps[id] = nil
+      regionExamples[id] = nil
+      modelDigests[id] = nil
+      predictions[record.trial.experiment.name]?.logits[id] = nil
+      predictions[record.trial.experiment.name]?.patientDecisions[id] = nil
+      predictions[record.trial.experiment.name]?.oodLevels[id] = nil
+    }
+  }
+}

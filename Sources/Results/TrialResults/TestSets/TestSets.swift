@@ -1,0 +1,375 @@
+import DatasetSources
+import Statistics
+import Studies
+
+/// The images on which a study's models were tested. Joins their predictions with the patients that the images show.
+package struct TestSets: Sendable {
+  package let datasets: [DatasetRecord]
+  package let external: [ExternalTest]
+
+  /// The number of each image's patient, by experiment and then by the name of an external test set. A patient who is
+  /// in several sets has the same number in all of them.
+  private let externalPatients: [String: [String: [Int]]]
+
+  package init(datasets: [DatasetRecord] = [], external: [ExternalTest] = []) {
+    self.datasets = datasets
+    self.external = external
+    let experiments = Set(external.flatMap { $0.predictions.keys })
+    externalPatients = Dictionary(
+      uniqueKeysWithValues: experiments.map { experiment in
+        var numbering = PatientNumbering()
+        let numbers = external.compactMap { test in
+          test.predictions[experiment].map { (test.name, numbering.numbers(of: $0)) }
+        }
+        return (experiment, Dictionary(numbers) { first, _ in first })
+      })
+  }
+
+  /// A model's predictions for one test set.
+  package struct Tested: Sendable {
+    /// The name of an external test set; `nil` for the study's own test images.
+    package let name: String?
+
+    package let images: TestImages
+
+    /// The predictions per image or, for `Metric.Scope.patients`, per patient.
+    package fileprivate(set) var predictions: ClassifierPredictions
+
+    /// The patient of each prediction. Numbers are unique among all folds, or among all external test sets.
+    package fileprivate(set) var patients: [Int]
+
+    /// The prediction for the patient of each image; `nil` unless the model has made such predictions.
+    fileprivate(set) var patientPredictions: ClassifierPredictions?
+
+    /// Returns the predictions for some of the images; `nil` if there are none.
+    fileprivate func subset(_ indices: [Int]) -> Tested? {
+      guard indices.count < patients.count else { return self }
+      guard let counted = predictions.subset(indices) else { return nil }
+      var subset = self
+      subset.predictions = counted
+      subset.patients = indices.map { patients[$0] }
+      subset.patientPredictions = patientPredictions?.subset(indices)
+      return subset
+    }
+
+    /// The set with one prediction per patient; `nil` if the images of a patient have different classes. Without
+    /// `patientPredictions`, each image stands for itself, as in `heatsweep predict`.
+    fileprivate var byPatient: Tested? {
+      guard let patientPredictions else { return self }
+      let groups = Dictionary(grouping: patients.indices) { patients[$0] }.sorted { $0.key < $1.key }
+      guard groups.allSatisfy({ Set($0.value.map { predictions.trueClasses[$0] }).count == 1 }),
+        let counted = patientPredictions.subset(groups.map { $0.value[0] })
+      else { return nil }
+      return Tested(name: name, images: images, predictions: counted, patients: groups.map(\.key))
+    }
+  }
+
+  /// Returns the same sets with only one of the external ones.
+  package func only(_ test: ExternalTest) -> TestSets {
+    TestSets(datasets: datasets, external: [test])
+  }
+
+  /// Returns the external test sets that are evidence about the models of an experiment.
+  package func externalTests(of experiment: String) -> [ExternalTest] {
+    external.filter { $0.isEvidence(about: experiment) }
+  }
+
+  /// Returns the number of patients who are in several of the external test sets of an experiment.
+  package func sharedPatientCount(in experiment: String) -> Int {
+    let bySet = externalTests(of: experiment).map { Set(externalPatients[experiment]?[$0.name] ?? []) }
+    return Dictionary(grouping: bySet.joined(), by: \.self).count { $0.value.count > 1 }
+  }
+
+  /// Returns a model's predictions for each test set of a scope; empty unless they are known for all.
+  package func tested(_ record: TrialRecord, scope: Metric.Scope) -> [Tested] {
+    tested(meanOf: [record], scope: scope)
+  }
+
+  /// Returns the test sets of a scope with the predictions of the mean of several models, as
+  /// `heatsweep predict` applies it.
+  /// - Parameter records: at least one trial, and only one unless the scope is external.
+  package func tested(meanOf records: [TrialRecord], scope: Metric.Scope) -> [Tested] {
+    let experiment = records[0].trial.experiment.name
+    var sets = scope.contains(.external) ? [] : [ownSet(of: records[0])].compactMap(\.self)
+    for test in scope.contains(.external) ? externalTests(of: experiment) : [] {
+      guard let evidence = test.predictions[experiment]?.evidence,
+        let set = allImages(of: test, meanOf: records)?.subset(evidence)
+      else { return [] }
+      sets.append(set)
+    }
+    guard scope.contains(.patients) else { return sets }
+    guard sets.contains(where: { !$0.images.patientNames.isEmpty && !$0.images.patients.isEmpty }) else { return [] }
+    let byPatient = sets.compactMap(\.byPatient)
+    return byPatient.count == sets.count ? byPatient : []
+  }
+
+  private func ownSet(of record: TrialRecord) -> Tested? {
+    guard let result = record.result, let images = datasets.testImages(of: record.trial),
+      let logits = result.logits, images.files.count == result.trueClasses.count,
+      logits.imageCount == result.trueClasses.count,
+      let predictions = ClassifierPredictions(
+        classCount: logits.classCount, trueClasses: result.trueClasses, predictedClasses: result.predictions,
+        logits: logits.values)
+    else { return nil }
+    let folds = datasets.first { $0.experiment == record.trial.experiment.name }?.folds ?? []
+    let first = folds.prefix(record.trial.fold ?? 0).reduce(0) { $0 + $1.files.count }
+    let patients = images.patients.isEmpty ? Array(first..<first + images.files.count) : images.patients
+    return Tested(
+      name: nil, images: images, predictions: predictions, patients: patients,
+      patientPredictions: result.patientPredictions)
+  }
+
+  /// Returns the predictions for all images of an external test set, also those that are no evidence; `nil` unless all
+  /// models were tested.
+  func allImages(of test: ExternalTest, meanOf records: [TrialRecord]) -> Tested? {
+    let experiment = records[0].trial.experiment.name
+    guard let stored = test.predictions[experiment], let patients = externalPatients[experiment]?[test.name] else {
+      return nil
+    }
+    let models = records.compactMap { record in
+      stored.logits[record.trial.id].map { ($0, record.result?.operatingPoint) }
+    }
+    guard models.count == records.count, let byImage = ClassLogits.mean(of: models, stored.trueClasses) else {
+      return nil
+    }
+    let patientPredictions = ClassifierPredictions(
+      meanOf: records.map { stored.patientDecisions[$0.trial.id] }, trueClasses: stored.trueClasses)
+    return Tested(
+      name: test.name, images: stored.images, predictions: byImage, patients: patients,
+      patientPredictions: patientPredictions)
+  }
+
+  /// Returns the records with their `scopedMetrics`.
+  package func completing(_ records: [TrialRecord]) -> [TrialRecord] {
+    var completed = records.map { record in
+      var record = record
+
+      record.scopedMetrics = scopedMetrics(of: record)
+      return record
+    }
+    let ofOwnImages = completed.indices.filter { records[$0].trial.experiment.source.customDataset != nil }
+    for indices in Dictionary(grouping: ofOwnImages, by: { Round(of: records[$0]) }).values {
+      let accuracy = worstGroup(of: indices.map { records[$0] }).map { $0.pooled.accuracy(on: $0.images) }
+      for index in indices where records[index].result?.test != nil {
+        completed[index].scopedMetrics[Metric(.worstGroupAccuracy)] = accuracy
+      }
+    }
+    // If the images of a patient differ in their classes, no patient gets a class, not even in other folds.
+    let withoutPatientMetrics = completed.filter { record in
+      record.result?.test != nil && record.scopedMetrics[Metric(.testAccuracy, scope: .patients)] == nil
+    }
+    let withoutPatientClasses = Set(withoutPatientMetrics.map(\.trial.experiment.name))
+    for index in completed.indices where withoutPatientClasses.contains(completed[index].trial.experiment.name) {
+      completed[index].scopedMetrics = completed[index].scopedMetrics.filter { $0.key.scope != .patients }
+    }
+    return completed
+  }
+
+  /// Returns the worst group of the models of a round; `nil` if there is none.
+  private func worstGroup(of round: [TrialRecord]) -> (pooled: PooledPredictions, images: [Int])? {
+    guard let first = round.first, datasets.testImages(of: first.trial)?.groups.isEmpty == false else { return nil }
+    let pooled = PooledPredictions(round, in: self)
+    return pooled.worstGroup.map { (pooled, $0) }
+  }
+
+  private func scopedMetrics(of record: TrialRecord) -> [Metric: Double] {
+    func mean(_ values: [Double?]) -> Double? {
+      values.contains(nil) ? nil : try? Statistics.mean(values.compactMap(\.self))
+    }
+
+    var metrics: [Metric: Double] = [:]
+    let tests = externalTests(of: record.trial.experiment.name)
+    for quantity in Metric.Quantity.predictionQuantities where !tests.isEmpty {
+      metrics[Metric(quantity, scope: .external)] = mean(
+        tests.map { $0.metrics[record.trial.id]?.overall[quantity]?.value })
+    }
+    for scope: Metric.Scope in [.patients, [.external, .patients]] {
+      let sets = tested(record, scope: scope)
+      for quantity in Metric.Quantity.predictionQuantities where !sets.isEmpty {
+        metrics[Metric(quantity, scope: scope)] = mean(sets.map { $0.predictions.linearized(quantity)?.value })
+      }
+    }
+    return metrics
+  }
+}
+
+extension TestSets {
+  /// Returns the values of some models of an arm, with the influence of each patient if it is known.
+  /// - Parameter records: results of `completing(_:)`.
+  package func scores(of records: [TrialRecord], by metric: Metric) -> ModelScores {
+    var scores = ModelScores(
+      byReplicate: [:], foldCount: records.first?.trial.experiment.source.foldCount, patientCount: 0)
+    scores.areDeterministic = records.first?.trial.arm.isDeterministic == true
+    scores.areStable = records.first?.trial.isStable(in: metric) == true
+    var classes: [Int: Set<Int>] = [:]
+    for record in records {
+      guard let value = metric.value(of: record), value.isFinite else { continue }
+      let sets = tested(record, scope: metric.scope)
+      let bySet = sets.compactMap { Self.linearized(metric, of: record, on: $0)?.clustered(by: $0.patients) }
+      let mean = bySet.count == sets.count ? LinearizedMetric.mean(bySet) : nil
+      scores.byReplicate[record.trial.replicate] = LinearizedMetric(value: value, influences: mean?.influences ?? [])
+      let sample = metric.quantity.isOfSwapTest ? record.result?.swap?[metric.quantity]?.testedImages : nil
+      Self.addPatients(of: sample.map { sample in sets.compactMap { $0.subset(sample) } } ?? sets, to: &classes)
+    }
+    scores.describe(metric, patientsByClass: classes)
+    guard metric.quantity == .worstGroupAccuracy else { return scores }
+    // The models of a round have one value, which hides how their folds differ.
+    for round in Dictionary(grouping: records, by: Round.init).values {
+      guard let (pooled, images) = worstGroup(of: round) else { continue }
+      scores.byReplicate.merge(pooled.scores(balancedOver: [images]).byReplicate) { $1 }
+      scores.maxEffectiveCount = min(scores.maxEffectiveCount ?? .max, pooled.patientCount(of: images))
+    }
+    return scores
+  }
+
+  /// Returns the value of the mean of some models on the external test sets, with the influence of each patient.
+  /// - Parameter records: at least one trial.
+  package func scores(ofMeanOf records: [TrialRecord], by metric: Metric) -> ModelScores {
+    var scores = ModelScores(byReplicate: [:], foldCount: nil, patientCount: 0)
+    let sets = tested(meanOf: records, scope: metric.scope)
+    let bySet = sets.compactMap { $0.predictions.linearized(metric.quantity)?.clustered(by: $0.patients) }
+    scores.byReplicate[0] = bySet.count == sets.count ? LinearizedMetric.mean(bySet) : nil
+    var classes: [Int: Set<Int>] = [:]
+    Self.addPatients(of: sets, to: &classes)
+    scores.describe(metric, patientsByClass: classes)
+    return scores
+  }
+
+  private static func addPatients(of sets: [Tested], to patientsByClass: inout [Int: Set<Int>]) {
+    for set in sets {
+      for (patient, trueClass) in zip(set.patients, set.predictions.trueClasses) {
+        patientsByClass[trueClass, default: []].insert(patient)
+      }
+    }
+  }
+
+  /// The metric with an influence per prediction; `nil` if the results do not have a value for each.
+  private static func linearized(_ metric: Metric, of record: TrialRecord, on set: Tested) -> LinearizedMetric? {
+    let classes = set.predictions.trueClasses
+
+    func meanOverClasses(_ values: [Double?]?) -> LinearizedMetric? {
+      guard let values, values.count == classes.count else { return nil }
+      return LinearizedMetric(meanOf: values, strata: classes)
+    }
+
+    /// The accuracy in the class in which it is lowest.
+    func worstAccuracy() -> LinearizedMetric? {
+      let cells = Dictionary(grouping: classes.indices) { classes[$0] }
+      let accuracies = cells.sorted { $0.key < $1.key }.compactMap { _, members in
+        var outcomes = [Double?](repeating: nil, count: classes.count)
+        for image in members {
+          outcomes[image] = set.predictions.predictedClasses[image] == classes[image] ? 1 : 0
+        }
+        return LinearizedMetric(meanOf: outcomes)
+      }
+      return accuracies.min { $0.value < $1.value }
+    }
+
+    if let method = metric.method {
+      return meanOverClasses(record.result?.imageMetrics[method]?[metric.quantity].map { $0.map(Double.init) })
+    }
+    return switch metric.quantity {
+    case .worstClassAccuracy: worstAccuracy()
+    case .worstGroupAccuracy: nil
+    case let quantity where quantity.isOfSwapTest: record.result?.swap?[quantity]?.accuracy
+    case let quantity where quantity.changesMaskedRegions:
+      meanOverClasses(record.result?.robustness?.outcomes?[quantity]?.values)
+    case let quantity: set.predictions.linearized(quantity)
+    }
+  }
+}
+
+/// What the models have in common whose predictions are pooled: together, they have tested each image at most once.
+private struct Round: Hashable {
+  let experiment: String
+  let arm: String
+  let number: Int
+  let isIncluded: Bool
+
+  init(of record: TrialRecord) {
+    experiment = record.trial.experiment.name
+    arm = record.trial.arm.name
+    number = record.trial.round
+    isIncluded = record.isIncluded
+  }
+}
+
+extension Trial {
+  /// Returns whether a metric hardly depends on the training set; see `ModelScores.areStable`.
+  fileprivate func isStable(in metric: Metric) -> Bool {
+    let source = experiment.source
+    // If each fold is a site, the scatter of the folds is that of the sites, which must count.
+    guard arm.isDeterministic, case .random = source.customDataset?.settings.folds else { return false }
+    // The swap test is about these very models, and a fold's few objects scatter far more than they do.
+    if metric.quantity.isOfSwapTest { return true }
+    let hasThreshold = source.format.classes.count == 2
+    return metric.quantity == .auroc || (!hasThreshold && metric.quantity == source.accuracyMetric.quantity)
+  }
+}
+
+extension ModelScores {
+  /// Sets the range of a metric, and the numbers of patients that limit its precision.
+  mutating func describe(_ metric: Metric, patientsByClass: [Int: Set<Int>]) {
+    range = metric.quantity.range
+    isExternal = metric.scope.contains(.external)
+    patientCount = Set(patientsByClass.values.joined()).count
+    let counts = patientsByClass.mapValues(\.count)
+    let smallest = counts.values.min() ?? 0
+    maxEffectiveCount =
+      switch metric.quantity {
+      case _ where metric.method != nil: nil
+      case .sensitivity: counts[1]
+      case .specificity: counts[0]
+      case .worstClassAccuracy, .worstGroupAccuracy: smallest
+      case .testAccuracy, .calibrationError, .brierScore, .swapAccuracy, .swapControlAccuracy: nil
+      // A mean over classes, or a ranking of one against the others, is as uncertain as the smallest class makes it.
+      default: min(smallest * max(counts.count, 2), patientCount)
+      }
+  }
+}
+
+extension TrialResult {
+  /// The prediction for the patient of each test image; `nil` without such predictions.
+  var patientPredictions: ClassifierPredictions? {
+    ClassifierPredictions(meanOf: [patientDecisions], trueClasses: trueClasses)
+  }
+}
+
+/// Numbers the patients of several external test sets. Those with the same image or the same name get the same
+/// number.
+private struct PatientNumbering {
+  private enum Key: Hashable {
+    case image(UInt64)
+    case name(String)
+  }
+
+  private var known: [Key: Int] = [:]
+  private var count = 0
+
+  /// Returns the number of each image's patient.
+  mutating func numbers(of set: ExternalTest.Predictions) -> [Int] {
+    let images = set.trueClasses.indices
+    let own = set.images.patients.isEmpty ? Array(images) : set.images.patients
+    var numbers = own
+    var added: [Key: Int] = [:]
+    var used: Set<Int> = []
+    for (_, members) in Dictionary(grouping: images, by: { own[$0] }).sorted(by: { $0.key < $1.key }) {
+      var keys = members.map { set.fingerprints[$0] }.filter { $0 != 0 }.map(Key.image)
+      if !set.images.patientNames.isEmpty, let name = Spelling.ofPatient(set.images.patientNames[members[0]]) {
+        keys.append(.name(name))
+      }
+      // Within a set, patients stay apart.
+      let number = keys.compactMap { known[$0] }.first { !used.contains($0) } ?? count
+      count = max(count, number + 1)
+      used.insert(number)
+      for key in keys {
+        added[key] = number
+      }
+      for image in members {
+        numbers[image] = number
+      }
+    }
+    known.merge(added) { first, _ in first }
+    return numbers
+  }
+}

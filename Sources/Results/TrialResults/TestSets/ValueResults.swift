@@ -1,0 +1,64 @@
+import Datasets
+import Images
+import Statistics
+import Studies
+
+/// The predictions of an arm's models for the test images that have one value of a column, such as one site.
+package struct ValueResults: Sendable {
+  /// The predictions of the models that together have tested each image at most once.
+  private struct Round {
+    var classCount = 0
+    var trueClasses: [Int] = []
+    var predictedClasses: [Int] = []
+    var logits: [Float] = []
+    var patients: [Int] = []
+  }
+
+  package let value: String
+
+  /// The folds of a cross-validation are joined, since each has only a few images with a value.
+  private var rounds: [Int: Round] = [:]
+
+  /// Returns the results for the values that test images have, in the order of the column.
+  /// - Parameter scope: `patients` to count patients, who get the value of their first image, or empty to count images.
+  package static func all(
+    of records: [TrialRecord], by column: ScreenedColumn, in testSets: TestSets, scope: Metric.Scope
+  ) -> [ValueResults] {
+    var results = column.values.map { ValueResults(value: $0) }
+    for record in records {
+      guard let tested = testSets.tested(record, scope: scope).first,
+        let byImage = tested.images.column(column)?.indices
+      else { continue }
+      let byPatient = Dictionary(zip(tested.images.patients, byImage)) { first, _ in first }
+      let values = scope.contains(.patients) ? tested.patients.map { byPatient[$0] ?? 0 } : byImage
+      let number = record.trial.round
+      let predictions = tested.predictions
+      for (value, indices) in Dictionary(grouping: values.indices, by: { values[$0] }) {
+        var round = results[value].rounds[number] ?? Round(classCount: predictions.classCount)
+        round.trueClasses += indices.map { predictions.trueClasses[$0] }
+        round.predictedClasses += indices.map { predictions.predictedClasses[$0] }
+        round.logits += indices.flatMap(predictions.logits(of:))
+        round.patients += indices.map { tested.patients[$0] }
+        results[value].rounds[number] = round
+      }
+    }
+    return results.filter { !$0.rounds.isEmpty }
+  }
+
+  /// The number of images or patients.
+  package var count: Int { rounds.values.map(\.trueClasses.count).max() ?? 0 }
+
+  /// Returns the mean over the models, with its interval over the patients; `nil` if the quantity is undefined.
+  package func estimate(of quantity: Metric.Quantity) -> Estimate? {
+    let metrics = rounds.compactMapValues { round in
+      ClassifierPredictions(
+        classCount: round.classCount, trueClasses: round.trueClasses, predictedClasses: round.predictedClasses,
+        logits: round.logits)?.linearized(quantity)?.clustered(by: round.patients)
+    }
+    let observations = rounds.values.flatMap { zip($0.trueClasses, $0.patients) }
+    let patientsByClass = Dictionary(grouping: observations, by: \.0).mapValues { Set($0.map(\.1)) }
+    var scores = ModelScores(byReplicate: metrics, foldCount: nil, patientCount: 0)
+    scores.describe(Metric(quantity), patientsByClass: patientsByClass)
+    return scores.mean()
+  }
+}

@@ -1,0 +1,90 @@
+import Foundation
+import Statistics
+import Studies
+
+/// The calibrated logit of each class for the test images.
+package struct ClassLogits: Sendable, Equatable {
+  /// A result is sent as one message of limited size. Enough for 100,000 images of 10 classes.
+  private static let maxCount = 1_000_000
+
+  /// The logits, images x classes.
+  let values: [Float]
+
+  package let classCount: Int
+
+  /// Stores the logits (images x classes) of as many images as `maxCount` allows.
+  package init(_ values: [Float], classCount: Int) {
+    self.values = Array(values.prefix(Self.maxCount / classCount * classCount))
+    self.classCount = classCount
+  }
+
+  /// Stores the logits of some decisions; `nil` if there are none.
+  package init?(of decisions: [Decision]) {
+    guard let first = decisions.first else { return nil }
+    self.init(decisions.flatMap(\.logits), classCount: first.logits.count)
+  }
+
+  package var imageCount: Int { values.count / classCount }
+
+  /// The logit of each class for the image at `index`; empty if none are stored.
+  package subscript(index: Int) -> ArraySlice<Float> {
+    index < imageCount ? values[index * classCount..<(index + 1) * classCount] : []
+  }
+
+  /// Returns the probability of each class for the image at `index`; empty if no logits are stored.
+  package func probabilities(of index: Int) -> [Float] {
+    Statistics.probabilities(logits: self[index])
+  }
+}
+
+/// Logits are encoded as little-endian Float32 numbers. In JSON, their Base64 text has a third of the size of
+/// decimal numbers.
+extension ClassLogits: Codable {
+  private enum CodingKeys: CodingKey {
+    case classCount, values
+  }
+
+  package init(from decoder: any Decoder) throws {
+    let container = try decoder.container(keyedBy: CodingKeys.self)
+    classCount = try container.decode(Int.self, forKey: .classCount)
+    let bytes = try container.decode(Data.self, forKey: .values)
+    guard classCount > 0, bytes.count.isMultiple(of: 4), (bytes.count / 4).isMultiple(of: classCount) else {
+      throw DecodingError.dataCorruptedError(
+        forKey: .values, in: container, debugDescription: "\(bytes.count) bytes for \(classCount) classes")
+    }
+    values = [Float](unsafeUninitializedCapacity: bytes.count / 4) { buffer, count in
+      count = bytes.copyBytes(to: buffer) / 4
+    }
+  }
+
+  package func encode(to encoder: any Encoder) throws {
+    var container = encoder.container(keyedBy: CodingKeys.self)
+    try container.encode(classCount, forKey: .classCount)
+    try container.encode(values.withUnsafeBytes { Data($0) }, forKey: .values)
+  }
+}
+
+extension ClassLogits {
+  /// Returns `nil` unless there are logits for all images.
+  /// - Parameter operatingPoint: `nil` to predict the most probable class.
+  func predictions(trueClasses: [Int], _ operatingPoint: OperatingPoint?) -> ClassifierPredictions? {
+    Self.mean(of: [(self, operatingPoint)], trueClasses)
+  }
+
+  /// Returns the predictions of several models together, which are those of their `Pipeline`; `nil` unless all have
+  /// logits for all images.
+  static func mean(
+    of models: [(logits: ClassLogits, operatingPoint: OperatingPoint?)], _ trueClasses: [Int]
+  ) -> ClassifierPredictions? {
+    guard let classCount = models.first?.logits.classCount,
+      models.allSatisfy({ $0.logits.imageCount == trueClasses.count && $0.logits.classCount == classCount })
+    else { return nil }
+    let decisions = Decision.means(
+      of: models.map { logits, point in
+        Decision.all(
+          logits: logits.values, classCount: classCount, operatingPoint: point ?? OperatingPoint(classCount: classCount)
+        )
+      })
+    return ClassifierPredictions(decisions, trueClasses: trueClasses)
+  }
+}

@@ -1,0 +1,42 @@
+import Attribution
+import Studies
+
+/// The loss and accuracy of one training epoch, and of the validation after it.
+package struct EpochResult: Codable, Sendable, Equatable {
+  /// The mean of the whole loss, including the heatmap term.
+  package var trainingLoss: Double
+
+  /// The accuracy of the predictions made during training, 0...1.
+  package var trainingAccuracy: Double
+
+  /// The mean classification loss on the validation images, without the heatmap term.
+  package var validationLoss: Double
+
+  /// The accuracy on the validation images, after the calibration and with the threshold, like that on test images.
+  package var validationAccuracy: Double
+
+  /// The mean validation accuracy over the classes; `nil` if it equals `validationAccuracy`.
+  package var balancedAccuracy: Double?
+
+  /// The validation accuracy if irrelevant regions are exchanged between classes; `nil` if it was not computed.
+  package var robustAccuracy: Double?
+
+  /// The norms of the gradients for the epoch's first batch; `nil` without a heatmap term.
+  package var gradientNorms: GradientNorms?
+
+  package init(
+    trainingLoss: Double, trainingAccuracy: Double, validationLoss: Double, validationAccuracy: Double,
+    balancedAccuracy: Double? = nil, robustAccuracy: Double? = nil, gradientNorms: GradientNorms? = nil
+  ) {
+    self.trainingLoss = trainingLoss
+    self.trainingAccuracy = trainingAccuracy
+    self.validationLoss = validationLoss
+    self.validationAccuracy = validationAccuracy
+    self.balancedAccuracy = balancedAccuracy
+    self.robustAccuracy = robustAccuracy
+    self.gradientNorms = gradientNorms
+  }
+
+  /// The accuracy by which models are selected. It does not reward shortcuts or neglect rare classes, if possible.
+  package var selectionAccuracy: Double { robustAccuracy ?? balancedAccuracy ?? validationAccuracy }
+}

@@ -1,0 +1,54 @@
+import Documents
+import Foundation
+import Statistics
+import Studies
+
+/// A model's decision on the patient of each test image.
+///
+/// Each decision keeps its operating point, since a model decides on some patients by its rule for images. Reports
+/// therefore need not know which patients these are.
+package struct PatientDecisions: Codable, Sendable, Equatable {
+  package let logits: ClassLogits
+
+  /// The distinct operating points.
+  private let operatingPoints: [OperatingPoint]
+
+  /// For each image, an index into `operatingPoints`.
+  private let pointIndices: Data
+
+  /// Stores a decision per image; `nil` if there are none.
+  /// - Precondition: they have at most 256 distinct operating points. Those of a model have two.
+  package init?(_ decisions: [Decision]) {
+    guard let logits = ClassLogits(of: decisions) else { return nil }
+    let points = decisions.prefix(logits.imageCount).map(\.operatingPoint)
+    let distinct = points.uniqued()
+    self.logits = logits
+    operatingPoints = distinct
+    pointIndices = Data(points.map { UInt8(distinct.firstIndex(of: $0) ?? 0) })
+  }
+
+  /// The decisions, one per image; empty unless `isValid`.
+  package var all: [Decision] {
+    guard isValid else { return [] }
+    return pointIndices.enumerated().map { image, index in
+      Decision(logits: Array(logits[image]), operatingPoint: operatingPoints[Int(index)])
+    }
+  }
+
+  /// Whether each image, which may come from a file or another machine, has a valid operating point.
+  package var isValid: Bool {
+    pointIndices.count == logits.imageCount && Set(pointIndices.map(Int.init)) == Set(operatingPoints.indices)
+      && operatingPoints.allSatisfy { $0.isValid(classCount: logits.classCount) }
+  }
+}
+
+extension ClassifierPredictions {
+  /// Creates the predictions of several models together for the patient of each image, as their `Pipeline` makes them;
+  /// `nil` unless all have decided on all images.
+  init?(meanOf models: [PatientDecisions?], trueClasses: [Int]) {
+    let decisions = models.map { $0?.all ?? [] }
+    guard Set(decisions.map(\.count)) == [trueClasses.count], Set(models.map { $0?.logits.classCount }).count == 1
+    else { return nil }
+    self.init(Decision.means(of: decisions), trueClasses: trueClasses)
+  }
+}

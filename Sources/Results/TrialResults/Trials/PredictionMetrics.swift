@@ -1,0 +1,99 @@
+import Statistics
+import Studies
+
+/// The metrics of a model's predictions for the test images, each with its 95 % confidence interval over the images.
+///
+/// With two classes, the second one is positive. With more classes, AUROC and average precision are means over the
+/// classes, each against all others. Means exclude classes without images.
+package struct PredictionMetrics: Codable, Sendable, Equatable {
+  /// Estimates of the quantities in `Metric.Quantity.predictionQuantities`, except undefined ones.
+  package typealias Estimates = [Metric.Quantity: Estimate]
+
+  package var overall: Estimates
+
+  /// AUROC, average precision, sensitivity and specificity of each class against all others, by class name.
+  package var byClass: [String: Estimates]
+
+  /// The metrics by subgroup (see `ImageDataset.groupNames`); empty if there are no subgroups.
+  package var byGroup: [String: Estimates]
+
+  package init(overall: Estimates, byClass: [String: Estimates] = [:], byGroup: [String: Estimates] = [:]) {
+    self.overall = overall
+    self.byClass = byClass
+    self.byGroup = byGroup
+  }
+
+  /// - Parameter groups: the subgroup of each prediction; empty if there are none.
+  package init(_ all: ClassifierPredictions, classes: [String], groups: [String] = []) {
+    let confusion = all.confusion
+    let auroc = all.auroc
+    let averagePrecision = all.averagePrecision
+    self.init(overall: all.estimates(auroc: auroc.overall, averagePrecision: averagePrecision.overall))
+    for (index, name) in classes.enumerated() {
+      let estimates: [Metric.Quantity: Estimate?] = [
+        .auroc: auroc.byClass[index], .averagePrecision: averagePrecision.byClass[index],
+        .sensitivity: confusion.sensitivity(of: index), .specificity: confusion.specificity(of: index),
+      ]
+      byClass[name] = estimates.compactMapValues(\.self)
+    }
+    for (group, indices) in Dictionary(grouping: groups.indices, by: { groups[$0] }) {
+      byGroup[group] = all.subset(indices).map {
+        $0.estimates(auroc: $0.auroc.overall, averagePrecision: $0.averagePrecision.overall)
+      }
+    }
+  }
+}
+
+extension ClassifierPredictions {
+  /// Returns one of `Quantity.predictionQuantities`, or `nil` if it is undefined.
+  func linearized(_ quantity: Metric.Quantity) -> LinearizedMetric? {
+    func accuracy(ofClass onlyClass: Int? = nil, strata: [Int]? = nil) -> LinearizedMetric? {
+      let outcomes = zip(trueClasses, predictedClasses).map { trueClass, predicted -> Double? in
+        if let onlyClass, trueClass != onlyClass { return nil }
+        return trueClass == predicted ? 1 : 0
+      }
+      return LinearizedMetric(meanOf: outcomes, strata: strata)
+    }
+
+    return switch quantity {
+    case .testAccuracy: accuracy()
+    case .balancedAccuracy: accuracy(strata: trueClasses)
+    case .sensitivity: classCount == 2 ? accuracy(ofClass: 1) : nil
+    case .specificity: classCount == 2 ? accuracy(ofClass: 0) : nil
+    case .auroc: linearizedAUROC
+    case .averagePrecision: linearizedAveragePrecision
+    case .calibrationError: linearizedCalibrationError
+    case .brierScore: linearizedBrierScore
+    default: nil
+    }
+  }
+
+  /// AUROC and average precision are arguments, since they take long to compute, and the caller needs them too.
+  fileprivate func estimates(auroc: Estimate?, averagePrecision: Estimate?) -> PredictionMetrics.Estimates {
+    let confusion = self.confusion
+    let isBinary = confusion.counts.count == 2
+    let estimates: [Metric.Quantity: Estimate?] = [
+      .testAccuracy: confusion.accuracy, .auroc: auroc, .averagePrecision: averagePrecision,
+      .balancedAccuracy: confusion.balancedAccuracy, .sensitivity: isBinary ? confusion.sensitivity(of: 1) : nil,
+      .specificity: isBinary ? confusion.specificity(of: 1) : nil, .calibrationError: calibrationError,
+      .brierScore: brierScore,
+    ]
+    return estimates.compactMapValues(\.self)
+  }
+}
+
+/// The mean accuracy over the classes that have images, so that a rare class counts as much as a frequent one.
+package func balancedAccuracy(_ isCorrect: [Bool], classes: [Int]) -> Double {
+  var counts: [Int: (correct: Int, total: Int)] = [:]
+  for (isCorrect, classIndex) in zip(isCorrect, classes) {
+    counts[classIndex, default: (0, 0)].total += 1
+    if isCorrect { counts[classIndex, default: (0, 0)].correct += 1 }
+  }
+  // For classes of equal size, this is exactly the fraction of correct images.
+  guard Set(counts.values.map(\.total)).count > 1 else {
+    return Double(isCorrect.count { $0 }) / Double(max(isCorrect.count, 1))
+  }
+  // The counts are sorted, since the order of a dictionary, and thus the rounding of a sum, changes from run to run.
+  let accuracies = counts.sorted { $0.key < $1.key }.map { Double($0.value.correct) / Double($0.value.total) }
+  return accuracies.reduce(0, +) / Double(accuracies.count)
+}

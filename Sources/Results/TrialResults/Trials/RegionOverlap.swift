@@ -1,0 +1,26 @@
+import Images
+import Models
+import Studies
+
+/// The overlap between the regions that a model's locator has found in some images and the regions of their masks.
+package struct RegionOverlap: Codable, Sendable, Equatable {
+  /// The mean Dice coefficient of the predicted region and the mask, from 0 to 1; `nil` if no image has a mask.
+  package var dice: Double?
+
+  /// The fraction of the images in which no region was found.
+  package var missingFraction: Double
+
+  package init(dice: Double?, missingFraction: Double) {
+    self.dice = dice
+    self.missingFraction = missingFraction
+  }
+
+  /// - Parameter maps: one per image, and at least one.
+  package init(_ maps: [RegionMap], of images: ImageDataset) {
+    let coefficients = maps.enumerated().compactMap { image, map in
+      images.hasMask[image] ? map.dice(with: images.mask(of: .inside, image: image)) : nil
+    }
+    dice = coefficients.isEmpty ? nil : coefficients.reduce(0, +) / Double(coefficients.count)
+    missingFraction = Double(maps.count { $0.area == 0 }) / Double(maps.count)
+  }
+}

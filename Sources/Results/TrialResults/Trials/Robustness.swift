@@ -1,0 +1,140 @@
+import Images
+import Studies
+
+/// Accuracies on the test images after their irrelevant regions were changed, and accuracies by subgroup.
+package struct Robustness: Codable, Sendable, Equatable {
+  /// The reason why the accuracies after changes to masked regions are unreliable, and are therefore not reported.
+  ///
+  /// It is a code instead of a text, since what a worker sends must not become the wording of the study's finding.
+  package enum Unreliability: String, Codable, Sendable {
+    case fewMasks, missedArtefacts, hiddenObjects, missedShortcut, relatedObjects
+
+    /// Too few masks to rule out `relatedObjects`.
+    case uncheckedObjects
+
+    /// The study skips the test; see `EvaluationPlan.skipsRobustness`.
+    case notTested
+
+    /// The test images have no irrelevant regions in several classes.
+    case noRegions
+
+    /// The reason as a clause for reports.
+    package var text: String {
+      switch self {
+      case .fewMasks: "too few test images of a class have a mask that marks a region"
+      case .missedArtefacts:
+        "images whose artefact was removed or added are classified differently from unchanged ones: the masks seem to "
+          + "miss artefacts or parts of them"
+      case .hiddenObjects: "the artefacts hide parts of the objects, so that the measured accuracy would be too low"
+      case .missedShortcut:
+        "slightly larger regions mislead the model far more: the masks seem to miss a part of the shortcut"
+      case .relatedObjects:
+        "objects may also differ with their surroundings, such as in light, sharpness or size, so that exchanging the "
+          + "surroundings would remove only a part of the shortcut"
+      case .uncheckedObjects:
+        "fewer than \(Robustness.minMasksPerClass) images of a class have a mask, too few to check that objects do not "
+          + "depend on their surroundings"
+      case .notTested: "the study sets `robustness: false`"
+      case .noRegions: "these test images allow no test with a misleading shortcut"
+      }
+    }
+  }
+
+  /// What is known of the accuracy after each image got the irrelevant region of an image of another class.
+  package enum MisledAccuracy: Codable, Sendable, Equatable {
+    /// The images have no irrelevant regions.
+    case undefined
+
+    case measured(Double)
+
+    /// A part of the shortcut has remained in the images, so that the true accuracy is at most the measured one.
+    case atMost(Double, because: Unreliability)
+
+    case unreliable(Unreliability)
+  }
+
+  package var misledAccuracy: MisledAccuracy
+
+  /// The accuracy after all artefacts were removed; `nil` if the masks mark objects.
+  package var accuracyRegionRemoved: Double?
+
+  /// The accuracy after images without an artefact got one; `nil` if there are no such images.
+  package var accuracyRegionAdded: Double?
+
+  /// Whether each test image was classified correctly, for each of the accuracies; `nil` for generated images.
+  package var outcomes: [Metric.Quantity: ImageOutcomes]?
+
+  /// The number of masks that each class needs, so that a relation of objects and surroundings can be seen.
+  package static let minMasksPerClass = 100
+
+  /// The accuracy by class and subgroup, such as `HCM with marker`; empty if there are no subgroups.
+  package var accuracyByGroup: [String: Double]
+
+  package init(
+    _ misledAccuracy: MisledAccuracy, accuracyRegionRemoved: Double? = nil, accuracyRegionAdded: Double? = nil,
+    accuracyByGroup: [String: Double] = [:]
+  ) {
+    self.misledAccuracy = misledAccuracy
+    self.accuracyRegionRemoved = accuracyRegionRemoved
+    self.accuracyRegionAdded = accuracyRegionAdded
+    self.accuracyByGroup = accuracyByGroup
+  }
+
+  /// The accuracy with misleading regions; `nil` unless it was measured reliably.
+  package var robustAccuracy: Double? {
+    guard case .measured(let accuracy) = misledAccuracy else { return nil }
+    return accuracy
+  }
+
+  /// The upper bound of the accuracy with misleading regions; `nil` unless only that is known.
+  package var maxRobustAccuracy: Double? {
+    guard case .atMost(let accuracy, _) = misledAccuracy else { return nil }
+    return accuracy
+  }
+
+  /// The reason why the accuracies after changes to masked regions are unreliable; `nil` if there is none.
+  package var unreliability: Unreliability? {
+    switch misledAccuracy {
+    case .undefined, .measured: nil
+    case .atMost(_, let reason), .unreliable(let reason): reason
+    }
+  }
+
+  /// Turns the measured `robustAccuracy` into an upper bound of the true one.
+  package mutating func limitToUpperBound(because reason: Unreliability) {
+    misledAccuracy = robustAccuracy.map { .atMost($0, because: reason) } ?? .unreliable(reason)
+  }
+
+  package var accuracies: [Double] {
+    [robustAccuracy, maxRobustAccuracy, accuracyRegionRemoved, accuracyRegionAdded].compactMap(\.self)
+      + accuracyByGroup.values
+  }
+}
+
+/// Whether each test image was classified correctly, as one character per image: `1`, `0`, or `-` if it was not tested.
+package struct ImageOutcomes: RawRepresentable, Codable, Sendable, Equatable {
+  package let rawValue: String
+
+  package init(rawValue: String) {
+    self.rawValue = rawValue
+  }
+
+  /// - Parameter isCorrect: the outcome for each of `images`, which are indices below `imageCount`.
+  package init(_ isCorrect: [Bool], of images: [Int], imageCount: Int) {
+    var characters = [Character](repeating: "-", count: imageCount)
+    for (image, isCorrect) in zip(images, isCorrect) {
+      characters[image] = isCorrect ? "1" : "0"
+    }
+    rawValue = String(characters)
+  }
+
+  var values: [Double?] {
+    rawValue.map { character -> Double? in
+      switch character {
+      case "1": return 1
+      case "0": return 0
+      default: return nil
+      }
+    }
+  }
+}

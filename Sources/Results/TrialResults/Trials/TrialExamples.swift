@@ -1,0 +1,225 @@
+import Files
+import Foundation
+import Images
+import Models
+import Statistics
+import Studies
+
+/// A few test images with the HiResCAM heatmaps of one model for its predicted classes. The worker saves them beside
+/// the weights, so that a report needs neither the model nor the dataset.
+package struct TrialExamples: Sendable, Equatable {
+  package static let fileName = "examples.json"
+
+  /// The reason why an image is shown.
+  package enum Role: String, Codable, Sendable {
+    /// One of the first test images of its class, which all models of a fold have in common.
+    case common
+
+    /// The image with the largest, the median or the smallest fraction of its heatmap inside the mask.
+    case best, median, worst
+
+    /// One of the wrong predictions with the highest probability.
+    case error
+
+    /// One of the common images. Its heatmap is the probability of the predicted region, and its mask is 255 in the
+    /// relevant region and 0 elsewhere.
+    case region
+
+    /// An image of the swap test, which has neither mask nor heatmap.
+    case swap
+  }
+
+  /// The indices of the classes that an image of the swap test shows, and of the predicted one.
+  package struct SwapLabel: Codable, Sendable, Equatable {
+    package let trueClass: Int
+
+    /// The class of the image that has given its surroundings; `nil` for the unchanged image.
+    package let surroundingsClass: Int?
+
+    package let predictedClass: Int
+
+    package init(trueClass: Int, surroundingsClass: Int?, predictedClass: Int) {
+      self.trueClass = trueClass
+      self.surroundingsClass = surroundingsClass
+      self.predictedClass = predictedClass
+    }
+
+    fileprivate var classes: [Int] { [trueClass, surroundingsClass, predictedClass].compactMap(\.self) }
+  }
+
+  package struct Example: Sendable, Equatable {
+    package let role: Role
+
+    /// The index among the test images.
+    package let image: Int
+
+    /// The label; `nil` unless the role is `swap`.
+    package var swap: SwapLabel?
+
+    /// The image in 8 bits, height x width x channels.
+    package let pixels: [UInt8]
+
+    /// The mask values, height x width.
+    package let mask: [UInt8]
+
+    /// Whether the image has a mask. Otherwise, `mask` is 0 everywhere.
+    package let hasMask: Bool
+
+    /// The heatmap, height x width, from 0 to 1.
+    package let heatmap: [Float]
+  }
+
+  package private(set) var examples: [Example]
+
+  /// The maximum number of classes that get an example which all models have in common.
+  private static let maxCommonCount = 8
+
+  /// The minimum number of examples that all models have in common. With few classes, each class has several.
+  private static let minCommonCount = 4
+
+  package static let maxErrorCount = 8
+
+  /// The number of objects of the swap test that are shown, each in three surroundings.
+  package static let swappedObjectCount = 2
+
+  private static let maxCount = maxCommonCount + 3 + maxErrorCount + minCommonCount + 3 * swappedObjectCount
+
+  /// Chooses the examples of a tested model.
+  /// - Parameter heatmaps: returns the map of each of some test images; `nil` for maps without a positive value.
+  package init(of result: TrialResult, on images: ImageDataset, heatmaps: ([Int]) throws -> [[Float]?]) rethrows {
+    let chosen =
+      Self.commonImages(images).map { (Role.common, $0) } + Self.rankedImages(result)
+      + result.mostConfidentErrors.prefix(Self.maxErrorCount).map { (Role.error, $0.image) }
+    let emptyMap = [Float](repeating: 0, count: images.format.pixelsPerImage)
+    examples = zip(chosen, try heatmaps(chosen.map(\.1))).map { choice, heatmap in
+      let (role, image) = choice
+      return Example(
+        role: role, image: image, pixels: images.bytes(of: image), mask: images.mask(of: image),
+        hasMask: images.hasMask[image], heatmap: heatmap ?? emptyMap)
+    }
+  }
+
+  /// Creates examples of predicted regions.
+  /// - Parameter regions: returns the map of each of some images; `nil` if the model looks for no regions.
+  package init(regionsIn images: ImageDataset, regions: ([Int]) throws -> [RegionMap]?) rethrows {
+    let chosen = Array(Self.commonImages(images).prefix(Self.minCommonCount))
+    examples = zip(chosen, try regions(chosen) ?? []).map { image, map in
+      let mask: [UInt8] = images.mask(of: .inside, image: image).map { $0 && images.hasMask[image] ? 255 : 0 }
+      return Example(
+        role: .region, image: image, pixels: images.bytes(of: image), mask: mask, hasMask: images.hasMask[image],
+        heatmap: map.probabilities)
+    }
+  }
+
+  package mutating func append(_ other: TrialExamples) {
+    examples += other.examples
+  }
+
+  /// - Parameter picture: a dataset of one image, which was made from the test image at `image`.
+  package mutating func append(_ picture: ImageDataset, of image: Int, _ label: SwapLabel) {
+    let count = picture.format.pixelsPerImage
+    examples.append(
+      Example(
+        role: .swap, image: image, swap: label, pixels: picture.bytes(of: 0), mask: Array(repeating: 0, count: count),
+        hasMask: false, heatmap: Array(repeating: 0, count: count)))
+  }
+
+  /// The first images of each class, preferably those with a mask. The choice does not depend on the model.
+  private static func commonImages(_ images: ImageDataset) -> [Int] {
+    let classes = images.format.classes.indices.prefix(maxCommonCount)
+    let countPerClass = max(minCommonCount / classes.count, 1)
+    return classes.flatMap { classIndex in
+      let members = (0..<images.count).filter { images.classIndices[$0] == classIndex }
+      let masked = members.filter { images.hasMask[$0] }
+      return (masked.isEmpty ? members : masked).prefix(countPerClass)
+    }
+  }
+
+  private static func rankedImages(_ result: TrialResult) -> [(Role, Int)] {
+    let fractions = result.imageMetrics[.hirescam]?.inside ?? []
+    let defined = fractions.enumerated().compactMap { image, fraction in fraction.map { (fraction: $0, image: image) } }
+    let order = defined.filter(\.fraction.isFinite).sorted { $0 < $1 }.map(\.image)
+    guard let worst = order.first, let best = order.last else { return [] }
+    return [(.best, best), (.median, order[(order.count - 1) / 2]), (.worst, worst)]
+  }
+}
+
+extension TrialExamples {
+  private struct Stored: Codable {
+    let role: Role
+    let image: Int
+    let swap: SwapLabel?
+    let pixels: CompressedBytes
+    let mask: CompressedBytes
+    let hasMask: Bool
+
+    /// The square roots, since the many small values of a heatmap count in its sum.
+    let heatmap: CompressedBytes
+  }
+
+  /// The size in bytes that a file cannot exceed. Compression may add a little, and Base64 adds a third.
+  package static func maxFileSize(for format: ImageFormat) -> Int {
+    maxCount * ((format.valuesPerImage + 2 * format.pixelsPerImage) * 3 / 2 + 500)
+  }
+
+  /// Reads the examples of a trial, which may come from another machine.
+  /// - Throws: `HeatsweepError` if the file is missing, damaged, or for other images.
+  package init(contentsOf url: URL, of trial: Trial) throws {
+    guard let data = try? Data(contentsOf: url) else { throw HeatsweepError("\(url.path): cannot read the file") }
+    try self.init(
+      encoded: data, name: url.path, format: trial.experiment.source.format, imageCount: trial.experiment.images.test)
+  }
+
+  /// Decodes the result of `encoded(format:)`.
+  /// - Parameter name: the file, for the error message.
+  /// - Throws: `HeatsweepError` if the data are damaged, or for other images.
+  package init(encoded data: Data, name: String, format: ImageFormat, imageCount: Int) throws {
+    let damaged = HeatsweepError("\(name): the file is damaged")
+    guard let stored = try? JSONDecoder().decode([Stored].self, from: data), stored.count <= Self.maxCount else {
+      throw damaged
+    }
+    examples = try stored.map { example in
+      guard (0..<imageCount).contains(example.image),
+        example.swap?.classes.allSatisfy(format.classes.indices.contains) != false,
+        let pixels = example.pixels.bytes(count: format.valuesPerImage, channels: format.channels),
+        let mask = example.mask.bytes(count: format.pixelsPerImage),
+        let roots = example.heatmap.bytes(count: format.pixelsPerImage)
+      else { throw damaged }
+      return Example(
+        role: example.role, image: example.image, swap: example.swap, pixels: pixels, mask: mask,
+        hasMask: example.hasMask,
+        heatmap: roots.squaredFractions)
+    }
+  }
+
+  package func write(to url: URL, format: ImageFormat) throws {
+    try DurableFile.write(try encoded(format: format), to: url.path)
+  }
+
+  /// Returns the examples as JSON, with compressed pixels.
+  package func encoded(format: ImageFormat) throws -> Data {
+    let stored = examples.map { example in
+      Stored(
+        role: example.role, image: example.image, swap: example.swap,
+        pixels: CompressedBytes(example.pixels, channels: format.channels),
+        mask: CompressedBytes(example.mask), hasMask: example.hasMask,
+        heatmap: CompressedBytes(example.heatmap.squareRootBytes))
+    }
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    return try encoder.encode(stored)
+  }
+}
+
+extension TrialResult {
+  /// The wrong predictions whose logits are stored, by decreasing log-odds of the predicted class.
+  package var mostConfidentErrors: [(image: Int, logOdds: Double)] {
+    guard let logits else { return [] }
+    let wrong = predictions.indices.prefix(logits.imageCount).filter { predictions[$0] != trueClasses[$0] }
+    let errors = wrong.map { (image: $0, logOdds: logOdds(logits: logits[$0])[predictions[$0]]) }
+    return errors.sorted { first, second in
+      guard first.logOdds == second.logOdds else { return first.logOdds > second.logOdds }
+      return first.image < second.image
+    }
+  }
+}

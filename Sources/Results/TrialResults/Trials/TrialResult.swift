@@ -1,0 +1,155 @@
+import Attribution
+import Files
+import Kernels
+import Search
+import Statistics
+import Studies
+
+/// The result of a trial. Diverged and pruned trials have one too, but without an evaluation on the test images.
+package struct TrialResult: Codable, Sendable, Equatable {
+  package static let weightsFileName = "weights.safetensors"
+
+  /// The files of a tested model.
+  package static let fileNames = [weightsFileName, TrialExamples.fileName]
+
+  /// The reason why the training diverged, such as `a weight is not finite after epoch 3`; `nil` if it did not.
+  package var divergence: String?
+
+  /// Whether the pruner has stopped the training after the last of `epochs`.
+  package var isPruned = false
+
+  package var epochs: [EpochResult]
+
+  /// The values that the sampler has chosen; `nil` unless `Arm.isAdaptive`.
+  package var sampledValues: SettingValues?
+
+  /// The number of the epoch whose weights were tested and saved, from 1.
+  package var testedEpoch: Int?
+
+  /// The metrics on the test images; `nil` if the training was not completed. Metrics of maps are averaged within each
+  /// class, then over the classes.
+  package var test: Evaluation?
+
+  package var testByClass: [String: Evaluation]
+
+  /// Fractions of each map's maximum for `Metric.Quantity.iou`: the best ones on the validation images.
+  package var iouThresholds: [AttributionMethodKind: Double] = [:]
+
+  package var imageMetrics: [AttributionMethodKind: ImageMetrics] = [:]
+  package var trueClasses: [Int] = []
+  package var predictions: [Int] = []
+  package var predictionMetrics: PredictionMetrics?
+
+  /// The calibrated logits of the test images.
+  package var logits: ClassLogits?
+
+  /// The decision on the patient of each test image; `nil` unless patients have names and several images.
+  package var patientDecisions: PatientDecisions?
+
+  /// The rule that turns `logits` into predictions; `nil` if the training was not completed.
+  package var operatingPoint: OperatingPoint?
+
+  /// Whether a classifier of patients gives `patientDecisions`, and not the mean of their images' logits.
+  package var hasPatientClassifier = false
+
+  /// The BLAKE2b digest of the model's file, to which the results on external test sets belong.
+  package var modelDigest: String?
+
+  /// The overlap of predicted regions and masks; `nil` unless the model predicts regions.
+  package var regionOverlap: RegionOverlap?
+
+  /// The swap test; `nil` unless the images are the user's own and in color, and masks or a locator give regions.
+  package var swap: SwapResult?
+
+  /// The results on the variants of the test images; `nil` if the dataset has none.
+  package var variantResults: VariantResults?
+
+  /// The accuracies with changed regions and by subgroup; `nil` if the images have neither masks nor subgroups.
+  package var robustness: Robustness?
+
+  /// SHA-256 of the training, validation and test images and labels.
+  package var imageDigest: String
+
+  /// Wall-clock seconds, summed over all attempts that contributed to the result.
+  package var trainingSeconds: Double
+
+  package var evaluationSeconds: Double
+
+  /// The part of `evaluationSeconds` for slow methods, `deletion` and `insertion`; `nil` if they are skipped.
+  package var slowMethodSeconds: Double?
+
+  /// The time until the outputs of frozen layers were available in the last attempt; `nil` if all layers are trained.
+  package var featureSeconds: Double?
+
+  /// The time until the images were available in the last attempt.
+  package var imageSeconds: Double?
+
+  package var machine: MachineInfo?
+
+  package init(
+    divergence: String? = nil, epochs: [EpochResult] = [],
+    test: Evaluation?, testByClass: [String: Evaluation], variantResults: VariantResults? = nil,
+    robustness: Robustness? = nil, imageDigest: String = "", trainingSeconds: Double = 0, evaluationSeconds: Double = 0,
+    featureSeconds: Double? = nil
+  ) {
+    self.divergence = divergence
+    self.epochs = epochs
+    self.test = test
+    self.testByClass = testByClass
+    self.imageDigest = imageDigest
+    self.variantResults = variantResults
+    self.robustness = robustness
+    self.trainingSeconds = trainingSeconds
+    self.evaluationSeconds = evaluationSeconds
+    self.featureSeconds = featureSeconds
+  }
+
+  /// The state of a trial with this result.
+  package var state: TrialRecord.State { divergence != nil ? .diverged : isPruned ? .pruned : .done }
+
+  /// The validation results of the tested epoch, or of the last one if the model was not tested.
+  package var selectedEpoch: EpochResult? {
+    guard let testedEpoch, epochs.indices.contains(testedEpoch - 1) else { return epochs.last }
+    return epochs[testedEpoch - 1]
+  }
+
+  /// The result without timings and machine: identical for every run of the trial with the same instruction set.
+  package var reproduciblePart: TrialResult {
+    var result = self
+    result.trainingSeconds = 0
+    result.evaluationSeconds = 0
+    result.slowMethodSeconds = nil
+    result.featureSeconds = nil
+    result.imageSeconds = nil
+    result.machine = nil
+    return result
+  }
+}
+
+/// The machine that ran a trial. Only the instruction set and the GPU affect the result.
+package struct MachineInfo: Codable, Sendable, Equatable {
+  package var cpu: String
+
+  /// The instruction set: `avx2` or `avx512`, or `neon` on ARM.
+  package var instructionSet: String
+
+  /// The number of threads per kernel.
+  package var threads: Int
+
+  /// The name of the GPU; `nil` if the trial was trained on the CPU.
+  package var gpu: String?
+
+  /// The first digits of the program's digest, as `heatsweep --version` prints them.
+  package var build: String
+
+  package init(cpu: String, instructionSet: String, threads: Int, build: String = "") {
+    self.cpu = cpu
+    self.instructionSet = instructionSet
+    self.threads = threads
+    self.build = build
+  }
+
+  package static var current: MachineInfo {
+    MachineInfo(cpu: Processor.model, instructionSet: InstructionSet.current.name, threads: Threads.count)
+  }
+}

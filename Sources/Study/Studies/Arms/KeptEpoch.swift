@@ -1,0 +1,12 @@
+/// The epoch whose weights are tested and saved: the field `keep`.
+package enum KeptEpoch: String, Codable, Sendable, CaseIterable {
+  case last
+
+  /// The epoch with the highest accuracy on the validation images.
+  case best
+}
+
+extension Arm {
+  /// Whether epochs are compared with each other, so that each needs the accuracy that selects models.
+  package var comparesEpochs: Bool { keep == .best || patience != nil }
+}

@@ -1,0 +1,147 @@
+import Attribution
+import Images
+
+extension Metric {
+  package typealias Quantity = Attribution.Quantity
+}
+
+extension Quantity {
+  package static let all = predictionQuantities + interventionQuantities + variantQuantities + mapQuantities
+
+  /// The quantities in `PredictionMetrics`.
+  package static let predictionQuantities: [Quantity] = [
+    .testAccuracy, .auroc, .averagePrecision, .balancedAccuracy, .sensitivity, .specificity, .calibrationError,
+    .brierScore,
+  ]
+
+  /// Accuracies after changes to the test images, and the lowest ones.
+  private static let interventionQuantities: [Quantity] = [
+    .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded, .swapAccuracy, .swapControlAccuracy,
+    .worstClassAccuracy, .worstGroupAccuracy,
+  ]
+
+  private static let variantQuantities = ofVariants(ImageSource.allVariants)
+
+  /// Returns the accuracies on some variants of the test images, and the flip rates of those that mislead.
+  package static func ofVariants(_ variants: [ImageVariant]) -> [Quantity] {
+    variants.map(accuracy) + variants.filter(\.isMisleading).map(flipRate)
+  }
+
+  /// The variant of the test images on which the quantity is measured; `nil` for all other quantities.
+  package var variant: ImageVariant? { Self.variantsByQuantity[self] }
+
+  /// Whether the quantity is the flip rate on its `variant`, and not the accuracy.
+  package var isFlipRate: Bool { rawValue.hasPrefix("flip_rate_") }
+
+  private static let variantsByQuantity = Dictionary(
+    uniqueKeysWithValues: ImageSource.allVariants.flatMap { variant in ofVariants([variant]).map { ($0, variant) } })
+
+  package var needsMap: Bool { value != nil }
+
+  /// The name after a prefix such as `external_`, which says what is tested.
+  package var nameAfterPrefix: String { self == .testAccuracy ? "accuracy" : rawValue }
+
+  var needsMask: Bool { needsMap && !isSlow || changesMaskedRegions }
+
+  /// The irrelevant regions are known from the masks.
+  package var changesMaskedRegions: Bool {
+    self == .robustAccuracy || self == .accuracyRegionRemoved || self == .accuracyRegionAdded
+  }
+
+  package var isOfSwapTest: Bool { self == .swapAccuracy || self == .swapControlAccuracy }
+
+  /// The accuracy on the images of fewer patients is mostly noise. Such a cell of class and value takes no part in the
+  /// mean over the cells, and is never the worst group.
+  package static let minPatientsPerCell = 3
+
+  private static let classNote =
+    "for the second of two classes or, with more classes, the mean over all classes, each against the others"
+
+  package static let testAccuracy = Quantity("test_accuracy", title: "Test accuracy", definition: "test accuracy")
+
+  package static let auroc = Quantity(
+    "auroc", title: "AUROC", axisTitle: "area under the curve",
+    definition: "AUROC, the area under the receiver operating characteristic curve, \(classNote)")
+
+  package static let averagePrecision = Quantity(
+    "average_precision", title: "Average precision", axisTitle: "average precision",
+    definition: "average precision, the area under the precision-recall curve, \(classNote)")
+
+  package static let balancedAccuracy = Quantity(
+    "balanced_accuracy", title: "Balanced accuracy", definition: "balanced accuracy, the mean accuracy over the classes"
+  )
+
+  package static let sensitivity = Quantity(
+    "sensitivity", title: "Sensitivity", axisTitle: "sensitivity",
+    definition: "sensitivity, the accuracy on the second class")
+
+  package static let specificity = Quantity(
+    "specificity", title: "Specificity", axisTitle: "specificity",
+    definition: "specificity, the accuracy on the first class")
+
+  package static let calibrationError = Quantity(
+    "ece", title: "Calibration error", axisTitle: "calibration error",
+    definition: "the expected calibration error, the mean difference between confidence and accuracy in 15 bins "
+      + "(Guo et al., 2017)", higherIsBetter: false)
+
+  package static let brierScore = Quantity(
+    "brier_score", title: "Brier score", axisTitle: "Brier score",
+    definition: "the Brier score, the mean squared error of the predicted probabilities", range: 0...2,
+    isPercentage: false, higherIsBetter: false)
+
+  package static let robustAccuracy = Quantity(
+    "robust_accuracy", title: "Accuracy with a misleading shortcut",
+    definition: "accuracy after replacing the irrelevant region with that of an image from the most misleading class")
+
+  package static let swapAccuracy = Quantity(
+    "swap_accuracy", title: "Accuracy in swapped surroundings",
+    definition: """
+      accuracy on a sample of the test images whose objects are pasted into the surroundings of a test image of \
+      another class, from which its own object is removed
+      """)
+
+  package static let swapControlAccuracy = Quantity(
+    "swap_control_accuracy", title: "Accuracy in the control of the swap",
+    definition: "accuracy on the objects of the swap test in the surroundings of another test image of their own class")
+
+  package static let accuracyRegionRemoved = Quantity(
+    "accuracy_region_removed", title: "Accuracy with the shortcut removed",
+    definition: "accuracy after removing the irrelevant region from all test images")
+
+  package static let accuracyRegionAdded = Quantity(
+    "accuracy_region_added", title: "Accuracy with the shortcut on all images",
+    definition: "accuracy after adding an artifact to all test images without one")
+
+  package static let worstClassAccuracy = Quantity(
+    "worst_class_accuracy", title: "Worst-class accuracy",
+    definition: "worst-class accuracy, the lowest of the accuracies on each class")
+
+  package static let worstGroupAccuracy = Quantity(
+    "worst_group_accuracy", title: "Worst-group accuracy",
+    definition: """
+      worst-group accuracy, the lowest accuracy on a subgroup of a class; for the groups of a dataset, pooled over the \
+      folds and without subgroups of fewer than \(minPatientsPerCell) patients
+      """)
+
+  package static func accuracy(on variant: ImageVariant) -> Quantity {
+    Quantity(
+      "accuracy_\(variant.name)", title: "Accuracy \(variant.title)", definition: "accuracy after \(variant.action)")
+  }
+
+  package static func flipRate(on variant: ImageVariant) -> Quantity {
+    Quantity(
+      "flip_rate_\(variant.name)", title: "Flip rate \(variant.title)", axisTitle: "fraction of the predictions",
+      definition: "the flip rate, the fraction of predictions that change after \(variant.action)",
+      higherIsBetter: false)
+  }
+}
+
+/// A quantity is encoded as its name.
+extension Quantity: RawRepresentable, Codable, CodingKeyRepresentable {
+  private static let byName = Dictionary(uniqueKeysWithValues: all.map { ($0.rawValue, $0) })
+
+  package init?(rawValue: String) {
+    guard let quantity = Self.byName[rawValue] else { return nil }
+    self = quantity
+  }
+}

@@ -1,0 +1,34 @@
+import Files
+import Foundation
+
+/// The last line of a study file that heatsweep has written for a folder of images.
+///
+/// It has a digest of the command, by which the same command finds the file again, and one of the other lines, which
+/// shows whether the user has edited them. An edited file is never replaced.
+package struct DraftStamp {
+  /// Whether the file was written without the images, which could not be prepared.
+  package let isProvisional: Bool
+
+  /// Whether the file differs from what was written.
+  package let isEdited: Bool
+
+  /// Reads the stamp in the text of a study file; `nil` if it has none, or one of another command.
+  package init?(in text: String, command: String) {
+    guard let match = text.firstMatch(of: /(?m)^# (provisional-)?draft (\w{8}):(\w{8}).*\n?/),
+      match.2 == Self.digest(command)
+    else { return nil }
+    isProvisional = match.1 != nil
+    isEdited = match.3 != Self.digest(text.replacingCharacters(in: match.range, with: ""))
+  }
+
+  /// Returns the text of a study file, followed by its stamp.
+  static func stamping(_ text: String, command: String, isProvisional: Bool) -> String {
+    let body = text + "\n"
+    let stamp = "\(isProvisional ? "provisional-" : "")draft \(digest(command)):\(digest(body))"
+    return body + "# \(stamp) (keep this line: by it, the same command finds this file again)\n"
+  }
+
+  private static func digest(_ text: String) -> Substring {
+    sha256(Data(text.utf8)).prefix(8)
+  }
+}

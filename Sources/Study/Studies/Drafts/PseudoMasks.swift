@@ -1,0 +1,113 @@
+import DatasetSources
+import Documents
+import Files
+import Foundation
+
+/// The record that `heatsweep masks` leaves beside its masks, by which `heatsweep run FOLDER` finds them.
+package struct PseudoMasks: Codable, Sendable, Equatable {
+  package static let fileName = "masks.json"
+
+  /// The beginning of the names of the directories that `heatsweep masks` writes by default.
+  package static let directoryPrefix = "heatsweep-masks-"
+
+  /// The files that a study reads, by their absolute paths.
+  package enum Files: Codable, Sendable, Equatable {
+    /// A folder with a mask for each file of an image.
+    case folder(String)
+
+    /// A table of masks and of copies of the images, which are not files of their own.
+    case table(String)
+  }
+
+  package let files: Files
+
+  /// The mask values of irrelevant regions; empty if the masks mark objects.
+  package let irrelevantValues: [UInt8]
+
+  /// The absolute path of the command's argument: a folder of images, or a study file.
+  package let source: String
+
+  /// The study file from which the masks were made. Corrections start from it, and so never learn from these masks.
+  package let studyText: String
+
+  /// The time at which the masks were written, in seconds since 1970.
+  package let time: Double
+
+  package init(files: Files, irrelevantValues: [UInt8], source: URL, studyText: String, time: Double) {
+    self.files = files
+    self.irrelevantValues = irrelevantValues
+    self.source = source.standardizedFileURL.path
+    self.studyText = studyText
+    self.time = time
+  }
+
+  /// Returns the record in a directory of masks; `nil` if there is none.
+  /// - Throws: `HeatsweepError` if it is damaged.
+  package static func read(in directory: URL) throws -> PseudoMasks? {
+    try JSONDecoder().decodeIfPresent(
+      PseudoMasks.self, at: directory.appending(path: fileName), fix: "delete it, and run `heatsweep masks` again")
+  }
+
+  /// Returns the latest masks for the files of a folder, of those in a directory; `nil` if there are none.
+  /// - Throws: `HeatsweepError` if a record is damaged.
+  package static func latest(for folder: URL, in directory: URL) throws -> PseudoMasks? {
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
+    let all = try names.filter { $0.hasPrefix(directoryPrefix) }.compactMap {
+      try read(in: directory.appending(path: $0))
+    }
+    let fitting = all.filter { masks in
+      guard case .folder(let path) = masks.files else { return false }
+      return masks.source == folder.standardizedFileURL.path && FileManager.default.fileExists(atPath: path)
+    }
+    return fitting.max { $0.time < $1.time }
+  }
+
+  package func write(to directory: URL) throws {
+    try DurableFile.write(try JSONEncoder.stable.encode(self), to: directory.appending(path: Self.fileName).path)
+  }
+
+  /// Returns the fields of `data` for a study file in a directory.
+  package func fields(from directory: URL) -> [YAMLEntry] {
+    let field: YAMLEntry =
+      switch files {
+      case .folder(let path): .field("masks", .text(directory.abbreviating(path)))
+      case .table(let path): .field("table", .text(directory.abbreviating(path)))
+      }
+    guard !irrelevantValues.isEmpty else { return [field] }
+    return [field, .field("irrelevant", .list(irrelevantValues.map { .number(Int($0)) }))]
+  }
+
+  /// Returns these fields for a message, such as `` `masks: masks` and `irrelevant: [255]` ``.
+  package func fieldList(from directory: URL) -> String {
+    fields(from: directory).yaml.split(separator: "\n").map { "`\($0)`" }.joined(separator: " and ")
+  }
+
+  /// Returns whether an experiment of a study file reads these masks.
+  package func areUsed(by file: StudyFile) -> Bool {
+    func isPath(_ written: String?, of path: String) -> Bool {
+      written.map { URL(filePath: $0, relativeTo: file.directory).standardizedFileURL.path } == path
+    }
+
+    return file.unresolved.experiments.compactMap(\.source.customDataset?.settings).contains { settings in
+      switch files {
+      case .folder(let path): isPath(settings.maskFolder, of: path)
+      case .table(let path): isPath(settings.source.layout?.table?.path, of: path)
+      }
+    }
+  }
+
+  /// Returns the settings of a folder's images with these masks instead of their own.
+  func replacingMasks(of original: DatasetSettings) -> DatasetSettings {
+    guard case .folder(let path) = files, var layout = original.source.layout?.withoutMasks else { return original }
+    if !layout.isFolder { layout.recognizesMasks = false }
+    var settings = original
+    settings.source = .files(layout)
+    settings.maskFolder = path
+    settings.maskSearch = nil
+    // Beside patterns, annotations may define the classes.
+    if layout.images.isEmpty { settings.annotations = nil }
+    settings.maskValues.marker = irrelevantValues
+    settings.maskValues.marksIrrelevantRegion = !irrelevantValues.isEmpty
+    return settings
+  }
+}

@@ -1,0 +1,190 @@
+import DatasetSources
+import Documents
+import Files
+
+/// The study file of a draft, with comments that explain how to continue.
+extension StudyDraft {
+  /// The side of a square image with as many pixels as the smaller images that the file suggests to save time.
+  private static let fastSide = 140.0
+
+  /// The contents of the study file, which end with a `DraftStamp`.
+  package var text: String {
+    let classes = survey.classes.isEmpty ? "whose class is not clear" : "of \(survey.classes.count) classes"
+    let experiment: [YAMLEntry] = [
+      .field("name", .text(name)), .field("data", .block(data)), .field("arms", .block(arms + adjustedArm)),
+    ]
+    var entries: [YAMLEntry] = [
+      .comment("Written by `\(command)` for \(survey.imageCount) images \(classes)."),
+      .comment("For the next study, change the name and other settings, and run the command again."),
+      .comment("`heatsweep reference fields` and `heatsweep reference data` describe all fields."),
+    ]
+    entries += settings
+    entries += [.emptyLine, .field("experiments", .block([.item(.block(experiment))]))]
+    entries += comparisons
+    return DraftStamp.stamping(entries.yaml, command: command, isProvisional: screening == .failed)
+  }
+
+  private var comparisons: [YAMLEntry] {
+    guard options.counterexamples != nil else { return [] }
+    let comparison: YAMLValue = [
+      "reference": "baseline", "arms": ["retrained"], "metrics": ["worst_group_accuracy", "test_accuracy"],
+    ]
+    return [.field("comparisons", .block([.item(comparison)]))]
+  }
+
+  private var settings: [YAMLEntry] {
+    var fields: [YAMLEntry] = [
+      .field("name", .text(name), comment: "the results are in heatsweep-output-\(name)"),
+      .field("seed", .number(Int(Self.seed)), comment: "determines all randomness"),
+    ]
+    fields += model
+    if let epochs = options.epochs { fields.append(.field("epochs", .number(epochs))) }
+    fields.append(.field("trials_per_arm", .number(foldCount ?? 3), comment: "models per arm"))
+    return fields
+  }
+
+  private var data: [YAMLEntry] {
+    let dataset = dataset
+    var fields = source(of: dataset)
+    if let folder = dataset.counterexampleFolder {
+      fields.append(.field("counterexamples", path(folder), comment: "images in which the shortcut misleads"))
+    }
+    let sides: YAMLValue = [.number(size.rows), .number(size.columns)]
+    fields.append(.field("size", sides, comment: "rows and columns to which images are resized"))
+    if isPretrained {
+      let smaller = size(likeSquareOf: Self.fastSide)
+      let cost = "takes less than half of the time, but can cost much accuracy."
+      fields.append(.comment("The size [\(smaller.rows), \(smaller.columns)] \(cost)"))
+    }
+    if let resolution {
+      let reason = "blurs all images alike, since one class has smaller images"
+      let field = YAMLEntry.field("resolution", .number(resolution), comment: reason)
+      fields.append(dataset.resolution == nil ? .disabled(field) : field)
+    }
+    if let foldCount {
+      let reason = "cross-validation: each model is tested on other images"
+      fields.append(.field("split", ["folds": .number(foldCount)], comment: reason))
+    }
+    if survey.hasSites {
+      fields.append(.comment("To test each site by models that have not seen it, set instead: split: {folds: site}"))
+    }
+    if let group = dataset.group {
+      fields.append(.field("group", .text(group), comment: "associated with the class"))
+    } else if screening == .failed, dependsOnColumns {
+      fields.append(.comment("The images could not be read, so that no column was chosen as the `group`."))
+    }
+    return fields + masks(of: dataset)
+  }
+
+  private var adjustedArm: [YAMLEntry] {
+    guard case .done(_, let group?) = screening, group.canBeAdjustedFor else { return [] }
+    let mitigation: YAMLValue = hasMasks ? ["recommended", "group_adjustment"] : "group_adjustment"
+    return [
+      .comment(
+        "The mitigation if the group is a shortcut. It is chosen only if models rely on it, and this clearly helps:"),
+      .item(["name": "adjusted", "mitigation": mitigation]),
+    ]
+  }
+
+  private var arms: [YAMLEntry] {
+    var arms: [YAMLEntry] = [.item(["name": "baseline"])]
+    if options.counterexamples != nil {
+      arms.append(.item(["name": "retrained", "mitigation": "last_layer_retraining"]))
+    }
+    let recommended = YAMLEntry.item(["name": "recommended", "mitigation": "recommended"])
+    let loss = YAMLEntry.item(["name": "heatmap_loss", "mitigation": "cam_variance"])
+    let exchange = YAMLEntry.item(["name": "exchange", "mitigation": "background_exchange"])
+    if canFindObjects {
+      let reason =
+        survey.isInColor
+        ? "Classifies the objects that the network’s attention finds, and keeps its map flat around them:"
+        : "Left out for gray images, since the network’s attention has found nothing useful in X-rays:"
+      arms += [.comment(reason), survey.isInColor ? loss : .disabled(loss)]
+      let cost = "These use the same regions, but send the images through the network again, which is slow:"
+      return arms + [.comment(cost), .disabled(recommended), .disabled(exchange)]
+    }
+    guard hasMasks else { return arms + [.disabled(recommended)] }
+    arms.append(recommended)
+    // For a network that is trained as a whole, and for artefacts, `recommended` is background exchange.
+    guard dependsOnBackground else { return arms }
+    arms.append(loss)
+    switch screening {
+    case .done(backgroundPredictsClass: true, _):
+      return arms + [.comment("The background of the masks predicts the class:"), exchange]
+    case .done(backgroundPredictsClass: false, _):
+      let reason = "Left out, since it is slow, and helps only if the background predicts the class:"
+      return arms + [.comment(reason), .disabled(exchange)]
+    case .failed:
+      return arms + [.comment("Needed if the background of the masks predicts the class, which is not known:"), exchange]
+    }
+  }
+
+  private var model: [YAMLEntry] {
+    // A network without pretrained weights is `compact`, which is the default of study files and needs no field.
+    guard let weights = architecture.pretrainedWeights else { return [] }
+    return [
+      .field("model", .text(architecture.name)),
+      .field("weights", .text(weights), comment: "pretrained"),
+      .field("trainable_layers", "head", comment: "the last layer; `all` trains all, which takes much longer"),
+      evaluation,
+    ]
+  }
+
+  private var evaluation: YAMLEntry {
+    guard dependsOnBackground, case .done(backgroundPredictsClass: false, _) = screening else {
+      return .field("evaluation", ["methods": ["hirescam"]])
+    }
+    return .field(
+      "evaluation", ["methods": ["hirescam"], "robustness": .boolean(false)],
+      comment: "`true` adds `robust_accuracy`")
+  }
+
+  private func path(_ path: String) -> YAMLValue {
+    .text(directory.abbreviating(path))
+  }
+
+  private func source(of dataset: DatasetSettings) -> [YAMLEntry] {
+    // A survey always has a layout.
+    guard let layout = dataset.source.layout else { return [] }
+    var fields = layout.fields(path: directory.abbreviating)
+    if !layout.isFolder, !layout.images.isEmpty {
+      let roles = "{label}, {patient}, {view}, {slice}, {split} and {site}"
+      fields.insert(.comment("A guess. Fields other than \(roles) pair files, and are screened."), at: 0)
+    } else if layout.table?.columns.isEmpty == false {
+      fields.insert(.comment("The columns are guessed from their names."), at: 0)
+    }
+    guard let patients = survey.patients else { return fields }
+    return fields + [
+      .comment("A guess: \(patients.description). If each file is another patient, set `none`."),
+      .field("patients", YAMLValue(patients.patterns)),
+    ]
+  }
+
+  /// Returns the fields that name the masks, or comments that explain how to add masks.
+  private func masks(of dataset: DatasetSettings) -> [YAMLEntry] {
+    guard hasMasks else { return maskExamples }
+    let annotations: [YAMLEntry] = dataset.annotations.map { [.field("annotations", path($0))] } ?? []
+    if let pseudoMasks { return annotations + pseudoMasks.fields(from: directory) }
+    var fields: [YAMLEntry] = []
+    if let folder = dataset.maskFolder { fields.append(.field("masks", path(folder))) }
+    if let search = dataset.maskSearch {
+      fields.append(.field("masks", .text(search.rawValue), comment: "recognized by their pixels and names"))
+    }
+    let hint = "If masks mark what models should ignore, such as a ruler, set `irrelevant` to their values:"
+    return fields + annotations + [.comment("\(hint) irrelevant: [255]")]
+  }
+
+  private var maskExamples: [YAMLEntry] {
+    let examples: [YAMLEntry] = [
+      .field("ignore", ["box": [0, 0, 60, 20]], comment: "irrelevant in every image: left, top, right and bottom"),
+      .field("masks", "masks", comment: "a folder with a mask per image, such as masks/cat/1.png for cat/1.jpg"),
+      .field("annotations", "annotations.json", comment: "objects in a file or folder of \(AnnotationFiles.formats)"),
+    ]
+    let replacement = "To use your own regions instead of the network’s, remove the `#` before one of these lines:"
+    let explanation = """
+      Without masks, the study cannot measure whether models rely on a region, such as the background. To measure
+      it, and to train against it, remove the `#` before the arm `recommended` and before one of these lines:
+      """
+    return [.comment(canFindObjects && survey.isInColor ? replacement : explanation)] + examples.map(YAMLEntry.disabled)
+  }
+}

@@ -1,0 +1,36 @@
+import Documents
+import Images
+
+extension Augmentation {
+  private static let settings: [Setting<Augmentation>] = [
+    Setting("flip", "`horizontal`, `vertical`, or a list of both.") { try $0.readFlips($1) },
+    Setting(
+      "shift",
+      """
+      The maximum fraction of a side, 0 to 0.5. An image whose masked region is shifted out has no heatmap loss in \
+      that step.
+      """
+    ) { $0.shift = try $1.number(in: StudyLimits.shift) },
+    Setting("rotation", "The maximum angle in degrees.") { $0.rotation = try $1.number(in: StudyLimits.rotation) },
+    Setting("noise", "The standard deviation, as a fraction of the range from black to white.") {
+      $0.noise = try $1.number(in: StudyLimits.fraction)
+    },
+  ]
+
+  package static let fields = settings.map(\.definition)
+
+  /// Reads the field `augmentation`: a mapping, or `none`.
+  init(_ field: StudyField) throws {
+    self.init()
+    guard field.node.text != "none" else { return }
+    try field.fields(known: Self.fields.names).read(Self.settings, into: &self)
+  }
+
+  private mutating func readFlips(_ field: StudyField) throws {
+    for item in try field.itemOrItems(expected: "horizontal, vertical or both") {
+      let flip = try item.choice(Flip.self)
+      guard !flips.contains(flip) else { throw item.error("duplicate direction `\(flip.rawValue)`") }
+      flips.append(flip)
+    }
+  }
+}

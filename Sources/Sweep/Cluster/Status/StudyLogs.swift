@@ -1,0 +1,70 @@
+import Coordination
+import Documents
+import Files
+import Foundation
+
+/// The logs of a study and of its trials, in the folder `logs` of the output directory, beside the workers' logs.
+package struct StudyLogs: Sendable {
+  /// The maximum size of a trial's log, in bytes. Longer logs are not continued, since workers must not fill the
+  /// coordinator's disk.
+  private static let maxTrialBytes: UInt64 = 4 << 20
+
+  private let directory: URL
+
+  package init(of outputDirectory: URL) {
+    directory = outputDirectory.appending(path: "logs")
+  }
+
+  /// The path of the study's log, which contains the lines that a terminal shows.
+  package var studyPath: String { directory.appending(path: "study.log").path }
+
+  /// The path of a file with the signal of the last coordinator's crash. It is empty if there was none.
+  var crashPath: String { directory.appending(path: ".crash").path }
+
+  package func path(ofTrial id: String) -> String {
+    directory.appending(path: "trials/\(id).log").path
+  }
+
+  /// The last lines of a trial's log; `nil` if it has none.
+  package func tail(ofTrial id: String, maxBytes: Int) -> String? {
+    guard id.isSafeFileName, let file = FileHandle(forReadingAtPath: path(ofTrial: id)),
+      let size = try? file.seekToEnd()
+    else { return nil }
+    let offset = size - min(size, UInt64(maxBytes))
+    try? file.seek(toOffset: offset)
+    let bytes = (try? file.readToEnd()) ?? Data()
+    let wholeLines = offset > 0 ? bytes.drop { $0 != UInt8(ascii: "\n") }.dropFirst() : bytes
+    return String(decoding: wholeLines, as: UTF8.self)
+  }
+
+  package func appendToStudy(_ line: String) {
+    Self.append(line, to: studyPath, maxBytes: 256 << 20)
+  }
+
+  package func append(_ line: String, toTrial id: String) {
+    Self.append(line, to: path(ofTrial: id), maxBytes: Self.maxTrialBytes)
+  }
+
+  /// Errors are ignored, since logs are not worth stopping a study for.
+  private static func append(_ line: String, to path: String, maxBytes: UInt64) {
+    // The output directory itself is not created, since the coordinator has to notice its removal.
+    let folder = URL(filePath: path).deletingLastPathComponent()
+    if folder.lastPathComponent != "logs" { mkdir(folder.deletingLastPathComponent().path, 0o755) }
+    mkdir(folder.path, 0o755)
+    let descriptor = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
+    guard descriptor >= 0 else { return }
+    let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+    guard let size = try? file.seekToEnd(), size < maxBytes else { return }
+    try? file.write(contentsOf: Data("\(timestamp) \(line)\n".utf8))
+  }
+
+  /// The date and time in the local time zone.
+  private static var timestamp: String {
+    var now = time(nil)
+    var parts = tm()
+    localtime_r(&now, &parts)
+    return String(
+      format: "%04d-%02d-%02d %02d:%02d:%02d", parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday, parts.tm_hour,
+      parts.tm_min, parts.tm_sec)
+  }
+}

@@ -1,0 +1,247 @@
+import Coordination
+import Foundation
+
+extension StudyStatus {
+  /// A running coordinator's status before its first event.
+  /// - Parameter trials: sorted by number.
+  package init(
+    study: String, subset: String? = nil, generation: Int, trials: [StoredTrial],
+    incidents: IncidentCounts = IncidentCounts(), time: Double
+  ) {
+    self.study = study
+    self.subset = subset
+    self.generation = generation
+    self.incidents = incidents
+    startTime = time
+    self.time = time.rounded(places: 3)
+    storedTrials = trials
+    self.trials.planned = trials.count
+    for number in trials.indices {
+      // Results may be large.
+      storedTrials[number].result = nil
+      adjustCounts(of: trials[number], by: 1)
+    }
+    listFailures()
+  }
+
+  /// Updates all values that depend on the time.
+  package mutating func advance(to newTime: Double) {
+    time = max(time, newTime.rounded(places: 3))
+    elapsedSeconds = max(0, time - startTime).rounded(places: 1)
+    for index in workers.indices {
+      workers[index].advance(to: time)
+    }
+    let estimate = estimate
+    trialsPerHour = estimate.map { ($0.trialsPerSecond * 3600).rounded(places: 1) }
+    secondsLeft = estimate?.secondsLeft.rounded(places: 1)
+  }
+
+  /// Records that the coordinator has stopped. Trials that were running are pending again.
+  /// - Parameter error: the error that has ended the study, if any.
+  package mutating func end(error: String? = nil) {
+    state = error == nil ? StudyState(endedWith: trials) : .failed
+    self.error = error
+    trials.pending += trials.running
+    trials.running = 0
+    workers = []
+    omittedWorkers = 0
+    hosts = nil
+    trialsPerHour = nil
+    secondsLeft = nil
+  }
+
+  /// - Parameter time: the time of the event, in seconds since 1970.
+  package mutating func apply(_ event: Event, at time: Double) {
+    if let incident = event.incident { incidents[incident.kind] += 1 }
+    switch event {
+    case .joined(let worker):
+      add(worker)
+    case .lost(let worker, _, _), .left(let worker):
+      remove(worker)
+    case .suspect(let worker, let silentSeconds):
+      update(worker) {
+        $0.isSilent = true
+        $0.lastSeen = time - silentSeconds
+      }
+    case .recovered(let worker):
+      update(worker) { $0.isSilent = false }
+    case .assigned(let attempt, let worker, _):
+      updateTrial(of: attempt, to: .leased)
+      update(worker) { $0.begin(attempt, at: time) }
+    case .reattached(let attempt, let worker):
+      updateTrial(of: attempt, to: .leased)
+      // The progress is unknown. With a start fraction of 1, none counts until the next report.
+      update(worker) { $0.begin(attempt, at: time, startFraction: 1) }
+    case .stopped(let attempt, let worker), .resultMismatch(let attempt, let worker, _):
+      update(worker) { $0.end(attempt) }
+    case .progressed(let attempt, let worker, let fraction, let description, let setupFraction):
+      update(worker) {
+        $0.recordProgress(fraction.rounded(places: 3), description: description, isResumed: attempt.number > 1)
+        $0.setup.record(setupFraction, at: time)
+        $0.pace.record(fraction, at: time - $0.setup.seconds, isResumed: attempt.number > 1)
+      }
+      // This event is too frequent to update the rest of the status each time.
+      return
+    case .requeued(let attempt, _, _):
+      updateTrial(of: attempt, to: .pending)
+    case .finished(let attempt, let worker, let seconds, let kind):
+      recordResult(of: attempt, from: worker, seconds: seconds.rounded(places: 3))
+      updateTrial(of: attempt, to: .done) { $0.resultKind = kind }
+    case .failed(let attempt, let worker, let reason, let willRetry):
+      update(worker) { $0.end(attempt) }
+      updateTrial(of: attempt, to: willRetry ? stateBeforeRetry(of: attempt) : .failed) { $0.failureReason = reason }
+    case .cancelled(let attempt, _):
+      updateTrial(of: attempt, to: .cancelled)
+    case .logged:
+      return
+    case .hostChanged(let host):
+      update(host, at: time)
+    case .hostRemoved(let name):
+      hosts?.removeAll { $0.name == name }
+      if hosts?.isEmpty == true { hosts = nil }
+    case .began, .complete, .ended, .notice, .rejected, .workerFault, .duplicate, .quarantined:
+      break
+    }
+    advance(to: time)
+  }
+
+  private mutating func add(_ joined: Event.Worker) {
+    var worker = Worker(name: joined.name, host: joined.host, pid: joined.pid, threads: joined.threads, gpu: joined.gpu)
+    worker.identity = joined.identity
+    // A restarted worker may join before its previous process is reported as lost, which must not remove the new one.
+    workers.removeAll { $0.name == worker.name }
+    if workers.count < Self.maxWorkers {
+      workers.append(worker)
+    } else {
+      omittedWorkers += 1
+    }
+  }
+
+  private mutating func remove(_ worker: Event.Worker) {
+    if let index = workers.firstIndex(where: { $0.identity == worker.identity }) {
+      workers.remove(at: index)
+    } else if !workers.contains(where: { $0.name == worker.name }) {
+      omittedWorkers = max(0, omittedWorkers - 1)
+    }
+  }
+
+  private mutating func update(_ worker: Event.Worker, _ change: (inout Worker) -> Void) {
+    if let index = workers.firstIndex(where: { $0.identity == worker.identity }) { change(&workers[index]) }
+  }
+
+  private mutating func recordResult(of attempt: Event.Attempt, from worker: Event.Worker, seconds: Double) {
+    // The worker that delivers the result need not hold the trial.
+    let holder = workers.first { $0.trial == attempt.trialID }
+    let completedFraction = 1 - (holder?.startFraction ?? 0)
+    let ownSeconds = seconds - (holder?.setup.seconds ?? 0)
+    completed.add(trials: completedFraction, seconds: ownSeconds)
+    groups[Self.group(of: attempt.trialID)]?.completed.add(trials: completedFraction, seconds: ownSeconds)
+    update(worker) { worker in
+      worker.completed.add(trials: completedFraction, seconds: seconds)
+      worker.finished += 1
+    }
+  }
+
+  /// Another worker may still be training the trial of a failed attempt.
+  private func stateBeforeRetry(of attempt: Event.Attempt) -> TrialState {
+    workers.contains { $0.trial == attempt.trialID } ? .leased : .backoff
+  }
+
+  private mutating func updateTrial(
+    of attempt: Event.Attempt, to state: TrialState, _ change: (inout StoredTrial) -> Void = { _ in }
+  ) {
+    let number = attempt.trialNumber
+    guard storedTrials.indices.contains(number) else { return }
+    adjustCounts(of: storedTrials[number], by: -1)
+    storedTrials[number].state = state
+    storedTrials[number].attempts = attempt.number
+    change(&storedTrials[number])
+    adjustCounts(of: storedTrials[number], by: 1)
+    if storedTrials[number].failureReason != nil { listFailures() }
+    guard state != .leased else { return }
+    for index in workers.indices {
+      workers[index].end(attempt)
+    }
+  }
+
+  private mutating func adjustCounts(of trial: StoredTrial, by change: Int) {
+    trials.adjustCount(of: trial.state, kind: trial.resultKind, by: change)
+    groups[Self.group(of: trial.id), default: TrialGroup()].unfinishedCount += trial.state.isFinal ? 0 : change
+  }
+
+  private mutating func listFailures() {
+    let failed = storedTrials.filter { $0.failureReason != nil && (!$0.state.isFinal || $0.state == .failed) }
+    failures = failed.prefix(Self.maxFailures).map { trial in
+      Failure(
+        trial: trial.id, isFinal: trial.state == .failed, attempts: trial.attempts,
+        reason: trial.failureReason?.firstLine ?? "")
+    }
+    omittedFailures = failed.count - failures.count
+  }
+
+  private mutating func update(_ changed: Event.Host, at time: Double) {
+    let nextRetry = changed.secondsUntilRetry.map { time + $0.rounded(places: 3) }
+    let host = Host(name: changed.name, state: changed.state, isRunning: changed.isRunning, nextRetry: nextRetry)
+    var hosts = hosts ?? []
+    if let index = hosts.firstIndex(where: { $0.name == host.name }) {
+      hosts[index] = host
+    } else {
+      hosts.append(host)
+    }
+    self.hosts = hosts
+  }
+}
+
+extension StudyStatus.Worker {
+  fileprivate mutating func begin(_ attempt: Event.Attempt, at time: Double, startFraction: Double = 0) {
+    trial = attempt.trialID
+    fraction = nil
+    description = nil
+    assignedAt = time
+    pace = TrialPace()
+    setup = TrialSetup()
+    self.startFraction = startFraction
+  }
+
+  fileprivate mutating func recordProgress(_ fraction: Double, description: String, isResumed: Bool) {
+    // The first report shows where a trial has resumed or was reattached. A new one may be far by its first report.
+    if self.fraction == nil, isResumed || startFraction > 0 { startFraction = fraction }
+    self.fraction = fraction
+    self.description = description
+  }
+
+  /// Records the end of an attempt. Does nothing if the worker has another trial.
+  fileprivate mutating func end(_ attempt: Event.Attempt) {
+    guard trial == attempt.trialID else { return }
+    trial = nil
+    fraction = nil
+    description = nil
+  }
+
+  fileprivate mutating func advance(to time: Double) {
+    secondsSinceLastSeen = isSilent ? max(0, time - lastSeen).rounded(places: 1) : 0
+    // A trial with a single progress report has no measurable speed yet.
+    var throughput = completed
+    if let fraction, fraction > startFraction {
+      throughput.add(trials: fraction - startFraction, seconds: time - assignedAt)
+    }
+    trialsPerHour = throughput.trials > 0 ? (throughput.trials / throughput.seconds * 3600).rounded(places: 1) : nil
+  }
+}
+
+/// Finished trials and their seconds. Of a trial that resumed from a checkpoint, only the training since then counts.
+struct Throughput: Sendable, Equatable {
+  private(set) var trials = 0.0
+  private(set) var seconds = 0.0
+
+  /// The mean duration of a trial; `nil` without trials.
+  var secondsPerTrial: Double? { trials > 0 ? seconds / trials : nil }
+
+  mutating func add(trials newTrials: Double, seconds newSeconds: Double) {
+    // If a result was finished before the coordinator started, its duration is unknown and 0 here.
+    if newTrials > 0, newSeconds > 0 {
+      trials += newTrials
+      seconds += newSeconds
+    }
+  }
+}

@@ -1,0 +1,13 @@
+import Cluster
+
+/// A line of the agent's standard input, after its configuration.
+package enum AgentCommand: String {
+  /// Stop the workers, and keep their files.
+  case stop
+
+  /// Stop the workers and remove their files, since the study is complete or the host was removed from the host file.
+  case finish
+
+  /// Forgets the failures of the workers; see `Launcher.handle`.
+  case resetFailures = "reset-failures"
+}

@@ -1,0 +1,71 @@
+import Cluster
+import Coordination
+import Files
+import Foundation
+import Processes
+
+/// The first line of the agent's standard input, as a JSON object. Contains secret keys, so it must not be passed as an
+/// argument.
+struct AgentConfiguration: Codable, Equatable {
+  struct Worker: Codable, Equatable {
+    var number: Int
+    var name: String
+
+    /// The size in bytes of the part of its log that was transferred already.
+    var logOffset: UInt64
+  }
+
+  /// The name of the study's directory on hosts. It contains a directory per host, since hosts may share a home
+  /// directory.
+  var studyDirectoryName: String
+
+  var host: String
+  var endpoint: String
+
+  /// The content of the key file that all workers of the host use.
+  var key: String
+
+  /// The workers to run; empty if the agent should only stop workers.
+  var workers: [Worker]
+
+  var threads: Int
+  var device: DeviceSetting
+  var python: String
+  var environment: [String: String]
+
+  /// The `--cache-limit` of the workers; `nil` for their default.
+  var cacheLimit: Double?
+
+  /// The hours in which workers may run; see `LaunchHost` for this and the following settings.
+  var hours: WorkingHours?
+
+  var isIdleOnly = false
+  var nice = 0
+  var share: MachineShare?
+
+  /// Remains valid if another host with the same home directory replaces the file, unlike the path in `/proc/self/exe`.
+  static var programPath: String { CommandLine.arguments[0] }
+
+  /// The end of the shell script that starts a worker: executes its command line, `"$@"`.
+  var workerScript: String {
+    guard nice > 0 else { return "exec \"$@\" </dev/null" }
+    // If the kernel schedules Unix sessions as groups (autogroup), the nice value of a process matters only within its
+    // session.
+    return "{ echo \(nice) >/proc/$$/autogroup; } 2>/dev/null; exec nice -n \(nice) \"$@\" </dev/null"
+  }
+
+  /// A digest of everything that a worker is started with. Workers with another digest have to be restarted.
+  func digest(of worker: Worker) throws -> String {
+    var configuration = self
+    configuration.workers = [worker]
+    // Workers keep running if only their log has grown.
+    configuration.workers[0].logOffset = 0
+    // The agent applies these settings while workers are running.
+    configuration.hours = nil
+    configuration.isIdleOnly = false
+    configuration.share = nil
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = .sortedKeys
+    return sha256(try encoder.encode(configuration) + Data(Self.programPath.utf8))
+  }
+}

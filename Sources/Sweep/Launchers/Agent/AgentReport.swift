@@ -1,0 +1,26 @@
+import Cluster
+import Foundation
+
+/// A line of the agent's standard output, as a JSON object. `worker` is the worker's number in the configuration.
+package enum AgentReport: Codable, Equatable {
+  /// Whether workers may run has changed.
+  case availability(HostAvailability)
+
+  /// A worker is running. It may have been running before the agent was started.
+  case started(worker: Int)
+
+  /// No process of this worker is left from earlier agents. `identity` identifies the last such process, if it is
+  /// known.
+  case absent(name: String, identity: String?)
+
+  case log(worker: Int, bytes: Data)
+
+  /// A worker has exited; see `WorkerSlot.ExitReport`. `willRestart` says whether the agent will restart it.
+  case exited(worker: Int, identity: String, description: String, crash: String?, isClean: Bool, willRestart: Bool)
+
+  /// A problem to be displayed that does not stop the workers.
+  case warning(reason: String)
+
+  /// The maximum length of a line in bytes, so that a host cannot exhaust the memory of the coordinator's machine.
+  static let maxLineLength = 131_072
+}

@@ -1,0 +1,166 @@
+import Cluster
+
+/// Decides what a `HostAgent` does, without processes, files or a clock: gets an input and the time, and returns
+/// actions. Workers are identified by their names.
+///
+/// Invariants:
+/// - A worker is started only while the agent is serving and the host is available, and never beside its last process.
+/// - A process is terminated once, and killed only after `gracePeriod`.
+/// - A lost connection stops no worker, and does not interrupt a stop.
+package struct AgentStateMachine {
+  package enum Phase: Equatable {
+    /// An older agent may still be waiting on a lost connection. It has no state to lose.
+    case locking
+
+    /// Waits for the end of the workers that were started with another configuration.
+    case replacing(deadline: Duration)
+
+    case serving
+    case stopping(deadline: Duration, ending: Ending)
+    case ended(Ending)
+  }
+
+  package enum Ending: Equatable {
+    case lockedOut
+    case keepingFiles
+    case removingFiles
+  }
+
+  package enum Input {
+    case lockRefused
+
+    /// This is now the host's only agent, and has found the running workers of earlier ones.
+    case locked(current: [String], outdated: [String])
+
+    /// The state of the host, and the workers that are due and have their share of it.
+    case observed(HostAvailability, ready: [String])
+
+    case exited(worker: String)
+    case stopRequested(Ending)
+    case disconnected
+    case tick
+  }
+
+  package enum Action: Equatable {
+    case terminateOlderAgent
+    case killOlderAgent
+
+    /// Report which workers are running, and which are not, so that their trials need not wait for a timeout.
+    case announceWorkers
+
+    case report(HostAvailability)
+    case start(worker: String)
+    case terminate(worker: String)
+    case kill(worker: String)
+
+    /// Warn if workers cannot reach the coordinator's port.
+    case checkConnection
+  }
+
+  private enum Process {
+    case running(since: Duration)
+    case terminating(killTime: Duration)
+  }
+
+  /// The time that a worker has to save a checkpoint.
+  private static let gracePeriod = Duration.seconds(8)
+
+  /// A process that waits for a disk or a file server survives even SIGKILL.
+  private static let stopTimeout = gracePeriod + .seconds(1)
+
+  /// After this time, a worker that is rejected or crashes has exited.
+  private static let connectionTimeout = Duration.seconds(15)
+
+  private static let agentGracePeriod = Duration.seconds(2)
+  private static let lockTimeout = Duration.seconds(10)
+
+  package private(set) var phase = Phase.locking
+  private var processes: [String: Process] = [:]
+  private var availability = HostAvailability.available
+  private var hasCheckedConnection = false
+
+  package init() {}
+
+  package func isTerminating(_ worker: String) -> Bool {
+    if case .terminating = processes[worker] { true } else { false }
+  }
+
+  /// - Parameter now: the time since the agent was started.
+  package mutating func step(_ input: Input, at now: Duration) -> [Action] {
+    let actions = handle(input, at: now)
+    return actions + advancePhase(at: now)
+  }
+
+  private mutating func handle(_ input: Input, at now: Duration) -> [Action] {
+    switch (input, phase) {
+    case (.lockRefused, .locking) where now < Self.lockTimeout:
+      return [now < Self.agentGracePeriod ? .terminateOlderAgent : .killOlderAgent]
+    case (.lockRefused, .locking):
+      phase = .ended(.lockedOut)
+    case (.locked(let current, let outdated), .locking):
+      phase = .replacing(deadline: now + Self.stopTimeout)
+      markRunning(current + outdated, at: now)
+      return terminate(outdated, at: now)
+    case (.observed(let observed, let ready), .serving):
+      let reports: [Action] = observed == availability ? [] : [.report(observed)]
+      availability = observed
+      guard observed == .available else { return reports + terminate(processes.keys.sorted(), at: now) }
+      let idle = ready.filter { processes[$0] == nil }
+      markRunning(idle, at: now)
+      return reports + idle.map(Action.start)
+    case (.exited(let worker), _):
+      processes[worker] = nil
+    case (.stopRequested(let ending), .serving):
+      phase = .stopping(deadline: now + Self.stopTimeout, ending: ending)
+      return terminate(processes.keys.sorted(), at: now)
+    case (.disconnected, .locking), (.disconnected, .replacing), (.disconnected, .serving):
+      phase = .ended(.keepingFiles)
+    case (.tick, _):
+      return expireTimers(at: now)
+    default: break
+    }
+    return []
+  }
+
+  private mutating func markRunning(_ workers: [String], at now: Duration) {
+    for worker in workers {
+      processes[worker] = .running(since: now)
+    }
+  }
+
+  private mutating func terminate(_ workers: [String], at now: Duration) -> [Action] {
+    let running = workers.filter { !isTerminating($0) }
+    for worker in running {
+      processes[worker] = .terminating(killTime: now + Self.gracePeriod)
+    }
+    return running.map(Action.terminate)
+  }
+
+  private mutating func expireTimers(at now: Duration) -> [Action] {
+    var actions: [Action] = []
+    for (worker, process) in processes.sorted(by: { $0.key < $1.key }) {
+      switch process {
+      case .terminating(let killTime) where now >= killTime:
+        actions.append(.kill(worker: worker))
+      case .running(let start) where !hasCheckedConnection && now - start >= Self.connectionTimeout:
+        hasCheckedConnection = true
+        actions.append(.checkConnection)
+      default: break
+      }
+    }
+    return actions
+  }
+
+  private mutating func advancePhase(at now: Duration) -> [Action] {
+    let areStopped = !processes.keys.contains(where: isTerminating)
+    switch phase {
+    case .replacing(let deadline) where areStopped || now >= deadline:
+      phase = .serving
+      return [.announceWorkers]
+    case .stopping(let deadline, let ending) where areStopped || now >= deadline:
+      phase = .ended(ending)
+      return []
+    default: return []
+    }
+  }
+}

@@ -1,0 +1,131 @@
+import Cluster
+import Coordination
+import Files
+import Foundation
+import Processes
+
+/// A worker process that a `HostAgent` started. It keeps running when the agent exits, and the host's next agent finds
+/// it by its `Record`.
+final class AgentWorker {
+  /// Identifies a running process, and what it was started with. Stored in a file next to the worker's log.
+  struct Record: Codable {
+    var processID: pid_t
+
+    /// The process's start time in clock ticks, since process IDs are reused; `nil` if it ended at once.
+    var startTicks: String?
+
+    var identity: String
+    var configurationDigest: String
+
+    fileprivate var isAlive: Bool { startTicks != nil && AgentWorker.startTicks(of: processID) == startTicks }
+  }
+
+  let number: Int
+  private let directory: URL
+  let slot: WorkerSlot
+  var log: LogFollower
+  private(set) var record: Record?
+
+  /// The identity of the process that an earlier agent has recorded, even if it has ended.
+  private(set) var formerIdentity: String?
+
+  /// Whether this agent started the process and therefore can get its exit status.
+  private var isChild = false
+
+  /// - Parameter number: counts from 1; 0 for a process that will only be inspected or stopped.
+  init(number: Int = 0, name: String, directory: URL, logOffset: UInt64 = 0) {
+    self.number = number
+    self.directory = directory
+    slot = WorkerSlot(name: name, in: directory)
+    log = LogFollower(path: slot.logPath, offset: logOffset)
+    guard let bytes = FileManager.default.contents(atPath: recordPath),
+      let record = try? JSONDecoder().decode(Record.self, from: bytes)
+    else { return }
+    formerIdentity = record.identity
+    guard record.isAlive else { return }
+    self.record = record
+    slot.recordStart(of: record.processID, as: PeerIdentity(record.identity), at: .zero)
+  }
+
+  private static let recordSuffix = ".process"
+
+  private var recordPath: String { directory.appending(path: slot.name + Self.recordSuffix).path }
+
+  /// Returns the workers that have a record in the directory. They include workers that the agent's configuration no
+  /// longer contains, and workers that have ended unnoticed.
+  static func recorded(in directory: URL) throws -> [AgentWorker] {
+    try FileManager.default.contentsOfDirectory(atPath: directory.path).filter { $0.hasSuffix(recordSuffix) }
+      .map { AgentWorker(name: String($0.dropLast(recordSuffix.count)), directory: directory) }
+  }
+
+  var isRunning: Bool { record != nil }
+
+  /// Starts the process in a new Unix session, so that it survives the end of the ssh connection.
+  func start(
+    _ settings: AgentConfiguration.Worker, _ configuration: AgentConfiguration, key keyFile: String, at now: Duration
+  ) throws {
+    let identity = slot.makeIdentity()
+    var command = [
+      AgentConfiguration.programPath, "worker", "--connect", configuration.endpoint, "--threads",
+      "\(configuration.threads)", "--device", configuration.device.rawValue, "--python", configuration.python, "--name",
+      slot.name, "--identity", identity.description, "--directory", directory.path, "--key", keyFile,
+    ]
+    if let limit = configuration.cacheLimit { command += ["--cache-limit", "\(limit)"] }
+    // Backtraces need a program of the Swift toolchain, which is not copied to hosts.
+    let environment = ["SWIFT_BACKTRACE": "enable=no"].merging(configuration.environment) { $1 }
+    // The shell waits for a line of input before it executes the worker, since the next agent would not find a worker
+    // without a record.
+    let (readEnd, writeEnd) = try makePipe(isBlocking: true)
+    defer {
+      for end in [readEnd, writeEnd] {
+        close(end)
+      }
+    }
+    let process = try ChildProcess.spawn(
+      command: ["/bin/sh", "-c", "read -r go || exit 1; \(configuration.workerScript)", "sh"] + command,
+      standardInput: readEnd, environment: environment, log: slot.logPath, startsNewSession: true)
+    let record = Record(
+      processID: process, startTicks: Self.startTicks(of: process), identity: identity.description,
+      configurationDigest: try configuration.digest(of: settings))
+    try DurableFile.write(JSONEncoder().encode(record), to: recordPath)
+    _ = "go\n".withCString { write(writeEnd, $0, strlen($0)) }
+    self.record = record
+    isChild = true
+    slot.recordStart(of: process, as: identity, at: now)
+  }
+
+  /// Returns how the process has ended; `nil` if it is running, or if there is none.
+  func reap(at now: Duration, mayRestart: Bool, wasStopped: Bool) -> WorkerSlot.ExitReport? {
+    guard let record else { return nil }
+    // `nil` while the process is running, and always for a process that an earlier agent started.
+    let status = ChildProcess.exitStatus(of: record.processID)
+    guard status != nil || (!isChild && !record.isAlive) else { return nil }
+    self.record = nil
+    try? FileManager.default.removeItem(atPath: recordPath)
+    return slot.recordExit(
+      status, at: now, mayRestart: mayRestart && (wasStopped || status != .exited(0)), wasStopped: wasStopped)
+  }
+
+  /// Tells the process to save a checkpoint and exit.
+  func terminate() {
+    if let record, record.isAlive { Glibc.kill(record.processID, SIGTERM) }
+  }
+
+  /// Kills the process and its children.
+  func kill() {
+    if let record, record.isAlive { Glibc.kill(-record.processID, SIGKILL) }
+  }
+
+  /// Returns the time at which a process started, in clock ticks; `nil` if the process has exited, even if it is still
+  /// a zombie.
+  private static func startTicks(of process: pid_t) -> String? {
+    let text = try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8)
+    // The fields are read from the third one on, since the second one, a name in parentheses, may itself contain spaces
+    // and parentheses.
+    let fields = text?.split(separator: ")").last?.split(separator: " ") ?? []
+    let startTimeIndex = 19
+    guard fields.count > startTimeIndex else { return nil }
+    let isZombie = fields[0] == "Z"
+    return isZombie ? nil : String(fields[startTimeIndex])
+  }
+}

@@ -1,0 +1,21 @@
+import Cluster
+
+/// Whether workers may run on a host at the moment.
+package enum HostAvailability: Codable, Equatable {
+  case available
+  case outside(hours: WorkingHours)
+  case inUse(user: String)
+
+  /// Other studies have all cores or GPUs; see `MachineShare.otherUse`.
+  case occupied(use: String?)
+
+  /// The reason why no workers may run, for displays; `nil` if they may.
+  var reason: String? {
+    switch self {
+    case .available: nil
+    case .outside(let hours): "runs workers only at \(hours)"
+    case .inUse(let user): "\(user) is using it"
+    case .occupied(let use): "waiting, since \(use ?? "another study is using it")"
+    }
+  }
+}

@@ -1,0 +1,60 @@
+import Cluster
+import Coordination
+import Files
+import Foundation
+import Processes
+
+/// A running command of a batch system, such as `sbatch` or `kubectl`.
+final class BatchCommand {
+  private let name: String
+  private let process: PipedProcess
+  private let timeout: Duration
+  private let start = ContinuousClock.now
+
+  /// The standard output so far.
+  private(set) var output = Data()
+
+  /// - Parameter name: the program that errors name.
+  init(_ name: String, command: [String], timeout: Duration) throws {
+    self.name = name
+    self.timeout = timeout
+    process = try PipedProcess(command)
+  }
+
+  static func isInstalled(_ name: String) -> Bool {
+    let folders = ProcessInfo.processInfo.environment["PATH", default: ""].split(separator: ":")
+    return folders.contains { FileManager.default.isExecutableFile(atPath: "\($0)/\(name)") }
+  }
+
+  /// Returns the messages of a command that has failed, in one line.
+  static func error(of name: String, _ status: ExitStatus, messages: String) -> HeatsweepError {
+    // The log lines of kubectl repeat its error.
+    let lines = messages.split(whereSeparator: \.isNewline)
+      .filter { !$0.starts(with: /[EIW]\d{4} |Warning: |command terminated with exit code 1$/) }
+      .map { $0.trimmingPrefix("\(name): ").trimmingPrefix(/[Ee]rror:\s/) }
+    let reason = lines.isEmpty ? "ended with \(status.description)" : lines.joined(separator: "; ")
+    return HeatsweepError("\(name): \(reason.sanitized(maxLength: 1000))")
+  }
+
+  /// Returns the output of the command; `nil` while it is running.
+  /// - Throws: `HeatsweepError` with its messages if the command has failed.
+  func poll() throws -> String? {
+    output += process.read()
+    guard let status = process.exitStatus else {
+      guard .now - start >= timeout else { return nil }
+      throw HeatsweepError("\(name): the cluster did not answer within \(timeout.components.seconds) s")
+    }
+    guard status == .exited(0) else { throw Self.error(of: name, status, messages: process.errorText) }
+    return String(decoding: output, as: UTF8.self)
+  }
+
+  /// Waits for the command, and returns or throws as `poll` does.
+  /// - Parameter checkInterruption: called meanwhile; its errors end the wait.
+  @discardableResult func wait(_ checkInterruption: () throws -> Void = {}) throws -> String {
+    while true {
+      if let output = try poll() { return output }
+      try checkInterruption()
+      usleep(5_000)
+    }
+  }
+}

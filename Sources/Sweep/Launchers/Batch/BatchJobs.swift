@@ -1,0 +1,114 @@
+import Cluster
+import Coordination
+import Files
+import Foundation
+
+/// The jobs of an output directory on a batch system: one for the coordinator, and one with the workers.
+package protocol BatchJobs {
+  /// The description of the jobs that are to be submitted.
+  associatedtype Request
+
+  var system: BatchSystem { get }
+
+  /// The absolute path of the output directory, without symbolic links.
+  var directory: URL { get }
+
+  /// Submits both jobs, or none. The directory must be locked, be prepared, and contain the study.
+  /// - Returns: a line for the user that names the jobs, and a function that lets them start, which is called once the
+  ///   directory is unlocked.
+  func submit(_ request: Request) throws -> (line: String, release: () throws -> Void)
+
+  func queue() throws -> BatchQueue
+
+  /// Returns the status of a study whose coordinator writes to another directory; `nil` if this one is current.
+  func remoteStatus(in queue: BatchQueue) -> StudyStatus?
+
+  /// Ends the jobs, and waits until the directory has all that they have computed, including the last checkpoints.
+  /// - Returns: whether there were any.
+  @discardableResult func cancel() throws -> Bool
+
+  /// Prepares another launch of the study: removes what the last one has left on the cluster.
+  /// - Throws: `HeatsweepError` if the coordinator's job has not ended.
+  func requireEnded() throws
+}
+
+extension BatchJobs {
+  var folder: URL { directory.appending(path: system.folderName) }
+
+  /// The keys of the coordinator and its workers. Each submission makes new ones, since others may know those of a
+  /// directory that came from them.
+  package var keys: KeyDirectory { KeyDirectory(folder.appending(path: "keys")) }
+
+  package var workerKeyFile: URL { keys.workerKeyFile(name: system.rawValue) }
+
+  /// The file that says why the jobs have failed.
+  package var failurePath: String { folder.appending(path: "failure").path }
+
+  /// Whether the study was last launched on this system.
+  package var isSubmitted: Bool { FileManager.default.fileExists(atPath: folder.path) }
+
+  /// The reason why the jobs have failed; `nil` unless they have.
+  var failure: String? {
+    guard let bytes = try? FileHandle(forReadingAtPath: failurePath)?.read(upToCount: 4096) else { return nil }
+    return String(decoding: bytes, as: UTF8.self).firstLine
+  }
+
+  /// Returns the queue, which has an error if the system does not answer.
+  package func queueOrError() -> BatchQueue {
+    do {
+      return try queue()
+    } catch {
+      return BatchQueue(system, error: "\(error)")
+    }
+  }
+
+  /// Removes the folder of the last submission. The directory must be locked.
+  package func forget() throws {
+    do {
+      try FileManager.default.removeItem(at: folder)
+    } catch {
+      throw HeatsweepError(error, at: folder.path)
+    }
+  }
+
+  /// Creates the folder and the keys of a new submission. The directory must be locked.
+  /// - Throws: `HeatsweepError` if the study is in a queue already.
+  package func prepareSubmission() throws {
+    if let former = BatchSystem.submittedJobs(of: directory) {
+      try former.requireEnded()
+      try former.forget()
+    } else {
+      // These are the jobs of a directory that was at this path, and was removed.
+      try cancel()
+    }
+    try folder.makeDirectory()
+    try directory.appending(path: "logs").makeDirectory()
+    // Workers would exit at once if it still said that an earlier run is complete.
+    EndpointFile(directory: directory).remove()
+    _ = try keys.makeWorkerKey(name: system.rawValue)
+  }
+
+  /// Throws `HeatsweepError` if the coordinator's job is in the queue.
+  func requireNoCoordinator(in queue: BatchQueue) throws {
+    guard let job = queue.entries.first(where: { $0.role == .coordinator }) else { return }
+    throw HeatsweepError(
+      """
+      \(directory.path): the study is in \(system.name)'s queue already (job \(job.job), \(job.state)); wait until it \
+      has finished, or run: heatsweep stop \(directory.path.shellWord)
+      """)
+  }
+}
+
+extension BatchSystem {
+  /// The folder of the last submission in an output directory, which exists until the study is launched in another way.
+  package var folderName: String { "\(rawValue)-jobs" }
+
+  /// The time between two queries. The system serves all users of a cluster.
+  package var queryInterval: Duration { self == .slurm ? .seconds(10) : KubernetesTiming.queryInterval }
+
+  /// Returns the jobs of a directory's last launch; `nil` unless that was on a batch system.
+  package static func submittedJobs(of directory: URL) -> (any BatchJobs)? {
+    let candidates: [any BatchJobs] = [KubernetesJobs(directory: directory), SlurmJobs(directory: directory)]
+    return candidates.first { $0.isSubmitted }
+  }
+}

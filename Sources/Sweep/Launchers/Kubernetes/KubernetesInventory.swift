@@ -1,0 +1,113 @@
+import Cluster
+import Coordination
+import Files
+import Foundation
+import Logging
+import Terminal
+
+/// The studies that the user has on clusters, whatever has become of their output directories.
+///
+/// The objects themselves say whose they are. A file per submission in the user's home only says where to look.
+package struct KubernetesInventory {
+  package struct Entry: Encodable {
+    package enum State: String, Encodable {
+      /// A pod for a copy to or from the volume is running, or waits.
+      case copying
+
+      /// No worker is running yet, or again.
+      case waiting
+
+      case running
+
+      /// No more trials will be trained, and the volume may have results.
+      case ended
+    }
+
+    package let submission: KubernetesSubmission
+    package let state: State
+
+    /// The path that the output directory had at the submission, perhaps on another machine.
+    package let directory: String
+
+    package func encode(to encoder: any Encoder) throws {
+      let kubectl = submission.kubectl
+      try [
+        "name": submission.name, "context": kubectl.context, "namespace": kubectl.namespace, "state": state.rawValue,
+      ].encode(to: encoder)
+    }
+  }
+
+  /// The time for the current context to answer if nothing was submitted there from this home. Its cluster may have
+  /// nothing to do with heatsweep.
+  private static let maxGuessTime = Duration.seconds(5)
+
+  private let folder = UserDirectory.state.appending(path: "kubernetes")
+
+  package init() {}
+
+  /// Errors are ignored: a study runs without a home directory, too.
+  func add(_ submission: KubernetesSubmission) {
+    try? folder.makeDirectory(mode: 0o700)
+    try? DurableFile.write(JSONEncoder.stable.encode(submission), to: folder.appending(path: submission.name).path)
+  }
+
+  func remove(_ submission: KubernetesSubmission) {
+    unlink(folder.appending(path: submission.name).path)
+  }
+
+  private var known: [KubernetesSubmission] {
+    let names = (try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []
+    return names.sorted().filter(KubernetesSubmission.isName).compactMap {
+      try? JSONDecoder().decode(KubernetesSubmission.self, from: Data(contentsOf: folder.appending(path: $0)))
+    }
+  }
+
+  /// Returns the user's studies in the namespaces of their submissions and in the current one. Warns of a namespace
+  /// that cannot be asked.
+  package func entries() -> [Entry] {
+    let known = known
+    var entries: [Entry] = []
+    for (_, submissions) in Dictionary(grouping: known, by: \.kubectl.description).sorted(by: { $0.key < $1.key }) {
+      do {
+        entries += try Self.entries(in: submissions[0].kubectl)
+      } catch {
+        let files = submissions.map { folder.appending(path: $0.name).path.shellWord }.joined(separator: " ")
+        Logger.console.warning(
+          "cannot list your studies in \(submissions[0].kubectl): \(error); if that cluster is gone, run: rm \(files)")
+      }
+    }
+    guard var current = try? Kubectl(context: nil, namespace: nil),
+      !known.contains(where: { $0.kubectl.description == current.description })
+    else { return entries }
+    current.timeout = Self.maxGuessTime
+    // Two contexts may lead to the same namespace.
+    let names = entries.map(\.submission.name)
+    return entries + ((try? Self.entries(in: current)) ?? []).filter { !names.contains($0.submission.name) }
+  }
+
+  private static func entries(in kubectl: Kubectl) throws -> [Entry] {
+    let all = try kubectl.list([KubernetesSubmission.kinds, "--selector=app.kubernetes.io/name=heatsweep"])
+    guard !all.isEmpty else { return [] }
+    let user = try kubectl.user()
+    let groups = Dictionary(grouping: all) { $0.metadata.labels?[KubernetesManifests.instanceLabel] ?? "" }
+    return groups.sorted { $0.key < $1.key }.compactMap { name, members in
+      let objects = KubernetesObjects(members)
+      guard KubernetesSubmission.isName(name), objects.owner == user else { return nil }
+      let state: Entry.State =
+        if objects.hasEnded {
+          objects.hasEnded(.transfer) ? .ended : .copying
+        } else {
+          objects.runningPod(of: .workers) == nil ? .waiting : .running
+        }
+      return Entry(
+        submission: KubernetesSubmission(kubectl: kubectl, name: name), state: state,
+        directory: objects.directory?.firstLine ?? "")
+    }
+  }
+
+  /// Returns the submission of a name, in the current namespace unless another one is known.
+  package func submission(named name: String) throws -> KubernetesSubmission {
+    try known.first { $0.name == name }
+      ?? KubernetesSubmission(kubectl: Kubectl(context: nil, namespace: nil), name: name)
+  }
+}

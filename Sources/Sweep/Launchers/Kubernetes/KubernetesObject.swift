@@ -1,0 +1,99 @@
+import Cluster
+import Coordination
+import Foundation
+
+/// A Job, pod, claim or event, as the API of Kubernetes describes it, with the fields that heatsweep reads.
+package struct KubernetesObject: Decodable {
+  struct Metadata: Decodable {
+    let name: String?
+    let uid: String?
+    let labels: [String: String]?
+    let annotations: [String: String]?
+    let creationTimestamp: String?
+    let deletionTimestamp: String?
+  }
+
+  struct Spec: Decodable {
+    let nodeName: String?
+    let parallelism: Int?
+    let suspend: Bool?
+  }
+
+  /// A condition, or the state of a container.
+  struct Detail: Decodable {
+    let type: String?
+    let status: String?
+    let reason: String?
+    let message: String?
+    let exitCode: Int?
+    let finishedAt: String?
+  }
+
+  struct Container: Decodable {
+    let image: String?
+
+    /// The details of `waiting`, `running` or `terminated`.
+    let state: [String: Detail]?
+  }
+
+  struct Status: Decodable {
+    let phase: String?
+    let message: String?
+    let conditions: [Detail]?
+    let containerStatuses: [Container]?
+  }
+
+  let kind: String
+  let metadata: Metadata
+  let spec: Spec?
+  let status: Status?
+
+  /// The subject of an event. The following fields are those of events, too.
+  let involvedObject: Metadata?
+
+  let type: String?
+  let reason: String?
+  let message: String?
+  let lastTimestamp: String?
+
+  /// Reads the output of `kubectl get --output=json`. Throws `KubernetesError`.
+  package static func list(json: String) throws -> [KubernetesObject] {
+    struct List: Decodable {
+      let items: [KubernetesObject]
+    }
+
+    guard let list = try? JSONDecoder().decode(List.self, from: Data(json.utf8)) else {
+      throw KubernetesError("kubectl: expected a list of objects, found '\(json.firstLine)'")
+    }
+    return list.items
+  }
+
+  var name: String { metadata.name ?? "" }
+
+  var isDeleted: Bool { metadata.deletionTimestamp != nil }
+
+  var isPending: Bool { status?.phase == "Pending" && !isDeleted }
+
+  var isRunning: Bool { status?.phase == "Running" && !isDeleted }
+
+  func condition(_ type: String, is value: String = "True") -> Detail? {
+    status?.conditions?.first { $0.type == type && $0.status == value }
+  }
+
+  func container(in state: String) -> Detail? {
+    status?.containerStatuses?.lazy.compactMap { $0.state?[state] }.first
+  }
+
+  /// The reason why a pod has failed, with the fix if it is known; `nil` unless it has, or if it was only interrupted.
+  var failure: String? {
+    guard status?.phase == "Failed" else { return nil }
+    guard let end = container(in: "terminated"), let code = end.exitCode else { return status?.message }
+    if end.reason == "OOMKilled" { return "out of memory; raise the limit with --patch" }
+    guard ![0, 75, 143].contains(code) else { return nil }
+    let lines = (end.message ?? "").split(separator: "\n")
+    let line = lines.last { $0.hasPrefix("Error: ") }?.trimmingPrefix("Error: ") ?? lines.last
+    let lacksProgram = end.reason == "StartError" || code == 64
+    return "exit code \(code)" + (line.map { ": \($0)" } ?? "")
+      + (lacksProgram ? "; --image needs this build of heatsweep on its PATH" : "")
+  }
+}

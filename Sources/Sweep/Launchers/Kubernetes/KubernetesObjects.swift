@@ -1,0 +1,169 @@
+import Cluster
+import Coordination
+
+/// The objects of a study at one moment, and what follows from them: what runs, what has ended, and what cannot start.
+package struct KubernetesObjects {
+  /// The Jobs of a study.
+  package enum Component: String, CaseIterable, Sendable {
+    case coordinator, workers
+
+    /// The Job whose pod gives access to the volume before and after the coordinator's.
+    case transfer
+  }
+
+  /// A reason why a pod does not start.
+  package struct Obstacle: Equatable {
+    package enum Kind: Sendable {
+      /// Waiting may help, as for a free node.
+      case temporary
+
+      /// The namespace's quota has no room for another pod.
+      case quota
+
+      case permanent
+    }
+
+    package let kind: Kind
+    package let reason: String
+
+    /// The change of the options of `run` that avoids it; `nil` if none is known.
+    let fix: String?
+
+    init(_ kind: Kind, _ reason: String, fix: String? = nil) {
+      self.fix = fix
+      self.kind = kind
+      self.reason = reason.sanitized(maxLength: 900)
+    }
+  }
+
+  private let all: [KubernetesObject]
+
+  package init(_ all: [KubernetesObject]) {
+    self.all = all
+  }
+
+  var claim: KubernetesObject? { all.first { $0.kind == "PersistentVolumeClaim" && !$0.isDeleted } }
+
+  /// The `Kubectl.user` who has submitted the study; `nil` if all its objects are deleted.
+  var owner: String? { annotation(KubernetesManifests.ownerAnnotation) }
+
+  /// The path of the output directory at the submission; `nil` if all objects are deleted.
+  var directory: String? { annotation(KubernetesManifests.directoryAnnotation) }
+
+  private func annotation(_ key: String) -> String? {
+    all.filter { !$0.isDeleted }.compactMap { $0.metadata.annotations?[key] }.first
+  }
+
+  var areWorkersSuspended: Bool { job(.workers)?.spec?.suspend == true }
+
+  func job(_ component: Component) -> KubernetesObject? {
+    objects("Job", of: component).first
+  }
+
+  func pods(of component: Component) -> [KubernetesObject] {
+    objects("Pod", of: component)
+  }
+
+  /// Returns the number of pods that are pending or running.
+  func activeCount(of component: Component) -> Int {
+    pods(of: component).count { $0.isPending || $0.isRunning }
+  }
+
+  /// Returns the name of a running pod; `nil` if there is none.
+  func runningPod(of component: Component) -> String? {
+    pods(of: component).first(where: \.isRunning)?.name
+  }
+
+  /// Whether a pod is missing or pending, for a reason that only events tell.
+  var needsEvents: Bool {
+    Component.allCases.contains { lacksPods($0) || pods(of: $0).contains(where: \.isPending) }
+  }
+
+  /// Whether no more trials will be trained.
+  package var hasEnded: Bool {
+    hasEnded(.coordinator) || (hasEnded(.workers) && job(.workers)?.condition("Complete") == nil)
+  }
+
+  func hasEnded(_ component: Component) -> Bool {
+    guard let job = job(component) else { return true }
+    return job.isDeleted || ["Complete", "Failed"].contains { job.condition($0) != nil }
+  }
+
+  /// Returns the reason why a Job has failed; `nil` unless it has.
+  package func failure(of component: Component) -> String? {
+    guard let condition = job(component)?.condition("Failed") else { return nil }
+    let reason = pods(of: component).compactMap(\.failure).last ?? condition.message ?? "no reason is known"
+    return "the job of the \(component) has failed: \(reason)".sanitized(maxLength: 1000)
+  }
+
+  /// Returns the gravest reason why pods of a Job do not start; `nil` if none is known.
+  package func obstacle(of component: Component) -> Obstacle? {
+    let obstacles = ([refusal(of: component)] + pods(of: component).map(obstacle)).compactMap(\.self)
+    return obstacles.first { $0.kind != .temporary } ?? obstacles.first
+  }
+
+  package var queue: BatchQueue {
+    guard !hasEnded else { return BatchQueue(.kubernetes, tasks: []) }
+    return BatchQueue(.kubernetes, tasks: tasks(of: .coordinator, as: .coordinator) + tasks(of: .workers, as: .workers))
+  }
+
+  private func tasks(of component: Component, as role: BatchQueue.Role) -> [BatchQueue.Entry] {
+    guard let job = job(component) else { return [] }
+    // Pods that were interrupted are listed until their Job ends, although others have replaced them.
+    let tasks = pods(of: component).filter { $0.status?.phase != "Failed" || $0.failure != nil }.map { pod in
+      BatchQueue.Entry(
+        role: role, job: job.name, state: pod.isDeleted ? "terminating" : pod.status?.phase?.lowercased() ?? "unknown",
+        reason: pod.failure ?? obstacle(of: pod)?.reason, node: role == .coordinator ? pod.spec?.nodeName : nil)
+    }
+    let state = job.spec?.suspend == true ? "suspended" : "waiting"
+    let missing = BatchQueue.Entry(role: role, job: job.name, state: state, reason: refusal(of: component)?.reason)
+    return tasks + Array(repeating: missing, count: max(0, (job.spec?.parallelism ?? 1) - tasks.count))
+  }
+
+  private func objects(_ kind: String, of component: Component) -> [KubernetesObject] {
+    all.filter { $0.kind == kind && $0.metadata.labels?[KubernetesManifests.componentLabel] == component.rawValue }
+  }
+
+  private func lacksPods(_ component: Component) -> Bool {
+    guard !hasEnded(component), let job = job(component), job.spec?.suspend != true else { return false }
+    return activeCount(of: component) < job.spec?.parallelism ?? 1
+  }
+
+  /// Returns the last event of an object that reports a problem.
+  private func lastProblem(of object: KubernetesObject) -> KubernetesObject? {
+    all.filter { $0.kind == "Event" && $0.involvedObject?.uid == object.metadata.uid }
+      .filter { ($0.type == "Warning" && $0.reason != "FailedScheduling") || $0.reason == "FailedBinding" }
+      .max { $0.lastTimestamp ?? "" < $1.lastTimestamp ?? "" }
+  }
+
+  /// Returns the reason why the API refuses the pods of a Job.
+  private func refusal(of component: Component) -> Obstacle? {
+    // Events are kept for an hour, and say nothing about pods that have come or gone since.
+    let changes = pods(of: component).compactMap {
+      $0.container(in: "terminated")?.finishedAt ?? $0.metadata.creationTimestamp
+    }
+    guard lacksPods(component), let event = job(component).flatMap(lastProblem), event.reason == "FailedCreate",
+      event.lastTimestamp ?? "" >= changes.max() ?? ""
+    else { return nil }
+    // The name of the pod differs in each attempt.
+    let reason = (event.message ?? "").replacing(/^.*Error creating: (pods "[^"]*" is forbidden: )?/, with: "")
+    guard reason.hasPrefix("exceeded quota") else { return Obstacle(.permanent, reason, fix: "adapt it with --patch") }
+    return Obstacle(.quota, reason, fix: "free some of the quota, or ask for less with --patch")
+  }
+
+  private func obstacle(of pod: KubernetesObject) -> Obstacle? {
+    guard pod.isPending else { return nil }
+    if let waiting = pod.container(in: "waiting"), let reason = waiting.reason, reason.contains(/Err|Image/) {
+      let fix = reason.contains("Image") ? "check --image, or add `imagePullSecrets` with --patch" : nil
+      return Obstacle(.permanent, waiting.message ?? reason, fix: fix)
+    }
+    if let claim, claim.isPending, let event = lastProblem(of: claim), let message = event.message {
+      let hasNoClass = event.reason == "FailedBinding" || message.contains(/storageclass.* not found/)
+      guard hasNoClass else { return Obstacle(.temporary, "no volume: \(message)") }
+      return Obstacle(.permanent, "no volume: \(message)", fix: "set `storageClassName` with --patch")
+    }
+    let message = pod.condition("PodScheduled", is: "False")?.message ?? lastProblem(of: pod)?.message
+    // The scheduler goes on to explain why it evicts no other pod.
+    return message.map { Obstacle(.temporary, $0.replacing(/\.? (no new claims|preemption:).*/, with: "")) }
+  }
+}

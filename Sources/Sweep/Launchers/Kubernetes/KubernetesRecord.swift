@@ -1,0 +1,84 @@
+import Cluster
+import Files
+import Foundation
+
+/// The file of an output directory that exists as long as the cluster may have objects of its study.
+///
+/// Each phase is stored before it begins, so that the next command can continue the work of one that was killed.
+struct KubernetesRecord: Codable {
+  enum Phase: Codable, Equatable {
+    /// The study is being copied to the volume. No worker has started, so that the volume has nothing new.
+    case submitting
+
+    case submitted
+
+    /// The Jobs have to end, on request or for the given reason, and the results have to be fetched.
+    case stopping(failure: String?)
+
+    /// The Jobs have ended, and the results have to be fetched. Kubernetes soon forgets why a Job has failed.
+    case ended(failure: String?)
+
+    /// The directory has all results, and the objects have to be deleted.
+    case fetched
+
+    /// Whether the volume may have results that the directory lacks.
+    var isOnVolume: Bool { self != .submitting && self != .fetched }
+  }
+
+  var submission: KubernetesSubmission
+  var phase = Phase.submitting
+
+  /// The reason why the last attempt to complete the phase has failed; `nil` unless one has.
+  var problem: String?
+
+  /// The place of the directory at the submission.
+  let path: String
+
+  private let inode: UInt64
+  private let host: String
+
+  init(_ submission: KubernetesSubmission, in directory: URL) {
+    self.submission = submission
+    path = directory.path
+    inode = Self.inode(of: directory)
+    host = ProcessInfo.processInfo.hostName
+  }
+
+  /// Returns `nil` if the directory has no record. Throws `HeatsweepError` if it is damaged.
+  static func read(in directory: URL) throws -> KubernetesRecord? {
+    let file = file(in: directory)
+    let fix = "restore it, or remove it to go on with the results that are here"
+    guard let record = try JSONDecoder().decodeIfPresent(Self.self, at: file, fix: fix) else { return nil }
+    // A directory from someone else must not name other objects of the user.
+    guard KubernetesSubmission.isName(record.submission.name) else {
+      throw HeatsweepError("\(file.path): the file is damaged; \(fix)")
+    }
+    return record
+  }
+
+  func write(in directory: URL) throws {
+    try DurableFile.write(JSONEncoder.pretty.encode(self), to: Self.file(in: directory).path)
+  }
+
+  static func remove(in directory: URL) {
+    unlink(file(in: directory).path)
+  }
+
+  /// Returns whether a directory is the one that was submitted, perhaps moved, and not a copy of it.
+  func isOriginal(_ directory: URL) -> Bool {
+    if path == directory.path || inode == Self.inode(of: directory) { return true }
+    // A move to another disk differs from a copy only in that nothing is left behind.
+    return host == ProcessInfo.processInfo.hostName
+      && (try? Self.read(in: URL(filePath: path)))?.submission.name != submission.name
+  }
+
+  private static func file(in directory: URL) -> URL {
+    directory.appending(path: "\(BatchSystem.kubernetes.folderName)/submission.json")
+  }
+
+  private static func inode(of directory: URL) -> UInt64 {
+    var status = stat()
+    stat(directory.path, &status)
+    return UInt64(status.st_ino)
+  }
+}

@@ -1,0 +1,79 @@
+import Cluster
+import Files
+import Foundation
+import SQLite
+
+/// The files of an output directory that move to a volume and back: all that a coordinator writes, except for what can
+/// be computed again.
+package struct StudyCopy {
+  /// The name under which the store is sent. It gets its own name when all files that it refers to have arrived.
+  private static let storeName = ".received.sqlite"
+
+  /// The file `search.json` has the answers to the queries of trials.
+  private static let roots = [
+    "models", "logs", "tensorboard", "search.json", "\(BatchSystem.kubernetes.folderName)/failure",
+  ]
+
+  private let directory: URL
+
+  package init(of directory: URL) {
+    self.directory = directory
+  }
+
+  private var storePath: String { directory.appending(path: StudyStore.fileName).path }
+
+  /// The size of the files, in bytes.
+  package var size: Int {
+    get throws {
+      try (Self.roots + [StudyStore.fileName]).flatMap(paths).reduce(0) { size, path in
+        size + (try directory.appending(path: path).resourceValues(forKeys: [.fileSizeKey]).fileSize ?? 0)
+      }
+    }
+  }
+
+  /// Sends the study, also while it is running.
+  package func send(through stream: FileStream, progress: FileStream.Progress = { _, _ in }) throws {
+    let scratch = try PrivateDirectory()
+    defer { withExtendedLifetime(scratch) {} }
+    // The store is read first, so that the weights of all its results exist.
+    let snapshot = URL(filePath: scratch.path).appending(path: StudyStore.fileName)
+    try withReadableErrors(path: storePath) {
+      try Database(reading: storePath).execute("VACUUM INTO ?", [snapshot.path])
+    }
+    let files = try Self.roots.flatMap(paths).map { FileStream.File(path: $0, at: directory.appending(path: $0)) }
+    try stream.send(files + [FileStream.File(path: Self.storeName, at: snapshot)], progress: progress)
+  }
+
+  /// Replaces the directory's study. If the copy is interrupted, the directory keeps its former store.
+  package func receive(from stream: FileStream, progress: FileStream.Progress = { _, _ in }) throws {
+    let former = try Self.roots.flatMap(paths)
+    let received = try stream.receive(into: directory, roots: Self.roots + [Self.storeName], progress: progress)
+    // The write-ahead log of the former store would damage the new one.
+    unlink("\(storePath)-wal")
+    unlink("\(storePath)-shm")
+    try DurableFile.rename(directory.appending(path: Self.storeName).path, to: storePath)
+    _ = try StoredStudy(directory: directory)
+    // Other files that the sender lacks may be the user's.
+    for path in former where !received.contains(path) {
+      guard path.contains(/\/checkpoint[^\/]*$|\.partial$|-jobs\/failure$/) else { continue }
+      unlink(directory.appending(path: path).path)
+    }
+  }
+
+  /// Returns the relative paths of the regular files at or below a relative path.
+  private func paths(below path: String) throws -> [String] {
+    let location = directory.appending(path: path).path
+    var status = stat()
+    guard lstat(location, &status) == 0 else {
+      if errno == ENOENT { return [] }
+      throw FileError(path: location, action: "read", code: errno)
+    }
+    // In a directory from someone else, a link could lead to any file of the user.
+    guard status.st_mode & S_IFMT != S_IFLNK else {
+      throw HeatsweepError("\(location): is a symbolic link, which is not followed; remove it, or put a copy there")
+    }
+    guard status.st_mode & S_IFMT == S_IFDIR else { return status.st_mode & S_IFMT == S_IFREG ? [path] : [] }
+    let names = try FileManager.default.contentsOfDirectory(atPath: location)
+    return try names.sorted().flatMap { try paths(below: "\(path)/\($0)") }
+  }
+}

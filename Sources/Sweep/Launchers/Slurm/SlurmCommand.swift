@@ -1,0 +1,40 @@
+import Cluster
+import Foundation
+
+/// Starts commands of Slurm, such as `sbatch`, so that the variables of the user's shell cannot mislead them.
+package enum SlurmCommand {
+  /// Slurm's commands read options from variables with these prefixes, and jobs inherit them. In a shell that `srun`
+  /// has started, they describe another job: the cores that it is bound to, for example, which new jobs do not have.
+  private static let prefixes = [
+    "SLURM_", "SLURMD_", "SBATCH_", "SRUN_", "SALLOC_", "SQUEUE_", "SCANCEL_", "SCONTROL_", "PMI_", "PMIX_",
+  ]
+
+  /// The variables with which sites say where Slurm is, and users where their jobs run and who pays for them.
+  private static let keptVariables: Set = [
+    "SLURM_CONF", "SLURM_CONF_SERVER", "SLURM_CLUSTERS", "SLURM_JWT", "SBATCH_ACCOUNT", "SBATCH_PARTITION",
+    "SBATCH_QOS", "SBATCH_RESERVATION", "SBATCH_WCKEY",
+  ]
+
+  /// The variables that name the GPUs of a job.
+  private static let gpuVariables: Set = [
+    "CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES", "GPU_DEVICE_ORDINAL", "ZE_AFFINITY_MASK",
+  ]
+
+  /// Whether Slurm's commands are on the `PATH`.
+  package static var isInstalled: Bool { BatchCommand.isInstalled("sbatch") }
+
+  /// Returns the names of the variables that Slurm's commands and the jobs do not get, sorted.
+  package static func removedVariables(of environment: [String: String]) -> [String] {
+    let isInJob = environment["SLURM_JOB_ID"] != nil
+    return environment.keys.sorted().filter { name in
+      if gpuVariables.contains(name) { return isInJob }
+      return prefixes.contains(where: name.hasPrefix) && !keptVariables.contains(name)
+    }
+  }
+
+  static func start(_ name: String, _ arguments: [String]) throws -> BatchCommand {
+    // No shell is involved, since some would drop exported functions such as `module`.
+    let removals = removedVariables(of: ProcessInfo.processInfo.environment).flatMap { ["-u", $0] }
+    return try BatchCommand(name, command: ["env"] + removals + [name] + arguments, timeout: .seconds(120))
+  }
+}

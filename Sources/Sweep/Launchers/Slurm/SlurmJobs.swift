@@ -1,0 +1,128 @@
+import Cluster
+import Coordination
+import Files
+import Foundation
+import Logging
+import Terminal
+
+/// The Slurm jobs of an output directory: one for the coordinator, and an array of workers.
+///
+/// Their names are made from the directory's path. So no file has to list them, which could be outdated, be copied
+/// with the directory, or name jobs that have nothing to do with the study.
+package struct SlurmJobs: BatchJobs {
+  package typealias Request = (coordinator: SlurmJob, workers: SlurmJob, workerCount: Int)
+
+  package let system = BatchSystem.slurm
+  package let directory: URL
+
+  package init(directory: URL) {
+    self.directory = directory.absoluteURL.resolvingSymlinksInPath()
+  }
+
+  /// The user who has submitted the jobs.
+  private var user: uid_t {
+    var status = stat()
+    return stat(folder.path, &status) == 0 ? status.st_uid : geteuid()
+  }
+
+  func name(of role: BatchQueue.Role) -> String {
+    "heatsweep-\(sha256(Data(directory.path.utf8)).prefix(12))-\(role.rawValue)"
+  }
+
+  /// Starts `squeue`, whose output is a `BatchQueue`.
+  func startQuery() throws -> BatchCommand {
+    let names = BatchQueue.Role.allCases.map(name).joined(separator: ",")
+    return try SlurmCommand.start(
+      "squeue",
+      ["--all", "--noheader", "--array", "--user=\(user)", "--name=\(names)", "--format=\(BatchQueue.squeueFormat)"]
+    )
+  }
+
+  package func queue() throws -> BatchQueue {
+    guard SlurmCommand.isInstalled else { throw HeatsweepError("this machine has no Slurm") }
+    return BatchQueue(squeueOutput: try startQuery().wait())
+  }
+
+  /// All nodes share the directory.
+  package func remoteStatus(in queue: BatchQueue) -> StudyStatus? {
+    nil
+  }
+
+  /// Cancels workers that have outlived their coordinator.
+  package func requireEnded() throws {
+    // A machine without Slurm has a copy of the directory, or at least no way to find out.
+    guard SlurmCommand.isInstalled else { return }
+    let queue = try queue()
+    try requireNoCoordinator(in: queue)
+    if queue.contains(.workers), user == geteuid() { try cancel() }
+  }
+
+  @discardableResult package func cancel() throws -> Bool {
+    guard SlurmCommand.isInstalled else {
+      Logger.console.warning("this machine has no Slurm; to cancel jobs of the study, stop it on a login node")
+      return false
+    }
+    let deadline = ContinuousClock.now + .seconds(180)
+    var queue = try queue()
+    let hadJobs = !queue.entries.isEmpty
+    while !queue.entries.isEmpty {
+      guard user == geteuid() else {
+        throw HeatsweepError("\(directory.path): another user has submitted the study; only they can cancel its jobs")
+      }
+      guard ContinuousClock.now < deadline else {
+        throw HeatsweepError("\(directory.path): its jobs do not end; \(queue.lines.joined(separator: "; "))")
+      }
+      // Workers go first, since those that wait for the coordinator's start would begin when it is cancelled.
+      for role in [BatchQueue.Role.workers, .coordinator]
+      where queue.entries.contains(where: { $0.role == role && $0.state != "completing" }) {
+        // This fails for a job that has just ended. The queue says whether it has worked.
+        _ = try? SlurmCommand.start("scancel", ["--user=\(user)", "--name=\(name(of: role))"]).wait()
+      }
+      usleep(500_000)
+      queue = try self.queue()
+    }
+    return hadJobs
+  }
+
+  /// The coordinator is held until it is released, since it needs the directory's lock.
+  package func submit(_ request: Request) throws -> (line: String, release: () throws -> Void) {
+    let (coordinator, workers, count) = request
+    do {
+      let first = try submit(coordinator, defaults: ["--signal=TERM@60"], required: ["--hold"])
+      let array = try submit(
+        workers, defaults: ["--signal=TERM@120", "--dependency=after:\(first)"], required: ["--array=1-\(count)"])
+      let line = "submitted to Slurm; coordinator: job \(first); workers: job \(array)"
+      StudyLogs(of: directory).appendToStudy(line)
+      return (line, { try SlurmCommand.start("scontrol", ["release", first]).wait() })
+    } catch {
+      _ = try? cancel()
+      throw error
+    }
+  }
+
+  /// - Parameters:
+  ///   - defaults: options of `sbatch` that those of the job override.
+  ///   - required: options that override those of the job.
+  private func submit(_ job: SlurmJob, defaults: [String], required: [String]) throws -> String {
+    // Slurm keeps a copy of the script. Until then, other users must not be able to change it.
+    let scratch = try PrivateDirectory()
+    defer { withExtendedLifetime(scratch) {} }
+    let script = "\(scratch.path)/\(job.role.rawValue).sbatch"
+    try DurableFile.write(Data(job.script(of: self).utf8), to: script)
+    // The script opens its log itself, since Slurm interprets `%` and `\` in the path of a log, even in that of the
+    // working directory.
+    var arguments = ["--ntasks=1", "--requeue", "--output=/dev/null"] + defaults + job.options
+    arguments += ["--parsable", "--job-name=\(name(of: job.role))"] + required + [script]
+    let output: String
+    do {
+      output = try SlurmCommand.start("sbatch", arguments).wait()
+    } catch {
+      throw HeatsweepError("cannot submit the \(job.role.rawValue): \(error)")
+    }
+    // The name of a cluster may follow the ID, and sites may print lines of their own.
+    guard let id = output.split(separator: "\n").compactMap({ $0.wholeMatch(of: /(\d+)(?:;.*)?/)?.1 }).last else {
+      throw HeatsweepError("sbatch: expected the ID of a job, found '\(output.firstLine)'")
+    }
+    return String(id)
+  }
+}

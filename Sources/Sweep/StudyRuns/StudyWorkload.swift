@@ -1,0 +1,86 @@
+import Cluster
+import Coordination
+import Files
+import Foundation
+import Images
+import Studies
+import Training
+import TrialResults
+
+/// The trials of a study as its coordinator sees them.
+struct StudyWorkload: Workload {
+  private let run: StudyRun
+  private let search: SearchService?
+  private let progress: SearchProgress
+
+  /// The images and the pretrained weights, by the names under which workers request them.
+  private let images: [String: ImageSets.Source]
+  private let weights: [String: WeightsFile]
+
+  init(_ run: StudyRun) throws {
+    self.run = run
+    let records = StoredRecords(of: run)
+    search = try SearchService(run.study, directory: run.directory) { try records.current() }
+    progress = SearchProgress(of: run, records: records)
+    let sources = run.trials.map { ImageSets.Source(of: $0) }
+    images = Dictionary(sources.map { ($0.name, $0) }) { first, _ in first }
+    let files = run.study.experiments.flatMap(\.alternatives).compactMap(\.weights)
+    weights = Dictionary(files.map { ($0.name, $0) }) { first, _ in first }
+  }
+
+  func data(named name: String) throws -> (bytes: Data, path: String?)? {
+    guard let source = images[name] else { return weights[name]?.dataForWorkers }
+    do {
+      if source.imageSource.generator != nil, let file = run.generatedImages?.appending(path: source.fileName) {
+        return (try Data(contentsOf: file, options: .alwaysMapped), file.path)
+      }
+      return try source.encodedImages(from: run.datasets)
+    } catch {
+      throw HeatsweepError("\(error)", kind: error.isDiskFull ? .diskFull : .other)
+    }
+  }
+
+  func answer(to query: String, ofTrial id: String) throws -> Data? {
+    try search?.answer(to: query, for: id)
+  }
+
+  func describeResult(ofTrial number: Int) -> String? {
+    progress.description(ofTrial: number)
+  }
+
+  func maxFileSize(_ kind: FileOffer.Kind, ofTrial number: Int) -> Int {
+    let trial = trial(number)
+    return switch kind {
+    case .checkpoint: Checkpoint.maxSize(for: trial)
+    case .artifact: max(trial.maxWeightsFileSize, TrialExamples.maxFileSize(for: trial.experiment.source.format))
+    // Shared files are limited by `FileSharing.maxBytes` instead.
+    case .shared: 0
+    }
+  }
+
+  func rejectionReason(of report: ResultReport, files: URL?) -> String? {
+    // The reason may quote names from the worker's files.
+    defect(of: report, files: files)?.sanitized(maxLength: MessageLimits.longTextLength)
+  }
+
+  private func defect(of report: ResultReport, files: URL?) -> String? {
+    let trial = trial(report.attempt.trialNumber)
+    guard let result = try? JSONDecoder().decode(TrialResult.self, from: report.payload) else {
+      return "it cannot be decoded"
+    }
+    guard result.kind == report.kind else { return "its report and its payload disagree on how the training ended" }
+    if let reason = search?.rejectionReason(of: result, for: trial.id) { return reason }
+    if let reason = result.rejectionReason(for: trial, files: report.artifacts.map(\.publishedName)) { return reason }
+    guard let files else { return nil }
+    return report.artifacts.lazy.compactMap { artifact in
+      let file = files.appending(path: artifact.name)
+      guard artifact.publishedName == TrialExamples.fileName else { return trial.rejectionReason(ofWeightsAt: file) }
+      return (try? TrialExamples(contentsOf: file, of: trial)) == nil ? "its example heatmaps are invalid" : nil
+    }.first
+  }
+
+  /// Returns a trial with the values that its sampler has assigned.
+  private func trial(_ number: Int) -> Trial {
+    search?.assigned(run.trials[number]) ?? run.trials[number]
+  }
+}

@@ -1,0 +1,15 @@
+import Cluster
+import Coordination
+import Files
+import Foundation
+
+/// Fails to answer any query, and rejects the result `garbage`.
+struct FixtureWorkload: Workload {
+  func answer(to query: String, ofTrial id: String) throws -> Data? {
+    throw HeatsweepError("cannot store the result of the query '\(query)' of \(id): no space left")
+  }
+
+  func rejectionReason(of report: ResultReport, files: URL?) -> String? {
+    report.payload == Data("garbage".utf8) ? "it is garbage" : nil
+  }
+}
