@@ -58,13 +58,18 @@ let images = group(
   [
     .target(name: "Images", dependencies: ["CImageFormats", "CNIfTI", "CZlib", "Files", "Processes", "Randomness"]),
     .target(
+      name: "PixelProcessing",
+      dependencies: ["DatasetSources", "Documents", "Images", "Parallelism", "Processes", "Statistics"]),
+    .target(
       name: "DatasetSources", dependencies: ["CExpat", "Documents", "Files", "Images", "Parallelism", "Processes"]),
     .target(
       name: "Datasets",
       dependencies: [
-        "DatasetSources", "Documents", "Files", "Images", "Parallelism", "Processes", "Randomness", "Statistics",
+        "DatasetSources", "Documents", "Files", "Images", "Parallelism", "PixelProcessing", "Processes", "Randomness",
+        "Statistics",
       ]),
-    .target(name: "Demos", dependencies: ["DatasetSources", "Datasets", "Files", "Images", "Randomness"]),
+    .target(
+      name: "Demos", dependencies: ["DatasetSources", "Datasets", "Files", "Images", "PixelProcessing", "Randomness"]),
   ])
 
 let study = group(
@@ -75,7 +80,7 @@ let study = group(
       name: "Studies",
       dependencies: [
         "Attribution", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Kernels", "Mitigations",
-        "ModelExchange", "Models", "Networks", "Randomness", "Search", "Statistics",
+        "ModelExchange", "Models", "Networks", "Randomness", "Search",
       ]),
   ])
 
@@ -97,13 +102,13 @@ let training = group(
       name: "Training",
       dependencies: [
         "Attribution", "Autodiff", "DatasetSources", "Datasets", "Files", "Images", "Kernels", "Mitigations", "Models",
-        "Networks", "Randomness", "Statistics", "Studies",
+        "Networks", "Randomness", "Statistics", "Studies", "TrialResults",
       ]),
     .target(
       name: "Masking",
       dependencies: [
         "Autodiff", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Mitigations", "Models",
-        "Networks", "Studies", "Training",
+        "Networks", "PixelProcessing", "Studies", "Training",
       ]),
   ])
 
@@ -113,10 +118,14 @@ let sweep = group(
     .target(name: "Coordination", dependencies: ["Randomness"]),
     .target(
       name: "Cluster",
+      dependencies: ["CSQLite", "Coordination", "Documents", "Files", "Processes", "SQLite", "ZeroMQ", logging]),
+    .target(
+      name: "Launchers",
       dependencies: [
-        "CSQLite", "Coordination", "Documents", "Files", "Processes", "Randomness", "SQLite", "ZeroMQ",
+        "Cluster", "Coordination", "Documents", "Files", "Processes", "Randomness", "SQLite", "Terminal", "ZeroMQ",
         logging,
       ]),
+    .target(name: "Terminal", dependencies: ["Cluster", "Coordination", "Documents", "Files", logging]),
     .target(
       name: "Dashboard",
       dependencies: [
@@ -135,9 +144,8 @@ let sweep = group(
       name: "StudyRuns",
       dependencies: [
         "Attribution", "COneDNN", "Cluster", "Conclusions", "Coordination", "Dashboard", "Datasets", "Documents",
-        "Files", "Images",
-        "Kernels", "Models", "Networks", "Parallelism", "Processes", "PyTorch", "Report", "SQLite", "Search",
-        "Statistics", "Studies", "Training", "ZeroMQ", logging,
+        "Files", "Images", "Kernels", "Launchers", "Models", "Networks", "Parallelism", "Processes", "PyTorch",
+        "Report", "SQLite", "Search", "Studies", "Terminal", "Training", "TrialResults", "ZeroMQ", logging,
       ]),
   ])
 
@@ -146,13 +154,21 @@ let results = group(
   [
     .target(name: "Statistics"),
     .target(
+      name: "TrialResults",
+      dependencies: [
+        "Attribution", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Models", "Search",
+        "Statistics", "Studies",
+      ]),
+    .target(
       name: "Conclusions",
-      dependencies: ["Attribution", "Datasets", "Documents", "Images", "Search", "Statistics", "Studies"]),
+      dependencies: [
+        "Attribution", "Datasets", "Documents", "Images", "Search", "Statistics", "Studies", "TrialResults",
+      ]),
     .target(
       name: "Report",
       dependencies: [
         "Attribution", "Conclusions", "Datasets", "Documents", "Files", "Images", "Mitigations", "Models",
-        "Parallelism", "Search", "Statistics", "Studies",
+        "Parallelism", "Search", "Statistics", "Studies", "TrialResults",
       ]),
   ])
 
@@ -199,20 +215,26 @@ let interface = group(
   "Interface",
   [
     .target(
+      name: "Application",
+      dependencies: [
+        "Attribution", "CProcessor", "Cluster", "Coordination", "Dashboard", "DashboardPage", "DatasetSources",
+        "Datasets", "Demos", "Documents", "Downloads", "Files", "Images", "Kernels", "Launchers", "Masking",
+        "Mitigations", "ModelExchange", "Models", "Networks", "PixelProcessing", "Processes", "PyTorch", "Report",
+        "Statistics", "Studies", "StudyRuns", "TensorBoard", "Terminal", "Training", "TrialResults", "ZeroMQ", logging,
+      ]),
+    .target(
       name: "Commands",
       dependencies: [
-        "Attribution", "CProcessor", "Cluster", "Coordination", "Dashboard", "DashboardPage",
-        "DatasetSources", "Datasets", "Demos", "Documents", "Downloads", "Files", "Images", "Kernels", "Masking",
-        "Mitigations", "ModelExchange", "Models", "Networks", "Processes", "PyTorch", "Report", "Statistics", "Studies",
-        "StudyRuns", "TensorBoard", "Training", "ZeroMQ",
+        "Application", "Attribution", "CProcessor", "Cluster", "Coordination", "Dashboard", "DatasetSources",
+        "Datasets", "Documents", "Files", "Images", "Kernels", "Launchers", "Mitigations", "ModelExchange", "Models",
+        "Networks", "Processes", "Report", "Statistics", "Studies", "StudyRuns", "Terminal", "ZeroMQ", logging,
         .product(name: "ArgumentParser", package: "swift-argument-parser"),
-        logging,
       ]),
     .target(
       name: "HeatsweepKit",
       dependencies: [
         "Attribution", "Autodiff", "Commands", "Documents", "Files", "Images", "Kernels", "Mitigations", "Networks",
-        "Randomness", "Registry", "Report", "Statistics", "Studies", "StudyRuns",
+        "Randomness", "Registry", "Report", "Statistics", "Studies", "StudyRuns", "TrialResults",
       ]),
   ])
 
@@ -226,18 +248,16 @@ let programs: [Target] = [
   .executableTarget(
     name: "heatsweep-bench",
     dependencies: [
-      "Attribution", "Autodiff", "Cluster", "Coordination", "Datasets", "Files", "Images", "Kernels", "Mitigations",
-      "ModelExchange", "Networks",
-      "Processes", "PyTorch", "Randomness", "Search", "Studies", "StudyRuns", "Training",
-      .product(name: "ArgumentParser", package: "swift-argument-parser"),
-      logging,
+      "Attribution", "Autodiff", "Cluster", "Coordination", "Datasets", "Files", "Kernels", "Mitigations",
+      "ModelExchange", "Networks", "Processes", "PyTorch", "Randomness", "Search", "Studies", "StudyRuns",
+      "TrialResults", logging, .product(name: "ArgumentParser", package: "swift-argument-parser"),
     ]),
 ]
 
 let tests: [Target] = [
   .executableTarget(
     name: "sweep-fixture",
-    dependencies: ["Cluster", "Coordination", "Files", "Processes", "ZeroMQ"],
+    dependencies: ["Cluster", "Coordination", "Files", "Processes", "Terminal", "ZeroMQ", logging],
     path: "Tests/Fixtures/SweepFixture"),
   .executableTarget(
     name: "pausing-worker", dependencies: ["Cluster", "Kernels", "Studies", "StudyRuns", "Training", logging],
@@ -252,8 +272,8 @@ let tests: [Target] = [
   .target(
     name: "StudyTestKit",
     dependencies: [
-      "Autodiff", "DatasetSources", "Datasets", "Demos", "Images", "Kernels", "Mitigations", "Networks", "Randomness",
-      "Search", "Studies",
+      "Attribution", "Autodiff", "DatasetSources", "Datasets", "Demos", "Images", "Kernels", "Mitigations", "Networks",
+      "Randomness", "Search", "Studies",
     ],
     path: "Tests/StudyTestKit"),
 
@@ -294,15 +314,16 @@ let tests: [Target] = [
   .testTarget(
     name: "DatasetsTests",
     dependencies: [
-      "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Randomness", "StudyTestKit", "TestKit",
+      "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "PixelProcessing", "Randomness",
+      "StudyTestKit", "TestKit",
     ],
     resources: [.copy("Golden")]),
   .testTarget(
     name: "StudiesTests",
     dependencies: [
-      "Attribution", "Autodiff", "Images", "DatasetSources", "Datasets", "Documents", "Files", "Kernels",
-      "ModelExchange", "Models", "Networks", "PyTorch", "Randomness", "Search", "Statistics", "Studies",
-      "StudyTestKit", "TestKit", "Training", protobuf,
+      "Attribution", "Autodiff", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Kernels",
+      "Mitigations", "ModelExchange", "Models", "Networks", "PyTorch", "Randomness", "Search", "Statistics", "Studies",
+      "StudyTestKit", "TestKit", "Training", "TrialResults", protobuf,
     ],
     resources: [.copy("Golden")]),
   .testTarget(
@@ -317,27 +338,29 @@ let tests: [Target] = [
   .testTarget(
     name: "ClusterTests",
     dependencies: [
-      "CExtendedAttributes", "Cluster", "Coordination", "Documents", "Files", "Processes", "Randomness", "SQLite",
-      "sweep-fixture", "TestKit", "ZeroMQ", logging,
+      "CExtendedAttributes", "Cluster", "Coordination", "Documents", "Files", "Launchers", "Processes", "Randomness",
+      "SQLite", "Terminal", "TestKit", "ZeroMQ", logging, "sweep-fixture",
     ]),
   .testTarget(
     name: "ReportTests",
     dependencies: [
-      "Attribution", "Conclusions", "Images", "DatasetSources", "Datasets", "Documents", "Files", "Models", "Networks",
-      "Report", "Search", "Statistics", "Studies", "StudyTestKit", "TestKit",
+      "Attribution", "Autodiff", "Conclusions", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images",
+      "Mitigations", "Models", "Networks", "Randomness", "Report", "Search", "Statistics", "Studies", "StudyTestKit",
+      "TestKit", "TrialResults",
     ]),
   .testTarget(
     name: "BenchTests",
-    dependencies: ["heatsweep-bench", "Autodiff", "Kernels", "PyTorch", "Studies", "StudyTestKit", "TestKit"]),
+    dependencies: ["Kernels", "PyTorch", "Studies", "StudyTestKit", "TestKit", "TrialResults", "heatsweep-bench"]),
   .testTarget(
     name: "DashboardTests",
     dependencies: ["Dashboard", "DashboardPage", "Files", "Documents", "Cluster", "Processes", "TestKit"]),
   .testTarget(
     name: "heatsweepTests",
     dependencies: [
-      "Cluster", "Commands", "Coordination", "Dashboard", "Documents", "Images", "Kernels", "Mitigations",
-      "ModelExchange", "Models", "Networks", "Processes", "PyTorch", "Randomness", "Report", "SQLite", "Search",
-      "Statistics", "Studies", "StudyRuns", "StudyTestKit", "TensorBoard", "TestKit", "Training", "ZeroMQ", logging,
+      "Application", "Attribution", "Autodiff", "Cluster", "Commands", "Conclusions", "Coordination", "Dashboard",
+      "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Mitigations", "ModelExchange", "Models",
+      "Networks", "PixelProcessing", "Processes", "PyTorch", "Randomness", "Report", "SQLite", "Search", "Statistics",
+      "Studies", "StudyRuns", "StudyTestKit", "TensorBoard", "TestKit", "Training", "TrialResults", "ZeroMQ", logging,
       protobuf,
       // The programs that the tests run.
       "heatsweep", "heatsweep-dicom", "heatsweep-example", "library-fixture", "pausing-worker",
@@ -366,8 +389,8 @@ let package = Package(
 // `scripts/run` and `scripts/test` build with -Onone, which saves minutes. These modules are optimized in every build,
 // since they loop over pixels, tensors, rows or simulated events. Such loops do not belong in other modules.
 let optimized = [
-  "Attribution", "Autodiff", "Coordination", "Datasets", "Demos", "Images", "Masking", "Microkernels", "Mitigations",
-  "Models", "Parallelism", "PyTorch", "Randomness", "SQLite", "Search", "Statistics", "Training",
+  "Attribution", "Autodiff", "Coordination", "Demos", "Images", "Masking", "Microkernels", "Mitigations", "Models",
+  "Parallelism", "PixelProcessing", "PyTorch", "Randomness", "SQLite", "Search", "Statistics",
   // Tests that generate images, simulate clusters or compute their expected results.
   "CardiacMRITests", "KernelsTests", "RandomnessTests", "StatisticsTests", "StudyTestKit", "TestKit",
 ]

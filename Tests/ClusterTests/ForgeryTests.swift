@@ -269,9 +269,9 @@ import ZeroMQ
       if !hasStarted { _ = try socket.send([identity] + MessageCodec.encode(.assign(assignment))) }
       return hasStarted
     }
-    // Artifacts are uploaded before the result.
+    // Output files are uploaded before the result.
     let (_, offer) = try receive {
-      if case .fileOffer(let offer) = $0, offer.kind == .artifact {
+      if case .fileOffer(let offer) = $0, offer.kind == .outputFile {
         offer
       } else {
         nil

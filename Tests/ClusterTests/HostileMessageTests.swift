@@ -10,7 +10,7 @@ import Testing
   private static let attempt = TrialAttempt(trialNumber: 0, number: 1)
   private static let digest = String(repeating: "a", count: 64)
   private static let checkpoint = TrialFile(name: "checkpoint-1", digest: digest, size: 4)
-  private static let artifact = TrialFile.artifact("weights", digest: digest, size: 4)
+  private static let outputFile = TrialFile.outputFile("weights", digest: digest, size: 4)
   private static let welcome = Welcome(generation: 1, study: "s", fingerprint: "f", host: "h", directory: "/")
   private static let hello = Hello(build: "b", threads: 1, name: "w", host: "h", pid: 1)
   private static let chunk = FileChunk(digest: digest, offset: 0, payload: Data([1, 2]))
@@ -25,7 +25,7 @@ import Testing
     returning.crash = CrashReport(attempt: attempt, fingerprint: "f", reason: "r")
     let small = ResultReport(attempt: attempt, requestNumber: 1, digest: "d", kind: .done, payload: Data([1]))
     var large = small
-    large.artifacts = [artifact]
+    large.outputFiles = [outputFile]
     large.payloadFile = TrialFile(name: "result", digest: digest, size: 4)
     large.payload = Data()
     return [
@@ -33,7 +33,7 @@ import Testing
       .progress(ProgressReport(attempt: attempt, fraction: 0.25, description: "epoch 1/4", setupFraction: 0.5)),
       .log(LogLine(attempt: attempt, text: "line", isAboutMachine: true)),
       .failure(FailureReport(attempt: attempt, requestNumber: 1, cause: .trial, reason: "r")),
-      offer(checkpoint, .checkpoint), offer(artifact, .artifact),
+      offer(checkpoint, .checkpoint), offer(outputFile, .outputFile),
       offer(TrialFile(name: digest, digest: digest, size: 4), .shared),
       .chunkRequest(ChunkRequest(digest: digest, offset: 1)), .dataQuery(DataQuery(name: "images")),
       .query(Query(text: "search")), .sharedFileQuery(SharedFileQuery(keys: [digest])), .bye(Reason("r")),

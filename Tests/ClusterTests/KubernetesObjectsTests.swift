@@ -1,4 +1,3 @@
-import Cluster
 import Files
 import Foundation
 import Launchers

@@ -1,4 +1,3 @@
-import Cluster
 import Synchronization
 import Terminal
 import Testing

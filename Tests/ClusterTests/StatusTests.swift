@@ -1,5 +1,4 @@
 import Cluster
-import Coordination
 import Foundation
 import Processes
 import Terminal
@@ -30,7 +29,7 @@ struct StudyStatusTests {
         "  done 3, diverged 1, failed 1, running 1, pending 4 (1 retrying)",
         "  subset: the first trial of each arm", "workers: 2",
         "  worker-1   lab1     NVIDIA A100  t5       50%  epoch 1/2  3.3/h  last seen 0.4 s ago",
-        "  worker-22  lab-two  CPU          waiting                         last seen 12 s ago (silent)",
+        "  worker-22  lab-two  CPU          idle                            last seen 12 s ago (silent)",
         "incidents: 1 worker lost, 1 trial requeued, 2 failures retried, 1 duplicate result",
         // Control characters are replaced.
         "t3: failed after 3 attempts: no  [2Jluck", "WARNING: 1 result differed from the accepted one",

@@ -33,7 +33,7 @@ final class StoreTests {
 
   @Test func `changes are persistent`() throws {
     let domains = [FailureDomain(keyName: "lab1", host: "one"), FailureDomain(host: "two")]
-    let artifact = TrialFile.artifact("weights", digest: String(repeating: "a", count: 64), size: 4)
+    let outputFile = TrialFile.outputFile("weights", digest: String(repeating: "a", count: 64), size: 4)
     let token: String
     do {
       let store = try StudyStore(directory: directory, sweep: sweep())
@@ -44,7 +44,7 @@ final class StoreTests {
         .failed(
           TrialAttempt(trialNumber: 1, number: 1), failures: 1, reason: "r", domains: domains,
           state: .backoff),
-        .fileStored(TrialAttempt(trialNumber: 1, number: 1), artifact, .artifact),
+        .fileStored(TrialAttempt(trialNumber: 1, number: 1), outputFile, .outputFile),
         .leased(TrialAttempt(trialNumber: 2, number: 1), worker: "b"), .requeued(trial: 2),
         .mismatched(result(0, "other"), worker: "b"), .mismatched(result(0, "other"), worker: "b"),
         .leased(TrialAttempt(trialNumber: 2, number: 2), worker: "b"),
@@ -62,7 +62,7 @@ final class StoreTests {
     #expect(entries.map { Set($0.openAttempts) } == [[1], [1], [1, 12]])
     #expect(entries[0].resultDigest == "d")
     #expect(entries[1].lastFailedAttempt == 1 && entries[1].domainsWithFailures == domains)
-    #expect(entries[1].artifacts == [artifact])
+    #expect(entries[1].outputFiles == [outputFile])
     #expect(entries.map(\.hasResultMismatch) == [true, false, false])
     // Tokens stay the same after a restart.
     let generate = try store.tokenGenerator()

@@ -119,10 +119,10 @@ struct CoordinatorLab {
   }
 }
 
-func result(_ attempt: TrialAttempt, _ digest: String = "d", artifacts: [TrialFile] = []) -> WorkerMessage {
+func result(_ attempt: TrialAttempt, _ digest: String = "d", outputFiles: [TrialFile] = []) -> WorkerMessage {
   .result(
     ResultReport(
-      attempt: attempt, requestNumber: 1, digest: digest, kind: .done, artifacts: artifacts, payload: Data()))
+      attempt: attempt, requestNumber: 1, digest: digest, kind: .done, outputFiles: outputFiles, payload: Data()))
 }
 
 /// The status of the first acknowledgement.

@@ -12,8 +12,8 @@ struct FileTransferTests {
     TrialFile(name: "checkpoint-\(letter)", digest: String(repeating: letter, count: 64), size: size)
   }
 
-  private func artifact(_ letter: Character) -> TrialFile {
-    .artifact("weights", digest: String(repeating: letter, count: 64), size: 10)
+  private func outputFile(_ letter: Character) -> TrialFile {
+    .outputFile("weights", digest: String(repeating: letter, count: 64), size: 10)
   }
 
   private func offer(
@@ -217,7 +217,7 @@ struct FileTransferTests {
 
   @Test func `user is warned of a file with an invalid name`() {
     var machine = coordinator()
-    let actions = machine.receive(offer(artifact("1"), kind: .checkpoint), from: a, at: .zero)
+    let actions = machine.receive(offer(outputFile("1"), kind: .checkpoint), from: a, at: .zero)
     #expect(actions.events == [.notice("warning: refused a checkpoint of t0 from a: its name is invalid")])
   }
 
@@ -329,9 +329,9 @@ struct FileTransferTests {
     #expect(machine.trials[0].stored.attempts == 2)
     _ = machine.receive(hello("a"), from: a, at: .seconds(32))
     #expect(receipt(machine.receive(offer(file("1")), from: a, at: .seconds(32))) == .notNeeded)
-    // Artifacts are needed until a result is accepted, whichever attempt they are from.
-    let artifact = offer(artifact("2"), kind: .artifact)
-    #expect(requestsChunk(machine.receive(artifact, from: a, at: .seconds(32)), at: 0))
+    // Output files are needed until a result is accepted, whichever attempt they are from.
+    let outputFile = offer(outputFile("2"), kind: .outputFile)
+    #expect(requestsChunk(machine.receive(outputFile, from: a, at: .seconds(32)), at: 0))
   }
 
   @Test func `checkpoints are removed once a result is accepted`() throws {
@@ -385,14 +385,14 @@ struct FileTransferTests {
     #expect(machine.receive(receipt(for: first.file), at: .zero) == [.send(.fileOffer(third))])
   }
 
-  @Test func `result is sent after its artifacts`() {
+  @Test func `result is sent after its output files`() {
     var machine = worker()
-    let artifact = localOffer(artifact("1"), .artifact)
+    let outputFile = localOffer(outputFile("1"), .outputFile)
     let report = ResultReport(attempt: attempt, requestNumber: 1, digest: "d", kind: .done, payload: Data())
-    #expect(machine.didFinish(report, artifacts: [artifact], at: .zero) == [.send(.fileOffer(artifact))])
-    let request = ChunkRequest(digest: artifact.file.digest, offset: 3)
-    #expect(machine.receive(.chunkRequest(request), at: .zero) == [.sendChunk(request, artifact)])
-    #expect(machine.receive(receipt(for: artifact.file), at: .zero) == [.send(.result(report))])
+    #expect(machine.didFinish(report, outputFiles: [outputFile], at: .zero) == [.send(.fileOffer(outputFile))])
+    let request = ChunkRequest(digest: outputFile.file.digest, offset: 3)
+    #expect(machine.receive(.chunkRequest(request), at: .zero) == [.sendChunk(request, outputFile)])
+    #expect(machine.receive(receipt(for: outputFile.file), at: .zero) == [.send(.result(report))])
   }
 
   @Test func `worker sends chunks of a large payload until the result is acknowledged`() throws {

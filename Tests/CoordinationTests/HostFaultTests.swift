@@ -1,4 +1,3 @@
-import Coordination
 import TestKit
 import Testing
 

@@ -1,4 +1,3 @@
-import Coordination
 import Foundation
 import Randomness
 import TestKit

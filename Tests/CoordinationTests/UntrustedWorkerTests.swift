@@ -81,12 +81,12 @@ struct UntrustedWorkerTests {
     #expect(lab.machine.trials[0].stored.resultDigest == nil && lab.machine.trials[0].stored.failures == 1)
   }
 
-  @Test func `result without its artifacts is rejected`() throws {
+  @Test func `result without its output files is rejected`() throws {
     var lab = CoordinatorLab(trials: 1)
     lab.join("a")
     let attempt = try #require(lab.attempt("a"))
-    let weights = TrialFile.artifact("weights", digest: String(repeating: "a", count: 64), size: 4)
-    let actions = lab.machine.receive(result(attempt, artifacts: [weights]), from: PeerIdentity("a"), at: .zero)
+    let weights = TrialFile.outputFile("weights", digest: String(repeating: "a", count: 64), size: 4)
+    let actions = lab.machine.receive(result(attempt, outputFiles: [weights]), from: PeerIdentity("a"), at: .zero)
     #expect(status(actions) == .attemptFailed && lab.machine.trials[0].stored.resultDigest == nil)
   }
 

@@ -2,7 +2,6 @@ import Cluster
 import Dashboard
 import Documents
 import Foundation
-import Terminal
 import TestKit
 import Testing
 

@@ -6,7 +6,7 @@ import Testing
 struct DashboardStateTests {
   private var state = DashboardState(study: SyntheticSweep().study)
 
-  private static func trial(_ number: Int, _ state: DashboardTrial.State = .waiting) -> DashboardTrial {
+  private static func trial(_ number: Int, _ state: DashboardTrial.State = .pending) -> DashboardTrial {
     DashboardTrial(number: number, id: "t-\(number)", experiment: "size", arm: "cce", state: state)
   }
 
@@ -32,7 +32,8 @@ struct DashboardStateTests {
     #expect(state.heatmaps.count == 2 * DashboardState.maxModels)
     #expect(state.heatmaps.first?.trial == "t-9" && state.heatmaps.last?.trial == "t-4")
     state.apply(Self.heatmaps(of: "t-5"))
-    #expect(state.heatmaps.map(\.trial).filter { $0 == "t-5" }.count == 2)
+    let count: Int = state.heatmaps.count { $0.trial == "t-5" }
+    #expect(count == 2)
     #expect(state.heatmaps.count == 2 * DashboardState.maxModels)
   }
 
@@ -83,7 +84,7 @@ struct SyntheticSweep {
 
   private(set) var step = 0
 
-  var finished: Int { trials.count { ![.waiting, .running, .retrying].contains($0.state) } }
+  var finished: Int { trials.count { ![.pending, .running, .retrying].contains($0.state) } }
 
   /// Finishes one trial and starts another.
   /// - Returns: The updates for the dashboard; in the first step, with all trials.
@@ -94,7 +95,7 @@ struct SyntheticSweep {
       changed.append(trials[step - 1])
     }
     for number in min(step, Self.trialCount)..<min(Self.trialCount, step + Self.workerCount)
-    where trials[number].state == .waiting {
+    where trials[number].state == .pending {
       trials[number].state = .running
       trials[number].attempts = 1
       changed.append(trials[number])
@@ -137,7 +138,7 @@ struct SyntheticSweep {
     status.trials.diverged = count(.diverged)
     status.trials.failed = count(.failed)
     status.trials.running = count(.running)
-    status.trials.pending = count(.waiting)
+    status.trials.pending = count(.pending)
     status.elapsedSeconds = Double(step * 3)
     status.secondsLeft = Double((Self.trialCount - finished) * 3)
     status.trialsPerHour = 1200

@@ -33,13 +33,13 @@ import Testing
     #expect(page.headers["content-security-policy"]?.hasPrefix("default-src 'none'; script-src 'sha256-") == true)
     let origin = "Origin: http://127.0.0.1"
     let change = try RawHTTPClient.request(
-      server.port, authorized("/api/change?picture=1&decision=irrelevant"), method: "POST",
+      server.port, authorized("/api/change?sample=1&decision=irrelevant"), method: "POST",
       headers: [origin, "Content-Length: 0"])
     #expect(change.status == 200 && change.body == "Saved.\n")
-    #expect(changes.all.withLock { $0 } == [["picture": "1", "decision": "irrelevant"]])
+    #expect(changes.all.withLock { $0 } == [["sample": "1", "decision": "irrelevant"]])
     #expect(try RawHTTPClient.request(server.port, authorized("/")).body == "<p>1 changes</p>")
     let invalid = try RawHTTPClient.request(
-      server.port, authorized("/api/change?picture=1"), method: "POST", headers: [origin])
+      server.port, authorized("/api/change?sample=1"), method: "POST", headers: [origin])
     #expect(invalid.status == 400 && invalid.body == "expected a decision\n")
     #expect(try RawHTTPClient.request(server.port, authorized("/api/state")).status == 404)
   }

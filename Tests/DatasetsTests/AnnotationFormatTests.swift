@@ -124,12 +124,12 @@ import Testing
       for (path, text) in files {
         try folder.write(text, to: path)
       }
-      let artefacts = try folder.prepare("annotations: annotations\nirrelevant: [ruler]")
-      #expect(artefacts.mask("image0") == AnnotatedFolder.mask([(Self.ruler, 1)]))
-      #expect(artefacts.mask("image1") == AnnotatedFolder.mask([]))
-      #expect(artefacts.regions == ["background": .inside, "ruler": .marker])
-      #expect(artefacts.hasWarning("Objects are annotated in 1 of 12 images: 1 of `lesion`, 1 of `ruler`."))
-      #expect(!artefacts.hasWarning("without annotations"))
+      let artifacts = try folder.prepare("annotations: annotations\nirrelevant: [ruler]")
+      #expect(artifacts.mask("image0") == AnnotatedFolder.mask([(Self.ruler, 1)]))
+      #expect(artifacts.mask("image1") == AnnotatedFolder.mask([]))
+      #expect(artifacts.regions == ["background": .inside, "ruler": .marker])
+      #expect(artifacts.hasWarning("Objects are annotated in 1 of 12 images: 1 of `lesion`, 1 of `ruler`."))
+      #expect(!artifacts.hasWarning("without annotations"))
 
       let objects = try folder.prepare("annotations: annotations\nrelevant: lesion")
       #expect(objects.mask("image0") == AnnotatedFolder.mask([(Self.lesion, 1)]))

@@ -1,4 +1,3 @@
-import Datasets
 import Images
 import Randomness
 import Testing
@@ -31,14 +30,14 @@ import Testing
     try withImages(paths("photos", 40) + paths("reversed", 16)) { folder in
       let prepared = try folder.prepare(
         "folder: photos\ncounterexamples: reversed\npatients: none\nsplit: {folds: 4}")
-      #expect(prepared.training.format.groups == ["counterexamples", "ordinary"])
+      #expect(prepared.training.format.groups == ["counterexamples", "original"])
       #expect(prepared.byName.count == 56)
       for number in 0..<4 {
         let fold = prepared.sets.fold(number, of: 4)
         #expect(counterexamples(fold.test).count == 4)
-        let (retraining, ordinary) = try #require(fold.separatingCounterexamples)
-        #expect(ordinary.training.count + ordinary.validation.count == 30 && ordinary.test.count == 14)
-        #expect(counterexamples(ordinary.training) == [] && counterexamples(ordinary.validation) == [])
+        let (retraining, original) = try #require(fold.separatingCounterexamples)
+        #expect(original.training.count + original.validation.count == 30 && original.test.count == 14)
+        #expect(counterexamples(original.training) == [] && counterexamples(original.validation) == [])
         #expect(retraining.training.count == 24)
         #expect(
           counterexamples(retraining.training)

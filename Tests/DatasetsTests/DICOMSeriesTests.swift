@@ -195,7 +195,7 @@ import Testing
     }
   }
 
-  @Test func `file without a position or a spacing is turned by its directions`() throws {
+  @Test func `file without a position or a spacing is reoriented by its directions`() throws {
     try withSeries { folder in
       let model = try ModelOfFiles("images: '{label}/{patient}/*'\nslices: all", in: folder)
       let file = try Data(contentsOf: Golden.url("series/IM1"))

@@ -89,10 +89,10 @@ private func colorMask(_ colors: [[UInt8]], noise: Bool = false) throws -> Data 
           """
         ))
       expectMask([0, 1, 0], try folder.prepare("relevant: [\"#ff0000\"]"))
-      let artefacts = try folder.prepare("irrelevant: [\"#FF0000\"]")
-      expectMask([0, 1, 255], artefacts)
-      #expect(artefacts.training.format.masksMarkIrrelevantRegion)
-      #expect(!artefacts.summary.warnings.contains { $0.text.contains("colors") })
+      let artifacts = try folder.prepare("irrelevant: [\"#FF0000\"]")
+      expectMask([0, 1, 255], artifacts)
+      #expect(artifacts.training.format.masksMarkIrrelevantRegion)
+      #expect(!artifacts.summary.warnings.contains { $0.text.contains("colors") })
       #expect(
         folder.message("relevant: [\"#0000ff\"]")
           == """

@@ -181,7 +181,7 @@ import Testing
     }
   }
 
-  @Test func `box is added to marked artefacts`() throws {
+  @Test func `box is added to marked artifacts`() throws {
     try inTemporaryDirectory { url in
       let folder = try AnnotatedFolder(url)
       try folder.writeMask(object, to: "masks/image2.npy")

@@ -75,7 +75,7 @@ import Testing
     }
   }
 
-  @Test func `training volumes and their masks are turned to the most frequent orientation`() throws {
+  @Test func `training volumes and their masks are reoriented to the most frequent orientation`() throws {
     var images = [SmallVolume](repeating: Self.image, count: 6)
     var masks = [SmallVolume](repeating: Self.mask(axes: [0, 1, 2], isReversed: [false, false, false]), count: 6)
     images[0] = Self.image.rearranged(axes: [1, 0, 2], isReversed: [true, false, false])
@@ -88,7 +88,7 @@ import Testing
     let byName = prepared.byName
     let expected = try #require(byName["i1.nii slice 2"]).intensities
     #expect(byName["i0.nii slice 2"]?.intensities == expected && byName["i3.nii slice 2"]?.intensities == expected)
-    #expect(prepared.hasWarning("2 images or volumes are turned or mirrored") && prepared.hasWarning("axial (RAS)"))
+    #expect(prepared.hasWarning("2 images or volumes are reoriented") && prepared.hasWarning("axial (RAS)"))
     #expect(prepared.hasWarning("i3.nii: slices are cut and numbered along the first axis"))
     #expect(!prepared.hasWarning("different planes"))
   }
@@ -120,17 +120,18 @@ import Testing
     }
   }
 
-  @Test func `inverse of a turn restores a slice`() throws {
+  @Test func `inverse of a reorientation restores a slice`() throws {
     let own = try #require(try Volume(data: Self.image.file, file: "own").orientation)
     let slice: [UInt8] = [1, 2, 3, 4, 5, 6]
     var results: Set<[UInt8]> = []
     for variant in 0..<8 {
       let isReversed = [variant & 1 != 0, variant & 2 != 0, false]
       let stored = Self.image.rearranged(axes: variant < 4 ? [0, 1, 2] : [1, 0, 2], isReversed: isReversed)
-      let turn = try #require(try Volume(data: stored.file, file: "stored").orientation).turn(to: own)
-      let turned = turn.apply(to: slice, rows: 2, columns: 3)
-      results.insert(turned)
-      #expect(turn.inverse.apply(to: turned, rows: variant < 4 ? 2 : 3, columns: variant < 4 ? 3 : 2) == slice)
+      let reorientation = try #require(try Volume(data: stored.file, file: "stored").orientation).reorientation(to: own)
+      let reoriented = reorientation.apply(to: slice, rows: 2, columns: 3)
+      results.insert(reoriented)
+      #expect(
+        reorientation.inverse.apply(to: reoriented, rows: variant < 4 ? 2 : 3, columns: variant < 4 ? 3 : 2) == slice)
     }
     #expect(results.count == 8)
   }
@@ -165,9 +166,9 @@ import Testing
     unstated.distances = [1.5, 1.25, 8]
     identity.affine = [[1, 0, 0], [0, 1, 0], [0, 0, 1], .zero]
     let cases: [(training: [SmallVolume], new: SmallVolume, text: String)] = [
-      ([unstated], Self.image, "is not turned (RAS), since no training file states an orientation"),
+      ([unstated], Self.image, "is not reoriented (RAS), since no training file states an orientation"),
       ([unstated, Self.image], Self.tilted(degrees: 90), "axial (RAS), as far as they state one"),
-      ([identity], identity.rearranged(axes: [1, 0, 2]), "is turned from ARS to axial (RAS), although"),
+      ([identity], identity.rearranged(axes: [1, 0, 2]), "is reoriented from ARS to axial (RAS), although"),
     ]
     for (training, volume, text) in cases {
       try withModel(trainedOn: training.map(\.file), "nii", "slices: all") { model in

@@ -153,14 +153,14 @@ import Testing
   }
 
   /// Images of 32 pixels are only compared exactly.
-  @Test(arguments: [32, 64]) func `mirrored and turned copies are one case, also among new images`(side: Int) throws {
+  @Test(arguments: [32, 64]) func `flipped or rotated copies are one case, also among new images`(side: Int) throws {
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, [])
       for number in 0..<8 {
         let image = texture(number).prefix(side * side).map(Float.init)
-        for (index, turn) in SliceTurn.all.enumerated() {
+        for (index, reorientation) in Reorientation.all.enumerated() {
           let brightening = side == 32 ? 0 : Double(index)
-          let copy = turn.apply(to: image, rows: side, columns: side).map { Double($0) + brightening }
+          let copy = reorientation.apply(to: image, rows: side, columns: side).map { Double($0) + brightening }
           try write(copy, side, to: "\(["a", "b"][number % 2])/\(number)\(index).png", in: folder)
         }
       }

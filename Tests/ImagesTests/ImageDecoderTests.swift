@@ -120,8 +120,9 @@ private struct GoldenImage: Decodable, Sendable {
     let full = try ImageDecoder.readMask(url)
     let reduced = try ImageDecoder.readMask(url, minSize: (2, 1000))
     #expect((full.height, full.width, reduced.height, reduced.width) == (17, 8200, 3, 1025))
-    let centers: [Float] = [4, 12, 16].flatMap { row in
-      (0..<1025).map { column in full.values[row * 8200 + 8 * column + 4] }
+    let centers: [Float] = [4, 12, 16].flatMap { (row: Int) -> [Float] in
+      let first: Int = row * 8200 + 4
+      return stride(from: first, to: first + 8200, by: 8).map { full.values[$0] }
     }
     #expect(reduced.values == centers)
   }

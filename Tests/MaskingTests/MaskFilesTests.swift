@@ -83,18 +83,18 @@ import Testing
     try record.write(to: folder.appending(path: output))
     #expect(try PseudoMasks.latest(for: folder, in: folder) == nil)
     var draft = try StudyDraft(folder: photos, directory: folder, options: StudyDraft.Options(model: "compact"))
-    #expect(!record.areUsed(by: draft.text, in: folder))
+    #expect(try !record.areUsed(by: StudyFile(text: draft.text, name: "photos.yaml", directory: folder)))
     draft.pseudoMasks = try PseudoMasks.latest(for: photos, in: folder)
-    #expect(record.areUsed(by: draft.text, in: folder))
+    #expect(try record.areUsed(by: StudyFile(text: draft.text, name: "photos.yaml", directory: folder)))
     let text = draft.text.replacing("size: [64, 80]", with: "size: [32, 40]")
     return try StudyFile.parse(text: text, name: "photos.yaml", directory: folder)
   }
 
   private static let output = "heatsweep-masks-photos"
 
-  /// Writes masks of an artefact that half of the images have, and reads the folder's study, whose images must have
+  /// Writes masks of an artifact that half of the images have, and reads the folder's study, whose images must have
   /// these masks.
-  @Test func `study with the written masks marks the artefact in each image`() throws {
+  @Test func `study with the written masks marks the artifact in each image`() throws {
     try Self.withFolder { folder in
       try Self.writePhotos(in: folder)
       let study = try Self.study("{folder: photos, size: [32, 40]}", in: folder)
@@ -116,9 +116,9 @@ import Testing
       // The files are twice as large as the images of the study.
       #expect(regions.count == 12 && regions.allSatisfy { $0["bbox"] as? [Int] == [8, 0, 32, 16] })
 
-      let cured = try Self.study(with: written, values: maskFiles.irrelevantValues, in: folder)
-      #expect(cured.experiments[0].arms.map(\.mitigation) == [nil, MitigationSettings(.backgroundExchange)])
-      let marked = try ImageSets(ImageSets.Source(of: cured.trials()[0]))
+      let mitigated = try Self.study(with: written, values: maskFiles.irrelevantValues, in: folder)
+      #expect(mitigated.experiments[0].arms.map(\.mitigation) == [nil, MitigationSettings(.backgroundExchange)])
+      let marked = try ImageSets(ImageSets.Source(of: mitigated.trials()[0]))
       #expect(marked.test.format.masksMarkIrrelevantRegion)
       for split in DatasetSplit.allCases {
         // The split does not change, so that results can be compared.
@@ -146,19 +146,6 @@ import Testing
     }
   }
 
-  @Test func `command replaces the study that it has derived, and no other`() throws {
-    try Self.withFolder { folder in
-      try Self.writePhotos(in: folder)
-      _ = try Self.study("{folder: photos, size: [32, 40]}", in: folder)
-      let derived = try DerivedStudy(StudyFile(path: folder.appending(path: "photos.yaml").path), experiment: nil)
-      let arms = [(name: "baseline", mitigation: YAMLValue.text("none"))]
-      let file = try derived.write(suffix: "retrained", command: "first", heading: [], arms: arms, data: .original)
-      #expect(file == folder.appending(path: "photos-retrained.yaml").path)
-      #expect(derived.file(suffix: "retrained", command: "first").name == "photos-retrained")
-      #expect(derived.file(suffix: "retrained", command: "second").name == "photos-retrained-2")
-    }
-  }
-
   @Test func `images without files are written with their masks`() throws {
     try Self.withFolder { folder in
       let planted = ImageSets(
@@ -173,46 +160,6 @@ import Testing
         #expect(sets[split].count == planted[split].count)
         let markedCount = (0..<sets[split].count).count { sets[split].hasRegion(.marker, image: $0) }
         #expect(markedCount == planted[split].count / 2)
-      }
-    }
-  }
-
-  @Test func `settings of the original study are kept`() throws {
-    try Self.withFolder { folder in
-      try Self.writePhotos(in: folder)
-      let text = """
-        name: photos
-        question: Which?
-        seed: 7
-        epochs: 3
-        batch_size: 4
-        learning_rate: {low: 7e-4, high: 1.4e-3}
-        trials_per_arm: 9
-        experiments:
-          - name: first
-            data: {folder: photos, size: [32, 40], intensities: {range: [-5, 250]}}
-            arms:
-              - {name: cured, mitigation: {type: energy}}
-              - {name: plain, epochs: 2}
-        comparisons: [{reference: plain, arms: [cured], metrics: [test_accuracy]}]
-        """
-      let derived = try DerivedStudy(StudyFile(text: text, name: "photos.yaml"), experiment: nil)
-      #expect(derived.plainArm == "plain" && derived.name == "photos" && derived.experiment == "first")
-      #expect(derived.path(name: "photos-cured") == "photos-cured.yaml")
-      let models = derived.text(
-        name: "models", heading: ["Models."], arms: [(name: "plain", mitigation: "none")], data: .original)
-      let study = try StudyFile.parse(text: models, name: "models", directory: folder)
-      #expect(study.name == "models" && study.seed == 7 && study.question == nil && study.comparisons.isEmpty)
-      let experiment = study.experiments[0]
-      #expect(experiment.trialsPerArm == 9 && experiment.arms.map(\.name) == ["plain"])
-      #expect(experiment.arms[0].epochs == 2 && experiment.arms[0].mitigation == nil)
-      guard case .custom(let dataset) = experiment.source else {
-        Issue.record("expected the user's images")
-        return
-      }
-      #expect(dataset.settings.intensities == .range(low: -5, high: 250))
-      #expect(throws: (any Error).self) {
-        try DerivedStudy(StudyFile(text: text, name: "photos.yaml"), experiment: "frist")
       }
     }
   }

@@ -8,7 +8,7 @@ import TrialResults
 
 /// A study whose design is drawn at random, and in which the models of some arms are broken by construction.
 ///
-/// Unless they fail on the ordinary test images, the broken models are the better ones there.
+/// Unless they fail on the original test images, the broken models are the better ones there.
 struct BrokenArmStudy {
   /// The images on which the broken models fail.
   enum Defect: CaseIterable {

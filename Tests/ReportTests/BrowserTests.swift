@@ -27,7 +27,7 @@ struct BrowserTests {
   }
 
   /// On a laptop with 1366 x 768 pixels.
-  @Test func `finding, picture and first table fit on the first screen`() throws {
+  @Test func `finding, image and first table fit on the first screen`() throws {
     let (marked, directory) = try PatientStudy(.init(skills: [2, 2], foldCount: 5, markEffects: [4, 0])).write()
     defer { try? FileManager.default.removeItem(at: directory) }
     let arms = PatientStudy(.init(skills: [1, 1, 2, 3, 0.5, 1], externalSkills: [[1, 1, 2, 0, 0.5, 1.2]]))

@@ -1,5 +1,4 @@
 import Conclusions
-import Datasets
 import Foundation
 import Images
 import Report
@@ -32,7 +31,7 @@ import Testing
     struct Adjustment: Decodable {
       let reference: String
       let balanced: [String: Double]
-      let ordinary: [String: Double]
+      let overall: [String: Double]
     }
 
     let columns: [Column]
@@ -58,7 +57,9 @@ import Testing
       hasAdjustedArm: true)
   }
 
-  @Test(arguments: [5, nil]) func `models that follow a column are named, with the gain of the cure`(foldCount: Int?)
+  @Test(arguments: [5, nil]) func `models that follow a column are named, with the gain of the mitigation`(
+    foldCount: Int?
+  )
     throws
   {
     let study = PatientStudy(Self.shape(foldCount: foldCount))
@@ -79,11 +80,11 @@ import Testing
     let adjustment = try #require(column.adjustments.first)
     let gain: Double = (adjusted.reduce(0, +) - plain.reduce(0, +)) / 4
     #expect(adjustment.reference == "arm0" && abs(adjustment.balanced["difference", default: 0] - gain) < 1e-9)
-    #expect(adjustment.balanced["lower", default: 0] > 0 && adjustment.ordinary["lower"] != nil)
+    #expect(adjustment.balanced["lower", default: 0] > 0 && adjustment.overall["lower"] != nil)
 
     let page = try text(of: report)
     let parts = [
-      "Models of “arm0” follow “Marks”: among images of the same class, Marks = Yes changes how often they predict",
+      "The arm “arm0” follows “Marks”: among images of the same class, Marks = Yes changes how often they predict",
       "Compared with “arm0”, “arm1” changes the accuracy balanced over classes and groups from",
       "These are associations", "heatsweep cannot know whether a column is a shortcut", "80 (40)",
       "If “Marks” should count, keep “arm0”",

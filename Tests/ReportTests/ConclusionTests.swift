@@ -12,10 +12,10 @@ import TrialResults
 /// The rules that choose a model, on made-up results.
 @Suite struct ConclusionTests {
   private func photographs(_ swaps: [[Double]], external: [[Double]] = []) -> PatientStudy {
-    // The reference is significantly better on the ordinary images.
+    // The reference is significantly better on the original images.
     let skills = swaps.indices.map { $0 == 0 ? 4 : 2.5 }
     return PatientStudy(
-      .init(skills: skills, externalSkills: external, foldCount: 5, hasMasks: false, isSolved: true, swaps: swaps))
+      .init(skills: skills, externalSkills: external, foldCount: 5, hasMasks: false, isLinearProbe: true, swaps: swaps))
   }
 
   private func conclusion(_ shape: PatientStudy.Shape) -> Conclusion {
@@ -24,20 +24,20 @@ import TrialResults
 
   @Test func `arm that does best under the swap is chosen, and its cost is named`() throws {
     let conclusion = photographs([[1, 0.5], [1, 0.8125], [1, 0.9375]]).report().conclusions[0]
-    let cure = try #require(conclusion.choice?.cure)
-    #expect(conclusion.shortcuts.map(\.target) == [.surroundings] && conclusion.answer == .cure(cure: cure))
-    #expect(conclusion.choice?.arm == "arm2" && cure.ordinaryChange < -0.03)
-    #expect(abs(cure.referenceAccuracy - 0.5) < 1e-9 && abs(cure.accuracy - 0.9375) < 1e-9)
+    let mitigation = try #require(conclusion.choice?.mitigation)
+    #expect(conclusion.shortcuts.map(\.target) == [.background] && conclusion.mainResult == .mitigated(by: mitigation))
+    #expect(conclusion.choice?.arm == "arm2" && mitigation.originalChange < -0.03)
+    #expect(abs(mitigation.referenceAccuracy - 0.5) < 1e-9 && abs(mitigation.accuracy - 0.9375) < 1e-9)
     #expect(conclusion.caveats.contains(.swapIsNoEstimate))
-    #expect(conclusion.nextSteps == [.testExternally, .keep(arm: "arm0", target: .surroundings)])
+    #expect(conclusion.nextSteps == [.testExternally, .keep(arm: "arm0", target: .background)])
   }
 
   @Test(arguments: [[[1, 0.625], [1, 0.6875]], [[1, 0], [0.5, 0.5]]])
-  func `arm that is hardly better, or only at chance, is no cure`(swaps: [[Double]]) {
+  func `arm that is hardly better, or only at chance, is no mitigation`(swaps: [[Double]]) {
     let conclusion = photographs(swaps).report().conclusions[0]
-    #expect(conclusion.shortcuts.map(\.target) == [.surroundings] && conclusion.choice?.reason == .reference)
-    guard case .noCure(arm: "arm1", _) = conclusion.answer else {
-      Issue.record("\(conclusion.answer)")
+    #expect(conclusion.shortcuts.map(\.target) == [.background] && conclusion.choice?.reason == .reference)
+    guard case .unmitigated(arm: "arm1", _) = conclusion.mainResult else {
+      Issue.record("\(conclusion.mainResult)")
       return
     }
   }
@@ -62,14 +62,14 @@ import TrialResults
     let conclusion = photographs(swaps, external: [[4, 1], [4, 4]]).report().conclusions[0]
     #expect(conclusion.choice == photographs(swaps).report().conclusions[0].choice)
     #expect(conclusion.testSet == "hospital0" && conclusion.nextSteps == [.predictInstead(arm: "arm0")])
-    guard case .contradicted(let better) = conclusion.answer else {
-      Issue.record("\(conclusion.answer)")
+    guard case .contradicted(let better) = conclusion.mainResult else {
+      Issue.record("\(conclusion.mainResult)")
       return
     }
     #expect(better.arm == "arm0" && better.reference == "arm1" && better.gain > 0.15)
   }
 
-  @Test func `best configuration of a search is a cure, although it is of another round than the reference's`() {
+  @Test func `best configuration of a search is a mitigation, although it is of another round than the reference's`() {
     let swaps = [[1, 0.5], [1, 0.9375]]
     var study = PatientStudy(.init(foldCount: 5, trials: 10, hasMasks: false, swaps: swaps))
     for (index, trial) in study.study.trials(takingLearningRatesInTurn: [1e-3, 1e-2]).enumerated() {
@@ -79,7 +79,7 @@ import TrialResults
       }
     }
     let choice = study.report().conclusions[0].choice
-    #expect(choice?.cure?.arm == "arm1" && choice?.trials == study.records.suffix(5).map(\.trial.id))
+    #expect(choice?.mitigation?.arm == "arm1" && choice?.trials == study.records.suffix(5).map(\.trial.id))
   }
 
   @Test func `settings that a search has rejected do not speak against its choice`() throws {
@@ -95,8 +95,8 @@ import TrialResults
       stored.logits[trial] = stored.logits[trial.replacing("arm0", with: "arm1")]
     }
     study.external[0].add(stored, of: study.study.experiments[0], records: study.records)
-    let answer = study.report().conclusions[0].answer
-    if case .contradicted = answer { Issue.record("\(answer)") }
+    let mainResult = study.report().conclusions[0].mainResult
+    if case .contradicted = mainResult { Issue.record("\(mainResult)") }
   }
 
   @Test func `each external test set has its own figure and its own harm`() {

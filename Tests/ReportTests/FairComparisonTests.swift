@@ -37,7 +37,7 @@ import Testing
         || conclusions[0].caveats.contains { if case .shortfall = $0 { true } else { false } }
     }
 
-    var reliesOnSurroundings: Bool { conclusions[0].shortcuts.contains { $0.target == .surroundings } }
+    var reliesOnBackground: Bool { conclusions[0].shortcuts.contains { $0.target == .background } }
   }
 
   private typealias Outcome = (study: RandomStudy, claims: Claims)
@@ -67,7 +67,7 @@ import Testing
     #expect(better <= 0.07)
     #expect(rate(among: compared) { $0.claims.hasShortfall } <= 0.01)
     #expect(followed <= 0.07)
-    #expect(rate(among: all) { $0.claims.reliesOnSurroundings } <= 0.07)
+    #expect(rate(among: all) { $0.claims.reliesOnBackground } <= 0.07)
     for variation in [RandomStudy.Variation.list, .choice] {
       let searches = all.filter { $0.study.variation == variation }
       for learningRate in RandomStudy.rates {
@@ -83,7 +83,7 @@ import Testing
       let loaded = claims.conclusions[0].models(among: study.records).map(\.trial)
       guard let first = loaded.first else { continue }
       let report = study.report
-      let stored = Findings(claims.conclusions, of: study.study)
+      let stored = ExecutiveSummary(claims.conclusions, of: study.study)
       let models = loaded.count == 1 ? "trial \(first.id)" : "the mean of \(loaded.count) models"
       let displays = [
         report.unwrappedSummary(), stored.statusSentences(hasVerdict: true), [stored.headline] + stored.models,
@@ -98,13 +98,13 @@ import Testing
     }
   }
 
-  @Test(arguments: [RandomStudy.Effect.arm, .learningRate, .column, .surroundings])
+  @Test(arguments: [RandomStudy.Effect.arm, .learningRate, .column, .background])
   func `large effect is found in at least 80 percent`(effect: RandomStudy.Effect) throws {
     let found = rate(among: try outcomes(of: effect, count: 150)) { study, claims in
       switch effect {
       case .arm: return claims.betterArms.contains(study.study.experiments[0].arms.last?.name ?? "")
-      case .surroundings:
-        return claims.reliesOnSurroundings
+      case .background:
+        return claims.reliesOnBackground
           && claims.conclusions[0].choice?.arm == study.study.experiments[0].arms.last?.name
       case .learningRate:
         // Rates that a sampler has chosen close to each other differ too little.

@@ -7,7 +7,7 @@ import Studies
 import StudyTestKit
 import Testing
 
-/// Findings derived from known numbers.
+/// ExecutiveSummary derived from known numbers.
 @Suite struct FindingsTests {
   /// A model by its heatmap fraction in the heart and the number of its 300 heatmaps that are empty.
   struct Model {

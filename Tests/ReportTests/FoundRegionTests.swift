@@ -42,7 +42,7 @@ import TrialResults
     let html = try Self.report().html()
     let start = try #require(html.firstRange(of: #"id="heatmaps""#)).upperBound
     let section = html[start..<(try #require(html[start...].firstRange(of: #"id="verdict""#)).lowerBound)]
-    #expect(section.contains("nobody drew") && section.contains("heatsweep masks FOLDER --web"))
+    #expect(section.contains("pseudo-masks") && section.contains("heatsweep masks FOLDER --web"))
     #expect(["Regions", "arm0", "arm1"].allSatisfy { section.contains("\($0), test image 0") })
     #expect(section.ranges(of: #"class="outline""#).count == 12)
   }

@@ -27,7 +27,7 @@ struct Inspection: Decodable {
   /// Number of tables of the statistical evidence.
   var tables: Int
 
-  /// Drawings and pictures without a visible size.
+  /// Drawings and images without a visible size.
   var emptyDrawings: [String]
 
   /// Texts that extend beyond their drawing or overlap.
@@ -66,7 +66,7 @@ struct Inspection: Decodable {
     errors += page.consoleErrors
   }
 
-  /// Catches errors of pictures, which aren't logged.
+  /// Catches errors of images, which aren't logged.
   private static let errorListener = #"""
     globalThis.errors = [];
     addEventListener("error", (event) => errors.push(String(event.message || event.target.tagName)), true);
@@ -81,9 +81,9 @@ struct Inspection: Decodable {
       for (const drawing of drawings) {
         const box = drawing.getBoundingClientRect();
         if (box.width < 40 || box.height < 40) emptyDrawings.push(name(drawing));
-        for (const picture of drawing.querySelectorAll("image")) {
-          const own = picture.getBoundingClientRect();
-          if (own.width < 20 || own.height < 20) emptyDrawings.push(name(picture));
+        for (const image of drawing.querySelectorAll("image")) {
+          const own = image.getBoundingClientRect();
+          if (own.width < 20 || own.height < 20) emptyDrawings.push(name(image));
         }
         const isDifference = drawing.closest("figure").id.endsWith("-forest-plot");
         for (const tick of drawing.querySelectorAll("text.tick")) {

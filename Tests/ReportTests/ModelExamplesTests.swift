@@ -1,5 +1,4 @@
 import Datasets
-import Demos
 import Foundation
 import Images
 import Report
@@ -65,7 +64,7 @@ import TrialResults
     var test = ExternalTest(name: "clinic", dataset: ExternalDataset(path: "clinic"))
     test.regionExamples = [id: Data("[{".utf8)]
     let examples = ModelExamples(records: study.records, study: study.study, models: models, externalTests: [test])
-    let warning = "no pictures of the regions that \(id) finds: the results on clinic: the file is damaged"
+    let warning = "no images of the regions that \(id) finds: the results on clinic: the file is damaged"
     #expect(examples.warnings == [warning])
   }
 }

@@ -88,7 +88,7 @@ import TrialResults
     let html = try html(SyntheticStudy(trials: [5], armNames: ["cce"]))
     #expect(
       html.contains(
-        "Models partly rely on the body around the heart: accuracy falls from 99\u{A0}%"
+        "The model partly relies on the body around the heart: accuracy falls from 99\u{A0}%"
       ))
     #expect(!html.contains("No comparisons are planned."))
   }

@@ -28,8 +28,8 @@ struct PatientStudy {
     /// Whether the folds are sites instead of random parts.
     var foldsAreSites = false
 
-    /// Whether the arms are solved heads without a heatmap loss.
-    var isSolved = false
+    /// Whether the arms are linear probes without a heatmap loss.
+    var isLinearProbe = false
 
     /// For each arm, by how much marks raise the score; empty if the images have no column `Marks`.
     var markEffects: [Double] = []
@@ -74,8 +74,8 @@ struct PatientStudy {
     dataset.foldCounts = shape.foldCount == nil ? nil : counts
     dataset.settings.folds = shape.foldCount.map { shape.foldsAreSites ? .sites : .random($0) }
     let arms = shape.skills.indices.map { number in
-      var arm = SyntheticStudy.arm("arm\(number)", guided: number > 0 && !shape.isSolved)
-      if shape.isSolved { arm.optimizer = .lbfgs }
+      var arm = SyntheticStudy.arm("arm\(number)", guided: number > 0 && !shape.isLinearProbe)
+      if shape.isLinearProbe { arm.optimizer = .lbfgs }
       // A single arm with random rates would be a search, whose columns are those of its best model.
       if !shape.markEffects.isEmpty { arm.searchSpace = SearchSpace() }
       if shape.hasAdjustedArm, number == shape.skills.count - 1 {
@@ -267,7 +267,7 @@ extension StudyReport {
     return try decoder.decode(VerdictFile.self, from: summaryJSON()).verdicts[0]
   }
 
-  /// The findings with ordinary spaces.
+  /// The findings with plain spaces.
   var title: String { finding.replacing("\u{A0}", with: " ") }
 
   /// The summary for a terminal, with a line for each sentence or command, however long it is.

@@ -1,5 +1,4 @@
 import DatasetSources
-import Datasets
 import Foundation
 import Images
 import Report

@@ -20,8 +20,8 @@ struct RandomStudy {
     case learningRate
     /// One value of the column makes the models predict one class.
     case column
-    /// The models of all arms except the last rely on the surroundings.
-    case surroundings
+    /// The models of all arms except the last rely on the background.
+    case background
   }
 
   /// The way in which the models differ.
@@ -76,7 +76,7 @@ struct RandomStudy {
     var random = SyntheticStudy.Noise(state: seed &* 0x9E37_79B9_7F4A_7C15)
     let variations: [Variation] =
       switch effect {
-      case .arm, .surroundings: [.namedArms, .list]
+      case .arm, .background: [.namedArms, .list]
       case .learningRate: [.list, .choice, .random, .sobol, .bayesian]
       // Lists and choices have the claims of which there are most to check.
       case .nothing, .column: Variation.allCases + [.namedArms, .list, .choice, .choice]
@@ -209,7 +209,7 @@ struct RandomStudy {
       switch effect {
       case .arm: position == 1 ? 4.0 : 0
       case .learningRate: 2.5 * position
-      case .nothing, .column, .surroundings: 0.0
+      case .nothing, .column, .background: 0.0
       }
     return Self.minSkill + ofFold + gain + 0.1 * random.normal()
   }
@@ -251,7 +251,7 @@ struct RandomStudy {
     var images = RandomGenerator(seed: RandomGenerator.derive(study.seed, "swap", "\(trial.fold ?? 0)"))
     var model = RandomGenerator(seed: RandomGenerator.derive(study.seed, "swap", trial.id))
     let objects = Array(0..<75 / (foldCount ?? 1))
-    let reliance = effect == .surroundings && trial.arm.learningRate < Self.rates[2] ? 2.0 : 0
+    let reliance = effect == .background && trial.arm.learningRate < Self.rates[2] ? 2.0 : 0
     let outcomes = [0.7, 0.7 - reliance].map { margin in
       let areCorrect = objects.map { _ in margin + images.normal() + 0.2 * model.normal() > 0 }
       return ImageOutcomes(areCorrect, of: objects, imageCount: imageCount)

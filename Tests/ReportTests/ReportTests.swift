@@ -86,7 +86,7 @@ import Testing
       #expect(
         drawing.prefixMatch(of: /[^>]*><title>[^<]+<\/title><desc>[^<]+<\/desc>/) != nil, "\(drawing.prefix(200))")
     }
-    // Pictures are part of a drawing and described by it.
+    // Images are part of a drawing and described by it.
     #expect(page.elements.contains("image") && !page.elements.contains("img"))
   }
 
@@ -109,10 +109,10 @@ import Testing
     #expect(identifiers.contains("evidence") && Set(identifiers).count == identifiers.count)
   }
 
-  @Test func `page over the size limit omits pictures and says so`() throws {
+  @Test func `page over the size limit omits images and says so`() throws {
     var study = SyntheticStudy(trials: [3])
     #expect(try study.report().html().utf8.count < StudyReport.maxPageBytes)
-    // Noise doesn't compress: 400 pictures of 57 kB each.
+    // Noise doesn't compress: 400 images of 57 kB each.
     let noisy = try #require(study.examples.last { $0.rank != nil })
     study.examples += (0..<400).map { index in
       var random = SyntheticStudy.Noise(state: UInt64(index))

@@ -1,4 +1,3 @@
-import Demos
 import Foundation
 import Report
 import Statistics
@@ -37,16 +36,16 @@ import TrialResults
     }
   }
 
-  /// A study of a demo dataset in which the arm “cured” has a mean robust accuracy of 21 %, and a median of 6 %.
+  /// A study of a demo dataset in which the arm “mitigated” has a mean robust accuracy of 21 %, and a median of 6 %.
   private static func skewedStudy() -> SyntheticStudy {
     let models = ShortcutFindingTests.Models(robust: 0)
     var study = ShortcutFindingTests.study(
-      .synthetic(.marker, shortcutStrength: nil), [("plain", models), ("cured", models)], trials: 20)
-    study.study.comparisons = [PlannedComparison(metric: .robustAccuracy, reference: "plain", arm: "cured")]
+      .synthetic(.marker, shortcutStrength: nil), [("plain", models), ("mitigated", models)], trials: 20)
+    study.study.comparisons = [PlannedComparison(metric: .robustAccuracy, reference: "plain", arm: "mitigated")]
     for index in study.records.indices {
       let trial = study.records[index].trial
       let accuracy: Double = trial.replicate < 15 ? 0.06 : 0.66
-      study.records[index].result?.robustness = Robustness(.measured(trial.arm.name == "cured" ? accuracy : 0))
+      study.records[index].result?.robustness = Robustness(.measured(trial.arm.name == "mitigated" ? accuracy : 0))
     }
     return study
   }
@@ -64,7 +63,7 @@ import TrialResults
     #expect(report.title.hasSuffix("from 0 % to 21 %."), "\(report.title)")
     let caveats = report.caveats.map { $0.replacing("\u{A0}", with: " ") }
     #expect(caveats.contains { $0.contains("to 21 % if it indicates a wrong class") }, "\(caveats)")
-    #expect(report.unwrappedSummary().contains { $0.hasPrefix("cured") && $0.contains(" 21.0 %") })
+    #expect(report.unwrappedSummary().contains { $0.hasPrefix("mitigated") && $0.contains(" 21.0 %") })
     let page = try text(report)
     #expect(page.contains("20 models, mean 21.0 %"))
     // Only single models and quartiles have the value of the median.

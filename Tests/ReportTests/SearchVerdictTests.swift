@@ -60,7 +60,7 @@ struct SearchVerdictTests {
       PatientStudy(.init(skills: [-1.5])).report().title.hasPrefix("The models are worse than guessing: AUROC is 1"))
     #expect(PatientStudy(.init(skills: [0])).report().title.hasPrefix("The models are not clearly better"))
     let improved = PatientStudy(.init(skills: [-3, -1])).report()
-    #expect(improved.title.hasPrefix("Use “arm1”") && improved.caveats[0].hasPrefix("Models of “arm1” are worse than"))
+    #expect(improved.title.hasPrefix("Use “arm1”") && improved.caveats[0].hasPrefix("The arm “arm1” is worse than"))
   }
 
   @Test func `arm that has lost most of its models is not advised`() {

@@ -11,7 +11,7 @@ import StudyTestKit
 import Testing
 import TrialResults
 
-/// Findings of studies without planned comparisons, for all kinds of datasets.
+/// ExecutiveSummary of studies without planned comparisons, for all kinds of datasets.
 @Suite struct ShortcutFindingTests {
   /// The accuracies of an arm.
   struct Models {
@@ -83,8 +83,8 @@ import TrialResults
     let source = ImageSource.decoys(
       try DecoyImages(dataset: "fashion-mnist", hasDecoys: true, folder: nil, images: (200, 100, 100)))
     let study = Self.study(
-      source, [("plain", Models(test: 0.41, robust: 0.05)), ("cured", Models(test: 0.81, robust: 0.8))])
-    #expect(title(study) == "Use “cured”: it raises accuracy with a misleading shortcut from 5 % to 80 %.")
+      source, [("plain", Models(test: 0.41, robust: 0.05)), ("mitigated", Models(test: 0.81, robust: 0.8))])
+    #expect(title(study) == "Use “mitigated”: it raises accuracy with a misleading shortcut from 5 % to 80 %.")
     #expect(try cells(study).contains(["99.0 %", "5.1 %", "relies on it"]))
   }
 
@@ -102,15 +102,16 @@ import TrialResults
     let study = Self.study(
       try Self.stamps(),
       [
-        ("plain", Models(robust: 0.3)), ("twin", Models(robust: 0.3)), ("cured", Models(robust: 0.77)),
+        ("plain", Models(robust: 0.3)), ("twin", Models(robust: 0.3)), ("mitigated", Models(robust: 0.77)),
         ("half", Models(robust: 0.4)), ("harmful", Models(robust: 0.1)),
       ])
     #expect(
       title(study)
-        == "Use “cured”: it raises accuracy with a misleading shortcut from 30 % to 77 %; “harmful” is 20 points worse."
+        == "Use “mitigated”: it raises accuracy with a misleading shortcut from 30 % to 77 %; "
+        + "“harmful” is 20 points worse."
     )
     #expect(try study.report().mainVerdict().arms.map(\.outcome) == ["equivalent", "better", "better", "worse"])
-    #expect(caveats(study).first?.hasPrefix("Models of “cured” partly rely on the marked artifact") == true)
+    #expect(caveats(study).first?.hasPrefix("The arm “mitigated” partly relies on the marked artifact") == true)
     // These results have no value for each image.
     #expect(study.report().caveats.contains { $0.hasPrefix("The intervals leave out the uncertainty from the test") })
   }
@@ -118,10 +119,10 @@ import TrialResults
   @Test func `incomplete masks leave the reliance undetermined`() throws {
     let unreliability = Robustness.Unreliability.missedShortcut
     let models = Models(robust: 0.95, unreliability: unreliability)
-    let study = Self.study(try Self.stamps(), [("plain", models), ("cured", models)])
-    #expect(title(study) == "Keep “plain”: “cured” is equivalent in test accuracy.")
+    let study = Self.study(try Self.stamps(), [("plain", models), ("mitigated", models)])
+    #expect(title(study) == "Keep “plain”: “mitigated” is equivalent in test accuracy.")
     #expect(
-      caveats(study) == ["Whether models of “plain” rely on the marked artifact is unknown: \(unreliability.text)."])
+      caveats(study) == ["Whether the arm “plain” relies on the marked artifact is unknown: \(unreliability.text)."])
   }
 
   @Test func `classes that models neglect are a caveat`() throws {
@@ -132,7 +133,7 @@ import TrialResults
         "malignant": Evaluation(imageCount: 5, accuracy: 0, loss: 2, mapMetrics: [:]),
       ]
     }
-    #expect(caveats(study) == ["Models of “plain” recognize only 0 % of the class malignant."])
+    #expect(caveats(study) == ["The arm “plain” recognizes only 0 % of the class malignant."])
   }
 
   @Test func `models that have learned little get no conclusion about reliance`() throws {
@@ -152,13 +153,13 @@ import TrialResults
     let report = StudyReport(
       study: study.study, studyText: "", records: study.records, images: [], examples: [],
       datasets: [DatasetRecord(experiment: "photos", warnings: [warning])], versions: SyntheticStudy.versions)
-    #expect(report.title.hasPrefix("Models show no clear reliance on the marked artifact: accuracy is 98 %"))
+    #expect(report.title.hasPrefix("The model shows no clear reliance on the marked artifact: accuracy is 98 %"))
     #expect(report.caveats == ["Accuracy on images from elsewhere may be far lower: color alone reveals the class."])
   }
 
   /// All models are tested on the same masks.
   @Test func `problem with the masks counts only if most models have it`() throws {
-    var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.97)), ("cured", Models(robust: 0.98))])
+    var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.97)), ("mitigated", Models(robust: 0.98))])
     let robustness = Robustness(.unreliable(.fewMasks))
     study.records[3].result?.robustness = robustness
     #expect(caveats(study).isEmpty)
@@ -170,9 +171,9 @@ import TrialResults
         == true)
   }
 
-  @Test func `reliance on surroundings is told with its arm and an upper bound`() throws {
+  @Test func `reliance on background is told with its arm and an upper bound`() throws {
     let source = try Self.photos("", [Segment(value: 1, name: "1", region: .inside)])
-    var study = Self.study(source, ["plain", "cured"].map { ($0, Models(unreliability: .uncheckedObjects)) })
+    var study = Self.study(source, ["plain", "mitigated"].map { ($0, Models(unreliability: .uncheckedObjects)) })
     for index in study.records.indices {
       study.records[index].result?.robustness = Robustness(
         .atMost(index < 10 ? 0.25 : 0.96, because: .uncheckedObjects))
@@ -214,18 +215,19 @@ import TrialResults
     var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("guided", Models(robust: 0.03))])
     study.study.comparisons = [PlannedComparison(metric: .hirescamInside, reference: "plain", arm: "guided")]
     let shortcut =
-      "Models of “plain” rely on the marked artifact: accuracy falls from 98 % to 2 % if it indicates a wrong class."
+      "The arm “plain” relies on the marked artifact: accuracy falls from 98 % to 2 % if it indicates a wrong class."
     #expect(study.report().title.hasPrefix(shortcut + " ") && caveats(study) == [])
   }
 
   /// A missing measurement doesn't mean that there is no shortcut.
   @Test func `finding about accuracy has a caveat if the shortcut was not tested`() throws {
-    let study = Self.study(try Self.stamps(), [("plain", Models()), ("cured", Models())])
+    let study = Self.study(try Self.stamps(), [("plain", Models()), ("mitigated", Models())])
     #expect(
-      caveats(study).first?.hasPrefix("Whether models of “plain” rely on the marked artifact is unknown:") == true)
+      caveats(study).first?.hasPrefix("Whether the arm “plain” relies on the marked artifact is unknown:") == true)
     // The reference's shortcut is no caveat for the better arm.
-    let cured = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))])
-    #expect(caveats(cured) == [])
+    let mitigated = Self.study(
+      try Self.stamps(), [("plain", Models(robust: 0.02)), ("mitigated", Models(robust: 0.97))])
+    #expect(caveats(mitigated) == [])
   }
 
   @Test func `terminal has the further experiments that fit, and counts the others`() throws {
@@ -245,7 +247,7 @@ import TrialResults
 
   @Test func `terminal shows the table of the verdict`() throws {
     var study = Self.study(
-      try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97)), ("lost", Models())])
+      try Self.stamps(), [("plain", Models(robust: 0.02)), ("mitigated", Models(robust: 0.97)), ("lost", Models())])
     for index in study.records.indices where study.records[index].trial.arm.name == "lost" {
       study.records[index].state = .diverged
       study.records[index].result = nil
@@ -254,13 +256,13 @@ import TrialResults
     #expect(rows[0] == ["Accuracy with a misleading shortcut (10 seeds):"])
     #expect(rows[1] == ["arm", "mean", "difference (95 % CI)", "verdict"])
     #expect(rows[2] == ["plain", "2.2 %", "reference"])
-    #expect(rows[3] == ["cured", "97.2 %", "+95.0 points (+95.0 to +95.0)", "better"])
+    #expect(rows[3] == ["mitigated", "97.2 %", "+95.0 points (+95.0 to +95.0)", "better"])
     #expect(rows[4] == ["lost", "–", "–", "undecided"])
     #expect(try study.report().html().contains("“lost” has no models to compare: 10 diverged."))
   }
 
   @Test func `accuracies are sorted by intervention`() throws {
-    var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))])
+    var study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("mitigated", Models(robust: 0.97))])
 
     func columns() throws -> [String] {
       // Without the markup, a table's header is a list of words.
@@ -277,7 +279,7 @@ import TrialResults
   }
 
   @Test func `serious dataset warnings are caveats`() throws {
-    let study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))])
+    let study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("mitigated", Models(robust: 0.97))])
     let copies = "30 images have the same pixels as one in another part"
     let patients = "There is no column `patient`"
     let few = "Class b has 3 patients"
@@ -300,7 +302,7 @@ import TrialResults
   }
 
   @Test func `files that were left out are counted before a run, and all listed in the report`() throws {
-    let study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("cured", Models(robust: 0.97))])
+    let study = Self.study(try Self.stamps(), [("plain", Models(robust: 0.02)), ("mitigated", Models(robust: 0.97))])
     let files = try (0..<5).map { number in
       try UnusableFile("\(number).png", DatasetError("a/\(number).png", "the file is empty").caused(by: .damagedFile))
     }

@@ -27,7 +27,8 @@ import TrialResults
     #expect(replacedCount > 0)
   }
 
-  /// Returns the conclusion of a study that plans to compare the ordinary accuracy, in which `arm0` is the best.
+  /// Returns the conclusion of a study that plans to compare the accuracy on the original images, in which `arm0` is
+  /// the best.
   private func conclusion(skills: [Double], robustness: [Robustness.MisledAccuracy]) -> Conclusion {
     var study = PatientStudy(.init(skills: skills))
     study.study.comparisons = [PlannedComparison(metric: .testAccuracy, reference: "arm0", arm: "arm1")]

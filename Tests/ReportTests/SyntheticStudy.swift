@@ -8,7 +8,7 @@ import Studies
 import StudyTestKit
 import TrialResults
 
-/// A study with synthetic results and pictures, without training.
+/// A study with synthetic results and images, without training.
 struct SyntheticStudy {
   var study: Study
   var records: [TrialRecord] = []
@@ -62,7 +62,7 @@ struct SyntheticStudy {
           addRecord(experiment, arm, index)
         }
       }
-      addPictures(experiment)
+      addImages(experiment)
     }
   }
 
@@ -238,7 +238,7 @@ struct SyntheticStudy {
       imageCount: images, emptyCount: method == .gradcam && profile.isGuided ? 1 : 0)
   }
 
-  private mutating func addPictures(_ experiment: Experiment) {
+  private mutating func addImages(_ experiment: Experiment) {
     let dataset = ImageDataset(synthetic: experiment.source.syntheticDataset ?? .size, count: 40, seed: 1)
     let samples = ExampleImage.samples(of: dataset, experiment: experiment.name, perClass: 4)
     images += samples

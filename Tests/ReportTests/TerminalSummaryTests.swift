@@ -51,7 +51,7 @@ import TrialResults
     let sentence = /“Marks”, a possible shortcut: accuracy on (\w+) is \d+ % with Marks = \w+, but (\d+) % with/
     let match = try #require(report.title.firstMatch(of: sentence), "\(report.title)")
     #expect(
-      report.title.hasPrefix("Models of “arm0” follow ") && report.title.contains(" (the worst group, 40 images). "))
+      report.title.hasPrefix("The arm “arm0” follows ") && report.title.contains(" (the worst group, 40 images). "))
     #expect(Double(match.2) == (100 * worst[0]).rounded())
     #expect(paragraphs[1][1].hasSuffix("worst-group accuracy"))
     let shown = paragraphs[1].dropFirst(2).map { $0.split(separator: /\s{2,}/).map(String.init) }
@@ -63,7 +63,7 @@ import TrialResults
   @Test func `region that the reference relies on comes before the verdict`() throws {
     let findings = SyntheticStudy.evidence(trials: 6).report().findings.sentences
     try #require(findings.count == 2, "\(findings)")
-    #expect(findings[0].contains(/^Models of “\w+” (partly )?rely on .*: accuracy falls/), "\(findings)")
+    #expect(findings[0].contains(/^The arm “\w+” (partly )?relies on .*: accuracy falls/), "\(findings)")
     #expect(PatientStudy(.init(skills: [2], markEffects: [0])).report().findings.sentences.count == 1)
   }
 
@@ -83,7 +83,7 @@ import TrialResults
     }
     let report = StudyReport(
       study: study, studyText: "", records: records, images: [], examples: [], versions: SyntheticStudy.versions)
-    #expect(report.title.hasPrefix("Models of “a” rely on the marker: accuracy falls from 100 % to 25 % "))
+    #expect(report.title.hasPrefix("The arm “a” relies on the marker: accuracy falls from 100 % to 25 % "))
   }
 
   @Test func `shortcut of a further experiment comes first`() {
@@ -96,7 +96,7 @@ import TrialResults
     }
     study.datasets.append(DatasetRecord(experiment: "clean", folds: study.datasets[0].folds))
     let report = study.report()
-    #expect(report.title.hasPrefix("Experiment “scans”: Models of “arm0” follow “Marks”"), "\(report.title)")
+    #expect(report.title.hasPrefix("Experiment “scans”: The arm “arm0” follows “Marks”"), "\(report.title)")
     #expect(report.findings.sentences.last?.hasPrefix("Experiment “clean”: AUROC is ") == true, "\(report.title)")
   }
 

@@ -31,8 +31,10 @@ import Testing
   }
 
   @Test(arguments: [(true, false, true), (true, true, false), (false, false, false)])
-  func `only solved heads on random folds add no variance`(isSolved: Bool, foldsAreSites: Bool, isStable: Bool) throws {
-    let shape = PatientStudy.Shape(foldCount: 5, foldsAreSites: foldsAreSites, isSolved: isSolved)
+  func `only linear probes on random folds add no variance`(isLinearProbe: Bool, foldsAreSites: Bool, isStable: Bool)
+    throws
+  {
+    let shape = PatientStudy.Shape(foldCount: 5, foldsAreSites: foldsAreSites, isLinearProbe: isLinearProbe)
     let page = try PatientStudy(shape).report().html()
     #expect(page.contains("as the models are stable") == isStable)
     #expect(page.contains("from the test set and the models") == !isStable)
@@ -136,8 +138,8 @@ import Testing
     let chosen = conclusion.choice?.arm
     let worse = verdict.arms.filter { $0.outcome == "worse" && $0.arm != chosen }
     if let advised = title.firstMatch(of: /^(?:Use|Keep) “(\w+)”/) { #expect(String(advised.1) == chosen, "\(title)") }
-    if case .shortfall = conclusion.answer { return }
-    if case .contradicted(let difference) = conclusion.answer {
+    if case .shortfall = conclusion.mainResult { return }
+    if case .contradicted(let difference) = conclusion.mainResult {
       #expect(difference.reference == chosen && title.hasSuffix("`--arm \(difference.arm)`."), "\(title)")
       return
     }

@@ -11,7 +11,8 @@ import Testing
       let sample = (0..<count).map { _ in -log(1 - random.uniform()) }
       return exp(-upperPredictionLimit(of: sample, independentCount: count, exceededWith: 0.01))
     }
-    #expect(abs(probabilities.reduce(0, +) / 4000 - 0.01) < 0.003)
+    let total = probabilities.reduce(0, +)
+    #expect((28...52).contains(total))
   }
 
   @Test func `repeated observations do not count as independent ones`() {

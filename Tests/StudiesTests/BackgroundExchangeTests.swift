@@ -94,13 +94,13 @@ import TrialResults
     #expect(try RobustnessTest(of: network, parameters, on: images, seed: 1) == nil)
   }
 
-  /// Gray images of 28 x 28 pixels; the first has an artefact of 4 x 4 white pixels in its upper left corner, the
+  /// Gray images of 28 x 28 pixels; the first has an artifact of 4 x 4 white pixels in its upper left corner, the
   /// second a black one in its lower right corner, and the third none.
-  private static let artefacts: ImageDataset = {
+  private static let artifacts: ImageDataset = {
     let format = ImageFormat(
       height: 28, width: 28, classes: ["a", "b"],
       segments: [
-        Segment(value: 0, name: "photograph", region: .inside), Segment(value: 1, name: "artefact", region: .marker),
+        Segment(value: 0, name: "photograph", region: .inside), Segment(value: 1, name: "artifact", region: .marker),
       ])
     var pixels: [UInt8] = []
     var labels: [UInt8] = []
@@ -115,8 +115,8 @@ import TrialResults
     return ImageDataset(format: format, intensities: .uint8(pixels), masks: labels, classIndices: [0, 1, 0])
   }()
 
-  @Test func `exchange replaces the image's own artefact by that of the other image`() {
-    let images = Self.artefacts
+  @Test func `exchange replaces the image's own artifact by that of the other image`() {
+    let images = Self.artifacts
     #expect(images.format.masksMarkIrrelevantRegion && !Self.images.format.masksMarkIrrelevantRegion)
     let editor = RegionEditor(images.format, channels: 1)
 
@@ -164,8 +164,8 @@ import TrialResults
     }
   }
 
-  @Test func `removed region continues its surroundings smoothly`() {
-    let format = Self.artefacts.format
+  @Test func `removed region continues the pixels around it smoothly`() {
+    let format = Self.artifacts.format
     // A horizontal gradient, which should continue across the removed region.
     let slope = (0..<784).map { Float($0 % 28) / 28 }
     let region = (0..<784).map { (10..<18).contains($0 / 28) && (10..<18).contains($0 % 28) }
@@ -233,12 +233,12 @@ import TrialResults
   }
 
   /// Seen in the loss, since the changed images stay inside the training.
-  @Test(arguments: [true, false]) func `default exchange changes marked objects, but not what is around artefacts`(
-    marksArtefacts: Bool
+  @Test(arguments: [true, false]) func `default exchange changes marked objects, but not what is around artifacts`(
+    marksArtifacts: Bool
   ) throws {
     let drawn = Self.drawn.training
     var format = drawn.format
-    if marksArtefacts {
+    if marksArtifacts {
       format.segments = (0..<10).map { Segment(value: $0, name: "\($0)", region: $0 == 0 ? .inside : .marker) }
     }
     let set = ImageDataset(
@@ -256,11 +256,11 @@ import TrialResults
       return try #require(result.epochs.first).trainingLoss
     }
 
-    #expect(try (loss(.exchange) == loss(.exchangeAll)) == marksArtefacts)
+    #expect(try (loss(.exchange) == loss(.exchangeAll)) == marksArtifacts)
   }
 
   /// Each class has a box in a different corner.
-  @Test func `training with background exchange cures a shortcut`() throws {
+  @Test func `training with background exchange mitigates a shortcut`() throws {
     func robust(_ heatmap: MitigationSettings?) throws -> TrialResult {
       var trial = TrainingSamples.trial()
       trial.experiment.source = .synthetic(.corner, shortcutStrength: nil)

@@ -9,7 +9,7 @@ import Studies
 import TestKit
 import Testing
 
-/// The heatmap loss that is solved. `PredictedRegionTests` cure a shortcut with it.
+/// The heatmap loss for linear probes. `PredictedRegionTests` mitigate a shortcut with it.
 @Suite struct CAMVarianceTests {
   private struct Case: Decodable {
     let classCount: Int
@@ -18,7 +18,7 @@ import Testing
     let kernel: [Double]
   }
 
-  /// A model whose cells are the pixels, and whose locator finds the red ones.
+  /// A model whose cells are the pixels, and whose localizer finds the red ones.
   private struct Model: UntrainedModel {
     let network: Network
     let trainingImages: BatchedImages
@@ -30,13 +30,13 @@ import Testing
     var fitted: FittedNetwork {
       let weights = [
         "cells/kernel": Tensor([1, 1, 3, 3], [1, 0, 0, 0, 1, 0, 0, 0, 1]),
-        Network.locatorKernel: Tensor([1, 1, 3, 2], [0, 50, 0, 0, 0, 0]), Network.locatorBias: Tensor([2], [0, 0]),
+        Network.localizerKernel: Tensor([1, 1, 3, 2], [0, 50, 0, 0, 0, 0]), Network.localizerBias: Tensor([2], [0, 0]),
       ]
       return FittedNetwork(network, network.initialParameters(seed: 1).replacing(weights))
     }
 
-    func locator(maskFraction: Double) throws -> RegionLocator {
-      try #require(RegionLocator(in: fitted))
+    func localizer(maskFraction: Double) throws -> RegionLocalizer {
+      try #require(RegionLocalizer(in: fitted))
     }
 
     mutating func add(_ penalty: QuadraticPenalty) {
@@ -106,7 +106,7 @@ import Testing
       "mitigation: {type: cam_variance, weight: \(weight)}",
       settings: "epochs: [2, 3]\nlearning_rate: 0.1\nsampler: bayesian"
     ).trials()
-    #expect(trials.allSatisfy { $0.arm.isSolved && $0.rejectionReason == nil && !$0.hasMitigatedHeadInputs })
+    #expect(trials.allSatisfy { $0.arm.isLinearProbe && $0.rejectionReason == nil && !$0.hasMitigatedHeadInputs })
     #expect(Set(trials.map(\.arm.mitigationWeight)).count == count)
     #expect(trials.count == (weight.hasPrefix("[") ? 15 : 5))
     #expect(trials[0].arm.isAdaptive == weight.hasPrefix("{"))

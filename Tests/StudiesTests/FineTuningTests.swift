@@ -1,5 +1,6 @@
 import Autodiff
 import Foundation
+import Images
 import Mitigations
 import Networks
 import Studies

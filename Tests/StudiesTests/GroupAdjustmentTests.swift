@@ -34,7 +34,7 @@ import Training
 
   /// From SciPy's `minimize`. The first input is the group, and the second a noisy sign of the class.
   @Test(arguments: [(false, [0.981_832, 0.609_737]), (true, [-0.036_743, 0.629_792])] as [(Bool, [Float])])
-  func `solved head gains nothing from the group`(isAdjusted: Bool, expected: [Float]) {
+  func `linear probe gains nothing from the group`(isAdjusted: Bool, expected: [Float]) {
     let inputs = (0..<40).flatMap {
       [Float(NoiseFolder.groups[$0]), Float(NoiseFolder.classes[$0]) + sin(Float($0) * 1.7)]
     }
@@ -83,10 +83,10 @@ import Training
   }
 
   @Test(arguments: ["epochs: 1", "weights: start.safetensors\ntrainable_layers: head"])
-  func `offsets reach trained networks, solved heads and the threshold`(settings: String) throws {
+  func `offsets reach trained networks, linear probes and the threshold`(settings: String) throws {
     let folder = try NoiseFolder()
     let trials = try folder.study(data: "group: marks", settings: settings).trials()
-    #expect(trials[1].arm.isSolved == trials[1].arm.isPretrained)
+    #expect(trials[1].arm.isLinearProbe == trials[1].arm.isPretrained)
     let images = try ImageCache().images(for: trials[0])
     let results = try trials.map { trial in
       let directory = try TrialDirectory()

@@ -65,7 +65,7 @@ import TrialResults
     let retrained = try train(layers, mitigation)
     #expect(retrained.epochs.map(\.trainingLoss) == baseline.epochs.map(\.trainingLoss))
     let accuracies = try #require(retrained.robustness?.accuracyByGroup)
-    // Counterexamples alone would teach the reversed shortcut, and spoil the accuracy on ordinary images.
+    // Counterexamples alone would teach the reversed shortcut, and spoil the accuracy on original images.
     #expect(accuracies != misled)
     // If all layers were trained, they may have forgotten the stripes.
     if layers == .head { #expect(accuracies.values.allSatisfy { $0 > 0.7 }, "\(accuracies)") }

@@ -104,7 +104,8 @@ import TrialResults
 
   @Test func `trainer calls the hooks of an unknown mitigation`() throws {
     func train(_ probe: Probe) throws -> Parameters {
-      let kind = MitigationKind(name: "probe", title: "probe", definition: "") { _ in probe }
+      let kind = MitigationKind(name: "probe", title: "probe", mechanism: .headCorrection, definition: "") { _ in probe
+      }
       var arm = TrainingSamples.arm()
       arm.mitigations = [MitigationSettings(kind)]
       let trial = TrainingSamples.trial(arm)

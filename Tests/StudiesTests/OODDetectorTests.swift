@@ -91,7 +91,7 @@ import Testing
     #expect(try detector(patientCount: 8, heldOutCount: 3) != nil)
   }
 
-  @Test func `features are the channels that enter the head or the locator`() throws {
+  @Test func `features are the channels that enter the head or the localizer`() throws {
     let network = Network.compact
     for variant in [network, try network.poolingByRegions(regionCount: 2)] {
       #expect(PooledFeatures(of: variant)?.count == 64)

@@ -1,7 +1,6 @@
 import Attribution
 import Autodiff
 import DatasetSources
-import Datasets
 import Foundation
 import Images
 import Kernels
@@ -14,7 +13,7 @@ import Testing
 import Training
 import TrialResults
 
-/// The regions that a locator finds from boxes or from attention, and what mitigations make of them.
+/// The regions that a localizer finds from boxes or from attention, and what mitigations make of them.
 @Suite struct PredictedRegionTests {
   private static let format = ImageFormat(
     height: 40, width: 40, classes: ["a", "b"], segments: [Segment(value: 1, name: "object", region: .inside)])
@@ -124,7 +123,7 @@ import TrialResults
   }
 
   @Test(arguments: ["contrastive", "region_pooling", "cam_variance"], [0, 6])
-  func `background is cured without masks, and with a few boxes`(name: String, boxCount: Int) throws {
+  func `background is mitigated without masks, and with a few boxes`(name: String, boxCount: Int) throws {
     let sets = ObjectScenes.sets { $0 < boxCount ? .box : .none }
     let trial = try Self.trial([try #require(MitigationKind(rawValue: name))], on: sets)
     let (result, examples) = try Self.train(trial, on: sets)
@@ -146,12 +145,12 @@ import TrialResults
     var baseline = try Self.trial([], on: sets)
     baseline.arm.model = mitigated.arm.model
     let (plain, examples) = try Self.train(baseline, on: sets)
-    let cured = try Self.train(mitigated, on: sets).result
-    let accuracies = try [plain, cured].map { result in
+    let robust = try Self.train(mitigated, on: sets).result
+    let accuracies = try [plain, robust].map { result in
       try [Metric.swapControlAccuracy, .swapAccuracy].map { try #require($0.value(of: result)) }
     }
     #expect(accuracies[0][0] > 0.9 && accuracies[0][1] < 0.3 && accuracies[1].allSatisfy { $0 > 0.8 }, "\(accuracies)")
-    #expect(plain.swap?[.swapAccuracy]?.testedImages == cured.swap?[.swapAccuracy]?.testedImages)
+    #expect(plain.swap?[.swapAccuracy]?.testedImages == robust.swap?[.swapAccuracy]?.testedImages)
     let labels = examples.examples.compactMap(\.swap)
     #expect(labels.map { $0.predictedClass == $0.trueClass } == [true, true, false, true, true, false])
   }

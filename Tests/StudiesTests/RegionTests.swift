@@ -50,8 +50,8 @@ import TrialResults
   @Test func `each region is pooled by its squared probabilities`() throws {
     let network = try Self.pooled(regionCount: 2)
     var parameters = network.initialParameters(seed: 1)
-    parameters[Network.locatorKernel] = Tensor([1, 1, 3, 3], [1, 0, 0, 0, 1, 0, 0, 0, 1])
-    // With this locator, the features are the logarithms of the probabilities.
+    parameters[Network.localizerKernel] = Tensor([1, 1, 3, 3], [1, 0, 0, 0, 1, 0, 0, 0, 1])
+    // With this localizer, the features are the logarithms of the probabilities.
     let probabilities: [[Float]] = [[0.1, 0.8, 0.1], [0.2, 0.4, 0.4], [0.98, 0.01, 0.01], [0.3, 0.1, 0.6]]
     let image = Tensor([1, 2, 2, 3], probabilities.joined().map { log($0) })
     let expected = [1, 2].flatMap { region in
@@ -86,9 +86,10 @@ import TrialResults
     let logits = imported.network(images, importedParameters).logits.array
     #expect(zip(logits, network(images, parameters).logits.array).allSatisfy { abs($0 - $1) < 1e-4 })
     let batch = ImageBatch(TrainingSamples.images.test, 0..<2)
-    let original = try #require(RegionLocator(in: FittedNetwork(network, parameters))).maps(in: batch)[1].probabilities
-    let locator = try #require(RegionLocator(in: FittedNetwork(imported.network, importedParameters)))
-    let copy = try locator.maps(in: batch)[1].probabilities
+    let original = try #require(RegionLocalizer(in: FittedNetwork(network, parameters))).maps(in: batch)[1]
+      .probabilities
+    let localizer = try #require(RegionLocalizer(in: FittedNetwork(imported.network, importedParameters)))
+    let copy = try localizer.maps(in: batch)[1].probabilities
     #expect(zip(original, copy).allSatisfy { abs($0 - $1) < 1e-4 })
   }
 
@@ -193,14 +194,14 @@ import TrialResults
     #expect(try disturbed.weights() == undisturbed.weights())
   }
 
-  @Test func `locator is trained only if the layers before it are`() throws {
+  @Test func `localizer is trained only if the layers before it are`() throws {
     for layers in [TrainableLayers.head, .all] {
       let result = try TrialDirectory().train(Self.trial([.regionPooling], layers), pretrained: Self.weights())
       #expect((result.epochs[0].gradientNorms != nil) == (layers == .all))
     }
   }
 
-  @Test func `locator without a mask is an error`() {
+  @Test func `localizer without a mask is an error`() {
     var trial = Self.trial([.secondPass], .head)
     trial.arm.mitigations[0].maskFraction = 0
     #expect(throws: HeatsweepError.self) { try TrialDirectory().train(trial, pretrained: Self.weights()) }

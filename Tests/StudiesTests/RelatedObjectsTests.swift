@@ -31,7 +31,7 @@ import Training
   }
 
   @Test(arguments: [true, false])
-  func `exchange of surroundings does not suffice if their light falls on objects`(isLit: Bool) {
+  func `exchange of backgrounds does not suffice if their light falls on objects`(isLit: Bool) {
     #expect(RelatedObjects(Self.images(isLit: isLit)).unreliability == (isLit ? .relatedObjects : nil))
   }
 

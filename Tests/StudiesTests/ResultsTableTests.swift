@@ -1,6 +1,5 @@
 import Attribution
 import DatasetSources
-import Datasets
 import Documents
 import Foundation
 import Images

@@ -1,6 +1,5 @@
 import Attribution
 import DatasetSources
-import Datasets
 import Foundation
 import Images
 import Mitigations
@@ -37,11 +36,11 @@ import TrialResults
 
     var epochs = 8
 
-    /// Whether the masks suffice to report an accuracy for a plain and for a cured model.
+    /// Whether the masks suffice to report an accuracy for a plain and for a mitigated model.
     var isTold = true
 
-    /// Whether a cured model is always tested, and not only with `--thorough`.
-    var isCured = false
+    /// Whether a mitigated model is always tested, and not only with `--thorough`.
+    var isMitigated = false
 
     var hidesObjects: Bool { [.coveringRuler, .largeRuler, .rulerAcross].contains(shortcut) }
   }
@@ -49,32 +48,33 @@ import TrialResults
   static let scenarios = [
     Scenario(
       testDescription: "a background, boxes around objects", shortcut: .background, annotation: .loose, isTold: false),
-    Scenario(testDescription: "exact masks", isCured: true),
+    Scenario(testDescription: "exact masks", isMitigated: true),
     Scenario(testDescription: "the same region marked in every image", annotation: .everywhere),
     Scenario(testDescription: "loose boxes", annotation: .loose),
     Scenario(testDescription: "the upper half marked", annotation: .upperHalf, isTold: false),
     Scenario(testDescription: "the left half marked", annotation: .leftHalf, isTold: false),
-    Scenario(testDescription: "one artefact of ten marked", annotation: .few, isTold: false),
+    Scenario(testDescription: "one artifact of ten marked", annotation: .few, isTold: false),
     Scenario(testDescription: "masks in the wrong place", annotation: .shifted, isTold: false),
     Scenario(testDescription: "object masks", annotation: .object),
     Scenario(
-      testDescription: "three classes, an artefact in one", frequencies: [0.05, 0.05, 0.95], shares: [1, 1, 1]),
-    Scenario(testDescription: "artefacts that hide objects", shortcut: .coveringRuler, isTold: false, isCured: true),
-    Scenario(testDescription: "a background, object masks", shortcut: .background, isCured: true),
+      testDescription: "three classes, an artifact in one", frequencies: [0.05, 0.05, 0.95], shares: [1, 1, 1]),
+    Scenario(
+      testDescription: "artifacts that hide objects", shortcut: .coveringRuler, isTold: false, isMitigated: true),
+    Scenario(testDescription: "a background, object masks", shortcut: .background, isMitigated: true),
   ]
 
   /// Variants of the other scenarios, tested with `--thorough`.
   static let variants = [
     Scenario(testDescription: "unbalanced classes", shares: [0.8, 0.2]),
-    Scenario(testDescription: "artefacts that move and differ in size", shortcut: .movingRuler, epochs: 12),
-    Scenario(testDescription: "an artefact in one class alone", frequencies: [0, 1]),
+    Scenario(testDescription: "artifacts that move and differ in size", shortcut: .movingRuler, epochs: 12),
+    Scenario(testDescription: "an artifact in one class alone", frequencies: [0, 1]),
     Scenario(
-      testDescription: "an artefact in one class alone, half marked", annotation: .upperHalf, frequencies: [0, 1],
+      testDescription: "an artifact in one class alone, half marked", annotation: .upperHalf, frequencies: [0, 1],
       isTold: false),
-    Scenario(testDescription: "large artefacts at random places", shortcut: .largeRuler, epochs: 12, isTold: false),
-    Scenario(testDescription: "artefacts across objects", shortcut: .rulerAcross, epochs: 12, isTold: false),
-    Scenario(testDescription: "a small artefact", shortcut: .dot),
-    Scenario(testDescription: "an artefact that covers most of the image", shortcut: .frame),
+    Scenario(testDescription: "large artifacts at random places", shortcut: .largeRuler, epochs: 12, isTold: false),
+    Scenario(testDescription: "artifacts across objects", shortcut: .rulerAcross, epochs: 12, isTold: false),
+    Scenario(testDescription: "a small artifact", shortcut: .dot),
+    Scenario(testDescription: "an artifact that covers most of the image", shortcut: .frame),
     Scenario(testDescription: "a weak shortcut", frequencies: [0.3, 0.9]),
     Scenario(
       testDescription: "a weak shortcut, the region marked in every image", annotation: .everywhere,
@@ -86,7 +86,7 @@ import TrialResults
     let painted = PaintedShortcut(
       scenario.shortcut, annotation: scenario.annotation, frequencies: scenario.frequencies, shares: scenario.shares)
     let (sets, truth) = painted.images()
-    for mitigation in scenario.isCured || isThorough ? [nil, MitigationSettings(.backgroundExchange)] : [nil] {
+    for mitigation in scenario.isMitigated || isThorough ? [nil, MitigationSettings(.backgroundExchange)] : [nil] {
       let name = mitigation == nil ? "plain" : "recommended"
       let model = try Self.model(of: scenario, sets, mitigation)
       let evaluator = Evaluator(network: model.network, classificationLoss: CrossEntropy())
@@ -103,7 +103,7 @@ import TrialResults
         #expect(told - actual <= Self.tolerance, "\(name): reported \(told), truth \(actual)")
         #expect(actual - told <= Self.tolerance + Self.samplingError, "\(name): reported \(told), truth \(actual)")
       }
-      // A plain model follows a strong shortcut, and a cure with good masks ends that.
+      // A plain model follows a strong shortcut, and a mitigation with good masks ends that.
       if scenario.isTold, scenario.frequencies[0] < 0.1, scenario.shortcut != .background {
         #expect(mitigation == nil ? actual < 0.1 : actual > 0.3, "\(name): truth \(actual)")
       }

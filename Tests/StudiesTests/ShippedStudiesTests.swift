@@ -197,7 +197,7 @@ import Testing
   }
 
   @Test func `losses have their default weights`() throws {
-    // The sample trains all layers, which a solved loss does not.
+    // The sample trains all layers, which a loss for linear probes does not.
     for kind in MitigationKind.allCases where kind.addsLossTerm && kind != .camVariance {
       let text = StudySamples.valid(replacing: "type: energy, weight: 0.5", by: "type: \(kind.rawValue)")
       let arm = try StudyFile.parse(text: text, name: "study.yaml").experiments[0].arms[1]

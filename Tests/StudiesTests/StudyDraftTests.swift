@@ -2,7 +2,6 @@ import DatasetSources
 import Datasets
 import Foundation
 import Images
-import Mitigations
 import Studies
 import StudyTestKit
 import Testing
@@ -103,7 +102,7 @@ import Testing
       }
       #expect(DraftStamp(in: draft.text, command: "heatsweep run photos --epochs 3") == nil)
       #expect(stamp("name: photos\n") == nil)
-      draft.screening = .failed
+      draft = draft.screened(.failed)
       #expect(stamp(draft.text)?.isEdited == false && stamp(draft.text)?.isProvisional == true)
     }
   }
@@ -155,7 +154,7 @@ import Testing
       let study = try study(draft, directory)
       #expect(study.experiments[0].arms.map(\.mitigation?.type) == [nil, .lastLayerRetraining])
       #expect(study.plannedComparisons.map(\.metric) == [Metric(.worstGroupAccuracy), .testAccuracy])
-      #expect(study.experiments[0].source.format.groups == ["counterexamples", "ordinary"])
+      #expect(study.experiments[0].source.format.groups == ["counterexamples", "original"])
 
       let text = draft.text.replacing("counterexamples: reversed ", with: "color: gray ")
       let error = #expect(throws: StudyFileError.self) {
@@ -178,8 +177,9 @@ import Testing
       var draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
       #expect(draft.dependsOnColumns)
       let plain = try study(draft, directory)
-      draft.screening = .done(
-        backgroundPredictsClass: false, group: StudyDraft.Group(column: "Marks", canBeAdjustedFor: true))
+      draft = draft.screened(
+        .done(
+          backgroundPredictsClass: false, group: StudyDraft.Group(column: "Marks", canBeAdjustedFor: true)))
       let adjusted = try study(draft, directory)
       let arm = try #require(adjusted.experiments[0].arms.last)
       #expect(arm.name == "adjusted" && !arm.isRecommended)
@@ -241,9 +241,9 @@ import Testing
       let study = try study(draft, directory)
       #expect(study.experiments[0].arms.map(\.name) == ["baseline", "recommended"])
       var frozen = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
-      let harmless = frozen.screening
+      let harmless = StudyDraft.Screening.done(backgroundPredictsClass: false, group: nil)
       for screening in [harmless, .done(backgroundPredictsClass: true, group: nil), .failed] {
-        frozen.screening = screening
+        frozen = frozen.screened(screening)
         let isRevealed = screening != harmless
         let experiment = try StudyFile.parse(text: frozen.text, name: "photos.yaml").experiments[0]
         let names = ["baseline", "recommended", "heatmap_loss"] + (isRevealed ? ["exchange"] : [])

@@ -25,7 +25,7 @@ import TrialResults
       masks: (0..<count * 256).map { $0 % 256 < objectSize ? 1 : 0 }, classIndices: (0..<count).map { $0 / perClass })
   }
 
-  private func result(on images: ImageDataset, locate: SwapTest.Locator? = nil) throws -> SwapResult {
+  private func result(on images: ImageDataset, locate: SwapTest.Localizer? = nil) throws -> SwapResult {
     let layers = ["conv 3x3x2", "global average", "dense \(images.format.classes.count)"]
     let network = try Network.sequential("tiny", inputShape: [16, 16, 3], layers: layers)
     let pipeline = Pipeline(
@@ -43,7 +43,7 @@ import TrialResults
   }
 
   @Test(arguments: [(0.6, [1, 2, 3, 5, 6, 7]), (0.35, Array(0..<8))] as [(Float, [Int])])
-  func `object that resembles its surroundings more than others do is left out`(usual: Float, expected: [Int]) throws {
+  func `object that resembles its background more than others do is left out`(usual: Float, expected: [Int]) throws {
     // The masks are boxes, so that the objects are located.
     let result = try result(on: Self.images(perClass: 4, objectSize: 128)) { images in
       images.map { image in

@@ -124,7 +124,7 @@ struct SweepTests {
     #expect(swept.experiments[0].arms.map(\.weightDecay) == [0, 0.1, 0.2])
   }
 
-  @Test func `solved head in a list of optimizers gets no settings of steps`() throws {
+  @Test func `linear probe in a list of optimizers gets no settings of steps`() throws {
     let swept = try study(
       """
       model: {layers: [conv 3x3x8, pool, global average, dense 4]}

@@ -148,7 +148,7 @@ import TrialResults
 
   @Test func `each heatmap loss gives different weights`() throws {
     var seen: Set<[UInt8]> = []
-    // These images have no groups, and a solved loss needs pretrained weights.
+    // These images have no groups, and a loss for linear probes needs pretrained weights.
     for loss in MitigationKind.allCases where ![.groupAdjustment, .camVariance].contains(loss) {
       var term = MitigationSettings(type: loss, method: .hirescam, targetClass: .trueClass, weight: 0.5)
       if loss == .backgroundExchange { term.fill = .noise }

@@ -146,7 +146,7 @@ import TrialResults
     let trained = Self.trials(.all)[0]
     let work = TrialWork(of: trained, network: trained.trainedNetwork)
     let expected = work.trained + work.validated + work.classified + work.editedFromPixels
-    // The estimate leaves out the pictures of examples.
+    // The estimate leaves out the images of examples.
     #expect((expected...expected + 24).contains(try run(trained).imageCount) && work.stored.isEmpty)
     let head = Self.trials(.head)[0]
     let storedCount = TrialWork(of: head, network: head.trainedNetwork).stored.values.reduce(0, +)

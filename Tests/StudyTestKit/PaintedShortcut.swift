@@ -11,10 +11,10 @@ package struct PaintedShortcut {
   }
 
   package enum Annotation: Sendable {
-    /// The artefact where it is, or the object if the shortcut is the background.
+    /// The artifact where it is, or the object if the shortcut is the background.
     case exact
 
-    /// The artefact's place in every image.
+    /// The artifact's place in every image.
     case everywhere
 
     /// A box that is too large.
@@ -22,13 +22,13 @@ package struct PaintedShortcut {
 
     case upperHalf, leftHalf
 
-    /// The artefact in one image of ten that have it.
+    /// The artifact in one image of ten that have it.
     case few
 
     /// Somewhere else.
     case shifted
 
-    /// The object, and not the artefact.
+    /// The object, and not the artifact.
     case object
   }
 
@@ -51,12 +51,12 @@ package struct PaintedShortcut {
 
   /// The images of a study, and the test images with the shortcut on the wrong classes.
   package func images() -> (sets: ImageSets, truth: ImageDataset) {
-    let marksArtefacts = annotation != .object && shortcut != .background
+    let marksArtifacts = annotation != .object && shortcut != .background
     let format = ImageFormat(
       height: Self.side, width: Self.side, classes: (0..<frequencies.count).map { "class \($0)" },
-      segments: marksArtefacts
+      segments: marksArtifacts
         ? [
-          Segment(value: 0, name: "photograph", region: .inside), Segment(value: 1, name: "artefact", region: .marker),
+          Segment(value: 0, name: "photograph", region: .inside), Segment(value: 1, name: "artifact", region: .marker),
         ]
         : [Segment(value: 1, name: "object", region: .inside)])
     var reversed: [[Float]] = []
@@ -184,7 +184,7 @@ private struct Painted {
     var photograph = photograph
     if shortcut == .background { photograph.change(to: Photograph(0, side: side, &random), brightness: 0.55) }
     marked = photograph.pixels
-    let artefact =
+    let artifact =
       switch shortcut {
       case .movingRuler: Self.rectangle(beside: photograph, &random)
       case .coveringRuler: PixelRectangle(rows: 30..<48, columns: 22 + random.uniform(below: 8)..<44)
@@ -198,12 +198,12 @@ private struct Painted {
       return switch shortcut {
       case .background: !photograph.object[pixel]
       case .frame: !((20..<56).contains(row) && (12..<52).contains(column))
-      default: artefact.rows.contains(row) && artefact.columns.contains(column)
+      default: artifact.rows.contains(row) && artifact.columns.contains(column)
       }
     }
     for pixel in marked.indices where region[pixel] && shortcut != .background {
-      let row = pixel / side - artefact.rows.lowerBound
-      let column = pixel % side - artefact.columns.lowerBound
+      let row = pixel / side - artifact.rows.lowerBound
+      let column = pixel % side - artifact.columns.lowerBound
       let isTick = shortcut == .frame ? row % 4 == 0 : row >= 2 && column % 5 == 2
       marked[pixel] = isTick ? 20 : 235
     }

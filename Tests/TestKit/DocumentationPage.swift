@@ -61,7 +61,7 @@ package struct DocumentationPage: Sendable {
     codeBlocks.filter { $0.language == language }
   }
 
-  /// The targets of links and pictures.
+  /// The targets of links and figures.
   package var links: [String] {
     prose.flatMap { $0.matches(of: /\]\(([^)\s]+)\)|^\[[^\]]+\]: (\S+)/) }.compactMap { $0.1 ?? $0.2 }.map(String.init)
   }

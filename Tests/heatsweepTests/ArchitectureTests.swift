@@ -28,7 +28,7 @@ struct ArchitectureTests {
     }
   }
 
-  /// The modules of all groups. `System` contains only C libraries.
+  /// The modules of all groups, with their imports outside `Support`. `System` contains only C libraries.
   private static func modules() throws -> [String: Module] {
     var modules: [String: Module] = [:]
     for group in try folders(in: sources) where !group.hasPrefix("heatsweep") && group != "System" {
@@ -37,7 +37,7 @@ struct ArchitectureTests {
         modules[name] = Module(group: group, dependencies: try imports(in: folder.appending(path: name)))
       }
     }
-    let names = Set(modules.keys)
+    let names = Set(modules.filter { $0.value.group != "Support" }.keys)
     return modules.mapValues { Module(group: $0.group, dependencies: $0.dependencies.intersection(names)) }
   }
 

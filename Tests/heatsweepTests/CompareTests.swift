@@ -155,7 +155,7 @@ import Testing
     let percentages = [(94, 95), (98, 100), (94, 93), (94, 93), (87, 89), (84, 87), (95, 96), (96, 98)]
     for scale in [1.0, 100] {
       let rows = percentages.enumerated().map { index, pair in
-        "plain,\(Double(pair.0) / scale),\(index)\ncured,\(Double(pair.1) / scale),\(index)\n"
+        "plain,\(Double(pair.0) / scale),\(index)\nmitigated,\(Double(pair.1) / scale),\(index)\n"
       }
       let outcome = try compare(
         "arm,accuracy,pair\n" + rows.joined(), "--value", "accuracy", "--group", "arm", "--pair", "pair", "--json")

@@ -48,7 +48,7 @@ extension EndToEndTests {
     }
 
     @Test(arguments: [false, true])
-    func `masks that were made for the folder are used, unless its study file was edited`(isEdited: Bool) throws {
+    func `pseudo-masks of the folder are used, unless its study file was edited`(isEdited: Bool) throws {
       try sandbox.writePhotos()
       try sandbox.succeed("check", "photos", "--model", "compact")
       let first = try text("photos.yaml") + (isEdited ? "epochs: 3\n" : "")

@@ -81,10 +81,10 @@ extension EndToEndTests {
     }
 
     private static func report(_ payload: Data, files: [String] = []) -> ResultReport {
-      let artifacts = files.map { TrialFile.artifact($0, digest: String(repeating: "a", count: 64), size: 1) }
+      let outputFiles = files.map { TrialFile.outputFile($0, digest: String(repeating: "a", count: 64), size: 1) }
       return ResultReport(
         attempt: TrialAttempt(trialNumber: 0, number: 1), requestNumber: 1, digest: "d", kind: .done,
-        artifacts: artifacts, payload: payload)
+        outputFiles: outputFiles, payload: payload)
     }
 
     // MARK: What workers send

@@ -2,7 +2,6 @@ import Datasets
 import Foundation
 import Models
 import Statistics
-import Studies
 import StudyRuns
 import TestKit
 import Testing
@@ -11,7 +10,7 @@ extension EndToEndTests {
   /// A head that is trained again before its test has no validation images of its own.
   @Suite struct RefitTests {
     /// After one epoch, two heads differ by more than their logits spread, so that neither can calibrate the other.
-    @Test func `head that is trained in steps is calibrated on its own logits`() throws {
+    @Test func `head that is trained by gradient descent is calibrated on its own logits`() throws {
       let sandbox = try StudySandbox()
       try GeneratedScans(contrast: 4).write(0..<90, to: sandbox.root.appending(path: "scans"))
       try sandbox.runStudy(

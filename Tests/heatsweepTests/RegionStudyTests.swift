@@ -98,7 +98,8 @@ extension EndToEndTests {
         for row in try sandbox.rows("p.csv") {
           let patient = try #require(row["patient"].flatMap { Int($0) })
           #expect(row["patient_predicted"] == (patient.isMultiple(of: 2) ? "rising" : "falling"))
-          // The disc covers a sixth of the image. With random features, the locator finds only half of the darker ones.
+          // The disc covers a sixth of the image. With random features, the localizer finds only half of the darker
+          // ones.
           let area = try #require(row["region_area"].flatMap(Double.init))
           #expect((0.06...0.235).contains(area), "\(arm)")
           #expect(FileManager.default.fileExists(atPath: sandbox.root.appending(path: row["region"] ?? "?").path))
@@ -112,12 +113,13 @@ extension EndToEndTests {
       #expect(refused.errors.contains("onnx cannot hold a model with a second pass"), "\(refused.errors)")
     }
 
-    @Test func `locators do not see the masks of the images that they are tested on`() throws {
-      func locators(in output: String) throws -> [Set<[Float]>] {
+    @Test func `localizers do not see the masks of the images that they are tested on`() throws {
+      func localizers(in output: String) throws -> [Set<[Float]>] {
         try ["region_pooling", "second_pass"].map { arm in
           let file = sandbox.root.appending(path: "\(output)/models/discs-\(arm)-01/weights.safetensors")
           return Set(
-            try Safetensors(contentsOf: file).tensors.filter { $0.name.contains("locator/kernel") }.map(\.tensor.array))
+            try Safetensors(contentsOf: file).tensors.filter { $0.name.contains(Network.localizerKernel) }.map(
+              \.tensor.array))
         }
       }
 
@@ -128,18 +130,19 @@ extension EndToEndTests {
 
       try writePatients(0..<32, to: "scans")
       try runStudy(arms: ["region_pooling", "second_pass"])
-      let original = try locators(in: "output")
-      // A second pass stores the locators of both halves of the folds.
+      let original = try localizers(in: "output")
+      // A second pass stores the localizers of both halves of the folds.
       #expect(original.map(\.count) == [1, 2])
       let patients = try tested(by: "discs-plain-01", in: "output")
       try writePatients(0..<32, to: "scans", misplacedMasks: patients)
       try runStudy(arms: ["region_pooling", "second_pass"], output: "changed")
       #expect(try tested(by: "discs-plain-01", in: "changed") == patients)
-      #expect(try zip(locators(in: "changed"), original).map { $0.intersection($1).count } == [1, 1])
+      #expect(try zip(localizers(in: "changed"), original).map { $0.intersection($1).count } == [1, 1])
       let dice = try sandbox.rows("changed/results.csv").filter { $0["replicate"] == "1" }.compactMap {
         $0["region_dice"]
       }
-      #expect(dice.compactMap(Double.init).filter { $0 < 0.2 }.count == 2, "\(dice)")
+      let overlaps: [Double] = dice.compactMap { Double($0) }
+      #expect(overlaps.count { $0 < 0.2 } == 2, "\(dice)")
     }
   }
 }

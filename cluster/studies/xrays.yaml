@@ -22,7 +22,7 @@ experiments:
       - {name: heatmap_loss, mitigation: cam_variance}
       - {name: weight_0, mitigation: {type: cam_variance, weight: 0}}
       - {name: recommended, mitigation: recommended}
-  # What a cure can reach.
+  # What a mitigation can reach.
   - name: clean
     data: {table: shenzhen/images.csv, size: [224, 224], split: {folds: 5}}
     arms:

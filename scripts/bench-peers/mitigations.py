@@ -44,7 +44,7 @@ PATIENTS = {"busi": ("busi", "breast"), "shenzhen": ("shenzhen", "montgomery"), 
 STAMPED_CLASSES = {"busi": "malignant", "shenzhen": "tuberculosis", "isic": "melanoma", "acdc": "DCM"}
 PHOTOGRAPHS = {
     "bees": "bees on flowers, ants elsewhere",
-    "dogs": "dogs in green surroundings, cats elsewhere",
+    "dogs": "dogs on green backgrounds, cats elsewhere",
     "tomatoes": "two diseases of tomatoes, each from a laboratory",
     "pneumonia": "pneumonia in children, healthy adults",
     "faces": "young women, old men",

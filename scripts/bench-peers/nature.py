@@ -5,7 +5,7 @@
     nature.py --prepare [--only DATASET]...
 
 Downloads the datasets from GitHub (about 1 GB) and prints a table in Markdown; --prepare only writes the images. Needs
-git, NumPy and Pillow. In the training images, nearly every image of a class has surroundings, or another property, that
+git, NumPy and Pillow. In the training images, nearly every image of a class has a background, or another property, that
 the other class lacks. Accuracies are means over the classes, on images in which the shortcut is absent or reversed.
 """
 
@@ -49,7 +49,7 @@ DATASETS = {
         "truth/ant": (INSECTS, rf".*/ants/({ANTS_ON_FLOWERS}).*"),
         "truth/bee": (INSECTS, rf".*/bees/({BEES_WITHOUT_FLOWER}).*"),
     },
-    "dogs in green surroundings, cats elsewhere": {
+    "dogs on green backgrounds, cats elsewhere": {
         "train/cat": (PETS, r"dataset/.*/cat.*\.jpg", NOT_GREEN),
         "train/dog": (PETS, r"dataset/.*/dog.*\.jpg", GREEN),
         "truth/cat": (PETS, r"dataset/.*/cat.*\.jpg", GREEN),

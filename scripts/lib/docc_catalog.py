@@ -4,7 +4,7 @@
     scripts/lib/docc_catalog.py MANUAL COPY
 
 The pages link to each other by their file names, since GitHub does not know `<doc:>`. DocC knows only that, so the copy has it. Links to other
-files of the repository become text, and pictures are copied into the catalog.
+files of the repository become text, and figures are copied into the catalog.
 """
 
 import pathlib
@@ -27,11 +27,11 @@ def docc_anchor(page, anchor):
 
 def converted(page, copy):
     def replacement(link):
-        is_picture, text, target = link.groups()
+        is_figure, text, target = link.groups()
         path, _, anchor = target.partition("#")
         if target.startswith("https://"):
             return link[0]
-        if is_picture:
+        if is_figure:
             shutil.copy(ROOT / path.lstrip("/"), copy)
             return f"![{text}]({pathlib.Path(path).name})"
         if path.startswith("/"):

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Saves the top of a web page as a PNG file, for scripts/pictures.
+"""Saves the top of a web page as a PNG file, for scripts/figures.
 
     scripts/lib/screenshot.py URL FILE WIDTH SELECTOR
 
-Waits until the page has an element that matches the CSS selector, and ends the picture below it. Chromium's own option --screenshot cannot wait for
+Waits until the page has an element that matches the CSS selector, and ends the figure below it. Chromium's own option --screenshot cannot wait for
 a page that gets its contents from a server's events.
 """
 

@@ -7,7 +7,7 @@ import SwiftProtobuf
 
 /// A trained network as an ONNX model, with PyTorch's names and layout of the weights. It has opset 17 and IR version 8
 /// unless a layer needs a newer opset. Input: `images` (N x channels x height x width). Outputs: `logits` (N x classes)
-/// and `activations` of the first attribution layer (N x channels x rows x columns); with a locator also `region_map`
+/// and `activations` of the first attribution layer (N x channels x rows x columns); with a localizer also `region_map`
 /// (N x (1 + regions) x rows x columns); last, `predicted` (N, Int64), the index of the class that is decided on.
 package struct ONNXModel {
   private let message: Onnx_ModelProto

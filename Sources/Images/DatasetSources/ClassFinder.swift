@@ -25,7 +25,8 @@ package struct ClassFinder {
     guard ClassName.allowedCount.contains(classes.count) else {
       let names = classes.prefix(5).map(quoted).joined(separator: ", ")
       let absence = manifest.absenceNote.map { ". \($0.dropLast())" } ?? ""
-      throw DatasetError(settings.source.path, expected: "2 to 1000 classes", found: "\(classes.count): \(names)\(absence)")
+      throw DatasetError(
+        settings.source.path, expected: "2 to 1000 classes", found: "\(classes.count): \(names)\(absence)")
     }
     return try withPositiveClassLast(classes)
   }
@@ -103,7 +104,9 @@ package struct ClassFinder {
       }
       return names.filter { $0 != positive } + [positive]
     }
-    guard names.count == 2, settings.classes == nil, Self.isPositive(names[0]), !Self.isPositive(names[1]) else { return names }
+    guard names.count == 2, settings.classes == nil, Self.isPositive(names[0]), !Self.isPositive(names[1]) else {
+      return names
+    }
     return names.reversed()
   }
 

@@ -35,7 +35,7 @@ package struct DatasetManifest {
   package var labelSpellings: [LabelSpelling] = []
 
   /// The images that are known to be unusable before their pixels are read, and have no entry. A file that is missing,
-  /// damaged or of an unknown format can also get an ordinary entry, since reading it shows that.
+  /// damaged or of an unknown format can also get a normal entry, since reading it shows that.
   package var unusableFiles: [UnusableFile] = []
 
   /// The `notes` that count images that were not listed.

@@ -33,7 +33,7 @@ extension DatasetSettings {
       """
       A folder with at least 3 further images per class in which a shortcut is absent or misleads, for \
       [`last_layer_retraining`](counterexamples.md). They are in the group `counterexamples` and all others in \
-      `ordinary`, so that the dataset can have no other groups.
+      `original`, so that the dataset can have no other groups.
       """),
     FieldDefinition(
       "annotations", "A file or a folder of [annotated objects](masks.md#annotations), from which masks are drawn."),

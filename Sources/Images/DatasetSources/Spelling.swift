@@ -1,5 +1,4 @@
 import Documents
-import Foundation
 
 /// The rules by which different texts in a table or in paths stand for one value or one patient.
 package enum Spelling {

@@ -10,7 +10,7 @@ package struct UnusableFile: Codable, Sendable, Equatable {
   /// The location and the problem, in one line.
   package let message: String
 
-  /// Records an error that is the fault of one image. This is the only place that decides which errors are.
+  /// Records an error that is the fault of one image. All other errors concern the dataset as a whole.
   /// - Throws: the error, unless it is a `DatasetError` with a `defect`.
   package init(_ name: String, _ error: any Error) throws {
     guard let known = error as? DatasetError, let defect = known.defect else { throw error }
@@ -20,7 +20,7 @@ package struct UnusableFile: Codable, Sendable, Equatable {
   }
 }
 
-/// The reason why one image or volume cannot be used, which says nothing about the others. Each can be left out.
+/// The reason why one image or volume cannot be used, which says nothing about the others. Such files can be skipped.
 package enum FileDefect: String, Codable, Sendable, CaseIterable {
   case missingFile
   case damagedFile

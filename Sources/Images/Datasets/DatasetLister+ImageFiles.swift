@@ -1,6 +1,5 @@
 import DatasetSources
 import Foundation
-import Images
 
 extension DatasetLister {
   /// The file of each image by its name, if masks can be written for them: each image must be a whole file, with a path
@@ -11,7 +10,9 @@ extension DatasetLister {
       // New masks replace the old ones, whose paths may define the classes.
       var unmasked = settings
       unmasked.source = .files(layout.withoutMasks)
-      guard (try? DatasetLister(settings: unmasked).manifest().entries.map(\.name)) == (try manifest().entries.map(\.name)) else { return nil }
+      guard
+        (try? DatasetLister(settings: unmasked).manifest().entries.map(\.name)) == (try manifest().entries.map(\.name))
+      else { return nil }
     }
     guard settings.crop == nil else { return nil }
     var files: [String: URL] = [:]

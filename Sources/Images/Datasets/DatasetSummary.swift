@@ -1,6 +1,5 @@
 import DatasetSources
 import Documents
-import Files
 import Foundation
 import Images
 import PixelProcessing
@@ -136,7 +135,7 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
   package var testSetBias: String?
 
   /// Whether the problem disappears if the loss weights the classes.
-  package var isSolvedByClassWeights = false
+  package var isRemediedByClassWeights = false
 
   /// The name of the column that the warning is about, which disappears if that is dismissed; `nil` for none.
   package var column: String?

@@ -109,7 +109,9 @@ extension LayoutProposal {
     guard let proposal = PatternProposal(folder: folder) else {
       return try table.get() ?? tableWithoutImages(in: folder) ?? classFolders()
     }
-    guard proposal.hasClass, let manifest = try? DatasetLister(settings: DatasetSettings(source: .files(proposal.layout))).manifest() else {
+    guard proposal.hasClass,
+      let manifest = try? DatasetLister(settings: DatasetSettings(source: .files(proposal.layout))).manifest()
+    else {
       if let listed = try? table.get() { return listed }
       guard let unlabeled = try? ImageLister(proposal.layout).manifest() else {
         return try table.get() ?? classFolders()
@@ -154,7 +156,7 @@ extension LayoutProposal {
   }
 
   /// Whether this lacks most images of some patterns, or has them all in one class, while its other classes are a few
-  /// other pictures, such as the figures in a repository.
+  /// other images, such as the figures in a repository.
   private func takesStraysForClasses(beside other: DatasetManifest) -> Bool {
     let names = Set(other.entries.map(\.name))
     let labels = manifest.entries.filter { names.contains($0.name) }.map(\.label)
@@ -263,7 +265,8 @@ extension LayoutProposal {
   /// Names masks, annotations or boxes in the folder of a dataset that has no masks, with the way to use them; `nil`
   /// if there are none, or if the settings decline them.
   package static func note(onMasksUnusedBy settings: DatasetSettings) -> String? {
-    guard settings.maskSearch == nil, let layout = settings.source.layout, let manifest = try? DatasetLister(settings: settings).manifest()
+    guard settings.maskSearch == nil, let layout = settings.source.layout,
+      let manifest = try? DatasetLister(settings: settings).manifest()
     else { return nil }
     let folder = layout.root
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []

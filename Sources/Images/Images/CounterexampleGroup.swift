@@ -4,7 +4,7 @@ package enum CounterexampleGroup: Int, CaseIterable, Sendable {
   case counterexamples
 
   /// All other images.
-  case ordinary
+  case original
 
   /// The names of both groups, as `ImageFormat.groups` has them.
   package static let names = allCases.map(\.name)

@@ -58,7 +58,7 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   /// The names of the regions that the dataset has besides `inside`, in alphabetical order.
   package var regionNames: [String] { regions.subtracting([.inside]).map(\.name).sorted() }
 
-  /// Whether masks mark artefacts that models should ignore, such as a ruler, instead of the relevant objects. Unmarked
+  /// Whether masks mark artifacts that models should ignore, such as a ruler, instead of the relevant objects. Unmarked
   /// pixels, with value 0, are then the relevant region.
   package var masksMarkIrrelevantRegion: Bool { segments.contains { $0.value == 0 && $0.region == .inside } }
 

@@ -155,15 +155,15 @@ package struct ImageSets: Sendable {
     guard training.format.groups == CounterexampleGroup.names else { return nil }
     let groups = (training.groupIndices + validation.groupIndices).map(CounterexampleGroup.init)
     let counterexamples = groups.indices.filter { groups[$0] == .counterexamples }
-    let first = (0..<training.count).filter { groups[$0] == .ordinary }
-    let second = (training.count..<groups.count).filter { groups[$0] == .ordinary }
+    let first = (0..<training.count).filter { groups[$0] == .original }
+    let second = (training.count..<groups.count).filter { groups[$0] == .original }
     guard !counterexamples.isEmpty, !first.isEmpty, !second.isEmpty else { return nil }
     // From counterexamples alone, a model would learn the reversed shortcut.
     let classes = training.classIndices + validation.classIndices
-    let ordinary = training.format.classes.indices.flatMap { classIndex in
+    let original = training.format.classes.indices.flatMap { classIndex in
       first.filter { classes[$0] == classIndex }.prefix(counterexamples.count { classes[$0] == classIndex })
     }
-    let balanced = counterexamples + ordinary
+    let balanced = counterexamples + original
     return (selecting(balanced, validation: balanced), selecting(first, validation: second))
   }
 

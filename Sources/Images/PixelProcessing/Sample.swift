@@ -48,7 +48,12 @@ package struct Sample {
 
   package var file: SourceFile
 
-  package init(pixelPosition: Int, maskPosition: Int? = nil, maskContent: MaskContent, maskLoss: MaskLoss? = nil, insideFraction: Double, classIndex: Int, patient: Patient, split: DatasetSplit? = nil, fold: Int? = nil, isForValidation: Bool? = nil, group: String? = nil, view: String? = nil, site: String? = nil, cells: [String], name: String, digests: [Int], hashes: [UInt64], file: SourceFile) {
+  package init(
+    pixelPosition: Int, maskPosition: Int? = nil, maskContent: MaskContent, maskLoss: MaskLoss? = nil,
+    insideFraction: Double, classIndex: Int, patient: Patient, split: DatasetSplit? = nil, fold: Int? = nil,
+    isForValidation: Bool? = nil, group: String? = nil, view: String? = nil, site: String? = nil, cells: [String],
+    name: String, digests: [Int], hashes: [UInt64], file: SourceFile
+  ) {
     self.pixelPosition = pixelPosition
     self.maskPosition = maskPosition
     self.maskContent = maskContent

@@ -11,7 +11,9 @@ package struct StoredFormat {
   /// The location of the image that determined the format, for errors.
   package var location = ""
 
-  package init(size: PixelSize = PixelSize(rows: 0, columns: 0), channels: Int = 1, bits: Int = 8, location: String = "") {
+  package init(
+    size: PixelSize = PixelSize(rows: 0, columns: 0), channels: Int = 1, bits: Int = 8, location: String = ""
+  ) {
     self.size = size
     self.channels = channels
     self.bits = bits

@@ -1,6 +1,4 @@
 import ArgumentParser
-import Cluster
-import Datasets
 import Documents
 import Foundation
 import Images

@@ -116,7 +116,8 @@ struct CompareCommand: ParsableCommand {
   // MARK: The rows of a CSV file
 
   private func compareRows() throws {
-    let corrected = try TableComparison(file: file, group: group, pair: pair, conditions: conditions).comparisons(by: values)
+    let corrected = try TableComparison(file: file, group: group, pair: pair, conditions: conditions).comparisons(
+      by: values)
     if json {
       try printJSON(corrected)
       return

@@ -49,6 +49,7 @@ struct CoordinatorCommand: ParsableCommand {
     let launch = try launchOptions.launch()
     let studyRun = try study.load(
       subset, draft: draft.options, output: output, datasets: options.cache.settings.makeDatasetStore())
-    try SweepSession(studyRun: studyRun, launch: launch, movesOldResults: study.source.isFolderOfImages).start(retrying: nil)
+    try SweepSession(studyRun: studyRun, launch: launch, movesOldResults: study.source.isFolderOfImages).start(
+      retrying: nil)
   }
 }

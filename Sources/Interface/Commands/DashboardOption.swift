@@ -1,6 +1,5 @@
 import Application
 import ArgumentParser
-import Cluster
 import Dashboard
 import Files
 import Foundation

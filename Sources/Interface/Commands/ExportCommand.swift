@@ -27,7 +27,7 @@ struct ExportCommand: ParsableCommand {
     completion: .directory)
   var study: String
 
-  @OptionGroup var choice: ModelChoice
+  @OptionGroup var choice: ModelOptions
 
   @Option(
     help: .value(

@@ -1,7 +1,6 @@
 import Application
 import ArgumentParser
 import Cluster
-import Coordination
 import Documents
 import Files
 import Foundation

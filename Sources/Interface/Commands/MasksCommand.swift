@@ -2,7 +2,6 @@ import Application
 import ArgumentParser
 import Dashboard
 import Files
-import Masking
 
 struct MasksCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -12,7 +11,7 @@ struct MasksCommand: ParsableCommand {
 
       The masks show what the dataset's own masks or boxes mark or, without any, what stands out in the images. If you \
       mean something else, or if masks are wrong, correct some of them in the page of --web. Each click teaches \
-      heatsweep to distinguish the object from its surroundings in all images.
+      heatsweep to distinguish the object from its background in all images.
 
       Examples: heatsweep masks photos
                 heatsweep masks photos --web 8080

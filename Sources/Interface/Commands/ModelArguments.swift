@@ -5,11 +5,10 @@ import Files
 import Foundation
 import Models
 import Networks
-import Studies
 import StudyRuns
 
 /// The options that choose trained models of a study.
-struct ModelChoice: ParsableArguments {
+struct ModelOptions: ParsableArguments {
   @Option(help: .value("id", "Use the model of one trial: its ID or number, as in results.csv.")) var trial: String?
 
   @Option(help: .value("name", "Use the mean of this arm's models (default: the arm that the conclusion names)."))

@@ -34,7 +34,7 @@ struct PatientOption: ParsableArguments {
     help: .value(
       "pattern",
       """
-      Pattern that reads {patient} and {view} from the end of each path, or 'none' if each file is another patient \
+      Pattern that reads {patient} and {view} from the end of each path, or 'none' if each file is a separate patient \
       (default: as for the training images).
       """),
     transform: { try PatientRule($0) })

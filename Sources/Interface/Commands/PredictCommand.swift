@@ -72,7 +72,7 @@ struct PredictCommand: ParsableCommand {
   @Option(help: .value("n", "Number of test images, if no images are given.")) var count = 8
   @OptionGroup var mismatch: MismatchOption
   @OptionGroup var skip: SkipOption
-  @OptionGroup var choice: ModelChoice
+  @OptionGroup var choice: ModelOptions
 
   func validate() throws {
     try requireOption("--count", count, in: 1...10_000)

@@ -1,5 +1,4 @@
 import ArgumentParser
-import Cluster
 import Files
 import Foundation
 import Launchers

@@ -1,14 +1,11 @@
 import Application
 import ArgumentParser
 import Cluster
-import Documents
 import Files
 import Foundation
 import Launchers
 import Logging
-import Processes
 import Report
-import Studies
 import StudyRuns
 import Terminal
 

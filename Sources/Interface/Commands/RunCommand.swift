@@ -1,6 +1,5 @@
 import Application
 import ArgumentParser
-import Cluster
 import Foundation
 import Launchers
 import Studies
@@ -83,7 +82,8 @@ struct RunCommand: ParsableCommand {
     }
     let launch =
       study.source.isOutputDirectory
-      ? try Launch(resuming: URL(filePath: study.study), with: given, without: resumption.removedOptions, mode: options.mode)
+      ? try Launch(
+        resuming: URL(filePath: study.study), with: given, without: resumption.removedOptions, mode: options.mode)
       : try options.launch()
     let studyRun = try loadStudy(launch.settings.cache)
     try SweepSession(studyRun: studyRun, launch: launch, movesOldResults: study.source.isFolderOfImages)

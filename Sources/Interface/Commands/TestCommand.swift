@@ -18,9 +18,9 @@ struct TestCommand: ParsableCommand {
     discussion: """
       Test images that were split from the same collection contain the same shortcuts. Images from another hospital, \
       camera or year show how good models are. They need the same classes: a folder per class, or a table.
-      The report's verdict is then based on these images, except for those that the models have learned from. For a \
-      model's file, which may be an ONNX network of another program, the metrics are printed, and for photographs \
-      whether the model relies on the surroundings of the objects. Masks are used for that if there are any.
+      The report's verdict is then based on these images, except for copies of training images. For a \
+      model file, which may be an ONNX network of another program, the metrics are printed, and for photographs \
+      whether the model relies on the background of the objects. Masks are used for that if there are any.
       With --hosts, workers on these hosts divide the images among them, as in 'heatsweep run'. Ctrl-C stops the \
       test, and the same command resumes it.
       Examples: heatsweep test photos new-photos
@@ -32,7 +32,7 @@ struct TestCommand: ParsableCommand {
   @Argument(help: .value("folder", "Folder of new images, or a table."), completion: .directory) var folder: String
   @OptionGroup var patterns: PatternOptions
 
-  @Option(help: .value("when", "For a model's file: auto swaps the surroundings in photographs, but not in scans."))
+  @Option(help: .value("when", "For a model file: auto swaps the backgrounds in photographs, but not in scans."))
   var swapTest = EvaluationPlan.SwapPolicy.auto
 
   @OptionGroup var mismatch: MismatchOption
@@ -69,7 +69,7 @@ struct TestCommand: ParsableCommand {
     case .study(let results):
       guard swapTest == .auto else {
         throw HeatsweepError(
-          "\(model.path): --swap-test is for a model's file; a study has `swap_test` in `evaluation`")
+          "\(model.path): --swap-test is for a model file; a study has `swap_test` in `evaluation`")
       }
       results.announce("all models that it compares")
       try test(results)

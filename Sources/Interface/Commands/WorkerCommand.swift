@@ -6,7 +6,6 @@ import Kernels
 import Launchers
 import Logging
 import Processes
-import Studies
 import StudyRuns
 import Terminal
 
@@ -86,7 +85,8 @@ struct WorkerCommand: ParsableCommand {
     let device = try TrainingDevice(device.device, python: device.python) { remark = $0 }
     options.gpu = device.gpu
     let runner = StudyTrialRunner(
-      datasets: cache.settings.makeDatasetStore(warn: warnings.warn), features: cache.settings.makeFeatureCache(warn: warnings.warn),
+      datasets: cache.settings.makeDatasetStore(warn: warnings.warn),
+      features: cache.settings.makeFeatureCache(warn: warnings.warn),
       device: device, build: options.build, warnings: warnings)
     let worker = try Worker(options: options, runner: runner, log: log)
     // Not before the options have been checked, so that errors remain a single line.

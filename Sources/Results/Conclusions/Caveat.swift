@@ -2,7 +2,7 @@ import Attribution
 import Datasets
 import Studies
 
-/// Something that may invalidate the answer of an experiment.
+/// Something that may invalidate the main result of an experiment.
 package enum Caveat: Codable, Sendable, Equatable {
   package struct NeglectedClass: Codable, Sendable, Equatable {
     package let name: String
@@ -74,7 +74,7 @@ package enum Caveat: Codable, Sendable, Equatable {
   case noObjects
 
   /// The swap test is undecided about the reference.
-  case possibleReliance(arm: String, reliance: SurroundingsReliance)
+  case possibleReliance(arm: String, gap: BackgroundGap)
 
   /// Models follow a column, and the arm that is adjusted for it is not clearly better.
   case unprovenAdjustment(column: String, arm: String)

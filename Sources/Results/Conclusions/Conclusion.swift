@@ -18,9 +18,9 @@ package struct Conclusion: Codable, Sendable, Equatable {
   /// The shortcuts that models rely on, the most important first.
   package let shortcuts: [Shortcut]
 
-  package let answer: Answer
+  package let mainResult: MainResult
 
-  /// The name of the external test set that the answer is about; `nil` for the study's own test images.
+  /// The name of the external test set that the main result is about; `nil` for the study's own test images.
   package let testSet: String?
 
   package let metric: Metric
@@ -33,7 +33,7 @@ package struct Conclusion: Codable, Sendable, Equatable {
   package let possibleHarm: Difference?
 
   /// The choice; `nil` if no arm has a model.
-  package let choice: Choice?
+  package let choice: ModelChoice?
 
   /// The results of the chosen arm on each external test set.
   package let externalResults: [ExternalResult]
@@ -43,23 +43,23 @@ package struct Conclusion: Codable, Sendable, Equatable {
 
   package let nextSteps: [NextStep]
 
-  init(_ assessment: Assessment, furtherCaveats: [Caveat]) {
-    let verdict = assessment.verdict
-    experiment = assessment.experiment.name
-    answer = Answer(assessment)
-    shortcuts = Shortcut.all(in: assessment)
+  init(_ evidence: Evidence, furtherCaveats: [Caveat]) {
+    let verdict = evidence.verdict
+    experiment = evidence.experiment.name
+    mainResult = MainResult(evidence)
+    shortcuts = Shortcut.all(in: evidence)
     testSet = verdict.testSet.name
     metric = verdict.metric
     reference = verdict.reference.name
     differences = verdict.rows.map(Difference.init)
     possibleHarm = differences.filter { !$0.outcome.isDecided && $0.gain < -verdict.margin }.min { $0.gain < $1.gain }
-    choice = assessment.choice
-    externalResults = assessment.verdicts.compactMap { verdict in
-      guard let name = verdict.testSet.name, let value = verdict.mean(ofBest: assessment.chosenArm) else { return nil }
+    choice = evidence.choice
+    externalResults = evidence.verdicts.compactMap { verdict in
+      guard let name = verdict.testSet.name, let value = verdict.mean(ofBest: evidence.chosenArm) else { return nil }
       return ExternalResult(testSet: name, metric: verdict.metric, value: value)
     }
-    caveats = furtherCaveats + assessment.caveats(for: answer)
-    nextSteps = assessment.nextSteps(after: answer)
+    caveats = furtherCaveats + evidence.caveats(for: mainResult)
+    nextSteps = evidence.nextSteps(after: mainResult)
   }
 }
 
@@ -84,7 +84,7 @@ extension Conclusion {
   }
 }
 
-extension Verdict {
+extension TestSetVerdict {
   /// Returns the mean of the models of an arm's best configuration.
   /// - Parameter other: `nil` for the verdict's metric.
   package func mean(ofBest arm: ArmAnalysis, by other: Metric? = nil) -> Double? {

@@ -15,9 +15,9 @@ package struct Difference: Codable, Sendable, Equatable {
   /// The arm's value minus the reference's, for the models that are compared; 0 if there are none.
   package private(set) var value: Double
 
-  package private(set) var outcome: Outcome
+  package private(set) var outcome: TestDecision
 
-  init(_ row: Verdict.Row) {
+  init(_ row: TestSetVerdict.Row) {
     let comparison = row.comparison
     arm = comparison.arm.name
     reference = comparison.reference.name
@@ -31,7 +31,7 @@ package struct Difference: Codable, Sendable, Equatable {
 
   /// - Parameter margin: see `Study.equivalenceMargin`.
   init(_ comparison: ArmComparison, margin: Double) {
-    self.init(Verdict.Row(comparison: comparison, outcome: comparison.outcome(margin: margin)))
+    self.init(TestSetVerdict.Row(comparison: comparison, outcome: comparison.outcome(margin: margin)))
   }
 
   /// The improvement over the reference, in the metric's unit; negative if the arm is worse.

@@ -1,5 +1,3 @@
-import Studies
-
 /// An action that a conclusion recommends.
 package enum NextStep: Codable, Sendable, Equatable {
   case resume
@@ -17,12 +15,12 @@ package enum NextStep: Codable, Sendable, Equatable {
   case predictInstead(arm: String)
 
   /// The use of the arm that relies on something, for readers who know that it is a true sign of the class.
-  case keep(arm: String, target: Cure.Target)
+  case keep(arm: String, target: EffectiveMitigation.Target)
 
   /// The training of an arm that is adjusted for a column.
   case adjust(column: String, isGroup: Bool)
 
-  /// The training of an arm against the surroundings.
+  /// The training of an arm against the background.
   case addMitigation
 
   /// A look at the regions, which may miss the objects.
@@ -35,11 +33,11 @@ package enum NextStep: Codable, Sendable, Equatable {
   case trainOnExternalImages
 }
 
-extension Assessment {
+extension Evidence {
   /// Returns the main step, and at most one about a shortcut or the winner of a search.
-  package func nextSteps(after answer: Answer) -> [NextStep] {
-    let main = mainStep(after: answer)
-    switch (main, stepAboutShortcut(after: answer)) {
+  package func nextSteps(after mainResult: MainResult) -> [NextStep] {
+    let main = mainStep(after: mainResult)
+    switch (main, stepAboutShortcut(after: mainResult)) {
     // The column explains the errors, so that the labels need no check.
     case (.checkImages, let step?) where followedColumn != nil: return [step]
     case (_, let step?): return [main, step]
@@ -50,7 +48,7 @@ extension Assessment {
     }
   }
 
-  private func mainStep(after answer: Answer) -> NextStep {
+  private func mainStep(after mainResult: MainResult) -> NextStep {
     let modelCounts = verdict.rows.compactMap { row -> Int? in
       switch row.outcome {
       case .undecided(.modelsPerArm(let count)), .undecided(.allFolds(let count)): row.comparison.isAhead ? count : nil
@@ -60,7 +58,7 @@ extension Assessment {
     let neededModelCount = modelCounts.min() ?? 0
     let needsMoreModels = neededModelCount > experiment.settings.trialsPerArm
     let bestArm = contradiction.flatMap { experiment.arms[named: $0.arm] } ?? chosenArm
-    return switch answer {
+    return switch mainResult {
     case .unfinished: .resume
     case _ where counts.failed > 0: .retry
     case _ where !externalLosses(of: bestArm).isEmpty: .trainOnExternalImages
@@ -68,7 +66,7 @@ extension Assessment {
     case .notCompared where verdict.reference.included.isEmpty: .checkImages
     case _ where verdict.isExternal && !isAboveChance(bestArm): .checkImages
     case .contradicted(let better): .predictInstead(arm: better.arm)
-    case .noCure where hasMitigation: experiment.source.hasMasks ? .addCounterexamples : .correctRegions
+    case .unmitigated where hasMitigation: experiment.source.hasMasks ? .addCounterexamples : .correctRegions
     case .possibleImprovement where needsMoreModels, .unproven where needsMoreModels:
       study.subset?.trialsPerArm == nil ? .trainMoreModels(perArm: neededModelCount) : .runFullStudy
     case _ where experiment.source.customDataset == nil: .useOwnImages
@@ -85,9 +83,11 @@ extension Assessment {
     return verdict.mean(ofBest: arm, by: measure) ?? 1 > chance
   }
 
-  private func stepAboutShortcut(after answer: Answer) -> NextStep? {
-    // An external test set shows by itself whether the cure was right.
-    if let cure = choice?.cure { return verdict.isExternal ? nil : .keep(arm: cure.reference, target: cure.target) }
+  private func stepAboutShortcut(after mainResult: MainResult) -> NextStep? {
+    // An external test set shows by itself whether the mitigation was right.
+    if let mitigation = choice?.mitigation {
+      return verdict.isExternal ? nil : .keep(arm: mitigation.reference, target: mitigation.target)
+    }
     if let followed = columns.first(where: { $0.isFollowed && $0.column.canBeAdjustedFor }),
       !experiment.arms.contains(where: \.settings.adjustsForGroups),
       experiment.source.customDataset?.settings.counterexampleFolder == nil
@@ -95,7 +95,7 @@ extension Assessment {
       return .adjust(column: followed.column.name, isGroup: experiment.screening.group == followed.column.name)
     }
     if isDecidedBySwap, !hasMitigation { return .addMitigation }
-    guard case .noCure = answer, !experiment.source.hasMasks else { return nil }
+    guard case .unmitigated = mainResult, !experiment.source.hasMasks else { return nil }
     return .addCounterexamples
   }
 }

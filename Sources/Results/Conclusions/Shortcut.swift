@@ -5,8 +5,8 @@ package enum Shortcut: Codable, Sendable, Equatable {
   /// A column, and the arms that follow it, the strongest first. The gap is that of the first arm.
   case column(name: String, arms: [String], gap: Gap?)
 
-  /// The surroundings of the objects in photographs, on which the reference relies.
-  case surroundings(arm: String, reliance: SurroundingsReliance)
+  /// The background of the objects in photographs, on which the reference relies.
+  case background(arm: String, gap: BackgroundGap)
 
   /// The region that the masks mark as irrelevant, on which the reference relies.
   case region(reliance: ShortcutReliance)
@@ -27,27 +27,27 @@ package enum Shortcut: Codable, Sendable, Equatable {
     package let isWorst: Bool
   }
 
-  /// Returns the shortcuts, beginning with the one that the chosen arm cures.
-  static func all(in assessment: Assessment) -> [Shortcut] {
-    guard assessment.isFinished else { return [] }
-    let experiment = assessment.experiment
-    var all = assessment.columns.filter(\.isFollowed).map { analysis in
+  /// Returns the shortcuts, beginning with the one that the chosen arm mitigates.
+  static func all(in evidence: Evidence) -> [Shortcut] {
+    guard evidence.isFinished else { return [] }
+    let experiment = evidence.experiment
+    var all = evidence.columns.filter(\.isFollowed).map { analysis in
       Shortcut.column(name: analysis.column.name, arms: analysis.followers.map(\.name), gap: Gap(in: analysis))
     }
-    if let (arm, reliance) = assessment.swapTests.first {
-      if reliance.finding == .relies { all.append(.surroundings(arm: arm.name, reliance: reliance)) }
+    if let (arm, gap) = evidence.swapTests.first {
+      if gap.finding == .relies { all.append(.background(arm: arm.name, gap: gap)) }
     } else if let reliance = ShortcutReliance(experiment.mainReference, in: experiment.source), reliance.isDetected {
       all.append(.region(reliance: reliance))
     }
-    guard let cured = assessment.choice?.cure?.target else { return all }
-    return all.filter { $0.target == cured } + all.filter { $0.target != cured }
+    guard let mitigated = evidence.choice?.mitigation?.target else { return all }
+    return all.filter { $0.target == mitigated } + all.filter { $0.target != mitigated }
   }
 
-  /// The shortcut as a cure names it; `nil` for a region, for which the verdict's metric chooses.
-  package var target: Cure.Target? {
+  /// The shortcut as a mitigation names it; `nil` for a region, for which the verdict's metric chooses.
+  package var target: EffectiveMitigation.Target? {
     switch self {
     case .column(let name, _, _): .column(name: name)
-    case .surroundings: .surroundings
+    case .background: .background
     case .region: nil
     }
   }

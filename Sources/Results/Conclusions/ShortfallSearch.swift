@@ -9,10 +9,10 @@ struct ShortfallSearch {
   init(in experiment: ExperimentAnalysis, excluding excluded: Set<String>) {
     let source = experiment.source
     // Patients are what a model decides on if there are any, and rare classes must not hide behind frequent ones.
-    let ordinary = [Metric(.balancedAccuracy, scope: .patients), Metric(.balancedAccuracy), .testAccuracy]
+    let original = [Metric(.balancedAccuracy, scope: .patients), Metric(.balancedAccuracy), .testAccuracy]
     let edited: [Metric.Quantity] = [.robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded, .swapAccuracy]
     let variants = source.variants.map { Metric(.accuracy(on: $0)) }
-    let metrics = [ordinary.first(where: experiment.hasValues) ?? .testAccuracy] + edited.map { Metric($0) } + variants
+    let metrics = [original.first(where: experiment.hasValues) ?? .testAccuracy] + edited.map { Metric($0) } + variants
     self.metrics = metrics
     models = experiment.arms.filter { !excluded.contains($0.name) }
       .map { ArmAccuracies($0, in: experiment, by: metrics) }

@@ -1,6 +1,5 @@
 import Conclusions
 import Statistics
-import Studies
 import TrialResults
 
 /// The main numbers of a comparison of two arms, for programs. `summary.json` has all of them.

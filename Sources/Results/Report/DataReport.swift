@@ -129,13 +129,13 @@ struct DataSection {
       let shown = (0..<images.count).filter { images.classIndices[$0] == classIndex }.prefix(imagesPerClass)
       guard !shown.isEmpty else { return nil }
       let items = try shown.map { index in
-        try PictureGrid.Item(
+        try ImageGrid.Item(
           images.bytes(of: index), images.format, mask: images.mask(of: index),
           label: images.hasMask[index] ? NumberText.percent(images.maskFraction(of: index)) : "no mask",
           description: images.names.isEmpty ? "image \(index)" : images.names[index])
       }
-      return PictureGrid(
-        title: images.format.classes[classIndex], format: images.format, items: items, columns: 3, pictureWidth: 112
+      return ImageGrid(
+        title: images.format.classes[classIndex], format: images.format, items: items, columns: 3, imageWidth: 112
       ).panel
     }
     guard !panels.isEmpty else { return nil }

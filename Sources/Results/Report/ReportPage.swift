@@ -1,23 +1,22 @@
-import Conclusions
 import Documents
 import Studies
 
 extension StudyReport {
-  /// The pictures that a page has, which are reduced to limit its size. The gallery shows the best, median and worst
+  /// The images that a page has, which are reduced to limit its size. The gallery shows the best, median and worst
   /// heatmaps.
-  enum Pictures {
+  enum ImageSelection {
     case all, withoutGallery, none
   }
 
   /// The page from top to bottom. The folders of this module have the same order.
-  func document(pictures: Pictures) throws -> Document {
+  func document(showing selection: ImageSelection) throws -> Document {
     // Only the gallery's heatmaps have a rank.
-    let examples = pictures == .none ? [] : examples.filter { pictures == .all || $0.rank == nil }
+    let examples = selection == .none ? [] : examples.filter { selection == .all || $0.rank == nil }
     let maps = analysis.experiments.map {
-      HeatmapFigures($0, images: pictures == .none ? [] : images, examples: examples, regions: regions)
+      HeatmapFigures($0, images: selection == .none ? [] : images, examples: examples, regions: regions)
     }
-    let swap = try swapSection(showsPictures: pictures != .none)
-    let isSwapFirst = main?.isAboutSurroundings == true
+    let swap = try swapSection(showsImages: selection != .none)
+    let isSwapFirst = main?.isAboutBackground == true
     // The chosen settings are the result of a search. Otherwise, the first screen belongs to the evidence.
     let isModelFirst = main?.experiment.settings.isSearch == true
     let conclusions: [Section?] = [
@@ -26,9 +25,9 @@ extension StudyReport {
       nextStepSection, list("caveats", "Caveats", style: .warning, caveats), isSwapFirst ? nil : swap,
       columnFindingSection, settingsSection, try findingSection(maps), otherVerdictsSection, replicationSection,
     ]
-    let limitations = findings.furtherCaveats + texts(.warning, .note) + pictureNotes(pictures)
-    let evidence: [Section?] = [
-      try regionSection(showsPictures: pictures != .none), columnSection, predictionSection, shortcutSection,
+    let limitations = findings.furtherCaveats + texts(.warning, .note) + omissionNotes(selection)
+    let details: [Section?] = [
+      try regionSection(showsImages: selection != .none), columnSection, predictionSection, shortcutSection,
       evidenceSection,
       list("limitations", "Limitations", style: .expandedInPrint, limitations),
       list("dataset-notes", "Dataset notes", style: .expandedInPrint, texts(.datasetNote)),
@@ -40,7 +39,7 @@ extension StudyReport {
     return Document(
       title: findings.sentences[0], lead: findings.sentences.dropFirst().joined(separator: " "), overline: overline,
       subtitle: subtitle,
-      sections: (conclusions + evidence + figures + methods).compactMap(\.self))
+      sections: (conclusions + details + figures + methods).compactMap(\.self))
   }
 
   /// The question that the title answers.
@@ -64,10 +63,10 @@ extension StudyReport {
     texts.isEmpty ? nil : Section(id: id, title: title, style: style, blocks: [.list(texts)])
   }
 
-  /// Returns notes that say which pictures were omitted.
-  private func pictureNotes(_ pictures: Pictures) -> [String] {
-    guard pictures != .all else { return [] }
-    let omitted = pictures == .none ? "All images and heatmaps" : "The best, median and worst heatmaps"
+  /// Returns notes that say which images were omitted.
+  private func omissionNotes(_ selection: ImageSelection) -> [String] {
+    guard selection != .all else { return [] }
+    let omitted = selection == .none ? "All images and heatmaps" : "The best, median and worst heatmaps"
     return ["\(omitted) are omitted to limit the page’s size; see figures/."]
   }
 }

@@ -17,7 +17,7 @@ package struct StudyReport: Sendable {
     case json
   }
 
-  /// Pictures that would exceed this size of the page are left out, with a note. The heatmaps of eight arms for
+  /// Images that would exceed this size of the page are left out, with a note. The heatmaps of eight arms for
   /// photographs fit, and the page can still be sent by mail.
   package static let maxPageBytes = 15_000_000
 
@@ -32,7 +32,7 @@ package struct StudyReport: Sendable {
 
   let analysis: Analysis
 
-  package let findings: Findings
+  package let findings: ExecutiveSummary
 
   /// Example images of each class and experiment.
   let images: [ExampleImage]
@@ -57,11 +57,11 @@ package struct StudyReport: Sendable {
   /// The conclusion of each experiment, beginning with the one that answers the study's question.
   package var conclusions: [Conclusion] { analysis.conclusions }
 
-  /// The assessment of that experiment; `nil` without experiments.
-  var main: Assessment? { analysis.assessments.first }
+  /// The evidence of that experiment; `nil` without experiments.
+  var main: Evidence? { analysis.evidence.first }
 
   /// The columns that are associated with the class, and the groups, in the order of the conclusions.
-  var columns: [ColumnAnalysis] { analysis.assessments.flatMap(\.columns) }
+  var columns: [ColumnAnalysis] { analysis.evidence.flatMap(\.columns) }
 
   package var finding: String { findings.headline }
 
@@ -88,7 +88,7 @@ package struct StudyReport: Sendable {
     testSets = TestSets(datasets: datasets, external: externalTests)
     analysis = Analysis(
       study: study, plan: analysisPlan, records: records, testSets: testSets, caveats: caveats, titles: ArmLabel.titles)
-    findings = Findings(analysis.conclusions, of: study)
+    findings = ExecutiveSummary(analysis.conclusions, of: study)
     self.images = images
     self.examples = examples
     self.regions = regions
@@ -112,7 +112,7 @@ package struct StudyReport: Sendable {
     // The document and the tables are made at the same time, since each takes seconds for thousands of models.
     let parts = concurrentMap(format == .json ? 1 : 2, threads: 2) { part in
       Result<Document?, any Error> {
-        guard part == 0 else { return try self.document(pictures: .all) }
+        guard part == 0 else { return try self.document(showing: .all) }
         try writeTables(to: directory)
         return nil
       }
@@ -155,15 +155,15 @@ package struct StudyReport: Sendable {
   }
 
   package func html() throws -> String {
-    try page(try document(pictures: .all))
+    try page(try document(showing: .all))
   }
 
-  /// The page, with fewer pictures if it would exceed `maxPageBytes`.
-  /// - Parameter whole: the report with all pictures.
+  /// The page, with fewer images if it would exceed `maxPageBytes`.
+  /// - Parameter whole: the report with all images.
   private func page(_ whole: Document) throws -> String {
     var html = HTMLWriter.page(whole)
-    for pictures in [Pictures.withoutGallery, .none] where html.utf8.count >= Self.maxPageBytes {
-      html = HTMLWriter.page(try document(pictures: pictures))
+    for selection in [ImageSelection.withoutGallery, .none] where html.utf8.count >= Self.maxPageBytes {
+      html = HTMLWriter.page(try document(showing: selection))
     }
     return html
   }

@@ -1,4 +1,3 @@
-import Attribution
 import Studies
 
 extension Metric {

@@ -1,5 +1,4 @@
 import Statistics
-import Studies
 
 /// The one way in which the values of several models become one figure. It is the mean, since that is what the tests
 /// compare. Models without a finite value are left out, and the folds of a cross-validation count equally.

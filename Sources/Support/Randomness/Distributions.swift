@@ -1,5 +1,4 @@
 // Links the C mathematics library, which `squareRoot()` calls for negative numbers.
-import Foundation
 
 extension RandomGenerator {
   /// Returns a random number in [0, 1), a multiple of 2^-53.

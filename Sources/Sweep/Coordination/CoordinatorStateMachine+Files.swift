@@ -11,8 +11,8 @@ package enum FileTask: Sendable, Equatable {
   /// Closes the temporary file of an interrupted upload, which another upload of the same file may continue.
   case cancelUpload(Upload, from: PeerIdentity)
 
-  /// Renames the artifacts of the accepted result, and removes the artifacts of other results. The task is repeated
-  /// after a restart.
+  /// Renames the output files of the accepted result, and removes the output files of other results. The task is
+  /// repeated after a restart.
   case publish([TrialFile], trial: Int)
 
   case remove([String], trial: Int)
@@ -28,7 +28,7 @@ package enum FileTask: Sendable, Equatable {
 package struct Upload: Sendable, Equatable {
   package let offer: FileOffer
 
-  /// The result whose payload the file is; `nil` for checkpoints and artifacts.
+  /// The result whose payload the file is; `nil` for checkpoints and output files.
   package var result: ResultReport?
 
   /// The receiver of the chunks; `nil` until the temporary file is open, and for files in a shared directory.
@@ -38,8 +38,8 @@ package struct Upload: Sendable, Equatable {
   fileprivate var isComplete: Bool { offer.isInSharedDirectory || receiver?.isComplete == true }
 }
 
-/// Files are sent in chunks, each after a request: checkpoints and artifacts by workers, images, pretrained weights and
-/// checkpoints by the coordinator. An interrupted upload continues where it stopped, even after a restart.
+/// Files are sent in chunks, each after a request: checkpoints and output files by workers, images, pretrained weights
+/// and checkpoints by the coordinator. An interrupted upload continues where it stopped, even after a restart.
 extension CoordinatorStateMachine {
   mutating func handle(_ offer: FileOffer, from identity: PeerIdentity) {
     let hasToken = hasValidToken(offer.attempt, from: identity)
@@ -49,13 +49,13 @@ extension CoordinatorStateMachine {
     if isValid, offer.kind == .shared { return handle(shared: offer, from: identity) }
     guard isValid, let trial = trials.find(offer.attempt.trialNumber), trial.needs(offer.kind, of: offer.attempt) else {
       cancelUpload(from: identity)
-      // Workers remove their checkpoints from a shared directory themselves, but not their artifacts.
-      if isValid, offer.isInSharedDirectory, offer.kind == .artifact {
+      // Workers remove their checkpoints from a shared directory themselves, but not their output files.
+      if isValid, offer.isInSharedDirectory, offer.kind == .outputFile {
         actions.fileTasks.append(.remove([offer.file.name], trial: offer.attempt.trialNumber))
       }
       return sendReceipt(for: offer.attempt, offer.file, .notNeeded, to: identity)
     }
-    if trial.stored.checkpoints.contains(offer.file) || trial.stored.artifacts.contains(offer.file) {
+    if trial.stored.checkpoints.contains(offer.file) || trial.stored.outputFiles.contains(offer.file) {
       return sendReceipt(for: offer.attempt, offer.file, .stored, to: identity)
     }
     let maxSize = configuration.maxFileSize(trial.number, offer.kind)
@@ -79,7 +79,7 @@ extension CoordinatorStateMachine {
   /// receives the complete result.
   mutating func receive(_ report: ResultReport, from identity: PeerIdentity) {
     if let payload = report.payloadFile, needsContent(of: report, from: identity) {
-      let offer = FileOffer(attempt: report.attempt, file: payload, kind: .artifact, isInSharedDirectory: false)
+      let offer = FileOffer(attempt: report.attempt, file: payload, kind: .outputFile, isInSharedDirectory: false)
       return begin(Upload(offer: offer, result: report), from: identity)
     }
     if uploads[identity]?.result?.attempt == report.attempt { cancelUpload(from: identity) }
@@ -148,7 +148,7 @@ extension CoordinatorStateMachine {
       // The trial has ended or has another attempt. Removes the file, unless the trial uses one with the same name.
       let isInUse =
         trial.stored.resultDigest == nil
-        && (trial.stored.checkpoints + trial.stored.artifacts).contains { $0.name == offer.file.name }
+        && (trial.stored.checkpoints + trial.stored.outputFiles).contains { $0.name == offer.file.name }
       let isRemovedByWorker = offer.kind == .checkpoint && offer.isInSharedDirectory
       if !isInUse, !isRemovedByWorker { actions.fileTasks.append(.remove([offer.file.name], trial: trial.number)) }
       return
@@ -157,7 +157,7 @@ extension CoordinatorStateMachine {
     trials[trial.number].add(offer.file, offer.kind)
     if isCurrent { sendReceipt(for: offer.attempt, offer.file, .stored, to: identity) }
     // Removed only after the new file is recorded: if the coordinator restarted before that, the trial would need them.
-    removeUnreferenced(trial.stored.checkpoints + trial.stored.artifacts, of: trial.number)
+    removeUnreferenced(trial.stored.checkpoints + trial.stored.outputFiles, of: trial.number)
   }
 
   mutating func checkUploads() {
@@ -188,7 +188,7 @@ extension CoordinatorStateMachine {
   mutating func removeUnreferenced(_ files: [TrialFile], of number: Int) {
     let referenced =
       trials[number].stored.checkpoints.map(\.name)
-      + trials[number].stored.artifacts.flatMap { [$0.name, $0.publishedName] }
+      + trials[number].stored.outputFiles.flatMap { [$0.name, $0.publishedName] }
     let names = files.map(\.name).filter { !referenced.contains($0) }
     if !names.isEmpty { actions.fileTasks.append(.remove(names, trial: number)) }
   }

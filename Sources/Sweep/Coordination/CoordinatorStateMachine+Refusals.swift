@@ -24,7 +24,7 @@ extension CoordinatorStateMachine {
     let noun =
       switch refusal.subject {
       case .file(.checkpoint): "a checkpoint"
-      case .file(.artifact): "an output file"
+      case .file(.outputFile): "an output file"
       case .file(.shared): "shared features"
       case .result: "a result"
       }

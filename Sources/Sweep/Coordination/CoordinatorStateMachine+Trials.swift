@@ -219,7 +219,7 @@ extension CoordinatorStateMachine {
     trials[trial.number].complete(with: report, from: worker.hello.name)
     cancelLeases(of: trial.number, except: worker.identity)
     workers.recordSuccess(in: worker.domain)
-    if !report.artifacts.isEmpty { actions.fileTasks.append(.publish(report.artifacts, trial: trial.number)) }
+    if !report.outputFiles.isEmpty { actions.fileTasks.append(.publish(report.outputFiles, trial: trial.number)) }
     removeUnreferenced(trial.stored.checkpoints, of: trial.number)
     let lease = trial.leases.first { $0.attempt == report.attempt } ?? trial.leases.first
     let duration = now - (lease?.startTime ?? now)
@@ -238,9 +238,10 @@ extension CoordinatorStateMachine {
   }
 
   private func rejectionReason(of report: ResultReport, for trial: ScheduledTrial) -> String? {
-    // Once a result is accepted, artifacts of other results are not stored, so their absence is no error.
-    let hasArtifacts = trial.stored.resultDigest != nil || report.artifacts.allSatisfy(trial.stored.artifacts.contains)
-    return hasArtifacts ? report.rejectionReason : "its artifacts are missing"
+    // Once a result is accepted, output files of other results are not stored, so their absence is no error.
+    let hasOutputFiles =
+      trial.stored.resultDigest != nil || report.outputFiles.allSatisfy(trial.stored.outputFiles.contains)
+    return hasOutputFiles ? report.rejectionReason : "its output files are missing"
   }
 
   private mutating func acknowledge(

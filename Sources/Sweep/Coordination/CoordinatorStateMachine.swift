@@ -209,9 +209,9 @@ package struct CoordinatorStateMachine: Sendable {
       switch entry.state {
       case .pending, .failed, .cancelled, .otherShard: break
       case .done:
-        // The previous coordinator may have been killed before it published the artifacts of the accepted result.
-        if !entry.stored.artifacts.isEmpty {
-          actions.fileTasks.append(.publish(entry.stored.artifacts, trial: entry.number))
+        // The previous coordinator may have been killed before it published the output files of the accepted result.
+        if !entry.stored.outputFiles.isEmpty {
+          actions.fileTasks.append(.publish(entry.stored.outputFiles, trial: entry.number))
         }
       // The end of the backoff is not stored.
       case .backoff: trials[entry.number].state = .pending

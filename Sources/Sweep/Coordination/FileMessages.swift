@@ -1,6 +1,6 @@
 import Foundation
 
-/// A checkpoint of a trial, or an artifact of its result, such as the weights.
+/// A checkpoint of a trial, or an output file of its result, such as the weights.
 package struct TrialFile: Codable, Sendable, Hashable {
   package var name: String
 
@@ -15,8 +15,9 @@ package struct TrialFile: Codable, Sendable, Hashable {
     self.size = size
   }
 
-  /// An artifact of a result that is not accepted yet. Its name contains the digest, since attempts share a directory.
-  package static func artifact(_ name: String, digest: String, size: Int) -> TrialFile {
+  /// An output file of a result that is not accepted yet. Its name contains the digest, since attempts share a
+  /// directory.
+  package static func outputFile(_ name: String, digest: String, size: Int) -> TrialFile {
     TrialFile(name: "\(name).\(digest)", digest: digest, size: size)
   }
 
@@ -32,8 +33,8 @@ package struct FileOffer: MessageBody, Equatable {
     /// Allows any worker to resume the trial.
     case checkpoint
 
-    /// The result is reported once all its artifacts are stored.
-    case artifact
+    /// The result is reported once all its output files are stored.
+    case outputFile
 
     /// A file that other trials need too; see `FileSharing`.
     case shared
@@ -53,12 +54,12 @@ package struct FileOffer: MessageBody, Equatable {
     self.isInSharedDirectory = isInSharedDirectory
   }
 
-  /// Names of artifacts end in the digest. Those of checkpoints begin with `checkpoint` instead, so that they cannot
+  /// Names of output files end in the digest. Those of checkpoints begin with `checkpoint` instead, so that they cannot
   /// replace other files in the trial's directory. Shared files are named by their keys.
   var hasValidName: Bool {
     guard kind != .shared else { return file.name.isDigest && !isInSharedDirectory }
     let endsInDigest = file.publishedName != file.name
-    return kind == .artifact ? endsInDigest : !endsInDigest && file.name.hasPrefix("checkpoint")
+    return kind == .outputFile ? endsInDigest : !endsInDigest && file.name.hasPrefix("checkpoint")
   }
 
   var isValid: Bool { attempt.isValid && file.isValid }

@@ -89,11 +89,11 @@ package struct ScheduledTrial: Sendable, Equatable {
     if state == .leased { state = .running }
   }
 
-  /// Artifacts are needed from every attempt until a result is accepted, because a late result still counts.
+  /// Output files are needed from every attempt until a result is accepted, because a late result still counts.
   func needs(_ kind: FileOffer.Kind, of attempt: TrialAttempt) -> Bool {
     switch kind {
     case .checkpoint: !state.isFinal && (leases.last?.attempt.number ?? stored.attempts) == attempt.number
-    case .artifact: stored.resultDigest == nil && state != .cancelled
+    case .outputFile: stored.resultDigest == nil && state != .cancelled
     case .shared: false
     }
   }

@@ -35,9 +35,9 @@ package enum TrialState: String, Sendable, Codable, CaseIterable {
 package struct StoredTrial: Sendable, Equatable {
   package static let maxCheckpoints = 2
 
-  /// The maximum number of artifacts per trial before a result is accepted. Workers report a result right after
-  /// uploading its artifacts.
-  package static let maxArtifacts = 8
+  /// The maximum number of output files per trial before a result is accepted. Workers report a result right after
+  /// uploading its output files.
+  package static let maxOutputFiles = 8
 
   package let plan: PlannedTrial
   package var state: TrialState
@@ -62,8 +62,8 @@ package struct StoredTrial: Sendable, Equatable {
   /// The checkpoints, the latest first.
   package var checkpoints: [TrialFile] = []
 
-  /// The artifacts of all attempts. Once a result is accepted, only its own artifacts remain.
-  package var artifacts: [TrialFile] = []
+  /// The output files of all attempts. Once a result is accepted, only its own output files remain.
+  package var outputFiles: [TrialFile] = []
 
   /// The accepted result. The coordinator does not load it, since it may be large.
   package var result: Data?
@@ -101,7 +101,7 @@ package struct StoredTrial: Sendable, Equatable {
   mutating func add(_ file: TrialFile, _ kind: FileOffer.Kind) {
     switch kind {
     case .checkpoint: checkpoints = Array(([file] + checkpoints).prefix(Self.maxCheckpoints))
-    case .artifact: artifacts = Array(([file] + artifacts).prefix(Self.maxArtifacts))
+    case .outputFile: outputFiles = Array(([file] + outputFiles).prefix(Self.maxOutputFiles))
     case .shared: break  // Belongs to the study.
     }
   }
@@ -114,7 +114,7 @@ package struct StoredTrial: Sendable, Equatable {
     resultKind = report.kind
     self.worker = worker
     checkpoints = []
-    artifacts = report.artifacts
+    outputFiles = report.outputFiles
   }
 
   /// Cancels the trial, after which no attempt can deliver a result.

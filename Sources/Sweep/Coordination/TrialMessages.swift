@@ -107,7 +107,7 @@ package struct ResultReport: PayloadBody, Equatable {
   package var kind: ResultKind
 
   /// The files of the result, which the coordinator has already stored.
-  package var artifacts: [TrialFile]
+  package var outputFiles: [TrialFile]
 
   /// Describes a large payload, which is not in this message.
   package var payloadFile: TrialFile?
@@ -118,18 +118,18 @@ package struct ResultReport: PayloadBody, Equatable {
   package var rejectionReason: String?
 
   private enum CodingKeys: CodingKey {
-    case attempt, requestNumber, digest, kind, artifacts, payloadFile
+    case attempt, requestNumber, digest, kind, outputFiles, payloadFile
   }
 
   package init(
-    attempt: TrialAttempt, requestNumber: Int, digest: String, kind: ResultKind, artifacts: [TrialFile] = [],
+    attempt: TrialAttempt, requestNumber: Int, digest: String, kind: ResultKind, outputFiles: [TrialFile] = [],
     payload: Data
   ) {
     self.attempt = attempt
     self.requestNumber = requestNumber
     self.digest = digest
     self.kind = kind
-    self.artifacts = artifacts
+    self.outputFiles = outputFiles
     self.payload = payload
   }
 
@@ -138,7 +138,7 @@ package struct ResultReport: PayloadBody, Equatable {
       guard payload.isEmpty, payloadFile.isValid, payloadFile.size <= MessageLimits.payloadSize else { return false }
     }
     return attempt.isValid && MessageLimits.numberRange ~= requestNumber && digest.isPrintable()
-      && artifacts.count <= StoredTrial.maxArtifacts && artifacts.allSatisfy(\.isValid)
+      && outputFiles.count <= StoredTrial.maxOutputFiles && outputFiles.allSatisfy(\.isValid)
       && payload.count <= MessageLimits.inlinePayloadSize
   }
 

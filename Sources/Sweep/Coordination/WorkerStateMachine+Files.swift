@@ -1,6 +1,6 @@
 import Randomness
 
-/// Uploads of checkpoints and artifacts, and requests of the trainer (the thread that trains).
+/// Uploads of checkpoints and output files, and requests of the trainer (the thread that trains).
 extension WorkerStateMachine {
   /// Offers a shared file that the trainer has computed. The trainer waits for `sharedFileDelivered`.
   package mutating func didComputeSharedFile(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
@@ -16,7 +16,7 @@ extension WorkerStateMachine {
   /// Withdraws an offer, because its checkpoint was replaced by newer ones before it was sent, or the shared file was
   /// removed.
   package mutating func withdraw(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
-    guard uploads.current == offer, offer.kind != .artifact else { return [] }
+    guard uploads.current == offer, offer.kind != .outputFile else { return [] }
     uploads.advance()
     var actions: [WorkerAction] = []
     if offer.kind == .shared { actions.append(.sharedFileDelivered) }
@@ -52,9 +52,9 @@ extension WorkerStateMachine {
 
   mutating func handle(_ receipt: Receipt, at now: Duration) -> [WorkerAction] {
     guard let offer = uploads.acknowledge(receipt) else { return [] }
-    if case .delivering(let message, let attempt, let artifacts) = task, artifacts.first == offer {
-      let remaining = Array(artifacts.dropFirst())
-      task = .delivering(message, attempt, artifacts: remaining)
+    if case .delivering(let message, let attempt, let outputFiles) = task, outputFiles.first == offer {
+      let remaining = Array(outputFiles.dropFirst())
+      task = .delivering(message, attempt, outputFiles: remaining)
       if let next = remaining.first { uploads.add(next) }
       return deliver(at: now)
     }

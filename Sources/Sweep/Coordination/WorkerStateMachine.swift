@@ -13,8 +13,8 @@ package struct WorkerStateMachine: Sendable {
     /// The trainer has stopped, and its last checkpoint is being uploaded before the worker exits.
     case handingOver(TrialAttempt)
 
-    /// The result is being sent, after the artifacts are uploaded.
-    case delivering(WorkerMessage, TrialAttempt, artifacts: [FileOffer])
+    /// The result is being sent, after the output files are uploaded.
+    case delivering(WorkerMessage, TrialAttempt, outputFiles: [FileOffer])
   }
 
   private var profile: Hello
@@ -156,15 +156,15 @@ package struct WorkerStateMachine: Sendable {
     return [.send(.progress(report))]
   }
 
-  /// The result is stored on this machine. Its artifacts are uploaded before it is reported.
+  /// The result is stored on this machine. Its output files are uploaded before it is reported.
   package mutating func didFinish(
-    _ report: ResultReport, artifacts: [FileOffer] = [], at now: Duration
+    _ report: ResultReport, outputFiles: [FileOffer] = [], at now: Duration
   ) -> [WorkerAction] {
     guard attempt == report.attempt else { return [] }
     var report = report
     report.requestNumber = requestNumber
     uploads.removeAll()
-    return beginDelivery(of: .result(report), for: report.attempt, artifacts: artifacts, at: now)
+    return beginDelivery(of: .result(report), for: report.attempt, outputFiles: outputFiles, at: now)
   }
 
   package mutating func didFail(
@@ -175,7 +175,7 @@ package struct WorkerStateMachine: Sendable {
     if cause == .worker { exitReason = .fault(reason: reason) }
     let report = FailureReport(
       attempt: attempt, requestNumber: requestNumber, cause: cause, reason: reason.sanitized(maxLength: 2048))
-    return beginDelivery(of: .failure(report), for: attempt, artifacts: [], at: now)
+    return beginDelivery(of: .failure(report), for: attempt, outputFiles: [], at: now)
   }
 
   package mutating func didStop(_ attempt: TrialAttempt, at now: Duration) -> [WorkerAction] {
@@ -249,18 +249,18 @@ package struct WorkerStateMachine: Sendable {
   }
 
   private mutating func beginDelivery(
-    of message: WorkerMessage, for attempt: TrialAttempt, artifacts: [FileOffer], at now: Duration
+    of message: WorkerMessage, for attempt: TrialAttempt, outputFiles: [FileOffer], at now: Duration
   ) -> [WorkerAction] {
-    task = .delivering(message, attempt, artifacts: artifacts)
+    task = .delivering(message, attempt, outputFiles: outputFiles)
     pendingRequest = nil
-    if let first = artifacts.first { uploads.add(first) }
+    if let first = outputFiles.first { uploads.add(first) }
     deliveryTimer = RetryTimer()
     return isRegistered ? deliver(at: now) : []
   }
 
   mutating func deliver(at now: Duration) -> [WorkerAction] {
-    guard case .delivering(let message, _, let artifacts) = task else { return [] }
-    guard artifacts.isEmpty else { return sendDueTransfers(at: now) }
+    guard case .delivering(let message, _, let outputFiles) = task else { return [] }
+    guard outputFiles.isEmpty else { return sendDueTransfers(at: now) }
     deliveryTimer.didTry(at: now, timing, using: &random)
     return [.send(message)]
   }

@@ -96,7 +96,7 @@ package struct DashboardStudy: Codable, Sendable {
 /// A row in the page's table of trials.
 package struct DashboardTrial: Codable, Sendable, Equatable {
   package enum State: String, Codable, Sendable {
-    case waiting, running
+    case pending, running
 
     /// The trial has failed, and will be run again.
     case retrying
@@ -155,7 +155,7 @@ package struct DashboardTrial: Codable, Sendable, Equatable {
   package var validationAccuracy: [Double] = []
 
   package init(
-    number: Int, id: String, experiment: String, arm: String, state: State = .waiting, worker: String? = nil,
+    number: Int, id: String, experiment: String, arm: String, state: State = .pending, worker: String? = nil,
     reason: String? = nil
   ) {
     self.number = number

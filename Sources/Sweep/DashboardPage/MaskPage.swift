@@ -6,7 +6,8 @@ package enum MaskPage {
   package static let script = DashboardPage.text(PackageResources.masks_js)
 
   private static let document = DashboardPage.document(
-    PackageResources.masks_html, styles: ["style.css": styles[0], "masks.css": styles[1]], scripts: ["masks.js": script])
+    PackageResources.masks_html, styles: ["style.css": styles[0], "masks.css": styles[1]], scripts: ["masks.js": script]
+  )
 
   /// Returns the page with the data that its script shows.
   package static func html(data: some Encodable) throws -> String {

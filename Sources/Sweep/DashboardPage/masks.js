@@ -38,12 +38,12 @@ async function correct(change, difference) {
   showCount();
 }
 
-const outlines = data.pictures.map((picture, index) => {
+const outlines = data.samples.map((sample, index) => {
   const shape = makeShape("svg", { viewBox: `0 0 ${data.width} ${data.height}`, role: "img" });
   const title = makeShape("title", {});
-  title.textContent = picture.label;
-  const outline = makeShape("path", { d: picture.outline });
-  shape.append(title, makeShape("image", { href: picture.source, width: data.width, height: data.height }), outline);
+  title.textContent = sample.label;
+  const outline = makeShape("path", { d: sample.outline });
+  shape.append(title, makeShape("image", { href: sample.source, width: data.width, height: data.height }), outline);
   if (data.isServed) {
     shape.addEventListener("click", (event) => {
       const area = shape.getBoundingClientRect();
@@ -51,12 +51,12 @@ const outlines = data.pictures.map((picture, index) => {
       const column = (event.clientX - area.left) / area.width;
       const mark = makeShape("circle", { cx: column * data.width, cy: row * data.height, r: data.width / 60 });
       shape.append(mark);
-      correct(`picture=${index}&row=${row.toFixed(4)}&column=${column.toFixed(4)}`, 1);
+      correct(`sample=${index}&row=${row.toFixed(4)}&column=${column.toFixed(4)}`, 1);
     });
   }
   const figure = document.createElement("figure");
   const caption = document.createElement("figcaption");
-  const label = Object.assign(document.createElement("span"), { textContent: picture.label, title: picture.label });
+  const label = Object.assign(document.createElement("span"), { textContent: sample.label, title: sample.label });
   caption.append(label);
   figure.append(shape, caption);
   document.querySelector("main").append(figure);

@@ -1,7 +1,7 @@
 // The top of the page: the study, its progress and remaining time, and its finding when it has ended.
 "use strict";
 
-const countNames = ["done", "pruned", "diverged", "failed", "cancelled", "running", "waiting"];
+const countNames = ["done", "pruned", "diverged", "failed", "cancelled", "running", "pending"];
 const barElements = new Map(), countElements = new Map();
 for (const name of countNames) {
   const bar = createElement("i", `of-${name}`);
@@ -42,7 +42,7 @@ const drawConclusion = () => {
 };
 
 const drawProgress = () => {
-  const { status } = dashboard, counts = { cancelled: 0, pruned: 0, ...status.trials, waiting: status.trials.pending };
+  const { status } = dashboard, counts = { cancelled: 0, pruned: 0, ...status.trials };
   const finished = counts.done + counts.pruned + counts.diverged + counts.failed + counts.cancelled;
   for (const name of countNames) {
     setText(countElements.get(name), String(counts[name]));
@@ -64,8 +64,8 @@ const drawProgress = () => {
 };
 
 const drawRunState = () => {
-  const runState = dashboard.status ? dashboard.run_state : "waiting";
+  const runState = dashboard.status ? dashboard.run_state : "connecting";
   const state = !isConnected && runState === "running" ? "lost" : runState;
   setData(byID("state"), "state", state);
-  setText(byID("state"), state === "lost" ? "connection lost" : state === "waiting" ? "connecting" : state);
+  setText(byID("state"), state === "lost" ? "connection lost" : state);
 };

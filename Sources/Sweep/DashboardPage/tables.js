@@ -77,7 +77,7 @@ const drawWorkers = () => {
     setText(row.name, worker.name);
     setText(row.host, worker.host);
     setText(row.device, worker.gpu ?? "CPU");
-    setText(row.trial, worker.trial ?? "waiting");
+    setText(row.trial, worker.trial ?? "idle");
     showProgress(row, worker);
     setText(row.finished, String(worker.finished));
     setText(row.heartbeat, silence > 0 ? `${formatDuration(silence)} ago` : "now");
@@ -89,7 +89,7 @@ const drawWorkers = () => {
 
 // The buttons above the table of trials select trials by state: this is the value of the button for each state.
 const filterByState = {
-  waiting: "waiting", running: "running", retrying: "problems", done: "finished", pruned: "finished",
+  pending: "pending", running: "running", retrying: "problems", done: "finished", pruned: "finished",
   excluded: "problems", diverged: "problems", failed: "problems", cancelled: "problems", elsewhere: "elsewhere",
 };
 // The metrics in the table, `[name, title]`.

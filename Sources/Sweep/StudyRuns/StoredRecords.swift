@@ -1,6 +1,4 @@
 import Cluster
-import Foundation
-import Studies
 import Synchronization
 import TrialResults
 

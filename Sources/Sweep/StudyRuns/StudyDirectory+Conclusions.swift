@@ -4,7 +4,6 @@ import Dashboard
 import Files
 import Foundation
 import Report
-import Studies
 
 /// The conclusions that `summary.json` stores for all commands and displays.
 extension StudyDirectory {
@@ -28,13 +27,13 @@ extension StudyDirectory {
 
   /// Returns the end of the dashboard; `nil` if there is no current report.
   func dashboardConclusion() -> DashboardConclusion? {
-    let findings = Findings(conclusions(), of: study)
+    let findings = ExecutiveSummary(conclusions(), of: study)
     return storedConclusions == nil ? nil : try? DashboardConclusion(findings, report: reportFile)
   }
 }
 
 extension DashboardConclusion {
-  package init(_ findings: Findings, report: URL) throws {
+  package init(_ findings: ExecutiveSummary, report: URL) throws {
     self.init(
       finding: findings.headline, models: findings.models, caveats: findings.caveats,
       report: try String(contentsOf: report, encoding: .utf8))

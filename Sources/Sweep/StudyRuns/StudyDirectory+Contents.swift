@@ -48,7 +48,8 @@ extension StudyDirectory {
       "The same for Kubernetes, and the name of the volume that has the results until they are fetched."),
     FieldDefinition("endpoint", "The addresses of the coordinator, for workers that share the directory."),
     FieldDefinition("launch.json", "Identifies the workers of `heatsweep run --hosts`, so that they are found again."),
-    FieldDefinition(StudyStore.launchedHostsFileName, "The hosts on which workers may be running, for `heatsweep stop`."),
+    FieldDefinition(
+      StudyStore.launchedHostsFileName, "The hosts on which workers may be running, for `heatsweep stop`."),
     FieldDefinition(PageFiles.tokenName, "The token of the dashboard. Only its owner can read it."),
     FieldDefinition(PageFiles.addressName, "The address at which the dashboard was served last."),
     FieldDefinition(PageFiles.lockName, "Locked while the dashboard is served."),

@@ -1,4 +1,3 @@
-import Conclusions
 import Documents
 import Files
 import Models

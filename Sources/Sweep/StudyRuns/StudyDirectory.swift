@@ -5,7 +5,6 @@ import Documents
 import Files
 import Foundation
 import Launchers
-import Processes
 import Report
 import Studies
 import TrialResults
@@ -76,7 +75,10 @@ package struct StudyDirectory: Sendable {
   package static func checkForUnrelatedFiles(in directory: URL) throws {
     // Files that may exist before the study's store is created.
     let studyFiles =
-      ["study.lock", "logs", "endpoint", "launch.json", StudyStore.launchedHostsFileName, "web-token", "keys", "lost+found"]
+      [
+        "study.lock", "logs", "endpoint", "launch.json", StudyStore.launchedHostsFileName, "web-token", "keys",
+        "lost+found",
+      ]
       + BatchSystem.allCases.map(\.folderName)
     let files = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
     guard !containsStudy(directory),
@@ -152,7 +154,7 @@ package struct StudyDirectory: Sendable {
   }
 
   /// Analyzes the results, without writing a file.
-  /// - Parameter examples: `nil` for a report without pictures.
+  /// - Parameter examples: `nil` for a report without figures.
   package func report(examples: ModelExamples?) -> StudyReport {
     var datasets: [DatasetRecord] = []
     // The digest is taken first, so that a test that ends meanwhile makes the report outdated.

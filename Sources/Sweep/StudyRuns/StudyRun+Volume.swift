@@ -1,10 +1,8 @@
-import Cluster
 import Datasets
 import Files
 import Foundation
 import Images
 import Launchers
-import Studies
 
 /// A study on a volume of Kubernetes. It keeps the paths of the user's machine, so that its results work there. Its
 /// images and weights are found by their digests.

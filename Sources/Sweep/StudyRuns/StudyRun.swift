@@ -4,7 +4,6 @@ import Datasets
 import Documents
 import Files
 import Foundation
-import Images
 import Studies
 import Training
 import TrialResults

@@ -67,7 +67,7 @@ package struct StudyTrialRunner: TrialRunner {
     }
     var trainer = TrialTrainer(
       trial: trial, images: images, pretrained: pretrainedWeights, directory: session.directory)
-    trainer.artifactDirectory = session.artifactDirectory
+    trainer.stagingDirectory = session.stagingDirectory
     trainer.inheritedImages = try weightsCache.trainingImages(for: trial, remoteData: session.remoteData)
     trainer.featureCache = features
     features.share(through: session.fileExchange)
@@ -99,10 +99,10 @@ package struct StudyTrialRunner: TrialRunner {
     result.machine?.build = MachineInfo.shortened(build: build)
     if trial.arm.isAdaptive { result.sampledValues = trial.sampledValues }
     // A result without a test evaluation is from training that was not completed, which saves no weights.
-    let artifacts = result.test == nil ? [] : TrialResult.fileNames
+    let outputFiles = result.test == nil ? [] : TrialResult.fileNames
     return TrialOutcome(
       payload: try JSONEncoder.stable.encode(result),
-      reproducible: try JSONEncoder.stable.encode(result.reproduciblePart), kind: result.kind, artifacts: artifacts)
+      reproducible: try JSONEncoder.stable.encode(result.reproduciblePart), kind: result.kind, outputFiles: outputFiles)
   }
 }
 

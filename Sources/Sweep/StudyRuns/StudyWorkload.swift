@@ -52,7 +52,7 @@ struct StudyWorkload: Workload {
     let trial = trial(number)
     return switch kind {
     case .checkpoint: Checkpoint.maxSize(for: trial)
-    case .artifact: max(trial.maxWeightsFileSize, TrialExamples.maxFileSize(for: trial.experiment.source.format))
+    case .outputFile: max(trial.maxWeightsFileSize, TrialExamples.maxFileSize(for: trial.experiment.source.format))
     // Shared files are limited by `FileSharing.maxBytes` instead.
     case .shared: 0
     }
@@ -70,11 +70,11 @@ struct StudyWorkload: Workload {
     }
     guard result.kind == report.kind else { return "its report and its payload disagree on how the training ended" }
     if let reason = search?.rejectionReason(of: result, for: trial.id) { return reason }
-    if let reason = result.rejectionReason(for: trial, files: report.artifacts.map(\.publishedName)) { return reason }
+    if let reason = result.rejectionReason(for: trial, files: report.outputFiles.map(\.publishedName)) { return reason }
     guard let files else { return nil }
-    return report.artifacts.lazy.compactMap { artifact in
-      let file = files.appending(path: artifact.name)
-      guard artifact.publishedName == TrialExamples.fileName else { return trial.rejectionReason(ofWeightsAt: file) }
+    return report.outputFiles.lazy.compactMap { outputFile in
+      let file = files.appending(path: outputFile.name)
+      guard outputFile.publishedName == TrialExamples.fileName else { return trial.rejectionReason(ofWeightsAt: file) }
       return (try? TrialExamples(contentsOf: file, of: trial)) == nil ? "its example heatmaps are invalid" : nil
     }.first
   }

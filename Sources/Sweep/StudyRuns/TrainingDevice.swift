@@ -1,5 +1,4 @@
 import Attribution
-import Cluster
 import Coordination
 import Files
 import Foundation

@@ -1,4 +1,3 @@
-import Cluster
 import Logging
 
 extension Logger {

@@ -1,4 +1,3 @@
-import Cluster
 import Foundation
 
 /// Terminal lines that are updated in place, with a single write.

@@ -52,7 +52,7 @@ extension StudyStatus {
       return "\(host) gets no trials for a while: several failed there and none succeeded. Last failure: \(lastFailure)"
     case .hostChanged(let host):
       return hosts?.first { $0.name == host.name }?.line(at: time)
-    case .complete, .joined, .suspect, .recovered, .left, .progressed, .requeued, .stopped, .duplicate, 
+    case .complete, .joined, .suspect, .recovered, .left, .progressed, .requeued, .stopped, .duplicate,
       .hostRemoved, .logged:
       return nil
     }

@@ -80,7 +80,7 @@ extension StudyStatus {
       var lastSeen = "last seen \(worker.secondsSinceLastSeen.formattedDuration) ago"
       if worker.isSilent { lastSeen += " (silent)" }
       return [
-        worker.name, worker.host, worker.gpu ?? "CPU", worker.trial ?? "waiting", progress, worker.description ?? "",
+        worker.name, worker.host, worker.gpu ?? "CPU", worker.trial ?? "idle", progress, worker.description ?? "",
         rate, lastSeen,
       ]
     }

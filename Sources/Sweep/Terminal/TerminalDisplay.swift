@@ -45,7 +45,7 @@ package final class TerminalDisplay: StudyObserver {
       let bar = worker.trial == nil ? "" : progressBar(worker.fraction ?? 0)
       let timePerTrial = worker.trialsPerHour.map { "\((3600 / $0).formattedDuration)/trial" } ?? ""
       let remark = worker.isSilent ? "(silent)" : ""
-      return [worker.name, worker.trial ?? "waiting", bar, worker.description ?? "", timePerTrial, remark]
+      return [worker.name, worker.trial ?? "idle", bar, worker.description ?? "", timePerTrial, remark]
     }
     var texts = TextTable(rows, textColumns: .max).lines
     // On a narrow terminal, omits the time per trial and the description, instead of cutting off their units.

@@ -231,7 +231,7 @@ static int read_converted(TIFF *file, const heatsweep_options *options, uint32_t
   /* Unlike other images, these are decoded as a whole before they are reduced. */
   if (!heatsweep_image_check(image, width, height, 4 * options->max_samples)) return 0;
   uint32_t *pixels = calloc((size_t)width * height, sizeof *pixels);
-  /* With the file's own orientation, libtiff keeps the order of rows and columns. The caller turns the image. */
+  /* With the file's own orientation, libtiff keeps the order of rows and columns. The caller reorients the image. */
   int is_read = pixels != NULL && TIFFReadRGBAImageOriented(file, width, height, pixels, image->orientation, 1);
   for (uint32_t row = 0; row < height && is_read; row++) {
     uint32_t *packed = pixels + (size_t)row * width;

@@ -1,5 +1,4 @@
 import DatasetSources
-import Datasets
 import Images
 import Mitigations
 import Models
@@ -10,7 +9,7 @@ extension ImageDataset {
   /// The size at which DINOv2 finds the objects, whatever size another network takes.
   private static let attendedSize = PixelSize(rows: 224, columns: 224)
 
-  /// Finds the objects by the attention of DINOv2, as a study without masks does; see `SwapTest.Locator`.
+  /// Finds the objects by the attention of DINOv2, as a study without masks does; see `SwapTest.Localizer`.
   /// - Throws: `WeightsError` if the pretrained weights are missing.
   package func locatedObjects(in indices: [Int], report: (String) -> Void) throws -> [LocatedObject?] {
     let own = PixelSize(rows: format.height, columns: format.width)
@@ -25,10 +24,10 @@ extension ImageDataset {
       classIndices: indices.map { classIndices[$0] })
     let sets = ImageSets(training: resized, validation: resized.subset([]), test: resized.subset([]))
     let features = try PatchFeatures(sets, usesBFloat16: false, cache: FeatureCache(directory: nil), report: report)
-    let locator = try LocatorFit(features.network, sets: sets, maskFraction: 1, seed: 0, batch: features.batch)
-      .locator()
+    let localizer = try LocalizerFit(features.network, sets: sets, maskFraction: 1, seed: 0, batch: features.batch)
+      .localizer()
     let objects = try ImageBatch.ranges(indices.count).flatMap {
-      try locator.objects(in: features.batch(at: Array($0)), hasMasks: false)
+      try localizer.objects(in: features.batch(at: Array($0)), hasMasks: false)
     }
     return objects.map { found in
       guard var object = found else { return nil }

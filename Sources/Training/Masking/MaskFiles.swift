@@ -114,9 +114,12 @@ package struct MaskFiles {
     // The image is decoded as small as possible, since only its size is needed.
     let image = try ImageDecoder.read(file, reducingTo: (1, 1))
     let fileSize = PixelSize(rows: image.fullHeight, columns: image.fullWidth)
-    let turn = image.dicom.flatMap { SliceOrientation($0.frames) }.flatMap(planes.turn)?.inverse ?? .identity
-    let reoriented = turn.apply(to: mask, rows: size.rows, columns: size.columns)
-    return (NearestResize.resize(reoriented, from: turn.swapsAxes ? size.transposed : size, to: fileSize), fileSize)
+    let reorientation =
+      image.dicom.flatMap { SliceOrientation($0.frames) }.flatMap(planes.reorientation)?.inverse ?? .identity
+    let reoriented = reorientation.apply(to: mask, rows: size.rows, columns: size.columns)
+    return (
+      NearestResize.resize(reoriented, from: reorientation.swapsAxes ? size.transposed : size, to: fileSize), fileSize
+    )
   }
 
   private func writeAnnotations(of entries: [Entry]) throws {
@@ -146,7 +149,8 @@ package struct MaskFiles {
     return file
   }
 
-  private func writePNG(_ pixels: [UInt8], _ size: PixelSize, _ colorType: PNGWriter.ColorType, to path: String) throws {
+  private func writePNG(_ pixels: [UInt8], _ size: PixelSize, _ colorType: PNGWriter.ColorType, to path: String) throws
+  {
     let url = directory.appending(path: path)
     try url.deletingLastPathComponent().makeDirectory()
     try PNGWriter.encode(pixels, width: size.columns, height: size.rows, as: colorType).write(to: url)

@@ -1,16 +1,15 @@
 import Autodiff
 import DatasetSources
-import Images
 import Mitigations
 import Models
 import Networks
 
-/// Masks of the objects in images: the maps of a locator, whose outlines are moved to the edges in the image.
+/// Masks of the objects in images: the maps of a localizer, whose outlines are moved to the edges in the image.
 ///
-/// The locator learns from the masks and boxes of the dataset, or else from the attention of the transformer. Clicks of
-/// a person teach it what is meant instead.
+/// The localizer learns from the masks and boxes of the dataset, or else from the attention of the transformer. Clicks
+/// of a person teach it what is meant instead.
 package struct ObjectMasks: Sendable {
-  /// A position in an image that the user has marked as the object, or as its surroundings.
+  /// A position in an image that the user has marked as the object, or as its background.
   package struct Click: Codable, Sendable, Equatable {
     /// The index of the image among the images of all splits.
     package var image: Int
@@ -44,16 +43,16 @@ package struct ObjectMasks: Sendable {
   private let features: PatchFeatures
   private let marksObjects: Bool
 
-  /// What the locator learns from besides the clicks.
+  /// What the localizer learns from besides the clicks.
   private let examples: CellExamples
 
-  private var locator: RegionLocator
+  private var localizer: RegionLocalizer
 
   /// Creates the masks without clicks.
   /// - Parameter marksObjects: if `false`, clicks mark something else, and nothing is marked without them.
   /// - Throws: `FileError` if the features cannot be read.
   package init(_ features: PatchFeatures, marksObjects: Bool = true) throws {
-    let fit = LocatorFit(features.network, sets: features.sets, maskFraction: 1, seed: 0, batch: features.batch)
+    let fit = LocalizerFit(features.network, sets: features.sets, maskFraction: 1, seed: 0, batch: features.batch)
     let training = features.sets.training
     let hasObjectMasks = !training.format.masksMarkIrrelevantRegion && training.hasMask.contains(true)
     let found = try hasObjectMasks ? fit.maskExamples() : fit.attentionExamples()
@@ -61,7 +60,7 @@ package struct ObjectMasks: Sendable {
     self.marksObjects = marksObjects
     // A patch is rarely what models must ignore.
     examples = marksObjects ? found : found.asBackground
-    locator = RegionLocator(features.network, learning: examples)
+    localizer = RegionLocalizer(features.network, learning: examples)
   }
 
   /// Returns the masks after some clicks, which replace all earlier ones.
@@ -69,8 +68,8 @@ package struct ObjectMasks: Sendable {
   package func corrected(by clicks: [Click]) throws -> ObjectMasks {
     var masks = self
     let network = features.network
-    guard !clicks.isEmpty, let inputIndex = network.locatorInputIndex else {
-      masks.locator = RegionLocator(network, learning: examples)
+    guard !clicks.isEmpty, let inputIndex = network.localizerInputIndex else {
+      masks.localizer = RegionLocalizer(network, learning: examples)
       return masks
     }
     // The first clicks change good masks little, and thirty suffice to teach something else.
@@ -90,7 +89,7 @@ package struct ObjectMasks: Sendable {
     }
     let channels = network.network.layers[inputIndex].shape[2]
     all.penalty = max(examples.penalty, Self.clickPenalty * Float(channels) / totalWeight)
-    masks.locator = RegionLocator(network, learning: all)
+    masks.localizer = RegionLocalizer(network, learning: all)
     return masks
   }
 
@@ -101,7 +100,7 @@ package struct ObjectMasks: Sendable {
     let image = features.sets.image(at: position)
     let format = image.format
     let size = PixelSize(rows: format.height, columns: format.width)
-    let predicted = try locator.maps(in: features.batch(at: [position]))[0]
+    let predicted = try localizer.maps(in: features.batch(at: [position]))[0]
     // Beyond this range, the log-odds say nothing about the position of edges.
     let scores = predicted.logOdds.map { min(max($0, -6), 6) }
     let grid = PixelSize(rows: predicted.geometry.rows.cellCount, columns: predicted.geometry.columns.cellCount)

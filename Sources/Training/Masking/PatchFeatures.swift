@@ -15,14 +15,14 @@ package struct PatchFeatures: Sendable {
 
   package let sets: ImageSets
 
-  /// The transformer, which ends with a locator that is not fitted.
+  /// The transformer, which ends with a localizer that is not fitted.
   let network: FittedNetwork
 
   /// The features by the position of the image; see `ImageSets.positions(of:)`.
   private let features: FeatureSet
 
   /// Computes the features, or finds them in the cache, which shares them with the training of models.
-  /// - Parameter transformer: a network that `attendsToLocatorCells`.
+  /// - Parameter transformer: a network that `hasAttentionOverFeatureMap`.
   /// - Throws: `NetworkError` if it has no map of patches.
   package init(
     _ sets: ImageSets, transformer: Network, parameters: Parameters, cache: FeatureCache,

@@ -23,7 +23,7 @@ struct BackgroundExchange: Mitigation {
     guard random.uniform() < fraction, image.hasMask || !masks.hasMasks else { return nil }
     var pixels = image.pixels()
     var region = image.irrelevantPixels()
-    // The light on an object depends on its surroundings. An artefact does not change what is around it.
+    // The light on an object depends on its background. An artifact does not change what is around it.
     if !masks.hasMasks || (fill == .exchangeAll && !format.masksMarkIrrelevantRegion) {
       guard let donor = masks.randomImage(otherThan: image.index, &random) else { return nil }
       let details = ImageDetails(pixels, width: format.width, channels: image.channels, ignoring: region)
@@ -31,7 +31,7 @@ struct BackgroundExchange: Mitigation {
     }
     guard masks.hasMasks else { return pixels }
     let other = fill == .noise ? nil : masks.randomImage(otherThan: image.index, &random)
-    // Images without an artefact are changed too. Otherwise, traces of the change would reveal the class.
+    // Images without an artifact are changed too. Otherwise, traces of the change would reveal the class.
     if !region.contains(true), let markedImage = masks.randomImageWithIrrelevantRegion(like: image.index, &random) {
       region = masks.irrelevantPixels(of: markedImage)
     }

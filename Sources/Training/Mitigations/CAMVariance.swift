@@ -5,10 +5,10 @@ import Models
 import Networks
 import Randomness
 
-/// A heatmap loss for frozen networks that is solved instead of trained: the variance of the class activation map (CAM)
+/// A heatmap loss for linear probes on frozen networks: the variance of the class activation map (CAM)
 /// outside the regions.
 ///
-/// The head is that of `RegionPooling`. Cells on an object also see its surroundings, so that pooling alone leaves a
+/// The head is that of `RegionPooling`. Cells on an object also see its background, so that pooling alone leaves a
 /// part of a shortcut. The map of a class with the weights w is w · x at a cell x, and its variance over the background
 /// is wᵀ S w, where S is the covariance of these cells. That penalizes the directions in which backgrounds differ.
 struct CAMVariance: Mitigation {
@@ -39,8 +39,9 @@ struct CAMVariance: Mitigation {
   func willBeginTraining(_ model: inout some UntrainedModel) throws {
     try pooling.willBeginTraining(&model)
     guard settings.weight > 0 else { return }
-    let locator = try pooling.locator(of: model)
-    guard let covariance = try backgroundCovariance(in: model.trainingImages, by: locator, seed: model.imageSeed) else {
+    let localizer = try pooling.localizer(of: model)
+    guard let covariance = try backgroundCovariance(in: model.trainingImages, by: localizer, seed: model.imageSeed)
+    else {
       return
     }
     // A sum over the classes would outgrow the cross-entropy with their number.
@@ -50,8 +51,8 @@ struct CAMVariance: Mitigation {
   /// Returns the covariance of cells outside the predicted regions, channels x channels; `nil` if there are none.
   private func backgroundCovariance(in input: BatchedImages, by network: FittedNetwork, seed: UInt64) throws -> Tensor?
   {
-    guard let locator = RegionLocator(in: network), let layer = network.locatorInputIndex else {
-      preconditionFailure("\(network.network.name) has no locator")
+    guard let localizer = RegionLocalizer(in: network), let layer = network.localizerInputIndex else {
+      preconditionFailure("\(network.network.name) has no localizer")
     }
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "background"))
     let chosen = random.permutation(of: input.images.count).prefix(Self.maxImageCount).sorted()
@@ -63,7 +64,7 @@ struct CAMVariance: Mitigation {
       let features = output.array
       let channels = output.shape[3]
       var rows: [Float] = []
-      for (image, map) in try locator.maps(in: batch).enumerated() {
+      for (image, map) in try localizer.maps(in: batch).enumerated() {
         let cells = map.backgroundCells
         for index in random.permutation(of: cells.count).prefix(Self.maxCellCount / chosen.count) {
           let first = (image * map.geometry.cellCount + cells[index]) * channels
@@ -82,7 +83,7 @@ extension MitigationKind {
     definition: """
       a linear head on the frozen network classifies the mean features of the predicted region, as in region \
       pooling, and the loss is the variance of its class activation map over the cells outside the regions of the \
-      training images, averaged over the classes; it is quadratic in the weights, so that the head is solved
+      training images, averaged over the classes; it is quadratic in the weights, so that L-BFGS fits the head
       """
   ) { CAMVariance(settings: $0) }
 }

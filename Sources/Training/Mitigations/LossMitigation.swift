@@ -48,7 +48,10 @@ package struct LossMitigation: Mitigation {
 extension MitigationKind {
   /// Creates the type of mitigation that adds a loss.
   package init(_ loss: any NamedLoss.Type) {
-    self.init(name: loss.name, title: loss.title, mechanism: .namedLoss(loss), definition: loss.definition, reference: loss.reference) {
+    self.init(
+      name: loss.name, title: loss.title, mechanism: .namedLoss(loss), definition: loss.definition,
+      reference: loss.reference
+    ) {
       LossMitigation(loss, $0)
     }
   }

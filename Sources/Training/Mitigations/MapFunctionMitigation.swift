@@ -24,7 +24,8 @@ struct MapFunctionMitigation: Mitigation {
 extension MitigationKind {
   /// Creates the type of mitigation that adds a function of maps to the loss.
   package init(_ function: any MapFunction, name: String, title: String, definition: String, reference: String? = nil) {
-    self.init(name: name, title: title, mechanism: .mapFunction(function), definition: definition, reference: reference) {
+    self.init(name: name, title: title, mechanism: .mapFunction(function), definition: definition, reference: reference)
+    {
       MapFunctionMitigation(function: function, settings: $0)
     }
   }

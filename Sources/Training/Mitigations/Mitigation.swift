@@ -149,13 +149,13 @@ package protocol UntrainedModel {
 
   var isPretrained: Bool { get }
 
-  /// The test images, after the steps so far. They may only serve to choose a locator that has not seen them.
+  /// The test images, after the steps so far. They may only serve to choose a localizer that has not seen them.
   var testImages: ImageDataset { get }
 
-  /// Returns a locator on the initial layers of the network, which is fitted to the images after the steps so far.
+  /// Returns a localizer on the initial layers of the network, which is fitted to the images after the steps so far.
   /// On pretrained layers, all folds and arms share it.
   /// - Parameter maskFraction: see `MitigationSettings.maskFraction`.
-  func locator(maskFraction: Double) throws -> RegionLocator
+  func localizer(maskFraction: Double) throws -> RegionLocalizer
 
   /// The training images, after the steps so far.
   var trainingImages: BatchedImages { get }
@@ -163,7 +163,7 @@ package protocol UntrainedModel {
   /// The seed for samples of the images, which all trials of an experiment share.
   var imageSeed: UInt64 { get }
 
-  /// Adds a term to the loss of a head that is solved.
+  /// Adds a term to the loss of a linear probe.
   mutating func add(_ penalty: QuadraticPenalty)
 
   /// Replaces initial parameters of `network`, by their names.

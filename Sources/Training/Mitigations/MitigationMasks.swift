@@ -253,7 +253,7 @@ package struct MitigationMasks: Sendable {
     var outside = dataset.maskWeights(of: source).map { 1 - $0 }
     switch kind {
     case .inside, .shuffled, .random: return outside
-    // The object excludes the background, which has mask value 0 and is `inside` if masks mark an artefact.
+    // The object excludes the background, which has mask value 0 and is `inside` if masks mark an artifact.
     case .object: return zip(outside, dataset.mask(of: source)).map { $1 == 0 ? 1 : $0 }
     case .whole: return outside.map { _ in 0 }
     case .shifted:

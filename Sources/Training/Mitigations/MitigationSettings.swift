@@ -79,7 +79,7 @@ package enum RegionFill: String, Codable, Sendable, CaseIterable {
 package enum MaskKind: String, Codable, Sendable, CaseIterable {
   case inside
 
-  /// The object alone, if masks mark both an object and an artefact. `inside` is then everything except the artefact.
+  /// The object alone, if masks mark both an object and an artifact. `inside` is then everything except the artifact.
   case object
 
   /// The map cells of the image's own mask, in random order.

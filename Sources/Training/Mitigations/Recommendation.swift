@@ -1,7 +1,7 @@
 extension MitigationKind {
   /// Returns the mitigation that has done best in a kind of study (`cluster/evidence.md`).
   /// - Parameters:
-  ///   - masksMarkObjects: whether masks mark what models should look at, instead of artefacts.
+  ///   - masksMarkObjects: whether masks mark what models should look at, instead of artifacts.
   ///   - isBackboneFrozen: whether only the head of a pretrained network is trained.
   package static func recommended(masksMarkObjects: Bool, isBackboneFrozen: Bool) -> MitigationKind {
     masksMarkObjects && isBackboneFrozen ? .regionEnsemble : .backgroundExchange

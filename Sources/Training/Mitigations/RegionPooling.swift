@@ -5,7 +5,7 @@ import Kernels
 import Models
 import Networks
 
-/// Classifies only the features in the regions of the masks, which a linear layer, the locator, learns to find. New
+/// Classifies only the features in the regions of the masks, which a linear layer, the localizer, learns to find. New
 /// images need no mask.
 struct RegionPooling: Mitigation {
   let settings: MitigationSettings
@@ -26,31 +26,31 @@ struct RegionPooling: Mitigation {
   func willBeginTraining(_ model: inout some UntrainedModel) throws {
     let network = model.network
     // Random features change too much in the first steps for a fit to be of use.
-    guard model.isPretrained || !trainsLocator(of: network) else { return }
-    let parameters = try locator(of: model).parameters
+    guard model.isPretrained || !trainsLocalizer(of: network) else { return }
+    let parameters = try localizer(of: model).parameters
     model.setInitialWeights(
-      Dictionary(uniqueKeysWithValues: Network.locatorParameterNames.map { ($0, parameters[$0]) }))
+      Dictionary(uniqueKeysWithValues: Network.localizerParameterNames.map { ($0, parameters[$0]) }))
   }
 
-  /// Returns the network of the model's locator that has not seen the masks of the test images.
-  func locator(of model: some UntrainedModel) throws -> FittedNetwork {
-    let locator = try model.locator(maskFraction: settings.maskFraction)
-    return locator.networks[locator.unseenMembers(for: model.testImages.fingerprint(of: 0))[0]]
+  /// Returns the network of the model's localizer that has not seen the masks of the test images.
+  func localizer(of model: some UntrainedModel) throws -> FittedNetwork {
+    let localizer = try model.localizer(maskFraction: settings.maskFraction)
+    return localizer.networks[localizer.unseenMembers(for: model.testImages.fingerprint(of: 0))[0]]
   }
 
   func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {
-    trainsLocator(of: network) ? Objective.WeightedLoss(LocatorLoss(), weight: settings.weight) : nil
+    trainsLocalizer(of: network) ? Objective.WeightedLoss(LocalizerLoss(), weight: settings.weight) : nil
   }
 
-  private func trainsLocator(of network: Network) -> Bool {
+  private func trainsLocalizer(of network: Network) -> Bool {
     guard let first = network.firstTrainedLayerIndex, let regionIndex = network.regionLayerIndex else { return false }
     return first < regionIndex
   }
 }
 
-/// The cross-entropy between the locator's map and the masks, as a mean over the cells.
-private struct LocatorLoss: ExplanationLoss {
-  var layers: [String] { [Network.locatorLayer] }
+/// The cross-entropy between the localizer's map and the masks, as a mean over the cells.
+private struct LocalizerLoss: ExplanationLoss {
+  var layers: [String] { [Network.localizerLayer] }
 
   var needsInputGradients: Bool { false }
 
@@ -58,8 +58,8 @@ private struct LocatorLoss: ExplanationLoss {
     guard let regionFractions = batch.regionFractions else {
       preconditionFailure("this loss requires a batch with the regions of its masks")
     }
-    let logits = batch.outputs.activations(of: Network.locatorLayer)
-    var targets = regionFractions(batch.outputs.mapGeometry(of: Network.locatorLayer))
+    let logits = batch.outputs.activations(of: Network.localizerLayer)
+    var targets = regionFractions(batch.outputs.mapGeometry(of: Network.localizerLayer))
     if let hasMask = batch.hasMask {
       targets = targets * Tensor([hasMask.count, 1, 1, 1], hasMask.map { $0 ? 1 : 0 })
     }

@@ -1,8 +1,8 @@
 import Models
 import Networks
 
-/// Classifies the region of the masks alone, enlarged. A linear layer on the pretrained network, the locator, learns to
-/// find it in a first pass. New images need no mask.
+/// Classifies the region of the masks alone, enlarged. A linear layer on the pretrained network, the localizer, learns
+/// to find it in a first pass. New images need no mask.
 struct SecondPass: Mitigation {
   let settings: MitigationSettings
 
@@ -15,7 +15,7 @@ struct SecondPass: Mitigation {
   }
 
   func willBeginTraining(_ model: inout some UntrainedModel) throws {
-    try model.add(CropStep(try model.locator(maskFraction: settings.maskFraction)))
+    try model.add(CropStep(try model.localizer(maskFraction: settings.maskFraction)))
   }
 }
 

@@ -1,6 +1,5 @@
 import Attribution
 import Autodiff
-import Images
 import Networks
 
 /// A path from a prepared image to logits: steps that change the image, then a network. A model averages the logits of
@@ -56,7 +55,7 @@ package struct Branch: Codable, Sendable {
 
   /// Returns the region that the branch finds in each image; `nil` if it looks for none.
   func regions(in batch: ImageBatch) throws -> [RegionMap]? {
-    guard let first = steps.first else { return try RegionLocator(in: network)?.maps(in: batch) }
+    guard let first = steps.first else { return try RegionLocalizer(in: network)?.maps(in: batch) }
     let regions = try batch.changes(by: first.base).compactMap(\.region)
     return regions.isEmpty ? nil : regions
   }

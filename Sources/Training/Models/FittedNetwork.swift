@@ -13,7 +13,7 @@ package struct FittedNetwork: Sendable {
   // These indices are copied from `network`, which takes long to find them.
   package let featureLayerIndex: Int
   package let headInputIndex: Int
-  package let locatorInputIndex: Int?
+  package let localizerInputIndex: Int?
 
   private let weights: [(name: String, value: Value)]
 
@@ -32,7 +32,7 @@ package struct FittedNetwork: Sendable {
     self.lastFrozenLayer = lastFrozenLayer
     featureLayerIndex = network.featureLayerIndex
     headInputIndex = network.headInputIndex
-    locatorInputIndex = network.locatorInputIndex
+    localizerInputIndex = network.localizerInputIndex
   }
 
   /// The weights as constant tensors, which require no gradients.

@@ -89,7 +89,7 @@ package final class ImageBatch {
 
   /// Starts from the latest output that other networks may have in common with this one.
   private func computeOutput(of layer: Int, in network: FittedNetwork) throws -> Tensor {
-    let starts = [network.featureLayerIndex, network.locatorInputIndex].compactMap(\.self)
+    let starts = [network.featureLayerIndex, network.localizerInputIndex].compactMap(\.self)
     let start = starts.filter { network.network.canCompute(layer, after: $0) }.max() ?? Network.imagesIndex
     return network.network.output(of: layer, try output(of: start, in: network), after: start, network.parameters)
   }

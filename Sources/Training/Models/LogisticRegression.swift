@@ -2,7 +2,7 @@ import Autodiff
 import Kernels
 import Statistics
 
-/// Multinomial logistic regression with a penalty on the squared weights, solved by L-BFGS (Liu and Nocedal, 1989).
+/// Multinomial logistic regression with a penalty on the squared weights, fitted by L-BFGS (Liu and Nocedal, 1989).
 package struct LogisticRegression {
   /// The weights, inputs x classes, for the inputs as they were given.
   package let kernel: Tensor

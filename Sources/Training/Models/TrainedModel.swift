@@ -6,14 +6,14 @@ import Statistics
 
 /// The model of one trial: everything that turns prepared images into decisions about them and their patients.
 ///
-/// Each part is fitted on training data. The test of the trial, `heatsweep test`, `heatsweep predict` and all pictures
+/// Each part is fitted on training data. The test of the trial, `heatsweep test`, `heatsweep predict` and all figures
 /// apply it through this type, and none of them shows it a mask.
 package struct TrainedModel: Codable, Sendable {
   /// The branches, of which there is at least one.
   package var branches: [Branch]
 
   /// Weights each slice of a volume by the area of the region that it finds there; `nil` for equal weights.
-  package var sliceLocator: RegionLocator?
+  package var sliceLocalizer: RegionLocalizer?
 
   package var rule: DecisionRule
 
@@ -30,7 +30,7 @@ package struct TrainedModel: Codable, Sendable {
   package var trainingImages = ImageHashes()
 
   private enum CodingKeys: CodingKey {
-    case branches, sliceLocator, rule, patientRule, oodDetector
+    case branches, sliceLocalizer, rule, patientRule, oodDetector
   }
 
   /// The model's outputs for one image, from which the decisions on the image and on its patient are computed.
@@ -62,7 +62,7 @@ package struct TrainedModel: Codable, Sendable {
   package func observations(of batch: ImageBatch) throws -> [Observation] {
     let outputs = try branches.map { try $0.outputs(for: batch) }
     let images = try batch.images()
-    let weights = images[0].hasPatients ? try sliceLocator?.maps(in: batch).map(\.softArea) : nil
+    let weights = images[0].hasPatients ? try sliceLocalizer?.maps(in: batch).map(\.softArea) : nil
     return images.enumerated().map { row, image in
       Observation(outputs: outputs.map { $0[row] }, view: image.viewNames.first ?? "", weight: weights?[row] ?? 1)
     }
@@ -125,7 +125,7 @@ package struct TrainedModel: Codable, Sendable {
   package var hasPatientClassifier: Bool { branches.contains { $0.patientClassifier != nil } }
 
   /// Whether decisions on patients take more than the mean logits of their images.
-  package var hasPatientSteps: Bool { hasPatientClassifier || sliceLocator != nil || patientRule != nil }
+  package var hasPatientSteps: Bool { hasPatientClassifier || sliceLocalizer != nil || patientRule != nil }
 
   /// Returns the model with the thresholds for a sensitivity; `nil` unless it has two classes and held-out positives.
   package func withSensitivity(_ sensitivity: Double) -> TrainedModel? {
@@ -137,7 +137,7 @@ package struct TrainedModel: Codable, Sendable {
   }
 
   /// All networks that the model runs.
-  package var networks: [FittedNetwork] { branches.flatMap(\.networks) + (sliceLocator?.networks ?? []) }
+  package var networks: [FittedNetwork] { branches.flatMap(\.networks) + (sliceLocalizer?.networks ?? []) }
 
   /// Whether the model, which may come from a file, can be applied to images of a format.
   package func fits(_ format: ImageFormat) -> Bool {

@@ -3,7 +3,6 @@ import Images
 import Kernels
 import Models
 import Networks
-import Statistics
 import Studies
 
 /// Completes the trained branches of a trial to a model. It fits the weights of slices and the classifiers of patients
@@ -34,11 +33,11 @@ struct ModelFitting {
 
   /// - Throws: `Divergence` if the logits of an image are not finite.
   func fit(_ runs: inout [TrainingRun]) throws -> Fit {
-    let sliceLocator = try sliceLocator(for: runs[0])
+    let sliceLocalizer = try sliceLocalizer(for: runs[0])
 
     func completed(_ branches: [Branch], trainedOn sets: ImageSets) throws -> TrainedModel {
       var model = TrainedModel(branches: branches)
-      model.sliceLocator = sliceLocator
+      model.sliceLocalizer = sliceLocalizer
       try addPatientClassifiers(to: &model, sets)
       return model
     }
@@ -108,9 +107,9 @@ struct ModelFitting {
     return observations
   }
 
-  /// Returns the locator that finds the slices of volumes which show the region; `nil` if masks mark no objects in
+  /// Returns the localizer that finds the slices of volumes which show the region; `nil` if masks mark no objects in
   /// volumes, or if the network has no map of features.
-  private func sliceLocator(for run: TrainingRun) throws -> RegionLocator? {
+  private func sliceLocalizer(for run: TrainingRun) throws -> RegionLocalizer? {
     let format = images.training.format
     guard format.hasVolumes, !format.masksMarkIrrelevantRegion, images.training.hasMask.contains(true),
       (try? trial.backbone.locating(regionCount: 1)) != nil
@@ -118,11 +117,11 @@ struct ModelFitting {
     let branch = run.branch
     // All arms on the same frozen layers weight the slices alike.
     guard !trial.arm.isPretrained || (trial.arm.trainableLayers != .head && branch.steps.isEmpty) else {
-      return try run.preparation.withoutSteps(of: images).locator(maskFraction: 1)
+      return try run.preparation.withoutSteps(of: images).localizer(maskFraction: 1)
     }
-    if let own = RegionLocator(in: branch.network) { return own }
+    if let own = RegionLocalizer(in: branch.network) { return own }
     let parameters = branch.network.parameters
     let trained = PretrainedWeights(Dictionary(uniqueKeysWithValues: parameters.names.map { ($0, parameters[$0]) }))
-    return try run.preparation.locatorFit(weights: trained, areFrozen: false, maskFraction: 1).locator()
+    return try run.preparation.localizerFit(weights: trained, areFrozen: false, maskFraction: 1).localizer()
   }
 }

@@ -38,23 +38,23 @@ struct ModelPreparation {
     }
   }
 
-  /// Returns the regions of the images without a mask; `nil` if there are none, or if no locator can find them.
+  /// Returns the regions of the images without a mask; `nil` if there are none, or if no localizer can find them.
   private func predictedRegions(maskFraction: Double) throws -> PredictedRegions? {
     let sets = trialImages.sets
     guard trial.arm.canLocate(with: trial.backbone, in: sets.training.format) else { return nil }
     let positions = sets.positionsWithoutRegion(maskFraction: maskFraction, seed: trial.imageSeed)
     guard !positions.isEmpty else { return nil }
-    let locator = try locator(maskFraction: maskFraction)
-    return try featureCache.shared("regions \(locatorKey(maskFraction: maskFraction))") {
-      try PredictedRegions(of: positions, by: locator) { try features.batch(at: $0, of: sets, after: steps) }
+    let localizer = try localizer(maskFraction: maskFraction)
+    return try featureCache.shared("regions \(localizerKey(maskFraction: maskFraction))") {
+      try PredictedRegions(of: positions, by: localizer) { try features.batch(at: $0, of: sets, after: steps) }
     }
   }
 
   /// The predicted regions of one of the mitigations; `nil` if they all use the masks as they are.
   var predictedRegions: PredictedRegions? { trialImages.predictedRegions.max { $0.key < $1.key }?.value }
 
-  /// Returns a text that identifies a locator on pretrained layers.
-  private func locatorKey(maskFraction: Double) -> String {
+  /// Returns a text that identifies a localizer on pretrained layers.
+  private func localizerKey(maskFraction: Double) -> String {
     let backbone = trial.backbone
     let parts = [
       backbone.identity, "\(backbone.featureLayerIndex)", trial.arm.weights?.digest ?? "",
@@ -89,16 +89,16 @@ struct ModelPreparation {
     return Branch(steps: steps, network: FittedNetwork(network, parameters, lastFrozenLayer: lastFrozenLayer))
   }
 
-  /// Returns the fit of a locator on the layers of the arm's network.
+  /// Returns the fit of a localizer on the layers of the arm's network.
   /// - Parameter areFrozen: whether the weights are the initial ones, whose outputs are stored.
   /// - Throws: `NetworkError` if no layer has several cells.
-  func locatorFit(weights: PretrainedWeights?, areFrozen: Bool, maskFraction: Double) throws -> LocatorFit {
+  func localizerFit(weights: PretrainedWeights?, areFrozen: Bool, maskFraction: Double) throws -> LocalizerFit {
     let sets = trialImages.sets
     let network = try trial.backbone.locating(regionCount: MaskRegions(sets.training.format).count)
     let fitted = FittedNetwork(
       network, network.initialParameters(seed: trial.weightSeed, pretrained: weights),
-      lastFrozenLayer: (areFrozen ? network.locatorInputIndex : nil) ?? Network.imagesIndex)
-    return LocatorFit(fitted, sets: sets, maskFraction: maskFraction, seed: trial.imageSeed) { [features, steps] in
+      lastFrozenLayer: (areFrozen ? network.localizerInputIndex : nil) ?? Network.imagesIndex)
+    return LocalizerFit(fitted, sets: sets, maskFraction: maskFraction, seed: trial.imageSeed) { [features, steps] in
       try features.batch(at: $0, of: sets, after: steps)
     }
   }
@@ -111,14 +111,14 @@ extension ModelPreparation: UntrainedModel {
   var trainingImages: BatchedImages { features.batches(.training, of: trialImages.sets, after: steps) }
   var imageSeed: UInt64 { trial.imageSeed }
 
-  func locator(maskFraction: Double) throws -> RegionLocator {
-    func fit() throws -> LocatorFit {
-      try locatorFit(weights: weights, areFrozen: true, maskFraction: maskFraction)
+  func localizer(maskFraction: Double) throws -> RegionLocalizer {
+    func fit() throws -> LocalizerFit {
+      try localizerFit(weights: weights, areFrozen: true, maskFraction: maskFraction)
     }
 
-    guard isPretrained else { return try fit().locator() }
-    return try featureCache.shared("locator \(locatorKey(maskFraction: maskFraction))") {
-      try fit().crossFittedLocator()
+    guard isPretrained else { return try fit().localizer() }
+    return try featureCache.shared("localizer \(localizerKey(maskFraction: maskFraction))") {
+      try fit().crossFittedLocalizer()
     }
   }
 

@@ -1,4 +1,3 @@
-import Attribution
 import Networks
 import Studies
 
@@ -23,7 +22,7 @@ extension ClassificationLossKind {
 extension Arm {
   var newOptimizer: any Optimizer {
     switch optimizer {
-    // A solved head takes no steps.
+    // A linear probe takes no steps.
     case .adam, .adamw, .lbfgs: Adam(weightDecay: weightDecay)
     case .sgd: SGD(weightDecay: weightDecay)
     }

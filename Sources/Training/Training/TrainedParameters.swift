@@ -47,8 +47,8 @@ extension Trial {
     guard model.branches.map({ layers($0.network.network) }) == classifiers else { return false }
     let others = model.networks.map { layers($0.network) }.filter { !classifiers.contains($0) }
     guard !others.isEmpty else { return true }
-    let locator = (try? backbone.locating(regionCount: MaskRegions(experiment.source.format).count)).map(layers)
-    return others.allSatisfy { $0 == locator }
+    let localizer = (try? backbone.locating(regionCount: MaskRegions(experiment.source.format).count)).map(layers)
+    return others.allSatisfy { $0 == localizer }
   }
 
   /// Reads the weights of the first branch of a finished trial's model.
@@ -72,7 +72,7 @@ extension Trial {
     // The count comes from a stored study, and must not cause an overflow.
     let inheritedSize = ImageHashes.maxBytesPerHash * min(max(arm.weights?.imageHashCount ?? 0, 0), 1 << 32)
     guard experiment.source.customDataset != nil || addsStep else { return commonSize + inheritedSize }
-    // Each branch may have a classifier of patients, and a step and the slices may have two locators each, with the
+    // Each branch may have a classifier of patients, and a step and the slices may have two localizers each, with the
     // fingerprints of all images. Pretrained layers under a trained network are stored once more.
     let patientValues = PatientFormat.maxViewCount * network.headInputShape.count * (network.classCount + 1)
     let counts = experiment.images

@@ -32,7 +32,7 @@ struct TrainingLoop {
 
   var checkpointInterval: Duration = .seconds(30)
 
-  /// The terms that mitigations add to the loss of a head that is solved.
+  /// The terms that mitigations add to the loss of a linear probe.
   var headPenalties: [QuadraticPenalty] = []
 
   /// Whether the results of the epochs are kept. If not, the epochs are only counted.
@@ -71,9 +71,9 @@ struct TrainingLoop {
     guard !isComplete(state) else { return }
     let training = try input(.training, &state)
     let validation = try input(.validation, &state)
-    guard !trial.arm.isSolved else {
+    guard !trial.arm.isLinearProbe else {
       report(epochs: 0, "solving for the head")
-      try solve(&state, training, validation: validation)
+      try fitLinearProbe(&state, training, validation: validation)
       try save(state)
       return
     }
@@ -117,7 +117,7 @@ struct TrainingLoop {
   }
 
   /// Finds the best weights of a linear head, which counts as the only epoch.
-  private func solve(_ state: inout TrainingState, _ training: ModelInput, validation: ModelInput) throws {
+  private func fitLinearProbe(_ state: inout TrainingState, _ training: ModelInput, validation: ModelInput) throws {
     let start = ContinuousClock.now
     let classes = images.training.classIndices
     let classWeights = trial.arm.classWeights.values(classIndices: classes, classCount: network.classCount)

@@ -75,7 +75,9 @@ extension TrainingRun: RetrainableModel {
 extension MitigationSettings {
   /// A mitigation that gives the network the same head, and does nothing else.
   fileprivate var headOnly: MitigationSettings {
-    let kind = MitigationKind(name: type.name, title: type.title, mechanism: .headCorrection, definition: type.definition) { _ in
+    let kind = MitigationKind(
+      name: type.name, title: type.title, mechanism: .headCorrection, definition: type.definition
+    ) { _ in
       HeadOnly(base: implementation)
     }
     return MitigationSettings(kind)

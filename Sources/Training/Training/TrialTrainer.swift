@@ -1,12 +1,10 @@
 import Autodiff
 import Files
 import Foundation
-import Images
 import Kernels
 import Models
 import Networks
 import Randomness
-import Statistics
 import Studies
 import TrialResults
 
@@ -19,7 +17,7 @@ package struct TrialTrainer {
   private let directory: URL
 
   /// The directory for the trained weights and the example heatmaps.
-  package var artifactDirectory: URL
+  package var stagingDirectory: URL
 
   /// The images that the pretrained weights were trained on.
   package var inheritedImages = ImageHashes()
@@ -47,7 +45,7 @@ package struct TrialTrainer {
     self.images = images
     self.weights = weights
     self.directory = directory
-    artifactDirectory = directory
+    stagingDirectory = directory
   }
 
   /// Throws `CancellationError`, `FileError`, and the errors of `didSaveCheckpoint`, `shouldPrune` and the device.
@@ -185,12 +183,12 @@ package struct TrialTrainer {
     if result.robustness?.robustAccuracy != nil, let reason = RelatedObjects.unreliability(in: images.sets) {
       result.robustness?.limitToUpperBound(because: reason)
     }
-    var examples = try tester.examples(of: result, test, locator: preparation.predictedRegions?.locator)
+    var examples = try tester.examples(of: result, test, localizer: preparation.predictedRegions?.localizer)
     if trial.swappedObjectCount > 0 {
       if trial.experiment.evaluation.swapTest == .auto, images.original.training.seemsToShowBody {
         result.swap = .skipped(because: .body)
       } else {
-        tester.willEvaluate("test images with swapped surroundings")
+        tester.willEvaluate("test images with swapped backgrounds")
         try swapTest(on: test, preparation).run(tester.classifier, into: &result, &examples)
       }
     }
@@ -199,8 +197,8 @@ package struct TrialTrainer {
     guard result.hasFiniteLosses else { throw Divergence(reason: "the loss on the test images is not finite") }
     let file = try trial.safetensors(of: model, pretrained: weights).encoded()
     result.modelDigest = blake2b(file)
-    try DurableFile.write(file, to: artifactDirectory.appending(path: TrialResult.weightsFileName).path)
-    try examples.write(to: artifactDirectory.appending(path: TrialExamples.fileName), format: images.test.format)
+    try DurableFile.write(file, to: stagingDirectory.appending(path: TrialResult.weightsFileName).path)
+    try examples.write(to: stagingDirectory.appending(path: TrialExamples.fileName), format: images.test.format)
     return result
   }
 
@@ -208,10 +206,10 @@ package struct TrialTrainer {
   private func swapTest(on test: BatchedImages, _ preparation: ModelPreparation) throws -> SwapTest {
     let format = test.images.format
     let hasExamples = format.segments.isEmpty || images.training.hasMask.contains(true)
-    let locate: SwapTest.Locator = { indices in
-      let locator = try preparation.withoutSteps(of: images).locator(maskFraction: 1)
+    let locate: SwapTest.Localizer = { indices in
+      let localizer = try preparation.withoutSteps(of: images).localizer(maskFraction: 1)
       return try ImageBatch.ranges(indices.count).flatMap {
-        try locator.objects(in: test.batch(Array(indices[$0])), hasMasks: !format.segments.isEmpty)
+        try localizer.objects(in: test.batch(Array(indices[$0])), hasMasks: !format.segments.isEmpty)
       }
     }
     return try SwapTest(

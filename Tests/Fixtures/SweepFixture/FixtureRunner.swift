@@ -37,12 +37,12 @@ struct FixtureRunner: TrialRunner {
       trial.report(fraction: Double(step) / Double(steps), description: "step \(step)")
     }
     if behavior == "varies" { state &+= UInt64(trial.attemptNumber) }
-    try DurableFile.write(Data("\(state)".utf8), to: trial.artifactDirectory.appending(path: "weights").path)
+    try DurableFile.write(Data("\(state)".utf8), to: trial.stagingDirectory.appending(path: "weights").path)
     // Varies between runs and is not part of the reproducible result.
     let padding = behavior == "large" ? String(repeating: "x", count: 100_000) : ""
     return TrialOutcome(
       payload: Data("\(state)\(padding)".utf8), reproducible: Data("\(state)".utf8),
-      kind: behavior == "diverges" ? .diverged : .done, artifacts: ["weights"])
+      kind: behavior == "diverges" ? .diverged : .done, outputFiles: ["weights"])
   }
 
   private func failIfRequested(_ behavior: String, isRepaired: Bool) throws {

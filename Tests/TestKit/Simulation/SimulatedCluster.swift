@@ -207,14 +207,14 @@ extension SimulatedCluster {
     let request = random.integer(in: 1...9)
     let bytes = Data("forged".utf8)
     let file = TrialFile("checkpoint-9999", bytes)
-    let artifact = TrialFile.artifact(TrialFile.weights, digest: file.digest, size: file.size)
+    let outputFile = TrialFile.outputFile(TrialFile.weights, digest: file.digest, size: file.size)
     let checkpoint = store.trials[attempt.trialNumber].checkpoints.first ?? file
     switch random.integer(in: 0...9) {
     case 0, 1:
       return .result(
         ResultReport(
           attempt: attempt, requestNumber: request, digest: "forged", kind: .done,
-          artifacts: random.happens(0.5) ? [artifact] : [], payload: bytes))
+          outputFiles: random.happens(0.5) ? [outputFile] : [], payload: bytes))
     case 2:
       return .failure(FailureReport(attempt: attempt, requestNumber: request, cause: .trial, reason: "forged"))
     case 3:
@@ -224,7 +224,7 @@ extension SimulatedCluster {
         FileOffer(attempt: attempt, file: file, kind: .checkpoint, isInSharedDirectory: random.happens(0.5)))
     case 5:
       return .fileOffer(
-        FileOffer(attempt: attempt, file: artifact, kind: .artifact, isInSharedDirectory: random.happens(0.5)))
+        FileOffer(attempt: attempt, file: outputFile, kind: .outputFile, isInSharedDirectory: random.happens(0.5)))
     case 6: return .chunk(FileChunk(digest: checkpoint.digest, offset: 0, payload: bytes))
     case 7: return .chunkRequest(ChunkRequest(digest: checkpoint.digest, offset: 0))
     case 8: return .progress(ProgressReport(attempt: attempt, fraction: 1, description: "forged"))

@@ -56,10 +56,10 @@ struct SimulatedStore: Sendable {
       trials[report.attempt.trialNumber].acceptedAttempt = report.attempt.number
       trials[report.attempt.trialNumber].state = .done
       trials[report.attempt.trialNumber].checkpoints = []
-      trials[report.attempt.trialNumber].artifacts = report.artifacts
+      trials[report.attempt.trialNumber].outputFiles = report.outputFiles
     case .fileStored(let attempt, let file, .checkpoint):
       trials[attempt.trialNumber].checkpoints = Array(([file] + trials[attempt.trialNumber].checkpoints).prefix(2))
-    case .fileStored(let attempt, let file, .artifact): trials[attempt.trialNumber].artifacts.insert(file, at: 0)
+    case .fileStored(let attempt, let file, .outputFile): trials[attempt.trialNumber].outputFiles.insert(file, at: 0)
     case .fileStored(_, _, .shared): break
     case .sharedFileStored(let shared): sharedFiles[shared.file.name] = shared
     case .cancelled(let trial, let reason): trials[trial].cancel(reason: reason)
@@ -80,11 +80,11 @@ struct SimulatedStore: Sendable {
     partialFiles[trial].removeValue(forKey: digest) ?? Data()
   }
 
-  /// Renames the artifacts of a result to their published names and removes those of other results.
+  /// Renames the output files of a result to their published names and removes those of other results.
   /// - Returns: the renamed files.
-  mutating func publish(_ artifacts: [TrialFile], of trial: Int) -> [TrialFile] {
+  mutating func publish(_ outputFiles: [TrialFile], of trial: Int) -> [TrialFile] {
     var published: [TrialFile] = []
-    for file in artifacts {
+    for file in outputFiles {
       guard let bytes = files[trial].removeValue(forKey: file.name) else { continue }
       files[trial][file.publishedName] = bytes
       published.append(TrialFile(file.publishedName, bytes))

@@ -69,7 +69,8 @@ extension SimulatedCluster {
     let time = workers[slot].clock(now)
     var actions = workers[slot].machine?.didProgress(attempt, fraction: 0, description: key, at: time) ?? []
     if training.sharesFiles, !training.computesAlone {
-      let offer = FileOffer(attempt: attempt, file: TrialFile(key, part.bytes), kind: .shared, isInSharedDirectory: false)
+      let offer = FileOffer(
+        attempt: attempt, file: TrialFile(key, part.bytes), kind: .shared, isInSharedDirectory: false)
       actions += workers[slot].machine?.didComputeSharedFile(offer, at: time) ?? []
     } else {
       continuePreparation(slot)

@@ -341,22 +341,22 @@ extension SimulatedCluster {
     }
     guard var report else { return }
     let weights = TrialFile.weights(of: report.digest, size: trials[attempt.trialNumber].fileSize)
-    let artifact = TrialFile.artifact(TrialFile.weights, digest: TrialFile.digest(weights), size: weights.count)
+    let outputFile = TrialFile.outputFile(TrialFile.weights, digest: TrialFile.digest(weights), size: weights.count)
     report.attempt = attempt
-    report.artifacts = trials[attempt.trialNumber].isTestChunk ? [] : [artifact]
+    report.outputFiles = trials[attempt.trialNumber].isTestChunk ? [] : [outputFile]
     workers[slot].pendingResults[directory] = report
-    workers[slot].files[directory, default: [:]][artifact.name] = weights
+    workers[slot].files[directory, default: [:]][outputFile.name] = weights
     record(.resultStored(attempt, digest: report.digest, process))
     if killRandomly(slot) { return }
     if attempt.trialNumber % 2 == 1 || report.payload.count > MessageLimits.inlinePayloadSize {
       report.payloadFile = TrialFile("result", report.payload)
       report.payload = Data()
     }
-    let offers = report.artifacts.map {
-      FileOffer(attempt: attempt, file: $0, kind: .artifact, isInSharedDirectory: false)
+    let offers = report.outputFiles.map {
+      FileOffer(attempt: attempt, file: $0, kind: .outputFile, isInSharedDirectory: false)
     }
     let time = workers[slot].clock(now)
-    try perform(workers[slot].machine?.didFinish(report, artifacts: offers, at: time) ?? [], slot)
+    try perform(workers[slot].machine?.didFinish(report, outputFiles: offers, at: time) ?? [], slot)
   }
 
   private mutating func fail(_ attempt: TrialAttempt, _ cause: FailureReport.Cause, _ slot: Int) throws {

@@ -1,6 +1,7 @@
 import DatasetSources
 import Documents
 import Foundation
+import Images
 import Mitigations
 import Processes
 import Studies

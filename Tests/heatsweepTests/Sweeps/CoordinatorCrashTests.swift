@@ -3,7 +3,6 @@ import Foundation
 import Logging
 import Networks
 import Processes
-import Studies
 import StudyRuns
 import TestKit
 import Testing
@@ -20,7 +19,7 @@ extension EndToEndTests {
       func run(_ session: TrialSession) throws -> TrialOutcome {
         let outcome = try honest.run(session)
         guard session.attemptNumber == 1 else { return outcome }
-        let url = session.artifactDirectory.appending(path: TrialResult.weightsFileName)
+        let url = session.stagingDirectory.appending(path: TrialResult.weightsFileName)
         var file = try Safetensors(contentsOf: url)
         let neighbor = #""maxFeatureLayerIndex":"#
         file.metadata = file.metadata.mapValues {

@@ -6,7 +6,7 @@ import TestKit
 import Testing
 
 extension EndToEndTests {
-  /// Hosts with ordinary accounts, behind a real sshd.
+  /// Hosts with unprivileged accounts, behind a real sshd.
   @Suite(.enabled(if: NetworkLab.isSupported, "network namespaces with sshd cannot be made here"))
   struct LabAccountTests {
     private static let shells = ["bash", "dash", "fish", "tcsh", "zsh"]

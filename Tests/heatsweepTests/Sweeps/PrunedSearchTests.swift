@@ -1,6 +1,5 @@
 import Foundation
 import Studies
-import StudyRuns
 import TestKit
 import Testing
 import TrialResults

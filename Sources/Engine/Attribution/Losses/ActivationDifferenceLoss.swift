@@ -3,7 +3,7 @@ import Networks
 
 /// ActDiff (Viviano et al., 2021): the Euclidean distance between the activations of an image and the activations of a
 /// copy with a black irrelevant region; the mean over the cells of the target layers. The published code shuffles the
-/// pixels of the region instead, which does not change an artefact of a single color.
+/// pixels of the region instead, which does not change an artifact of a single color.
 package struct ActivationDifferenceLoss: ExplanationLoss, NamedLoss {
   package static let name = "activation_difference"
   package static let title = "activation-difference loss"

@@ -29,8 +29,8 @@ extension Network {
     return Attention(layerIndices: indices, grid: grid, geometry: geometry)
   }
 
-  /// Whether the network has attention among the cells that a locator takes.
-  package var attendsToLocatorCells: Bool {
+  /// Whether the network has attention among the cells that a localizer takes.
+  package var hasAttentionOverFeatureMap: Bool {
     guard let grid = attention?.grid, let cells = (try? throughFeatureMap())?.layers.last?.shape else { return false }
     return cells[0] == grid.rows && cells[1] == grid.columns
   }

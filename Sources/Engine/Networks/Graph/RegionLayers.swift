@@ -4,35 +4,36 @@ import Kernels
 /// Layers that predict where the regions of the masks are, and a head that pools the features of each region.
 extension Network {
   /// The 1 x 1 convolution that gives each cell of the feature map a logit for the background and for each region.
-  package static let locatorLayer = "locator"
+  /// Its name seeds its initial weights, so that another name would change all results.
+  package static let localizerLayer = "locator"
 
-  /// The softmax of the locator's logits.
+  /// The softmax of the localizer's logits.
   package static let regionLayer = "regions"
 
-  package static let locatorKernel = "\(locatorLayer)/kernel"
-  package static let locatorBias = "\(locatorLayer)/bias"
-  package static let locatorParameterNames = [locatorKernel, locatorBias]
+  package static let localizerKernel = "\(localizerLayer)/kernel"
+  package static let localizerBias = "\(localizerLayer)/bias"
+  package static let localizerParameterNames = [localizerKernel, localizerBias]
 
-  /// The index of the layer whose output the locator takes, rows x columns x channels; `nil` without a locator.
-  package var locatorInputIndex: Int? {
+  /// The index of the layer whose output the localizer takes, rows x columns x channels; `nil` without a localizer.
+  package var localizerInputIndex: Int? {
     guard regionLayerIndex != nil else { return nil }
-    return layers.last { $0.name == Self.locatorLayer }?.inputs.first
+    return layers.last { $0.name == Self.localizerLayer }?.inputs.first
   }
 
-  /// The index of `regionLayer`; `nil` without a locator.
+  /// The index of `regionLayer`; `nil` without a localizer.
   package var regionLayerIndex: Int? {
     layers.lastIndex { layer in
       layer.name == Self.regionLayer && layer.operation is Softmax && layer.geometry != nil
     }
   }
 
-  /// Returns the layers up to the last feature map, followed by a locator. The output is rows x columns x (1 +
+  /// Returns the layers up to the last feature map, followed by a localizer. The output is rows x columns x (1 +
   /// `regionCount`): the probabilities that a cell shows the background and each region.
   /// - Throws: `NetworkError` if no layer has several cells.
   package func locating(regionCount: Int) throws -> Network {
     var network = try throughFeatureMap()
-    let locator = Convolution(filters: 1 + regionCount, window: Window(1), hasBias: true, initializer: .fanInUniform)
-    try network.add(Self.locatorLayer, locator)
+    let localizer = Convolution(filters: 1 + regionCount, window: Window(1), hasBias: true, initializer: .fanInUniform)
+    try network.add(Self.localizerLayer, localizer)
     try network.add(Self.regionLayer, Softmax())
     return network
   }

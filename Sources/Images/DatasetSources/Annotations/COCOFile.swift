@@ -1,5 +1,3 @@
-import Foundation
-
 /// A JSON file in the format of the COCO dataset (Lin et al., 2014), which most annotation tools export.
 struct COCOFile: AnnotationFormat, Decodable {
   static let name = "COCO"
@@ -52,7 +50,7 @@ struct COCOFile: AnnotationFormat, Decodable {
     /// The segmentation; the box if there is no segmentation; `nil` if both are missing.
     func outline(location: String) throws -> Outline? {
       switch segmentation {
-      case .runs(let runs): return .runs(runs)
+      case .runLengths(let runs): return .runs(runs)
       case .polygons(let polygons):
         // A polygon needs at least three corners, which are 6 numbers.
         let points = try polygons.filter { $0.count >= 6 }.map { try Outline.points($0, location: location) }
@@ -84,7 +82,7 @@ struct COCOFile: AnnotationFormat, Decodable {
     /// Polygons, each of which is a list of coordinates: x1, y1, x2, y2, ...
     case polygons([[Double]])
 
-    case runs(RunLengths)
+    case runLengths(RunLengths)
 
     private enum CodingKeys: String, CodingKey {
       case size, counts
@@ -113,7 +111,7 @@ struct COCOFile: AnnotationFormat, Decodable {
         throw DecodingError.dataCorruptedError(
           forKey: .counts, in: container, debugDescription: "expected run lengths with a sum of \(size)")
       }
-      self = .runs(runs)
+      self = .runLengths(runs)
     }
   }
 

@@ -1,5 +1,3 @@
-import Documents
-
 extension DatasetLister {
   /// Gives each image the category of its annotated objects as its class, as in datasets for object detection. Images
   /// without objects, or with several categories, are left out.
@@ -15,7 +13,9 @@ extension DatasetLister {
     let indices = try matcher.imageIndices(for: files.images.map(\.imagePaths), location: annotations)
     for (annotated, index) in zip(files.images, indices) {
       guard let index else { continue }
-      let found = annotated.objects.map(\.category).filter { settings.classes?.contains($0) ?? !otherCategories.contains($0) }
+      let found = annotated.objects.map(\.category).filter {
+        settings.classes?.contains($0) ?? !otherCategories.contains($0)
+      }
       for entry in matcher.images[index].entryIndices {
         categories[entry].formUnion(found)
       }

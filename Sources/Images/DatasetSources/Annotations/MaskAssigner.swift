@@ -32,7 +32,9 @@ package struct MaskAssigner {
       try manifest.addMasks(in: maskFolder)
       try nameColors(of: maskFolder)
     }
-    if let annotations = settings.annotations, settings.maskFolder == nil { try addObjects(of: annotations, to: &manifest) }
+    if let annotations = settings.annotations, settings.maskFolder == nil {
+      try addObjects(of: annotations, to: &manifest)
+    }
 
     guard !settings.ignoredBoxes.isEmpty else { return }
     // Without other masks, everything outside the boxes is relevant.

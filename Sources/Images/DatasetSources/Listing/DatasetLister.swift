@@ -16,7 +16,9 @@ package struct DatasetLister {
     if settings.folds == .sites { manifest.entries.set(\.split, to: nil) }
     manifest.removeImagesOutsideSplits()
     manifest.assignMissingSplits()
-    if let counterexampleFolder = settings.counterexampleFolder { try addCounterexamples(in: counterexampleFolder, to: &manifest) }
+    if let counterexampleFolder = settings.counterexampleFolder {
+      try addCounterexamples(in: counterexampleFolder, to: &manifest)
+    }
     return manifest
   }
 
@@ -27,7 +29,8 @@ package struct DatasetLister {
       switch settings.source {
       case .files(let layout):
         try labeledImages(
-          of: ImageLister(layout, patients: patients, option: option, classes: settings.classes ?? [], needsLabels: true))
+          of: ImageLister(
+            layout, patients: patients, option: option, classes: settings.classes ?? [], needsLabels: true))
       case .archive(let path, let names): try NumPyLayout.manifest(archive: path, names: names)
       case .arrays(let names): try NumPyLayout.manifest(files: names)
       }
@@ -40,13 +43,16 @@ package struct DatasetLister {
     var manifest = try lister.manifest()
     try layout.labelRule.requireLabel(in: manifest.entries, location: layout.path)
     if layout.isACDC { manifest.entries.removeAll { entry in !settings.phases.contains { $0.rawValue == entry.view } } }
-    if layout.hasClassFolders, let note = ClassFinder.note(onClassFoldersOf: manifest.entries) { manifest.notes.append(note) }
+    if layout.hasClassFolders, let note = ClassFinder.note(onClassFoldersOf: manifest.entries) {
+      manifest.notes.append(note)
+    }
     guard !lister.hasClasses else {
       guard settings.annotations != nil, settings.maskFolder != nil else { return manifest }
       throw DatasetError(
         layout.path, "`label` defines the classes, and `masks` the masks. Remove `annotations`, which have no effect")
     }
-    guard let annotations = settings.annotations, lister.classCandidates.isEmpty, try addClasses(ofAnnotations: annotations, to: &manifest)
+    guard let annotations = settings.annotations, lister.classCandidates.isEmpty,
+      try addClasses(ofAnnotations: annotations, to: &manifest)
     else { throw lister.missingClassError }
     return manifest
   }
@@ -80,7 +86,7 @@ package struct DatasetLister {
         expected: "at least \(SplitFractions.minFolds) images of each class: \(names.sorted().map(quoted).list("and"))",
         found: found.list("and"))
     }
-    manifest.entries.set(\.group, to: CounterexampleGroup.ordinary.name)
+    manifest.entries.set(\.group, to: CounterexampleGroup.original.name)
     manifest.entries += added.map { entry in
       var entry = entry
       entry.name = "\(CounterexampleGroup.counterexamples.name)/\(entry.name)"

@@ -1,6 +1,4 @@
-import Documents
 import Foundation
-import Images
 
 /// The values of the field `masks` that name no folder.
 package enum MaskSearch: String, Codable, Sendable {

@@ -1,6 +1,5 @@
 import Documents
 import Foundation
-import Images
 
 /// Patterns that describe a folder, derived from the names of its files and the pixels of a few of them.
 package struct PatternProposal {
@@ -146,7 +145,7 @@ package struct PatternProposal {
   ) -> (images: [Scans.Scan], masks: [[String]], unpaired: [String]) {
     var scans = Scans(files, in: url).images
     let seriesCount = scans.count { $0.paths.count > 1 }
-    // Many pictures beside DICOM series are the masks of single files.
+    // Many images beside DICOM series are the masks of single files.
     if seriesCount > 0, scans.count(where: { !$0.pixels.isVolume && !$0.pixels.isDICOM }) > 3 * seriesCount {
       scans = scans.flatMap { scan in
         zip(scan.paths, scan.pixels.files).map { path, file in

@@ -24,6 +24,11 @@ package struct TableSuggestion {
     return !name.lastPathComponent.hasPrefix(".") && ["csv", "tab", "tsv"].contains(name.pathExtension.lowercased())
   }
 
+  /// Returns whether a file is a table whose header suggests boxes.
+  package static func seemsToHaveBoxes(_ path: String) -> Bool {
+    (try? FieldTable.read(path))?.seemsToHaveBoxes == true
+  }
+
   /// The columns of a table with common names for images and labels, wherever its images are; `nil` for other tables.
   package static func commonColumns(in path: String) -> [String: String]? {
     guard var table = try? FieldTable.read(path) else { return nil }
@@ -45,8 +50,8 @@ package struct TableSuggestion {
   /// The cells of the first row.
   package var header: [String] { table.rows[0].cells.map(trimmed) }
 
-  /// Returns the columns with common names, or else with the one that names most images; `nil` if none names any. The
-  /// label may be missing.
+  /// Returns the field `columns` of a study file: by common names, or else with the image column inferred from the
+  /// cells. It is `nil` if no column names images, and may lack the label.
   package mutating func columns() -> [String: String]? {
     if let columns = columnsByName() { return columns }
     let counts = header.indices.map { fileCount(inColumn: $0, role: .image) }
@@ -54,6 +59,7 @@ package struct TableSuggestion {
     guard FieldTable.isData(header) || namesFile(header[image], role: .image) else {
       return addingMaskColumn(to: TableColumns.suggestions(for: header, image: image))
     }
+    // Without a header, a study file numbers the columns from 1. Of two columns, the other one has the labels.
     return header.count == 2 ? ["image": "\(image + 1)", "label": "\(2 - image)"] : ["image": "\(image + 1)"]
   }
 
@@ -91,41 +97,5 @@ package struct TableSuggestion {
   private mutating func namesFile(_ cell: String, role: TableFileFinder.Role) -> Bool {
     guard let scan = try? files.scan(cell, role: role, location: table.file) else { return false }
     return role == .mask || (try? files.isMask(scan.name)) == false
-  }
-}
-
-extension TableSource {
-  /// Finds the table with a column for most images, and one for most masks, which becomes the field `mask`.
-  /// - Parameters:
-  ///   - field: the field that identifies an image.
-  ///   - values: the images' values of that field.
-  ///   - masks: the paths of the masks.
-  init?(ofMasksAmong tables: [String], field: String, values: [String], masks: [String]) {
-    for table in tables.compactMap({ try? FieldTable.read($0) }) {
-      guard let mask = table.column(withMostOf: masks), let image = table.column(withMostOf: values), image != mask
-      else { continue }
-      self.init(.csv(table.file), columns: [field: table.columns[image], "mask": table.columns[mask]])
-      return
-    }
-    return nil
-  }
-}
-
-extension CSVTable {
-  /// The column that has more than half of some names or paths; of several, the one that spells most of them exactly.
-  fileprivate func column(withMostOf values: [String]) -> Int? {
-    let keys = values.map(FieldTable.key)
-    return columns.indices.compactMap { column -> (index: Int, exactCount: Int)? in
-      let cells = Set(rows.map { trimmed($0.cells[column]) })
-      let cellKeys = Set(cells.map(FieldTable.key))
-      return 2 * keys.count(where: cellKeys.contains) > keys.count ? (column, values.count(where: cells.contains)) : nil
-    }.max { $0.exactCount < $1.exactCount }?.index
-  }
-}
-
-extension TableSuggestion {
-  /// Returns whether a file is a table whose header suggests boxes.
-  package static func seemsToHaveBoxes(_ path: String) -> Bool {
-    (try? FieldTable.read(path))?.seemsToHaveBoxes == true
   }
 }

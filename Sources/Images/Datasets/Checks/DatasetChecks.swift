@@ -1,6 +1,5 @@
 import DatasetSources
 import Documents
-import Images
 import PixelProcessing
 
 /// Checks a dataset for problems to consider before training. A check is a method that calls `warn` for each problem.
@@ -66,7 +65,7 @@ extension DatasetChecks {
     warn(
       isSerious: true, images.files.count { !$0.stack.hasConsistentMaskPosition }, "volume has", "volumes have",
       "a position in space while the mask has none, or vice versa: their voxels are matched in file order.",
-      details: "Check the pictures in the report.")
+      details: "Check the figures in the report.")
     if settings.slices == .masked {
       let withRegion = Set(
         samples.filter { $0.maskPosition != nil || $0.maskLoss != nil }.map { ObjectIdentifier($0.file) })
@@ -83,8 +82,8 @@ extension DatasetChecks {
       warn(isSerious: true, "The slices are in different planes, which may reveal the class: \(images.planes.text).")
     }
     warn(
-      images.files.count(where: \.stack.turn.movesPixels), "image or volume is", "images or volumes are",
-      "turned or mirrored as the headers say, to the orientation of most others: \(images.planes.text).")
+      images.files.count(where: \.stack.reorientation.movesPixels), "image or volume is", "images or volumes are",
+      "reoriented as the headers say, to the orientation of most others: \(images.planes.text).")
     for line in images.remarks.filter({ !$0.isLoss }).lines {
       warn("\(line).")
     }

@@ -88,7 +88,7 @@ extension DatasetChecks {
     let consequence = """
       Arms with a heatmap loss or background exchange apply it only to the other classes. Arms that locate the region, \
       as `recommended` does on a frozen network, learn to locate it from the other classes, and classify all images. \
-      The accuracy with exchanged surroundings cannot be measured.
+      The accuracy with exchanged backgrounds cannot be measured.
       """
     let missing = names { $0.allSatisfy { $0.maskContent == .missing } }
     if !missing.isEmpty { warn(isSerious: true, "No image of \(shortList(missing)) has a mask.", details: consequence) }
@@ -127,7 +127,7 @@ extension DatasetChecks {
     }
     guard outsideCounts.allSatisfy({ $0 == 0 }), Set(sizes.map { [$0.rows, $0.columns] }).count > 1 else { return }
     warn(
-      "Images differ in size. Check in the pictures of the report that the boxes of `ignore` are at the right place.")
+      "Images differ in size. Check in the figures of the report that the boxes of `ignore` are at the right place.")
   }
 }
 
@@ -145,7 +145,7 @@ extension DatasetChecks {
       images.masks.remarkCounts[remark] ?? 0
     }
 
-    let advice = "Check in the pictures of the report that masks are at the right place."
+    let advice = "Check in the figures of the report that masks are at the right place."
     warn(
       count(.resized), "mask has", "masks have", "a different size than the image: resized by nearest neighbor.")
     warn(

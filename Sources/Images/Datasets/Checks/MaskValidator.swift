@@ -1,4 +1,3 @@
-import Attribution
 import DatasetSources
 import Documents
 import PixelProcessing
@@ -23,7 +22,8 @@ struct MaskValidator {
           "relevant"
         }
       throw DatasetError(
-        settings.source.path, "no image has a mask. Set `masks` or `annotations`, or remove `\(field)` from the study file")
+        settings.source.path,
+        "no image has a mask. Set `masks` or `annotations`, or remove `\(field)` from the study file")
     }
     let marksAnything = images.samples.contains { (settings.maskValues.markedFraction(of: $0) ?? 0) > 0 }
     if !marksAnything, let loss = maskLosses(images.samples).first {
@@ -51,7 +51,8 @@ struct MaskValidator {
       let lost = samples.filter { $0.maskLoss == loss }
       guard let first = lost.first else { return nil }
       let consequence =
-        settings.maskValues.marksIrrelevantRegion ? "these images count as unmarked" : "treated as images without a mask"
+        settings.maskValues.marksIrrelevantRegion
+        ? "these images count as unmarked" : "treated as images without a mask"
       let problem = """
         \(loss.step(settings)) empties \(lost.count) of \(markingMaskCount(samples).counted("mask")), such as that of \
         \(first.name): \(consequence)
@@ -79,7 +80,8 @@ struct MaskValidator {
     let alternative = field.hasPrefix("regions") ? ", or list the other values in `relevant`" : ""
     throw DatasetError(
       settings.source.path,
-      "no mask has \(settings.maskValues.description(of: missing)); masks contain \(contents). Change `\(field)` in the study "
+      "no mask has \(settings.maskValues.description(of: missing)); masks contain \(contents). "
+        + "Change `\(field)` in the study "
         + "file, for example to [\(suggestion)]\(alternative)")
   }
 

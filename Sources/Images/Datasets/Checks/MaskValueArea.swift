@@ -1,6 +1,5 @@
 import DatasetSources
 import Documents
-import Foundation
 import Images
 
 /// A value in the files of masks, or a range of many values, and what became of it.

@@ -1,8 +1,5 @@
-import DatasetSources
 import Foundation
-import Images
 import PixelProcessing
-import Statistics
 
 extension DatasetChecks {
   func checkProperties() {

@@ -20,7 +20,7 @@ extension DatasetChecks {
       Training classes are imbalanced: \(maxCount) images of \(className(maxCount, in: counts)), \(minCount) of \
       \(className(minCount, in: counts)). Arms that do not weight them may need `class_weights: balanced`.
       """)
-    warning.isSolvedByClassWeights = true
+    warning.isRemediedByClassWeights = true
     warn(warning)
   }
 

@@ -16,7 +16,7 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
   let isAlwaysOriented: Bool
 
   /// Whether the transform of all files is the identity, so that their true orientation is unknown.
-  let hasOnlyIdentities: Bool
+  let areAllAffinesIdentity: Bool
 
   /// The fractions of the pixels of a file that are not gray.
   let colorFractions: ClosedRange<Double>
@@ -30,7 +30,7 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
   /// The distances of rows and of columns in millimeters; `nil` if no file states them.
   let spacings: ClosedRange<Double>?
 
-  // The sides of the files in pixels, after they were turned.
+  // The sides of the files in pixels, after they were reoriented.
   let rows: ClosedRange<Int>
   let columns: ClosedRange<Int>
 
@@ -41,7 +41,7 @@ package struct DatasetFingerprint: Codable, Sendable, Equatable {
     let stacks = images.files.map(\.stack)
     planes = images.planes
     isAlwaysOriented = stacks.allSatisfy { $0.orientation != nil }
-    hasOnlyIdentities = stacks.allSatisfy { $0.grid?.affine.isIdentity == true }
+    areAllAffinesIdentity = stacks.allSatisfy { $0.grid?.affine.isIdentity == true }
     colorFractions = images.files.map(\.colorFraction).bounds ?? 0...0
     backdrop = stacks.compactMap(\.backdrop).first
     intensities = IntensityProfile.all(of: images.files, settings)

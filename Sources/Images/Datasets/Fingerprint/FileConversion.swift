@@ -1,5 +1,4 @@
 import DatasetSources
-import Images
 import PixelProcessing
 
 /// The settings that make a new file like the training files of a model, and the differences that remain.
@@ -20,7 +19,7 @@ struct FileConversion {
   }
 
   /// - Parameters:
-  ///   - file: a file that has been turned to the planes of the fingerprint.
+  ///   - file: a file that has been reoriented to the planes of the fingerprint.
   ///   - settings: those of the training files.
   init(of file: SourceFile, to fingerprint: DatasetFingerprint, _ settings: DatasetSettings) {
     self.settings = settings
@@ -39,7 +38,7 @@ struct FileConversion {
   private mutating func comparePlanes(_ stack: PixelStack, _ fingerprint: DatasetFingerprint) {
     let planes = fingerprint.planes
     guard let orientation = stack.orientation else {
-      // Exports of single slices never state one.
+      // Exports of single slices never have an orientation.
       guard stack.isVolume, fingerprint.isAlwaysOriented else { return }
       remark(.orientation, "states no orientation, and is taken to be \(planes.text)")
       return
@@ -47,10 +46,10 @@ struct FileConversion {
     guard !planes.orientations.isEmpty else {
       // DICOM files are stored as viewers show and export them, but NIfTI files in any order.
       guard stack.dicomFrames.isEmpty else { return }
-      remark(.orientation, "is not turned (\(orientation.axisCodes)), since no training file states an orientation")
+      remark(.orientation, "is not reoriented (\(orientation.axisCodes)), since no training file states an orientation")
       return
     }
-    guard let turn = planes.turn(for: orientation) else {
+    guard let reorientation = planes.reorientation(for: orientation) else {
       let text = """
         the slices are \(orientation.planeName) (\(orientation.axisCodes)), more than 45 degrees from the plane of the \
         training files, \(planes.text)
@@ -63,12 +62,12 @@ struct FileConversion {
       }
       return
     }
-    guard turn.movesPixels, fingerprint.hasOnlyIdentities else { return }
+    guard reorientation.movesPixels, fingerprint.areAllAffinesIdentity else { return }
     remark(
       .orientation,
       """
-      is turned from \(orientation.axisCodes) to \(planes.text), although the transform of all training files is the \
-      identity, which programs write if they know no position
+      is reoriented from \(orientation.axisCodes) to \(planes.text), although the transform of all training files is \
+      the identity, which programs write if they know no position
       """)
   }
 

@@ -32,7 +32,8 @@ struct PathField {
     Set(distinctValues.map(\.count)).count == 1 || distinctValues.allSatisfy { $0.contains(where: \.isNumber) }
   }
 
-  /// Returns the fields with repeated values, from the outermost folder to the end of the name. The whole name is none.
+  /// Returns the parts of the paths whose values repeat, from the outermost folder to the end of the file name. A whole
+  /// file name does not count as such a part.
   static func all(in paths: [String]) -> [PathField] {
     let sample = paths.evenSample(of: 500)
     let stems = sample.map { ImageFileName(NSString(string: $0).lastPathComponent).stem }

@@ -1,7 +1,6 @@
 import DatasetSources
 import Documents
 import Foundation
-import Images
 import Parallelism
 import PixelProcessing
 import Processes

@@ -1,13 +1,12 @@
 import DatasetSources
 import Documents
-import Images
 
 extension Preprocessing {
   /// The patterns that find the patients of new images. One that is invalid, as in a damaged model file, finds no
   /// patient, which is an error if the model needs patients.
   var patientPatterns: [WildcardPattern] { format.patients.patterns.compactMap { try? WildcardPattern($0) } }
 
-  /// Says why the model's patterns seem to make one patient of several; `nil` if they do not.
+  /// Says why the model's patterns seem to merge distinct patients; `nil` if they do not.
   func mergingProblem(in entries: [ManifestEntry]) -> String? {
     let endings = patientPatterns.map { $0.values(atEndOf: entries.map(\.path)) }
     let named = entries.indices.filter { index in

@@ -2,7 +2,6 @@ import DatasetSources
 import Documents
 import Files
 import Foundation
-import Images
 import Parallelism
 import PixelProcessing
 import Processes
@@ -21,7 +20,7 @@ struct DatasetReader {
   /// The format of a trained model, for which the images are read; `nil` if the images determine the format.
   private let target: TargetFormat?
 
-  /// The planes to whose orientations all files are turned.
+  /// The planes to whose orientations all files are reoriented.
   private let planes: SlicePlanes
 
   private var assumptions: StorageAssumptions
@@ -137,7 +136,7 @@ extension DatasetReader {
     let first = entries[entries.startIndex]
     var stack = try target?.readStack(first) ?? StackReader.read(first, for: settings)
     let hash = try stack.hash(of: first)
-    stack.turn(to: planes)
+    stack.reorient(to: planes)
     // A wrong slice number does not affect the other slices of the volume.
     var usable: [ManifestEntry] = []
     var unusable: [UnusableFile] = []

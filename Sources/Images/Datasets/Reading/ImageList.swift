@@ -2,7 +2,6 @@ import DatasetSources
 import Documents
 import Files
 import Foundation
-import Images
 
 /// The files that a trained model is asked to classify, before their pixels are read.
 package struct ImageList {
@@ -15,8 +14,15 @@ package struct ImageList {
   /// The images that are known to be unusable without reading them. They have no entry, and are in no chunk.
   package private(set) var unusableFiles: [UnusableFile] = []
 
-  /// Whether the entries have their true classes.
-  let hasLabels: Bool
+  enum Purpose {
+    /// The entries have their true classes, and may be a part of what a table lists.
+    case test
+
+    /// The entries have no classes, and every listed file asks for a prediction.
+    case prediction
+  }
+
+  let purpose: Purpose
 
   /// The number of files, of rows of tables, and of images in arrays.
   package var count: Int { entries.count }
@@ -29,7 +35,7 @@ package struct ImageList {
   /// - Throws: `DatasetError` if there are none, or if the model needs their patients or views and cannot get them.
   package init(_ dataset: ExternalDataset, for preprocessing: Preprocessing, warn: (String) -> Void = { _ in }) throws {
     let classes = preprocessing.format.classes
-    hasLabels = true
+    purpose = .test
     add(try dataset.manifest(for: preprocessing))
     let unknown = Dictionary(grouping: entries.indices.filter { !classes.contains(entries[$0].label) }) {
       entries[$0].label
@@ -47,7 +53,7 @@ package struct ImageList {
       }
     }
     entries.removeAll { !classes.contains($0.label) }
-    try requirePatients(dataset.patients, preprocessing, location: dataset.path)
+    try keepImagesWithPatients(dataset.patients, preprocessing, location: dataset.path)
   }
 
   /// Lists images without labels. Their names are their paths as given.
@@ -59,7 +65,7 @@ package struct ImageList {
   package init(
     paths: [String], masks: [String] = [], patients: PatientRule = .unstated, for preprocessing: Preprocessing
   ) throws {
-    hasLabels = false
+    purpose = .prediction
     let patterns = preprocessing.patientPatterns
     var rest = paths[...]
     while let path = rest.first {
@@ -86,22 +92,21 @@ package struct ImageList {
     for (index, mask) in masks.map({ URL(filePath: $0) }).enumerated() {
       entries[index].mask = .pixels(PixelSource(file: mask) ?? .image(mask))
     }
-    let arrayNames = preprocessing.settings.source.arrayNames
     let files = entries
     entries = []
     for file in files {
       do {
-        entries += try Self.images(in: file, arrayNames)
+        entries += try file.unstacked(for: preprocessing.settings.source)
       } catch {
         unusableFiles.append(try UnusableFile(file.name, error))
       }
     }
-    try requirePatients(patients, preprocessing, location: paths.prefix(3).joined(separator: ", "))
+    try keepImagesWithPatients(patients, preprocessing, location: paths.prefix(3).joined(separator: ", "))
   }
 
-  private init(_ entries: [ManifestEntry], hasLabels: Bool) {
+  private init(_ entries: [ManifestEntry], purpose: Purpose) {
     self.entries = entries
-    self.hasLabels = hasLabels
+    self.purpose = purpose
   }
 
   /// Divides the list into parts of about `size` entries, which bound the memory. No patient is in two parts.
@@ -113,7 +118,7 @@ package struct ImageList {
     for (index, entry) in entries.enumerated() {
       lastNeeded = max(lastNeeded, lastIndices[entry.patient] ?? index)
       guard index == lastNeeded, index + 1 - start >= size || index + 1 == entries.count else { continue }
-      chunks.append(ImageList(Array(entries[start...index]), hasLabels: hasLabels))
+      chunks.append(ImageList(Array(entries[start...index]), purpose: purpose))
       start = index + 1
     }
     return chunks
@@ -145,14 +150,18 @@ package struct ImageList {
     return (try? ImageLister(moved, patients: patterns, option: patients).manifest()) ?? all
   }
 
-  /// - Parameter folder: the folder in which the names of the images begin, if they are to include it.
+  /// - Parameter folder: the prefix for the names of the images.
   private mutating func add(_ manifest: DatasetManifest, in folder: String = "") {
     let prefix = folder.isEmpty || folder.hasSuffix("/") ? folder : folder + "/"
-    // A dataset may be a part of what its table lists, but each row of a table of new images asks for a prediction.
-    omissions += manifest.omissionNotes.filter { hasLabels || $0 != manifest.absenceNote }
-    if !hasLabels { omissions += manifest.notes.filter { $0.kind == .recognizedMasks }.map(\.text) }
+    unusableFiles += manifest.unusableFiles
+    switch purpose {
+    case .test: omissions += manifest.omissionNotes
+    case .prediction:
+      omissions += manifest.omissionNotes.filter { $0 != manifest.absenceNote }
+      omissions += manifest.notes.filter { $0.kind == .recognizedMasks }.map(\.text)
+      unusableFiles += manifest.absentFiles
+    }
     omissions += manifest.spellingNotes
-    unusableFiles += manifest.unusableFiles + (hasLabels ? [] : manifest.absentFiles)
     entries += manifest.entries.map { listed in
       var entry = listed
       if !listed.name.hasPrefix("/") { entry.name = prefix + listed.name }
@@ -161,8 +170,8 @@ package struct ImageList {
     }
   }
 
-  /// Checks that the images have the patients and views that the model needs, and leaves out strays without a patient.
-  private mutating func requirePatients(_ rule: PatientRule, _ model: Preprocessing, location: String) throws {
+  /// Checks that the images have the patients and views that the model needs, and leaves out files without a patient.
+  private mutating func keepImagesWithPatients(_ rule: PatientRule, _ model: Preprocessing, location: String) throws {
     guard rule != .eachFile, let first = entries.first else { return }
     if let pattern = rule.patterns.first, !entries.contains(where: { $0.patient.isNamed || $0.view != nil }) {
       throw DatasetError(
@@ -172,54 +181,11 @@ package struct ImageList {
     if let problem = needs.problem(with: entries) ?? (rule == .unstated ? model.mergingProblem(in: entries) : nil) {
       throw DatasetError(location, problem)
     }
-    let strays = entries.filter { !$0.patient.isNamed }
-    guard needs.isRequired || rule != .unstated, strays.count < entries.count, let stray = strays.first else { return }
+    let unnamed = entries.filter { !$0.patient.isNamed }
+    guard needs.isRequired || rule != .unstated, unnamed.count < entries.count, let example = unnamed.first else {
+      return
+    }
     entries.removeAll { !$0.patient.isNamed }
-    omissions.append("Left out \(strays.count.counted("file")) without a patient, such as \(quoted(stray.name)).")
-  }
-
-  /// Returns the entry, or one for each image if it is an array of images.
-  private static func images(in entry: ManifestEntry, _ names: ArrayNames) throws -> [ManifestEntry] {
-    guard let images = try stack(entry.pixels, name: names.images ?? "images", allowsColor: true) else {
-      return [entry]
-    }
-    var masks: ImageArray?
-    if case .pixels(let source)? = entry.mask {
-      masks = try stack(source, name: names.masks ?? "masks", allowsColor: false)
-      guard masks?.count == images.count else {
-        throw DatasetError(entry.location, expected: "\(images.count) masks", found: "\(masks?.count ?? 1)")
-          .caused(by: .maskSize)
-      }
-    }
-    return (0..<images.count).map { index in
-      var image = entry
-      image.pixels = .arrayEntry(images, index: index)
-      image.mask = masks.map { .pixels(.arrayEntry($0, index: index)) }
-      image.name = images.count == 1 ? entry.name : "\(entry.name)[\(index)]"
-      if !entry.patient.isNamed { image.patient = .unknown(file: image.name) }
-      return image
-    }
-  }
-
-  /// Returns the array of images in a file, which has a name in archives; `nil` if the file has a single image.
-  private static func stack(_ source: PixelSource, name: String, allowsColor: Bool) throws -> ImageArray? {
-    if let file = source.files.first, file.pathExtension.lowercased() == "npz" {
-      let array = try withErrorLocation(file.path) { try NumPyArchive(contentsOf: file).array(name) }
-      return try ImageArray(array, location: file.path, allowsColor: allowsColor)
-    }
-    // The reader reports a damaged file, and continues with the others.
-    guard case .array(let file) = source, let array = try? NumPyArray(contentsOf: file), array.shape.count >= 3 else {
-      return nil
-    }
-    let hasChannels = array.shape.count == 3 && allowsColor && [1, 3].contains(array.shape[2])
-    return hasChannels ? nil : try ImageArray(array, location: file.path, allowsColor: allowsColor)
-  }
-}
-
-extension DatasetSource {
-  /// The names of arrays in an archive; empty for other sources.
-  fileprivate var arrayNames: ArrayNames {
-    guard case .archive(_, let names) = self else { return ArrayNames() }
-    return names
+    omissions.append("Left out \(unnamed.count.counted("file")) without a patient, such as \(quoted(example.name)).")
   }
 }

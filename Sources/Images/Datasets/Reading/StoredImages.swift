@@ -1,6 +1,4 @@
 import DatasetSources
-import Foundation
-import Images
 import PixelProcessing
 
 /// Prepared images whose pixels are in a `DatasetDraft`.
@@ -15,7 +13,7 @@ struct StoredImages {
 
   var files: [SourceFile] = []
 
-  /// The planes to whose orientations the files were turned.
+  /// The planes to whose orientations the files were reoriented.
   var planes = SlicePlanes()
 
   var remarks: [FileRemark] = []

@@ -92,7 +92,9 @@ struct TargetFormat: Sendable {
   /// Returns the masks of a file with the values of the training masks.
   func converted(_ masks: [[UInt8]]) -> [[UInt8]] {
     guard !format.hasSoftMasks else { return MaskEncoding.weights.normalized(masks) }
-    return masks.map { MaskEncoding.translated($0, by: trainingValues, maxValues: hasManyLabels ? 256 : Self.maxLabels) }
+    return masks.map {
+      MaskEncoding.translated($0, by: trainingValues, maxValues: hasManyLabels ? 256 : Self.maxLabels)
+    }
   }
 }
 
@@ -100,10 +102,13 @@ extension TargetFormat {
   /// Returns the settings that read mask files for a model whose training masks were drawn or had names for their
   /// colors; `nil` for other files. Since users do not know the values of such masks, `markedValue` replaces all
   /// nonzero values.
-  private static func drawnMaskValues(_ format: ImageFormat, _ settings: DatasetSettings) -> (maskValues: MaskValues, markedValue: UInt8)? {
+  private static func drawnMaskValues(_ format: ImageFormat, _ settings: DatasetSettings) -> (
+    maskValues: MaskValues, markedValue: UInt8
+  )? {
     let marksIrrelevantRegion = format.masksMarkIrrelevantRegion
     // If masks consist only of ignored boxes, `MaskAssigner` makes them mark the irrelevant region.
-    let hasOnlyBoxes = !settings.ignoredBoxes.isEmpty && marksIrrelevantRegion && !settings.maskValues.marksIrrelevantRegion
+    let hasOnlyBoxes =
+      !settings.ignoredBoxes.isEmpty && marksIrrelevantRegion && !settings.maskValues.marksIrrelevantRegion
     let region = marksIrrelevantRegion ? Region.marker : .inside
     let unnamed = /background|ignored box|value \d+|#[0-9a-f]{6}/
     let hasNames = settings.maskFolder != nil && format.segments.contains { $0.name.wholeMatch(of: unnamed) == nil }

@@ -1,5 +1,4 @@
 import DatasetSources
-import Foundation
 import Images
 import PixelProcessing
 

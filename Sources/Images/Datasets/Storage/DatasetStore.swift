@@ -1,7 +1,6 @@
 import DatasetSources
 import Files
 import Foundation
-import Images
 import Processes
 import Synchronization
 

@@ -1,4 +1,3 @@
-import Foundation
 import Randomness
 
 /// The classes of hearts: normal, and three diseases that change the size of chambers or walls.

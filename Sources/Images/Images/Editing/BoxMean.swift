@@ -1,4 +1,4 @@
-/// The mean of each pixel's surroundings: a square of `2 * radius + 1` pixels per side, without what is outside the
+/// The mean of each pixel's neighborhood: a square of `2 * radius + 1` pixels per side, without what is outside the
 /// image. Takes a time that does not depend on the radius.
 package func boxMean(_ pixels: [SIMD4<Float>], rows: Int, columns: Int, radius: Int) -> [SIMD4<Float>] {
   func scales(_ count: Int) -> [Float] {

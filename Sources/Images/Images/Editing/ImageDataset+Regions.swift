@@ -7,7 +7,7 @@ extension ImageDataset {
 
   /// Returns the irrelevant region of an image, with a margin for what its mask may have missed.
   ///
-  /// An artefact is enlarged by its thickness, but at most by an eighth of the image's side. If a box marks an object,
+  /// An artifact is enlarged by its thickness, but at most by an eighth of the image's side. If a box marks an object,
   /// only an ellipse in the box counts as the object. Other object masks are not changed: without its edge, an object
   /// is harder to classify, and the model would rely more on the background even if the mask is exact.
   package func enlargedIrrelevantPixels(of image: Int) -> [Bool] {

@@ -1,13 +1,13 @@
 import Randomness
 
 /// Exchanges and removes the irrelevant regions of images. Object masks mark the relevant region, so that the rest of
-/// every image is irrelevant. Artefact masks mark an irrelevant region, such as a ruler, in some images. An exchange
-/// then removes the artefact of the image, and copies the artefact of the other image to the same position.
+/// every image is irrelevant. Artifact masks mark an irrelevant region, such as a ruler, in some images. An exchange
+/// then removes the artifact of the image, and copies the artifact of the other image to the same position.
 package struct RegionEditor {
   private let height: Int
   private let width: Int
   private let channels: Int
-  private let marksArtefacts: Bool
+  private let marksArtifacts: Bool
 
   /// - Parameter channels: the number of channels of the pixels to change. Gray images may be repeated in several
   ///   channels.
@@ -15,7 +15,7 @@ package struct RegionEditor {
     height = format.height
     width = format.width
     self.channels = channels
-    marksArtefacts = format.masksMarkIrrelevantRegion
+    marksArtifacts = format.masksMarkIrrelevantRegion
   }
 
   /// Replaces an image's irrelevant region by the irrelevant region of another image.
@@ -25,7 +25,7 @@ package struct RegionEditor {
   package func exchange(_ pixels: inout [Float], region: [Bool], with other: (pixels: [Float], region: [Bool])) {
     // Whether the other image's irrelevant region covers only a part of the region to replace.
     let hasGap = zip(region, other.region).contains { $0 && !$1 }
-    guard marksArtefacts else {
+    guard marksArtifacts else {
       // Without inpainting, the image would show the object of the other image as well.
       let source = hasGap ? inpainted(other.pixels, known: other.region) : other.pixels
       copy(source, to: &pixels, where: region)
@@ -35,7 +35,7 @@ package struct RegionEditor {
     copy(other.pixels, to: &pixels, where: other.region)
   }
 
-  /// Inpaints an image's irrelevant region from its surroundings.
+  /// Inpaints an image's irrelevant region from the pixels around it.
   package func remove(_ pixels: inout [Float], region: [Bool]) {
     guard region.contains(true) else { return }
     copy(inpainted(pixels, known: region.map { !$0 }), to: &pixels, where: region)
@@ -137,7 +137,7 @@ package struct RegionEditor {
 }
 
 extension ImageDataset {
-  /// Whether each pixel of an image is outside an object mask or inside an artefact mask. Without a mask, none is.
+  /// Whether each pixel of an image is outside an object mask or inside an artifact mask. Without a mask, none is.
   package func irrelevantPixels(of image: Int) -> [Bool] {
     guard hasMask[image] else { return [Bool](repeating: false, count: format.pixelsPerImage) }
     return mask(of: .inside, image: image).map { !$0 }

@@ -1,7 +1,7 @@
 import CZlib
 import Foundation
 
-/// The bytes of a picture, compressed by zlib. Each is stored as the difference from the corresponding byte of the
+/// The bytes of an image, compressed by zlib. Each is stored as the difference from the corresponding byte of the
 /// previous pixel, as in PNG files.
 package struct CompressedBytes: Codable, Sendable, Equatable {
   private let data: Data
@@ -14,7 +14,7 @@ package struct CompressedBytes: Codable, Sendable, Equatable {
     var size = compressBound(uLong(bytes.count))
     var compressed = [UInt8](repeating: 0, count: Int(size))
     let status = compress2(&compressed, &size, differences, uLong(bytes.count), Self.level)
-    precondition(status == Z_OK, "no memory to compress a picture")
+    precondition(status == Z_OK, "no memory to compress an image")
     data = Data(compressed.prefix(Int(size)))
   }
 

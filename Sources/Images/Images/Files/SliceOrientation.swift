@@ -64,20 +64,20 @@ package struct SliceOrientation: Codable, Sendable, Equatable {
     abs(forward.dot(other.forward))
   }
 
-  /// Returns the turn that brings these slices nearest to another orientation in about the same plane.
-  package func turn(to other: SliceOrientation) -> SliceTurn {
+  /// Returns the reorientation that brings these slices nearest to another orientation in about the same plane.
+  package func reorientation(to other: SliceOrientation) -> Reorientation {
     let straight = abs(right.dot(other.right)) + abs(down.dot(other.down))
     let crossed = abs(down.dot(other.right)) + abs(right.dot(other.down))
     // At 45 degrees, rounding must not decide.
     let swapsAxes = crossed > straight + 1e-3
-    return SliceTurn(
+    return Reorientation(
       swapsAxes: swapsAxes, flipsColumns: (swapsAxes ? down : right).dot(other.right) < 0,
       flipsRows: (swapsAxes ? right : down).dot(other.down) < 0, hasReversedSlices: forward.dot(other.forward) < 0)
   }
 
   /// Returns this orientation with its axes ordered and flipped like those of another one.
-  package func turned(like other: SliceOrientation) -> SliceOrientation {
-    let axes = turn(to: other).swapsAxes ? [down, right, forward] : directions
+  package func reoriented(like other: SliceOrientation) -> SliceOrientation {
+    let axes = reorientation(to: other).swapsAxes ? [down, right, forward] : directions
     return SliceOrientation(steps: zip(axes, other.directions).map { $0.dot($1) < 0 ? -$0 : $0 }) ?? self
   }
 }

@@ -29,14 +29,14 @@ struct CentralDisc {
   private static let paddingTolerance: Float = 32
 
   /// The radius of the largest disc within the padding, which has the color of the first pixel; `nil` if there is none.
-  /// Programs pad pictures to make them square, or to keep their corners in a rotation.
+  /// Programs pad images to make them square, or to keep their corners in a rotation.
   var radiusWithoutPadding: Float? {
     var outline: [(x: Float, y: Float)] = []
     var reachesEdge = false
     for row in 0..<size.rows {
-      let isPicture = { (column: Int) in abs(gray[row * size.columns + column] - gray[0]) > Self.paddingTolerance }
+      let isContent = { (column: Int) in abs(gray[row * size.columns + column] - gray[0]) > Self.paddingTolerance }
       let columns = 0..<size.columns
-      guard let first = columns.first(where: isPicture), let last = columns.last(where: isPicture) else { continue }
+      guard let first = columns.first(where: isContent), let last = columns.last(where: isContent) else { continue }
       for column in [first, last] {
         let x = Float(column) - Float(size.columns - 1) / 2
         let y = Float(row) - Float(size.rows - 1) / 2

@@ -1,7 +1,7 @@
 import DatasetSources
 import Images
 
-/// Finds images that are in a dataset twice, even if a few of their pixels differ, or if one is mirrored or turned.
+/// Finds images that are in a dataset twice, even if a few of their pixels differ, or if one is flipped or rotated.
 package struct DuplicateFinder {
   /// A small change usually affects only one of these parts of an image.
   private static let partCount = 4
@@ -15,8 +15,8 @@ package struct DuplicateFinder {
     self.pixels = pixels
   }
 
-  /// Returns the digest of all pixels, for each part the digest of the pixels outside it, and one that no turn changes.
-  /// Duplicates have at least one digest in common.
+  /// Returns the digest of all pixels, for each part the digest of the pixels outside it, and one that no reorientation
+  /// changes. Duplicates have at least one digest in common.
   package static func digests(_ image: UnsafeRawBufferPointer, size: PixelSize) -> [Int] {
     let pixelCount = size.rows * size.columns
     let bytesPerPixel = image.count / pixelCount
@@ -39,7 +39,7 @@ package struct DuplicateFinder {
     return digests + [projectionDigest(image, size: size, bytesPerPixel: bytesPerPixel)]
   }
 
-  /// Returns a digest of the sums of rows and of columns, which a turn only reverses or exchanges.
+  /// Returns a digest of the sums of rows and of columns, which a reorientation only reverses or exchanges.
   private static func projectionDigest(_ image: UnsafeRawBufferPointer, size: PixelSize, bytesPerPixel: Int) -> Int {
     var rowSums = [Int](repeating: 0, count: size.rows)
     var columnSums = [Int](repeating: 0, count: size.columns)
@@ -64,22 +64,24 @@ package struct DuplicateFinder {
           firstByDigest[digest] = index
           continue
         }
-        let isTurned = digest == sample.digests.last
-        if original == nil, areDuplicates(samples[first], sample, isTurned: isTurned) { original = first }
+        let isReoriented = digest == sample.digests.last
+        if original == nil, areDuplicates(samples[first], sample, isReoriented: isReoriented) { original = first }
       }
       originals.append(original)
     }
     return originals
   }
 
-  private func areDuplicates(_ first: Sample, _ second: Sample, isTurned: Bool) -> Bool {
+  private func areDuplicates(_ first: Sample, _ second: Sample, isReoriented: Bool) -> Bool {
     // Equal pixels are stored only once.
     guard first.pixelPosition != second.pixelPosition else { return true }
     let firstBytes = pixels.bytes(of: first)
     let secondBytes = pixels.bytes(of: second)
-    guard !isTurned else {
+    guard !isReoriented else {
       let size = pixels.size
-      return SliceTurn.all.contains { $0.apply(to: firstBytes, rows: size.rows, columns: size.columns) == secondBytes }
+      return Reorientation.all.contains {
+        $0.apply(to: firstBytes, rows: size.rows, columns: size.columns) == secondBytes
+      }
     }
     let differenceCount = zip(firstBytes, secondBytes).count { $0 != $1 }
     return Double(differenceCount) <= Self.maxDifference * Double(pixels.bytesPerImage)

@@ -1,6 +1,4 @@
 import DatasetSources
-import Foundation
-import Images
 import Parallelism
 import Processes
 import Statistics

@@ -7,19 +7,19 @@ import Processes
 /// Finds images that show the same: changed copies, and neighboring frames of a video. Candidates by coarse descriptors
 /// are aligned and compared in detail. The correlation is usually 0.8 to 1 for copies that were cropped by at most 10 %
 /// of each side, and below 0.4 for different objects in the same position, as in chest X-rays. Each image is
-/// also looked for mirrored, turned by right angles, and rotated around its center by any other angle.
+/// also looked for flipped or rotated by right angles, and rotated around its center by any other angle.
 package struct SimilarImageFinder: Sendable {
   /// The correlation of details in most parts of similar images.
   private static let minCorrelation: Float = 0.6
 
   /// The correlation from which images count as copies if the dataset assigns them to different classes or patients. Of
-  /// many aligned X-rays, some pairs exceed `minCorrelation` by chance. It applies to turned images too, which have
+  /// many aligned X-rays, some pairs exceed `minCorrelation` by chance. It applies to reoriented images too, which have
   /// seven more chances.
   fileprivate static let minContradictingCorrelation: Float = 0.8
 
   fileprivate static let minDescriptorSimilarity: Float = 0.7
 
-  /// The number of images with the most similar descriptors that are compared in detail. Each turn adds one.
+  /// The number of images with the most similar descriptors that are compared in detail. Each reorientation adds one.
   private static let maxCandidates = 3
 
   /// The minimum side of an image that is compared, in pixels. Smaller images have too few details: many handwritten
@@ -43,14 +43,15 @@ package struct SimilarImageFinder: Sendable {
     guard hasDetails else { return [] }
     let buckets = ImageDescriptors.Buckets(descriptors.whole)
     let found = concurrentMap(samples.count, threads: AvailableCores.count) { index -> [(Int, Int)] in
-      let candidates = SliceTurn.all.flatMap { turn in
-        self.candidates(for: index, turn, in: buckets).map { (other: $0, turn: turn) }
+      let candidates = Reorientation.all.flatMap { reorientation in
+        self.candidates(for: index, reorientation, in: buckets).map { (other: $0, reorientation: reorientation) }
       }
       guard !candidates.isEmpty else { return [] }
       let thumbnail = thumbnail(of: index)
-      let similar = candidates.filter { other, turn in
-        let limit = turn.movesPixels ? Self.minContradictingCorrelation : minCorrelation(samples[index], samples[other])
-        return thumbnail.turned(turn).correlation(with: self.thumbnail(of: other)) >= limit
+      let similar = candidates.filter { other, reorientation in
+        let limit =
+          reorientation.movesPixels ? Self.minContradictingCorrelation : minCorrelation(samples[index], samples[other])
+        return thumbnail.reoriented(reorientation).correlation(with: self.thumbnail(of: other)) >= limit
       }
       return similar.map { (min(index, $0.other), max(index, $0.other)) }
     }
@@ -113,14 +114,16 @@ package struct SimilarImageFinder: Sendable {
     descriptors.thumbnails.isEmpty ? Thumbnail(pixels, samples[index]) : descriptors.thumbnails[index]
   }
 
-  private func candidates(for index: Int, _ turn: SliceTurn, in buckets: ImageDescriptors.Buckets) -> [Int] {
+  private func candidates(for index: Int, _ reorientation: Reorientation, in buckets: ImageDescriptors.Buckets) -> [Int]
+  {
     var best: [(similarity: Float, index: Int)] = []
     var minSimilarity = Self.minDescriptorSimilarity
-    let maxCount = turn.movesPixels ? 1 : Self.maxCandidates
-    let turned = descriptors.turned(index, turn)
-    let others = turn.movesPixels ? buckets.members(nearestTo: turned.whole) : buckets.neighbors(of: index)
+    let maxCount = reorientation.movesPixels ? 1 : Self.maxCandidates
+    let reoriented = descriptors.reoriented(index, reorientation)
+    let others = reorientation.movesPixels ? buckets.members(nearestTo: reoriented.whole) : buckets.neighbors(of: index)
     for other in others where other != index {
-      let similarity = max(turned.whole.dot(descriptors.whole[other]), turned.inner.dot(descriptors.whole[other]))
+      let similarity = max(
+        reoriented.whole.dot(descriptors.whole[other]), reoriented.inner.dot(descriptors.whole[other]))
       guard similarity > minSimilarity else { continue }
       best.append((similarity, other))
       guard best.count > maxCount else { continue }
@@ -171,10 +174,10 @@ package struct ImageDescriptors: Sendable {
     return difference / max((difference * difference).sum().squareRoot(), 1e-6)
   }
 
-  /// Returns the descriptors that an image would have after a turn, with and without its borders.
-  fileprivate func turned(_ index: Int, _ turn: SliceTurn) -> (whole: Descriptor, inner: Descriptor) {
+  /// Returns the descriptors that an image would have after a reorientation, with and without its borders.
+  fileprivate func reoriented(_ index: Int, _ reorientation: Reorientation) -> (whole: Descriptor, inner: Descriptor) {
     func descriptor(_ pattern: Descriptor) -> Descriptor {
-      centered(Descriptor(turn.apply(to: pattern.indices.map { pattern[$0] }, rows: 8, columns: 8)))
+      centered(Descriptor(reorientation.apply(to: pattern.indices.map { pattern[$0] }, rows: 8, columns: 8)))
     }
 
     return (descriptor(patterns[index].whole), descriptor(patterns[index].inner))
@@ -246,7 +249,7 @@ extension [ImageDescriptors.Descriptor] {
 
 extension ImageDataset {
   /// Returns for each image the index of one of `originals` that it is a copy of, perhaps resized, compressed,
-  /// mirrored or turned; `nil` if there is none. Blank images do not count as copies.
+  /// flipped or rotated; `nil` if there is none. Blank images do not count as copies.
   package func copies(of originals: ImageDataset) -> [Int?] {
     guard originals.count > 0 else { return Array(repeating: nil, count: count) }
     let exact = Dictionary((0..<originals.count).map { (originals.fingerprint(of: $0), $0) }) { first, _ in first }
@@ -262,17 +265,17 @@ extension ImageDataset {
     return concurrentMap(count, threads: AvailableCores.count) { index -> Int? in
       guard !isBlank(index) else { return nil }
       if let original = exact[fingerprint(of: index)] { return original }
-      for turn in SliceTurn.all {
-        let descriptor = descriptors.turned(index, turn).whole
-        let candidates = turn.movesPixels ? buckets.members(nearestTo: descriptor) : Array(known.indices)
+      for reorientation in Reorientation.all {
+        let descriptor = descriptors.reoriented(index, reorientation).whole
+        let candidates = reorientation.movesPixels ? buckets.members(nearestTo: descriptor) : Array(known.indices)
         let similarities = candidates.lazy.map { (index: $0, value: known[$0].dot(descriptor)) }
         guard let (nearest, similarity) = similarities.max(by: { $0.value < $1.value }),
           similarity > SimilarImageFinder.minDescriptorSimilarity
         else { continue }
-        let turned = turn.apply(to: bytes(of: index), rows: format.height, columns: format.width)
-        if turned == originals.bytes(of: nearest) { return nearest }
+        let reoriented = reorientation.apply(to: bytes(of: index), rows: format.height, columns: format.width)
+        if reoriented == originals.bytes(of: nearest) { return nearest }
         guard hasDetails else { continue }
-        let correlation = thumbnail(index).turned(turn).correlation(with: thumbnail(count + nearest))
+        let correlation = thumbnail(index).reoriented(reorientation).correlation(with: thumbnail(count + nearest))
         if correlation >= SimilarImageFinder.minContradictingCorrelation { return nearest }
       }
       return nil

@@ -31,7 +31,7 @@ struct Thumbnail: Sendable {
     self.side = side
   }
 
-  /// Whether all four corners are equally bright, as they are in a padded picture.
+  /// Whether all four corners are equally bright, as they are in a padded image.
   var hasEqualCorners: Bool {
     [side - 1, side * (side - 1), side * side - 1].allSatisfy { abs(pixels[$0] - pixels[0]) < 0.2 }
   }
@@ -49,10 +49,10 @@ struct Thumbnail: Sendable {
     return ImageDescriptors.Descriptor(parts.map { ($0 - mean) / max(deviation, 1e-3) })
   }
 
-  func turned(_ turn: SliceTurn) -> Thumbnail {
-    var turned = self
-    turned.pixels = turn.apply(to: pixels, rows: side, columns: side)
-    return turned
+  func reoriented(_ reorientation: Reorientation) -> Thumbnail {
+    var reoriented = self
+    reoriented.pixels = reorientation.apply(to: pixels, rows: side, columns: side)
+    return reoriented
   }
 
   private var halved: Thumbnail {
@@ -98,7 +98,7 @@ struct Thumbnail: Sendable {
   /// The minimum sum of squared details in a part that counts. Rounding to 8 bits causes less.
   private static let minEnergy: Float = 0.02
 
-  /// The difference between each pixel and the mean of its surroundings, 5 x 5 pixels.
+  /// The difference between each pixel and the mean of its neighborhood, 5 x 5 pixels.
   private static func details(_ pixels: [Float], side: Int) -> [Float] {
     // The mean of five neighbors along lines whose pixels are `step` apart. Edge pixels are repeated.
     func smoothed(_ pixels: [Float], lineStep: Int, step: Int) -> [Float] {

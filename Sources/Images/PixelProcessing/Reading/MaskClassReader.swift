@@ -1,5 +1,4 @@
 import DatasetSources
-import Images
 import Parallelism
 import Processes
 
@@ -48,7 +47,9 @@ package struct MaskClassReader {
     var histogram = MaskHistogram()
     histogram.add(stack)
     // The noise of lossy compression would count as further values.
-    if MaskEncoding(settings.maskValues, histogram) == .noisyBinary { masks = MaskEncoding.noisyBinary.normalized(masks) }
+    if MaskEncoding(settings.maskValues, histogram) == .noisyBinary {
+      masks = MaskEncoding.noisyBinary.normalized(masks)
+    }
     let regions = settings.maskValues.regions
     // Unless the study file lists colors, all of them have one value.
     let colors = stack.maskRemarks.compactMap { if case .otherColor(let color) = $0 { color.name } else { nil } }

@@ -87,7 +87,9 @@ private struct Canvas {
 
 /// Draws the `ignoredBoxes` of a dataset over the contents of masks.
 /// Their coordinates refer to the size of the image in its file.
-package func markingIgnoredBoxes(of settings: DatasetSettings, in masks: [[UInt8]], _ size: PixelSize, imageSize: PixelSize) -> [[UInt8]] {
+package func markingIgnoredBoxes(
+  of settings: DatasetSettings, in masks: [[UInt8]], _ size: PixelSize, imageSize: PixelSize
+) -> [[UInt8]] {
   guard !settings.ignoredBoxes.isEmpty, let ignoredValue = settings.maskValues.ignoredValue else { return masks }
   let shapes = settings.ignoredBoxes.map { box in
     MaskShape(

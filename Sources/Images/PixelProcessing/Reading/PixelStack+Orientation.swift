@@ -1,5 +1,4 @@
 import DatasetSources
-import Images
 
 /// Rearranges the voxels of a stack together with its masks, which must have been read.
 extension PixelStack {
@@ -28,27 +27,28 @@ extension PixelStack {
   }
 
   /// Orders and flips rows and columns like those of a dataset. Slices in another plane stay as they are.
-  package mutating func turn(to planes: SlicePlanes) {
-    guard let turn = orientation.flatMap(planes.turn) else { return }
-    self.turn = turn
-    guard turn.movesPixels else { return }
+  package mutating func reorient(to planes: SlicePlanes) {
+    guard let reorientation = orientation.flatMap(planes.reorientation) else { return }
+    self.reorientation = reorientation
+    guard reorientation.movesPixels else { return }
     if grid?.affine.isIdentity == true {
-      let text = "turned by its transform, although that is the identity, which programs write if they know no position"
+      let text =
+        "reoriented by its transform, although that is the identity, which programs write if they know no position"
       remarks.append(FileRemark(.orientation, text))
     }
     let (rows, columns) = (size.rows, size.columns)
     // One slice at a time, so that the volume is not in memory twice.
     for index in slices.indices {
-      slices[index] = turn.apply(to: slices[index], rows: rows, columns: columns)
+      slices[index] = reorientation.apply(to: slices[index], rows: rows, columns: columns)
     }
-    masks = masks?.map { turn.apply(to: $0, rows: rows, columns: columns) }
+    masks = masks?.map { reorientation.apply(to: $0, rows: rows, columns: columns) }
     grid = nil
-    guard turn.swapsAxes else { return }
+    guard reorientation.swapsAxes else { return }
     size = size.transposed
     fullSize = fullSize.transposed
     spacing = spacing.map { (rows: $0.columns, columns: $0.rows) }
   }
 
   /// The index of the middle slice. Of two, it is the same one in whichever order the slices are stored.
-  var middleSlice: Int { (turn.hasReversedSlices ? slices.count - 1 : slices.count) / 2 }
+  var middleSlice: Int { (reorientation.hasReversedSlices ? slices.count - 1 : slices.count) / 2 }
 }

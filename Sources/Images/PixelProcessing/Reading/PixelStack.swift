@@ -58,11 +58,11 @@ package struct PixelStack {
   /// The axis of the file along which the slices were acquired; see `Volume.sliceAxis`.
   var sliceAxis = 2
 
-  /// The orientation of the slices in the file, before they are turned; `nil` if it states none.
+  /// The orientation of the slices in the file, before they are reoriented; `nil` if it states none.
   package var orientation: SliceOrientation?
 
-  /// The turn that has given the slices the orientation of the dataset.
-  package var turn = SliceTurn.identity
+  /// The reorientation that has given the slices the orientation of the dataset.
+  package var reorientation = Reorientation.identity
 
   /// The ways in which the header of the file contradicts itself.
   var contradictions: [String] = []

@@ -5,7 +5,7 @@ import Processes
 
 /// The planes in which the slices of a dataset were acquired, each in the orientation that most of its files have.
 ///
-/// Files are turned to these orientations, and not to a fixed one. A dataset whose files agree then stays as it is
+/// Files are reoriented to these orientations, and not to a fixed one. A dataset whose files agree then stays as it is
 /// stored, and so do exports of its slices, which have no header. Oblique planes, such as the short axis of the heart,
 /// are compared by their angles, since the nearest anatomical plane changes from patient to patient.
 package struct SlicePlanes: Codable, Sendable, Equatable {
@@ -35,13 +35,13 @@ package struct SlicePlanes: Codable, Sendable, Equatable {
     }
     for candidate in groups.compactMap({ SliceOrientation(meanOf: $0.value) }) + stated
     where nearest(to: candidate, minCosine: Self.minDatasetCosine) == nil {
-      orientations.append(nearest(to: candidate, minCosine: Self.minCosine).map(candidate.turned) ?? candidate)
+      orientations.append(nearest(to: candidate, minCosine: Self.minCosine).map(candidate.reoriented) ?? candidate)
     }
   }
 
-  /// Returns the turn that gives slices the orientation of the dataset; `nil` if they are in another plane.
-  package func turn(for orientation: SliceOrientation) -> SliceTurn? {
-    nearest(to: orientation, minCosine: Self.minCosine).map(orientation.turn)
+  /// Returns the reorientation that gives slices the orientation of the dataset; `nil` if they are in another plane.
+  package func reorientation(for orientation: SliceOrientation) -> Reorientation? {
+    nearest(to: orientation, minCosine: Self.minCosine).map(orientation.reorientation)
   }
 
   /// Whether some planes are too far apart to show the same anatomy.

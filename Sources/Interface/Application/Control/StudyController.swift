@@ -82,7 +82,9 @@ package struct StudyController {
     }
   }
 
-  private func unfinishedTrials(of study: StudyDirectory, _ trials: [String], orArm arm: String?) throws -> [StoredTrial] {
+  private func unfinishedTrials(of study: StudyDirectory, _ trials: [String], orArm arm: String?) throws
+    -> [StoredTrial]
+  {
     guard let arm else {
       return try trials.map { name in
         let trial = study.storedTrials[try study.trial(name).trial.number]

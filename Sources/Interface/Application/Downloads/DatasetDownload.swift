@@ -1,4 +1,3 @@
-import Datasets
 import Demos
 import Documents
 import Files

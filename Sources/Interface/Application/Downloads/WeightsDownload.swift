@@ -1,4 +1,3 @@
-import Cluster
 import Downloads
 import Files
 import Foundation

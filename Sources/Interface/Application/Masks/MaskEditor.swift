@@ -1,4 +1,3 @@
-import Cluster
 import Dashboard
 import DashboardPage
 import DatasetSources
@@ -11,22 +10,21 @@ import Masking
 import StudyRuns
 import Synchronization
 import Terminal
-import Training
 
 /// The page on which a person corrects masks. Each click changes the masks of all images, and is stored at once.
 final class MaskEditor: Sendable {
-  private static let pictureCount = 24
+  private static let sampleCount = 24
 
   private struct State {
     var clicks: [ObjectMasks.Click]
     var masks: ObjectMasks
 
-    /// The number of pictures that were shown before.
-    var firstPicture = 0
+    /// The number of samples that were shown before.
+    var firstSample = 0
   }
 
   private struct PageData: Encodable {
-    struct Picture: Encodable {
+    struct Sample: Encodable {
       let label: String
       let source: String
       let outline: String
@@ -39,7 +37,7 @@ final class MaskEditor: Sendable {
     let isServed: Bool
     let marksObjects: Bool
     let clickCount: Int
-    let pictures: [Picture]
+    let samples: [Sample]
   }
 
   private let sets: ImageSets
@@ -97,28 +95,28 @@ final class MaskEditor: Sendable {
     try DurableFile.write(Data(try html(isServed: false).utf8), to: directory.appending(path: "masks.html").path)
   }
 
-  /// Applies a click, and returns the new outlines of the pictures as JSON.
+  /// Applies a click, and returns the new outlines of the samples as JSON.
   private func change(_ fields: [String: String]) throws -> String {
     try state.withLock { state in
       if fields["more"] != nil {
-        state.firstPicture += Self.pictureCount
+        state.firstSample += Self.sampleCount
         return
       }
       if fields["undo"] != nil {
         _ = state.clicks.popLast()
       } else {
-        let shown = pictures(from: state.firstPicture)
-        guard let picture = fields["picture"].flatMap({ Int($0) }), shown.indices.contains(picture),
+        let shown = samples(from: state.firstSample)
+        guard let sample = fields["sample"].flatMap({ Int($0) }), shown.indices.contains(sample),
           let row = fields["row"].flatMap({ Double($0) }), let column = fields["column"].flatMap({ Double($0) }),
           (0..<1).contains(row), (0..<1).contains(column)
         else { throw HTTPError(status: 400, reason: "expected a position within an image") }
         // A click says that the mask is wrong there.
         let format = sets.training.format
         let pixel = Int(row * Double(format.height)) * format.width + Int(column * Double(format.width))
-        let isInside = try mask(shown[picture], state.masks)[pixel]
+        let isInside = try mask(shown[sample], state.masks)[pixel]
         state.clicks.append(
           ObjectMasks.Click(
-            image: sets.position(shown[picture].split, shown[picture].index), row: row, column: column,
+            image: sets.position(shown[sample].split, shown[sample].index), row: row, column: column,
             isObject: !isInside))
       }
       state.masks = try state.masks.corrected(by: state.clicks)
@@ -129,40 +127,40 @@ final class MaskEditor: Sendable {
   }
 
   /// Images of all classes and splits.
-  private func pictures(from first: Int) -> [(split: DatasetSplit, index: Int)] {
+  private func samples(from first: Int) -> [(split: DatasetSplit, index: Int)] {
     let images = DatasetSplit.allCases.flatMap { split in (0..<sets[split].count).map { (split: split, index: $0) } }
     // The prime 7919 is coprime to most numbers of images, so that later pages show other images.
-    return (0..<min(Self.pictureCount, images.count)).map { images[(first + $0) * 7919 % images.count] }
+    return (0..<min(Self.sampleCount, images.count)).map { images[(first + $0) * 7919 % images.count] }
   }
 
-  private func mask(_ picture: (split: DatasetSplit, index: Int), _ masks: ObjectMasks) throws -> [Bool] {
-    try masks.mask(at: sets.position(picture.split, picture.index))
+  private func mask(_ sample: (split: DatasetSplit, index: Int), _ masks: ObjectMasks) throws -> [Bool] {
+    try masks.mask(at: sets.position(sample.split, sample.index))
   }
 
   private func outlines() throws -> [String] {
-    let (masks, first) = state.withLock { ($0.masks, $0.firstPicture) }
-    let pictures = pictures(from: first)
+    let (masks, first) = state.withLock { ($0.masks, $0.firstSample) }
+    let samples = samples(from: first)
     var format = sets.training.format
     format.segments = [Segment(value: 1, name: "object", region: .inside)]
-    let outlines = Threads.map(pictures.count) { number in
-      Result { MaskOutline.path(try mask(pictures[number], masks).map { $0 ? 1 : 0 }, format) }
+    let outlines = Threads.map(samples.count) { number in
+      Result { MaskOutline.path(try mask(samples[number], masks).map { $0 ? 1 : 0 }, format) }
     }
     return try outlines.map { try $0.get() }
   }
 
   private func html(isServed: Bool) throws -> String {
-    let (first, clickCount) = state.withLock { ($0.firstPicture, $0.clicks.count) }
+    let (first, clickCount) = state.withLock { ($0.firstSample, $0.clicks.count) }
     let format = sets.training.format
-    let shown: [PageData.Picture] = try zip(pictures(from: first), outlines()).map { picture, outline in
-      let images = sets[picture.split]
-      let name = images.names.isEmpty ? "" : ": \(images.names[picture.index])"
-      return PageData.Picture(
-        label: images.className(of: picture.index) + name,
-        source: try ImageRenderer.imageDataURI(images.bytes(of: picture.index), format), outline: outline)
+    let shown: [PageData.Sample] = try zip(samples(from: first), outlines()).map { sample, outline in
+      let images = sets[sample.split]
+      let name = images.names.isEmpty ? "" : ": \(images.names[sample.index])"
+      return PageData.Sample(
+        label: images.className(of: sample.index) + name,
+        source: try ImageRenderer.imageDataURI(images.bytes(of: sample.index), format), outline: outline)
     }
     let data = PageData(
       study: directory.lastPathComponent, command: command, width: format.width, height: format.height,
-      isServed: isServed, marksObjects: marksObjects, clickCount: clickCount, pictures: shown)
+      isServed: isServed, marksObjects: marksObjects, clickCount: clickCount, samples: shown)
     return try MaskPage.html(data: data)
   }
 }

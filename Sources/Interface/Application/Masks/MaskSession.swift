@@ -52,14 +52,16 @@ package struct MaskSession {
     if let earlier = try PseudoMasks.read(in: directory), earlier.areUsed(by: file) {
       file = try StudyFile(text: earlier.studyText, name: file.name, directory: file.directory)
     }
-    let experiment = try file.resolvedImages(of: experiment, with: datasets, skippingDamagedFiles: study.skipsDamagedFiles)
+    let experiment = try file.resolvedImages(
+      of: experiment, with: datasets, skippingDamagedFiles: study.skipsDamagedFiles)
     Threads.setCount(AvailableCores.count)
     let sets = try images(of: experiment, seed: file.unresolved.imageSeed(of: experiment), datasets: datasets)
     let maskFiles = MaskFiles(
       of: subject, directory: directory, sets: sets, files: try experiment.source.imageFiles(),
       planes: experiment.source.customDataset?.fingerprint?.planes ?? SlicePlanes())
     let editor = try MaskEditor(
-      features(of: sets, experiment.precision), marksObjects: subject == .object, directory: directory, command: command)
+      features(of: sets, experiment.precision), marksObjects: subject == .object, directory: directory, command: command
+    )
     if let editorAddress { try editor.edit(at: editorAddress) }
     guard subject == .object || editor.hasClicks else {
       throw HeatsweepError("--irrelevant: click on what models must ignore; run: \(command) --web 8080")
@@ -88,7 +90,8 @@ package struct MaskSession {
     switch experiment.source {
     case .generated(let generator):
       let counts = experiment.images
-      return try generator.generate(training: counts.training, validation: counts.validation, test: counts.test, seed: seed)
+      return try generator.generate(
+        training: counts.training, validation: counts.validation, test: counts.test, seed: seed)
     case .custom(let dataset):
       let format = dataset.format
       let scale = Double(side) / Double(format.pixelsPerImage).squareRoot()

@@ -20,7 +20,7 @@ struct HeatmapWriter {
     return (overlay.relativePath, array.relativePath)
   }
 
-  /// The picture of an image with a heatmap, as PNG. Enlarged by the largest integer factor that keeps its shorter side
+  /// An image with a heatmap, as PNG. Enlarged by the largest integer factor that keeps its shorter side
   /// within 256 pixels.
   private static func overlay(_ map: [Float], _ images: ImageDataset, _ index: Int) throws -> Data {
     let format = images.format

@@ -1,4 +1,3 @@
-import Cluster
 import Datasets
 import Documents
 import Files
@@ -85,14 +84,14 @@ package struct ModelAudit {
     }
     let progress = ProgressLine()
     defer { progress.update(nil) }
-    let locate: SwapTest.Locator = { indices in
+    let locate: SwapTest.Localizer = { indices in
       try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
       return try images.locatedObjects(in: indices) { progress.update("Finding the objects: \($0)") }
     }
     let test = try SwapTest(
       on: images, objectCount: SwapTest.objectCount(forImages: images.count), seed: 1,
       locate: locate)
-    progress.update("Swapping the surroundings")
+    progress.update("Swapping the backgrounds")
     return [""] + StudyReport.lines(try test.result(of: pipeline).sentences)
   }
 }

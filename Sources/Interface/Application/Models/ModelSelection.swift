@@ -1,7 +1,6 @@
 import Files
 import Launchers
 import Logging
-import Studies
 import StudyRuns
 import Terminal
 import TrialResults

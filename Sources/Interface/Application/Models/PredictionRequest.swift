@@ -8,7 +8,6 @@ import Foundation
 import Images
 import Logging
 import Models
-import Networks
 import PixelProcessing
 import Studies
 import StudyRuns
@@ -50,7 +49,9 @@ package struct PredictionRequest {
   package init() {}
 
   /// Classifies the files or, without any, the first test images of a study.
-  package func classify(by selection: ModelSelection, of results: StudyDirectory, testImageCount count: Int) throws -> Output {
+  package func classify(by selection: ModelSelection, of results: StudyDirectory, testImageCount count: Int) throws
+    -> Output
+  {
     let members = try selection.members(in: results)
     selection.announce(members, in: results)
     guard images.isEmpty, masks.isEmpty else {
@@ -152,7 +153,7 @@ package struct PredictionRequest {
       }
       return index
     }
-    predictor.pictures = Predictor.Pictures(
+    predictor.heatmaps = Predictor.Heatmaps(
       writer: HeatmapWriter(directory: URL(filePath: heatmaps)), methods: methods, classIndex: classIndex)
     return predictor
   }

@@ -31,8 +31,8 @@ package struct PredictionTable {
     /// regions.
     var regionArea: Double?
 
-    /// The path of the picture of the predicted region.
-    var regionPicture: String?
+    /// The path of the image of the predicted region.
+    var regionImage: String?
 
     /// The prediction for the patient, from all of their images.
     var patientPredicted: String?
@@ -62,7 +62,7 @@ package struct PredictionTable {
       case isOutOfDistribution = "out_of_distribution"
       case trueClass = "class"
       case regionArea = "region_area"
-      case regionPicture = "region"
+      case regionImage = "region"
       case patientPredicted = "patient_predicted"
       case patientProbability = "patient_probability"
     }
@@ -114,7 +114,7 @@ package struct PredictionTable {
       ("patient_probability", { $0.patientProbability.map { "\($0)" } }),
       ("patient_disagreement", { $0.patientDisagreement.map { "\($0)" } }),
       ("heatmap", { $0.heatmaps.first?.overlay ?? "" }),
-      ("region_area", { $0.regionArea.map { "\($0)" } }), ("region", \.regionPicture),
+      ("region_area", { $0.regionArea.map { "\($0)" } }), ("region", \.regionImage),
     ]
     for (index, method) in (rows.first?.heatmaps ?? []).map(\.method).enumerated() {
       let metrics = Set(rows.flatMap { $0.heatmaps[index].metrics.keys }).sorted()

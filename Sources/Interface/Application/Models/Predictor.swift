@@ -4,10 +4,10 @@ import Models
 import Statistics
 import Studies
 
-/// Makes the rows and the pictures of `heatsweep predict` from the decisions of a pipeline.
+/// Makes the rows and the heatmaps of `heatsweep predict` from the decisions of a pipeline.
 struct Predictor {
   /// The heatmaps to write for each image.
-  struct Pictures {
+  struct Heatmaps {
     let writer: HeatmapWriter
     let methods: [AttributionMethodKind]
 
@@ -18,7 +18,7 @@ struct Predictor {
   let pipeline: Pipeline
 
   /// The heatmaps to write; `nil` for none.
-  var pictures: Pictures?
+  var heatmaps: Heatmaps?
 
   /// The shift of the images of all calls of `rows` as a whole.
   private(set) var shift = DistributionShift()
@@ -61,7 +61,7 @@ struct Predictor {
   private func addRegions(in batch: ImageBatch, to rows: inout [PredictionTable.Row]) throws {
     for (row, region) in (try pipeline.regions(in: batch) ?? []).enumerated() {
       rows[row].regionArea = region.area
-      rows[row].regionPicture = try pictures?.writer.write(
+      rows[row].regionImage = try heatmaps?.writer.write(
         region.probabilities, of: batch.images()[row], name: rows[row].file, suffix: "region"
       ).overlay
     }
@@ -70,16 +70,16 @@ struct Predictor {
   private func addHeatmaps(
     of batch: ImageBatch, predicted: [Int], trueClasses: [Int]?, to rows: inout [PredictionTable.Row]
   ) throws {
-    guard let pictures else { return }
+    guard let heatmaps else { return }
     let images = try batch.images()
-    let requests = pictures.methods.map { method in
+    let requests = heatmaps.methods.map { method in
       let defaultClasses = method.type.explainsTrueClass ? trueClasses ?? predicted : predicted
-      return HeatmapRequest(method, classes: defaultClasses.map { pictures.classIndex ?? $0 })
+      return HeatmapRequest(method, classes: defaultClasses.map { heatmaps.classIndex ?? $0 })
     }
     for (request, maps) in zip(requests, try pipeline.heatmaps(requests, for: batch)) {
       for (row, map) in maps.enumerated() {
         let files = try map.map { map in
-          try pictures.writer.write(
+          try heatmaps.writer.write(
             map.pixels, of: images[row], name: rows[row].file, suffix: request.method.rawValue)
         }
         let metrics = map.map { MaskedHeatmap($0, ImageMasks(images[row], image: 0)).metrics() } ?? [:]

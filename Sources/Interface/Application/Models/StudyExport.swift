@@ -2,7 +2,6 @@ import Files
 import Foundation
 import Logging
 import Models
-import Networks
 import Studies
 import StudyRuns
 import Terminal

@@ -1,5 +1,4 @@
 import Cluster
-import Coordination
 import Datasets
 import Files
 import Foundation

@@ -1,12 +1,9 @@
 import Cluster
-import Coordination
-import Datasets
 import Files
 import Foundation
 import Launchers
 import Logging
 import Processes
-import Report
 import StudyRuns
 import Terminal
 
@@ -145,7 +142,8 @@ package struct KubernetesSession {
     }
 
     let device = try settings.device(for: session.studyRun.study.device)
-    var manifests = KubernetesManifests(directory: directory, image: settings.value(.image) ?? "", workerCount: workerCount)
+    var manifests = KubernetesManifests(
+      directory: directory, image: settings.value(.image) ?? "", workerCount: workerCount)
     manifests.threads = settings.number(.threads)
     manifests.inputBytes = try inputs.values.reduce(StudyCopy(of: directory).size) { $0 + $1.count }
     manifests.patches = settings.paths(.patch)

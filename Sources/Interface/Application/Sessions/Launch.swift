@@ -132,7 +132,9 @@ package struct Launch {
 
   /// Runs the command of `--on-finish` for a stored study that cannot start.
   package func announceFailure(_ error: any Error, of directory: URL) {
-    guard let command = settings.value(.onFinish), let status = try? StudyDirectory.status(of: directory) else { return }
+    guard let command = settings.value(.onFinish), let status = try? StudyDirectory.status(of: directory) else {
+      return
+    }
     StudyEnding(state: .failed, trials: status.trials, verdict: "\(error)")
       .run(command, in: hookDirectory, study: status.study, directory: directory)
   }

@@ -95,7 +95,8 @@ extension LaunchSettings {
       }
       // `sbatch` would take a word that is neither an option nor its value for the script, and run that instead.
       guard word.hasPrefix("-") || (previous.hasPrefix("-") && !previous.contains("=")) else {
-        throw UsageError("\(word): expected an option of sbatch, such as --partition=gpu; give commands with --prologue")
+        throw UsageError(
+          "\(word): expected an option of sbatch, such as --partition=gpu; give commands with --prologue")
       }
     }
   }

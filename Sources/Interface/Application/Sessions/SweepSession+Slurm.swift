@@ -1,4 +1,3 @@
-import Cluster
 import Coordination
 import Dashboard
 import Files
@@ -6,7 +5,6 @@ import Foundation
 import Launchers
 import Logging
 import Processes
-import StudyRuns
 import Terminal
 
 extension SweepSession {

@@ -39,7 +39,8 @@ struct FolderStudy {
         Logger.console.info("study file: \(path)")
         if let fields = unusedMasks?.fieldList(from: directory) {
           Logger.console.warning(
-            "\(path) was edited, and does not use the masks of `heatsweep masks`; set \(fields) in `data`, or delete it")
+            "\(path) was edited, and does not use the masks of `heatsweep masks`; set \(fields) in `data`, or delete it"
+          )
         }
         return file
       }
@@ -76,11 +77,10 @@ struct FolderStudy {
       // A missing connection should show before the images have taken minutes.
       try WeightsDownload.fetchMissing([draft.architecture.pretrainedWeights].compactMap(\.self))
       do {
-        draft.screening = try screening(for: draft, datasets: datasets)
+        draft = draft.screened(try screening(for: draft, datasets: datasets))
       } catch {
         // The remedy may be a setting, for which the user needs the file.
-        draft.screening = .failed
-        try DurableFile.write(Data(draft.text.utf8), to: path)
+        try DurableFile.write(Data(draft.screened(.failed).text.utf8), to: path)
         throw error
       }
     }
@@ -101,7 +101,7 @@ struct FolderStudy {
 
   private func backgroundPredictsClass(in sets: ImageSets) -> Bool {
     // In photographs, the background swap test measures what this can only guess.
-    guard sets.training.seemsToShowBody, let explained = RelatedObjects(sets.all).varianceExplainedBySurroundings else {
+    guard sets.training.seemsToShowBody, let explained = RelatedObjects(sets.all).varianceExplainedByBackground else {
       return false
     }
     let percent = Int(100 * max(explained, 0))

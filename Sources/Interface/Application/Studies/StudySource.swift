@@ -27,7 +27,8 @@ package struct StudySource {
 
   package var isFolderOfImages: Bool {
     var isFolder: ObjCBool = false
-    return FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) && isFolder.boolValue && !isOutputDirectory
+    return FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) && isFolder.boolValue
+      && !isOutputDirectory
   }
 
   /// Returns the study file, which is written first if the path is a folder of images.
@@ -65,7 +66,8 @@ package struct StudySource {
       throw HeatsweepError("\(path): \(match.text)")
     }
     guard options == StudyDraft.Options() else {
-      throw HeatsweepError("--model, --epochs and --counterexamples are for folders of images; set these fields in \(path)")
+      throw HeatsweepError(
+        "--model, --epochs and --counterexamples are for folders of images; set these fields in \(path)")
     }
   }
 

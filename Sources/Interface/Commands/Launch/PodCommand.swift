@@ -1,6 +1,5 @@
 import Application
 import ArgumentParser
-import Cluster
 import Files
 import Foundation
 import Launchers

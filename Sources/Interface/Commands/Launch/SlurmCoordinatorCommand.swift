@@ -1,8 +1,6 @@
 import Application
 import ArgumentParser
-import Cluster
 import Files
-import Foundation
 import Launchers
 import StudyRuns
 

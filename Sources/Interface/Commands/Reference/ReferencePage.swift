@@ -1,6 +1,5 @@
 import ArgumentParser
 import Attribution
-import Cluster
 import DatasetSources
 import Documents
 import Foundation

@@ -14,10 +14,10 @@ package struct Analysis: Sendable {
   /// The number of comparisons that have a test, and of the removed ones.
   package private(set) var totalComparisonCount = 0
 
-  /// An assessment per experiment, the one that answers the study's question first.
-  package private(set) var assessments: [Assessment] = []
+  /// The evidence about each experiment, beginning with the one that answers the study's question.
+  package private(set) var evidence: [Evidence] = []
 
-  /// The conclusion of each assessment.
+  /// The conclusion of each experiment, in the same order.
   package private(set) var conclusions: [Conclusion] = []
 
   /// - Parameters:
@@ -55,8 +55,8 @@ package struct Analysis: Sendable {
     let highestRelevance = experiments.map(\.relevance).max()
     let main = experiments.first { $0.relevance == highestRelevance }?.name
     let ordered = experiments.filter { $0.name == main } + experiments.filter { $0.name != main }
-    assessments = ordered.map { [counts] in Assessment($0, in: study, counts: counts) }
-    conclusions = assessments.map { Conclusion($0, furtherCaveats: caveats) }
+    evidence = ordered.map { [counts] in Evidence($0, in: study, counts: counts) }
+    conclusions = evidence.map { Conclusion($0, furtherCaveats: caveats) }
   }
 
   package var comparisons: [ArmComparison] { experiments.flatMap(\.comparisons) }

@@ -56,7 +56,7 @@ package struct ColumnAnalysis: Sendable {
 
   /// An arm that is adjusted for the column, against the same arm without the adjustment.
   package struct Adjustment: Sendable {
-    /// The comparison by ordinary accuracy.
+    /// The comparison by overall accuracy.
     package let comparison: ArmComparison
 
     /// The comparison by the mean accuracy over the cells; `nil` if the arms have no fold in common.
@@ -80,7 +80,7 @@ package struct ColumnAnalysis: Sendable {
   package let adjustments: [Adjustment]
 
   /// Returns the analyses of the named columns and of the group, the strongest first.
-  /// - Parameter defaultArm: the arm that is used unless another one cures a shortcut.
+  /// - Parameter defaultArm: the arm that is used unless another one mitigates a shortcut.
   static func all(in experiment: ExperimentAnalysis, defaultArm: ArmAnalysis?) -> [ColumnAnalysis] {
     let screening = experiment.screening
     let columns = screening.columns.filter { column in

@@ -1,5 +1,4 @@
 import Documents
-import Statistics
 import Studies
 import TrialResults
 

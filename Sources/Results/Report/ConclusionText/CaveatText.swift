@@ -1,7 +1,6 @@
 import Conclusions
 import Documents
 import Files
-import Statistics
 import Studies
 
 /// The words for a `Caveat`.
@@ -44,7 +43,7 @@ extension ConclusionText {
         """)
     case .shortfall(let shortfall):
       return CaveatText(
-        "Exploratory: models of \(shortfall.arm.inQuotes) fail: \(figures(of: shortfall)).",
+        "Exploratory: \(Self.subject(shortfall.arm).lowercasedStart) fails: \(figures(of: shortfall)).",
         "No other arm is clearly a better choice, since those that do better there fail on other test images.")
     case .needsMasks:
       return CaveatText(
@@ -52,7 +51,7 @@ extension ConclusionText {
         "All images were cropped around their masks, also the test images.")
     case .worseThanGuessing(let arm, let metric, let value):
       let result = "\(metric.phrase(in: source)) is \(NumberText.percent(value))"
-      return CaveatText("Models of \(arm.inQuotes) are worse than guessing: \(result).", usualCauses)
+      return CaveatText("\(Self.subject(arm)) is worse than guessing: \(result).", usualCauses)
     case .missingFolds(let count, let total):
       return CaveatText(
         "The best configuration has models for only \(count) of \(total) folds.",
@@ -70,11 +69,11 @@ extension ConclusionText {
         "Such a result can be due to chance: confirm it with a new study that has another seed.")
     case .neglectedClasses(let arm, let classes):
       let parts = classes.map { "\(NumberText.percent($0.sensitivity)) of the class \(source.className($0.name))" }
-      return CaveatText("Models of \(arm.inQuotes) recognize only \(parts.enumeration ?? "").")
+      return CaveatText("\(Self.subject(arm)) recognizes only \(parts.enumeration ?? "").")
     case .externalLoss(let arm, let testSet, let metric, let own, let external):
       let (before, after) = metric.quantity.unit.texts(own, external)
       let loss = "\(metric.phrase(in: source)) falls from \(before) to \(after)"
-      return CaveatText("On \(testSet.inQuotes), models of \(arm.inQuotes) are far worse: \(loss).")
+      return CaveatText("On \(testSet.inQuotes), \(Self.subject(arm).lowercasedStart) is far worse: \(loss).")
     case .unknownPatients:
       return CaveatText(
         "The intervals leave out the uncertainty from the test set.",
@@ -85,20 +84,20 @@ extension ConclusionText {
         "Objects carry a part of a shortcut with them, such as their light or their pose.")
     case .noObjects:
       return CaveatText(
-        "Reliance on the surroundings is not tested, since no clear objects were found.",
+        "Reliance on the background is not tested, since no clear objects were found.",
         "If the images have small ones, mark them: heatsweep masks FOLDER --size 448 --web 8080")
     case .pooledHeatmaps(let arms): return CaveatText(ConclusionText.poolingSentence(arms))
-    case .possibleReliance(let arm, let reliance):
+    case .possibleReliance(let arm, let gap):
       return CaveatText(
-        "Models of \(arm.inQuotes) may rely on the surroundings; the swap test is undecided.",
-        "Their \(reliance.figures), which chance and imperfect regions may explain.")
+        "\(Self.subject(arm)) may rely on the background; the swap test is undecided.",
+        "Its \(gap.figures), which chance and imperfect regions may explain.")
     case .unprovenAdjustment(let column, let arm):
       return CaveatText("\(arm.inQuotes) is trained against \(column.inQuotes), but is not shown to help.")
     case .dataset(let warning):
       guard let bias = warning.testSetBias else { return CaveatText(warning.problem, warning.details) }
       return CaveatText("Accuracy on images from elsewhere may be far lower: \(bias).")
     case .reliance(let reliance):
-      return CaveatText(reliance.sentence(about: "Models of \(reliance.arm.inQuotes)", shortcut: source.shortcut))
+      return CaveatText(reliance.sentence(about: Self.subject(reliance.arm), shortcut: source.shortcut))
     case .emptyMaps(let arms):
       let parts = arms.map { "\(NumberText.percent($0.fraction)) in arm \($0.arm) (\($0.method.title))" }
       return CaveatText(
@@ -130,7 +129,7 @@ extension ConclusionText {
 
   static func poolingSentence(_ arms: [String]) -> String {
     let names = arms.map(\.inQuotes).enumeration ?? ""
-    return "Models of \(names) classify only the predicted region, which by itself keeps their maps in it."
+    return "The models of \(names) classify only the predicted region, which by itself keeps their maps in it."
   }
 
   private func text(ofHarm differences: [Difference]) -> CaveatText {

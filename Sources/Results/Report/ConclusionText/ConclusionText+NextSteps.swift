@@ -1,8 +1,6 @@
 import Conclusions
 import Documents
 import Files
-import Statistics
-import Studies
 
 extension ConclusionText {
   /// Returns the purpose of a step as a phrase, and its command, which has placeholders for paths that are `nil`.
@@ -27,17 +25,17 @@ extension ConclusionText {
     case .predictInstead(let arm):
       return ("classify such images with \(arm.inQuotes)", "\(predict) --arm \(arm.shellWord)")
     case .keep(let arm, let target):
-      let subject = if case .column(let name) = target { name.inQuotes } else { "the surroundings" }
+      let subject = if case .column(let name) = target { name.inQuotes } else { "the background" }
       return ("if \(subject) should count, keep \(arm.inQuotes)", "\(predict) --arm \(arm.shellWord)")
     case .adjust(let column, let isGroup):
       let setting = isGroup ? "" : "set `group: \(YAMLText.scalar(column))` in `data`, and "
       let arm = "`{name: adjusted, mitigation: group_adjustment}`"
       return ("if \(column.inQuotes) should not decide the class, \(setting)add \(arm) to `arms`", run)
     case .addMitigation:
-      return ("if the surroundings should not count, add an arm with `mitigation: recommended`", run)
+      return ("if the background should not count, add an arm with `mitigation: recommended`", run)
     case .correctRegions:
       return ("check that the regions show the objects, and correct them", "heatsweep masks FOLDER --web 8080")
-    case .addCounterexamples: return ("train with ten images per class in other surroundings", retrain)
+    case .addCounterexamples: return ("train with ten images per class in other backgrounds", retrain)
     case .trainOnExternalImages: return ("train with some images from that source, ten or more per class", retrain)
     }
   }

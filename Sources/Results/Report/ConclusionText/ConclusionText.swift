@@ -1,6 +1,5 @@
 import Conclusions
 import Documents
-import Files
 import Statistics
 import Studies
 
@@ -17,6 +16,11 @@ struct ConclusionText: Sendable {
 
   var source: ImageSource { experiment.source }
 
+  /// Returns an arm as the subject of a sentence: "The baseline", or "The arm “cce”".
+  static func subject(_ arm: String) -> String {
+    arm == "baseline" ? "The baseline" : "The arm \(arm.inQuotes)"
+  }
+
   /// Returns a sentence after the name of the experiment.
   func introducing(_ sentence: String) -> String {
     "Experiment \(experiment.name.inQuotes): \(sentence)"
@@ -31,7 +35,7 @@ struct ConclusionText: Sendable {
   var model: String? {
     guard let choice = conclusion.choice else { return nil }
     let scope = hasOtherExperiments ? " of experiment \(experiment.name)" : ""
-    let time = if case .unfinished = conclusion.answer { " so far" } else { "" }
+    let time = if case .unfinished = conclusion.mainResult { " so far" } else { "" }
     let models = choice.trials.count == 1 ? "trial \(choice.trials[0])" : "the mean of \(choice.trials.count) models"
     let start = "Model\(scope)\(time) for predict and export: \(choice.arm.inQuotes), \(models)"
     guard experiment.isSearch else { return "\(start)." }
@@ -54,7 +58,7 @@ struct ConclusionText: Sendable {
     return "\(conclusion.metric.title(in: source)) of \(arm.inQuotes): \(figures.joined(separator: ", "))\(rest)."
   }
 
-  /// A sentence about the first shortcut; `nil` if there is none, or if the answer is itself about it.
+  /// A sentence about the first shortcut; `nil` if there is none, or if the main result is itself about it.
   var shortcut: String? { shortcutClauses.map { "\($0.claim)\($0.figures.map { ": \($0)" } ?? "")." } }
 
   /// The same without its figures.
@@ -65,11 +69,11 @@ struct ConclusionText: Sendable {
     case nil: return nil
     case .column(let name, let arms, let gap):
       return arms.first.map { (claim(aboutColumnsOf: $0), gap.map { figures(of: $0, in: name) }) }
-    case .surroundings(let arm, let reliance):
-      return ("Models of \(arm.inQuotes) rely on the surroundings", reliance.figures)
+    case .background(let arm, let gap):
+      return ("\(Self.subject(arm)) relies on the background", gap.figures)
     case .region(let reliance):
-      if case .reliance = conclusion.answer { return nil }
-      return reliance.clauses(about: "Models of \(reliance.arm.inQuotes)", shortcut: source.shortcut)
+      if case .reliance = conclusion.mainResult { return nil }
+      return reliance.clauses(about: Self.subject(reliance.arm), shortcut: source.shortcut)
     }
   }
 
@@ -80,7 +84,7 @@ struct ConclusionText: Sendable {
     }
     let others = own.count > 2 ? [(own.count - 2).counted("more column")] : []
     let names = (Array(own.prefix(2)) + others).enumeration ?? ""
-    return "Models of \(arm.inQuotes) follow \(names), \(own.count == 1 ? "a possible shortcut" : "possible shortcuts")"
+    return "\(Self.subject(arm)) follows \(names), \(own.count == 1 ? "a possible shortcut" : "possible shortcuts")"
   }
 
   private func figures(of gap: Shortcut.Gap, in column: String) -> String {

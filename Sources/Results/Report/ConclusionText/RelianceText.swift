@@ -1,15 +1,14 @@
 import Conclusions
 import Documents
 import Files
-import Statistics
 import Studies
 import TrialResults
 
-extension SurroundingsReliance {
+extension BackgroundGap {
   /// A few words for a table.
   var summary: String {
     switch finding {
-    case .relies: "relies on them"
+    case .relies: "relies on it"
     case .undecided: "undecided"
     case .notDetected: "no reliance found"
     }
@@ -19,7 +18,7 @@ extension SurroundingsReliance {
   var figures: String {
     let (control, swapped) = MetricUnit.fraction.texts(controlAccuracy, swapAccuracy)
     let change = finding == .notDetected ? "is \(control), and \(swapped)" : "falls from \(control) to \(swapped)"
-    return "accuracy \(change) if objects are pasted into another class’s surroundings instead of their own class’s"
+    return "accuracy \(change) if objects are pasted into another class’s background instead of their own class’s"
   }
 
   /// The paired difference with its interval.
@@ -31,7 +30,7 @@ extension SwapResult.Obstacle {
   var text: String {
     switch self {
     case .body: "the images seem to be scans or to show patients, whose body is no mere background"
-    case .noObjects: "most images have no object that stands out from its surroundings"
+    case .noObjects: "most images have no object that stands out from its background"
     case .fewImages: "two classes need two test images each"
     }
   }
@@ -40,18 +39,18 @@ extension SwapResult.Obstacle {
 extension SwapResult {
   /// The finding about a single model, in sentences.
   package var sentences: [String] {
-    guard let reliance = SurroundingsReliance(self) else {
-      return ["Whether the model relies on the surroundings is not tested: \((obstacle ?? .fewImages).text)."]
+    guard let gap = BackgroundGap(self) else {
+      return ["Whether the model relies on the background is not tested: \((obstacle ?? .fewImages).text)."]
     }
     let claim =
-      switch reliance.finding {
-      case .relies: "The model relies on the surroundings"
-      case .undecided: "The model may rely on the surroundings, but the test is undecided"
-      case .notDetected: "The model shows no reliance on the surroundings of these images"
+      switch gap.finding {
+      case .relies: "The model relies on the background"
+      case .undecided: "The model may rely on the background, but the test is undecided"
+      case .notDetected: "The model shows no reliance on the background of these images"
       }
     return [
-      "\(claim): \(reliance.figures).",
-      "Reliance (95\u{A0}% CI): \(reliance.lossText), for \(reliance.objectCount.counted("object")).",
+      "\(claim): \(gap.figures).",
+      "Background gap (95\u{A0}% CI): \(gap.lossText), for \(gap.objectCount.counted("object")).",
       "The swap test does not estimate the accuracy on real images from other places.",
     ]
   }
@@ -69,7 +68,7 @@ extension ShortcutReliance {
     }
   }
 
-  /// - Parameter subject: the subject of the sentence in the plural, such as "Models".
+  /// - Parameter subject: the subject of the sentence in the singular, such as "The baseline".
   func sentence(about subject: String, shortcut: String) -> String {
     let (claim, figures) = clauses(about: subject, shortcut: shortcut)
     return "\(claim): \(figures)."
@@ -77,17 +76,17 @@ extension ShortcutReliance {
 
   func clauses(about subject: String, shortcut: String) -> (claim: String, figures: String) {
     let (usual, misled) = MetricUnit.fraction.texts(accuracy, accuracyWhenMisled ?? accuracy)
-    let unknown = "Whether \(subject.lowercasedStart) rely on \(shortcut) is unknown"
+    let unknown = "Whether \(subject.lowercasedStart) relies on \(shortcut) is unknown"
     switch degree {
     case .strong, .partial:
-      let verb = degree == .strong || isUpperBound ? "rely" : "partly rely"
+      let verb = degree == .strong || isUpperBound ? "relies" : "partly relies"
       let fall = "from \(usual) to \(misled)\(isUpperBound ? " or less" : "")"
       return ("\(subject) \(verb) on \(shortcut)", "accuracy falls \(fall) if it indicates a wrong class")
     case .notDetected:
-      return ("\(subject) show no clear reliance on \(shortcut)", "accuracy is \(usual), and \(misled) if it misleads")
+      return ("\(subject) shows no clear reliance on \(shortcut)", "accuracy is \(usual), and \(misled) if it misleads")
     case .learnedTooLittle(let chance):
       let unit = hasPatients ? " per image" : ""
-      return (unknown, "their accuracy\(unit) is only \(usual) (chance: \(NumberText.shortPercent(chance)))")
+      return (unknown, "its accuracy\(unit) is only \(usual) (chance: \(NumberText.shortPercent(chance)))")
     case .undetermined(let reason): return (unknown, reason.text)
     }
   }

@@ -1,7 +1,5 @@
 import Conclusions
 import Datasets
-import Images
-import Statistics
 import Studies
 import TrialResults
 

@@ -1,5 +1,4 @@
 import Conclusions
-import Documents
 import Statistics
 import Studies
 import TrialResults

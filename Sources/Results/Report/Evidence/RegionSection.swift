@@ -5,11 +5,11 @@ import TrialResults
 
 extension StudyReport {
   /// Returns the section that shows the regions that models have predicted; `nil` if no model predicts regions.
-  func regionSection(showsPictures: Bool) throws -> Section? {
+  func regionSection(showsImages: Bool) throws -> Section? {
     let blocks = try analysis.experiments.flatMap { experiment -> [Block] in
       // Without masks, the regions of the study's own images stand beside the heatmaps.
       let examples = regions.filter { example in
-        showsPictures && example.experiment == experiment.name && (experiment.source.hasMasks || example.testSet != nil)
+        showsImages && example.experiment == experiment.name && (experiment.source.hasMasks || example.testSet != nil)
       }
       let figures = try examples.map(\.testSet).uniqued().enumerated().compactMap { number, testSet in
         try experiment.regionFigure(examples.filter { $0.testSet == testSet }, number: number + 1)
@@ -52,18 +52,18 @@ extension ExperimentAnalysis {
       // Each shard of a study has saved the examples of one model.
       let trialID = examples.first { $0.arm == arm }?.trialID
       let items = try examples.filter { $0.trialID == trialID }.map(\.example).map { example in
-        try PictureGrid.Item(
+        try ImageGrid.Item(
           example.pixels, format, mask: example.mask, map: example.heatmap, label: "image \(example.image)",
           description: "the predicted region of image \(example.image)")
       }
-      return PictureGrid(title: arm, format: format, items: items, pictureWidth: 168).panel
+      return ImageGrid(title: arm, format: format, items: items, imageWidth: 168).panel
     }
     let images = examples.first?.testSet.map { "images of “\($0)”" } ?? "test images"
     return figure(
       "regions-\(number)", title: "Predicted regions in \(images)",
       caption: """
         the first \(images) of each class, with the probability of the region by one model of each arm (yellow is \
-        highest). White: the mask, which the locator has not seen.
+        highest). White: the mask, which the localizer has not seen.
         """,
       panels: panels,
       data: DataTable(

@@ -9,7 +9,7 @@ import TrialResults
 extension StudyReport {
   /// The experiments that have searched and have a model, beginning with that of the verdict.
   private var searches: [SweepAnalysis] {
-    analysis.assessments.compactMap { SweepAnalysis($0.experiment, isInterim: isInterim) }
+    analysis.evidence.compactMap { SweepAnalysis($0.experiment, isInterim: isInterim) }
   }
 
   /// The section about the swept settings; `nil` without a search.
@@ -99,7 +99,8 @@ private struct SweepAnalysis {
     let settings = leaderboard.settings.map { Table.Column.text($0.name, isHiddenOnPhones: true) }
     let loss = Table.Column.number("validation loss", isHiddenOnPhones: true)
     return Table(
-      caption: "\(limit) configurations, by \(metric.title) and then by validation loss.\(missingModelNote)",
+      caption:
+        "\(limit) configurations with a model, by \(metric.title) and then by validation loss.\(missingModelNote)",
       columns: [.text("configuration")] + settings + meanColumns + [loss], rows: rows)
   }
 

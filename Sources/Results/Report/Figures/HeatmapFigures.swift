@@ -50,8 +50,8 @@ struct HeatmapFigures {
     return byArm.filter { $0.maps.map(\.pixels) == first.map(\.pixels) }
   }
 
-  /// Returns the width of the pictures that lets some panels of two pictures per row stand side by side.
-  private static func pictureWidth(panelCount: Int) -> Double {
+  /// Returns the width of the images that lets some panels of two images per row stand side by side.
+  private static func imageWidth(panelCount: Int) -> Double {
     min(max(550 / Double(panelCount) - 12, 96), 127).rounded(.down)
   }
 
@@ -63,20 +63,20 @@ struct HeatmapFigures {
 
     func panel(_ title: String, _ maps: [ExampleMap], isRegion: Bool) throws -> Panel {
       let items = try zip(maps, regions).map { example, region in
-        try PictureGrid.Item(
+        try ImageGrid.Item(
           example.pixels, format, mask: RegionMap.likeliestRegion(in: region.heatmap).map { $0 ? 255 : 0 },
           map: isRegion ? nil : example.map, label: isRegion ? className(of: example) : "",
           description: "\(title), test image \(example.image), \(className(of: example))")
       }
-      let width = Self.pictureWidth(panelCount: shown.count + 1)
-      return PictureGrid(title: title, format: format, items: items, pictureWidth: width).panel
+      let width = Self.imageWidth(panelCount: shown.count + 1)
+      return ImageGrid(title: title, format: format, items: items, imageWidth: width).panel
     }
 
     return experiment.figure(
       "maps", title: "Regions and heatmaps",
       caption: """
-        nobody drew the white outlines. They come from the attention of the network, and the training images have got \
-        theirs in the same way. If they miss what decides the class, correct them with a few clicks: heatsweep masks \
+        the white outlines are pseudo-masks. They come from the attention of the network, as do those of the \
+        training images. If they miss what decides the class, correct them with a few clicks: heatsweep masks \
         FOLDER --web 8080. Beside them are the HiResCAM heatmaps of one model per arm for the first test images; \
         yellow is highest.\(Self.poolingNote(shown.map(\.arm)))
         """,
@@ -89,13 +89,13 @@ struct HeatmapFigures {
     let shown = examplesByArm
     guard let first = shown.first?.maps else { return nil }
 
-    func panel(_ title: String, _ items: [PictureGrid.Item]) -> Panel {
-      let width = Self.pictureWidth(panelCount: shown.count + 1)
-      return PictureGrid(title: title, format: first[0].format, items: items, pictureWidth: width).panel
+    func panel(_ title: String, _ items: [ImageGrid.Item]) -> Panel {
+      let width = Self.imageWidth(panelCount: shown.count + 1)
+      return ImageGrid(title: title, format: first[0].format, items: items, imageWidth: width).panel
     }
 
     let images = try first.map { example in
-      try PictureGrid.Item(
+      try ImageGrid.Item(
         example.pixels, example.format, mask: example.mask, label: className(of: example),
         description: "test image \(example.image), \(className(of: example))")
     }
@@ -136,7 +136,7 @@ struct HeatmapFigures {
   func errors() throws -> Figure? {
     guard let first = errorExamples.first else { return nil }
     let items = try errorExamples.map { example in
-      try PictureGrid.Item(
+      try ImageGrid.Item(
         example.pixels, example.format, map: example.map,
         label: "\(className(of: example)), not \(example.error ?? "")",
         description: "\(className(of: example)), predicted: \(example.error ?? "")")
@@ -148,7 +148,7 @@ struct HeatmapFigures {
         class and its probability. Look for wrong labels among them. Yellow: the parts of the image that the \
         prediction depends on most.
         """,
-      panels: [PictureGrid(title: "", format: first.format, items: items, columns: 4, pictureWidth: 170).panel],
+      panels: [ImageGrid(title: "", format: first.format, items: items, columns: 4, imageWidth: 170).panel],
       data: DataTable(
         columns: ["trial_id", "class", "predicted"],
         rows: errorExamples.map { [$0.trialID, $0.className, $0.error ?? ""] }))
@@ -156,7 +156,7 @@ struct HeatmapFigures {
 
   /// Best, median and worst heatmaps of each arm's median model.
   func gallery() throws -> Figure? {
-    let armPanels = try panels(rankedExamples, columns: 3, pictureWidth: 112) { example in
+    let armPanels = try panels(rankedExamples, columns: 3, imageWidth: 112) { example in
       var item = try self.item(example)
       let rank = example.rank?.rawValue ?? ""
       item.label = "\(rank) \(NumberText.percent(example.fractionInside ?? 0))"
@@ -180,11 +180,11 @@ struct HeatmapFigures {
     let classes = known + names.subtracting(known).sorted()
     let classPanels = try classes.map { name -> Panel in
       let items = try images.filter { $0.className == name }.enumerated().map { index, image in
-        try PictureGrid.Item(
+        try ImageGrid.Item(
           image.pixels, image.format, label: name.isNumeral ? "" : "\(name) \(index + 1)",
           description: "\(name), example \(index + 1)")
       }
-      return PictureGrid(title: experiment.source.className(name), format: images[0].format, items: items).panel
+      return ImageGrid(title: experiment.source.className(name), format: images[0].format, items: items).panel
     }
     let shortcut = experiment.source.description.shortcutRegion
     let rows = images.map { image -> [String] in
@@ -202,15 +202,15 @@ struct HeatmapFigures {
 
   /// A panel for each arm with examples.
   private func panels(
-    _ examples: [ExampleMap], columns: Int = 2, pictureWidth: Double = 127,
-    _ item: (ExampleMap) throws -> PictureGrid.Item
+    _ examples: [ExampleMap], columns: Int = 2, imageWidth: Double = 127,
+    _ item: (ExampleMap) throws -> ImageGrid.Item
   ) throws -> [Panel] {
     try experiment.arms.compactMap { arm in
       let examples = examples.filter { $0.arm == arm.name }
       guard let first = examples.first else { return nil }
-      return PictureGrid(
+      return ImageGrid(
         title: arm.legend.title.capitalizedStart, format: first.format, items: try examples.map(item), columns: columns,
-        pictureWidth: pictureWidth
+        imageWidth: imageWidth
       ).panel
     }
   }
@@ -222,7 +222,7 @@ struct HeatmapFigures {
   }
 
   /// A heatmap over its image, labeled with the fraction inside the mask if there are masks.
-  private func item(_ example: ExampleMap) throws -> PictureGrid.Item {
+  private func item(_ example: ExampleMap) throws -> ImageGrid.Item {
     let description: String
     let label: String
     if let fraction = example.fractionInside {
@@ -235,7 +235,7 @@ struct HeatmapFigures {
       description = "empty heatmap"
       label = " empty"
     }
-    return try PictureGrid.Item(
+    return try ImageGrid.Item(
       example.pixels, example.format, mask: example.mask, map: example.map,
       label: "\(className(of: example))\(label)",
       description: "\(example.trialID), \(className(of: example)): \(description)")

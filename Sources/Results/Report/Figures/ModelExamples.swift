@@ -12,10 +12,10 @@ package struct ModelExamples: Sendable {
   /// The regions that a model of each arm predicts, for the arms that do.
   package private(set) var regions: [RegionExample] = []
 
-  /// The pictures of the swap test of a model of each arm.
+  /// The images of the swap test of a model of each arm.
   package private(set) var swaps: [SwapExample] = []
 
-  /// Warnings about files that couldn't be read, one line each; their pictures are missing.
+  /// Warnings about files that couldn't be read, one line each; their images are missing.
   package private(set) var warnings: [String] = []
 
   /// - Parameter models: the directory with a folder for each trained trial.
@@ -50,7 +50,7 @@ package struct ModelExamples: Sendable {
         do {
           regions += try record.regionExamples(on: test)
         } catch {
-          warnings.append("no pictures of the regions that \(record.trial.id) finds: \(error)")
+          warnings.append("no images of the regions that \(record.trial.id) finds: \(error)")
         }
       }
     }

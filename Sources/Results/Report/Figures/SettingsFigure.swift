@@ -1,5 +1,4 @@
 import Conclusions
-import Documents
 import Search
 import Studies
 import TrialResults

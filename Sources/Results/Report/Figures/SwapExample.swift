@@ -2,7 +2,7 @@ import Conclusions
 import Studies
 import TrialResults
 
-/// A picture of the swap test, with what a model has predicted for it.
+/// An image of the swap test, with what a model has predicted for it.
 package struct SwapExample: Sendable, Equatable {
   fileprivate let experiment: String
   fileprivate let arm: String
@@ -19,13 +19,13 @@ package struct SwapExample: Sendable, Equatable {
 }
 
 extension StudyReport {
-  /// Returns the pictures and the table of the main experiment's swap test; `nil` if it has none.
-  func swapSection(showsPictures: Bool) throws -> Section? {
+  /// Returns the images and the table of the main experiment's swap test; `nil` if it has none.
+  func swapSection(showsImages: Bool) throws -> Section? {
     guard let main, let reference = main.swapTests.first?.arm else { return nil }
-    let examples = swaps.filter { showsPictures && $0.experiment == main.experiment.name && $0.arm == reference.name }
+    let examples = swaps.filter { showsImages && $0.experiment == main.experiment.name && $0.arm == reference.name }
     let figure = try main.experiment.swapFigure(examples, of: reference).map { [Block.figure($0)] } ?? []
     return Section(
-      id: "swap", title: "Swap test", style: main.isAboutSurroundings ? .finding : .plain,
+      id: "swap", title: "Swap test", style: main.isAboutBackground ? .finding : .plain,
       blocks: figure + [.table(SwapTable(main).table)])
   }
 }
@@ -33,8 +33,8 @@ extension StudyReport {
 extension ExperimentAnalysis {
   fileprivate func swapFigure(_ examples: [SwapExample], of arm: ArmAnalysis) throws -> Figure? {
     func kind(_ label: TrialExamples.SwapLabel) -> String {
-      guard let surroundings = label.surroundingsClass else { return "Test image" }
-      return surroundings == label.trueClass ? "In its own class’s surroundings" : "In another class’s surroundings"
+      guard let background = label.backgroundClass else { return "Test image" }
+      return background == label.trueClass ? "In its own class’s background" : "In another class’s background"
     }
 
     let panels = try examples.map { kind($0.label) }.uniqued().map { title in
@@ -42,23 +42,23 @@ extension ExperimentAnalysis {
         let label = swap.label
         let outcome = label.predictedClass == label.trueClass ? "right" : "wrong"
         let prediction = "\(outcome): \(source.className(at: label.predictedClass))"
-        return try PictureGrid.Item(
+        return try ImageGrid.Item(
           swap.example.pixels, source.format, label: prediction,
           description: "test image \(swap.example.image), \(source.className(at: label.trueClass)), \(prediction)")
       }
-      return PictureGrid(title: title, format: source.format, items: items, pictureWidth: 168).panel
+      return ImageGrid(title: title, format: source.format, items: items, imageWidth: 168).panel
     }
     let classes = source.format.classes
     let rows = examples.map { swap -> [String] in
-      let indices = [swap.label.trueClass, swap.label.surroundingsClass, swap.label.predictedClass]
+      let indices = [swap.label.trueClass, swap.label.backgroundClass, swap.label.predictedClass]
       return ["\(swap.example.image)"] + indices.map { $0.map { classes[$0] } ?? "" }
     }
     return figure(
-      "swap", title: "Swapped surroundings",
+      "swap", title: "Swapped backgrounds",
       caption: """
         objects of the swap test, with the predictions of a model of \(arm.quotedName). They are the first on which \
-        the surroundings mislead it, if there are any.
+        the background misleads it, if there are any.
         """,
-      panels: panels, data: DataTable(columns: ["image", "class", "surroundings", "predicted"], rows: rows))
+      panels: panels, data: DataTable(columns: ["image", "class", "background", "predicted"], rows: rows))
   }
 }

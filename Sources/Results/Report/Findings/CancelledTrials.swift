@@ -1,6 +1,4 @@
-import Conclusions
 import Documents
-import Studies
 
 extension StudyReport {
   /// Names the cancelled trials by their reasons; empty if there are none.

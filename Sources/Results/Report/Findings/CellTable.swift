@@ -1,5 +1,4 @@
 import Conclusions
-import Datasets
 import Documents
 import Studies
 

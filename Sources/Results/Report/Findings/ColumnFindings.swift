@@ -114,7 +114,7 @@ extension ColumnAnalysis {
         return "the accuracy balanced over classes and groups from \(before) to \(after), by \(change)"
       }
       let cost = comparison.effect.map {
-        "the ordinary \(comparison.metric.phrase(in: experiment.source)) by \(Self.text($0.difference))"
+        "the overall \(comparison.metric.phrase(in: experiment.source)) by \(Self.text($0.difference))"
       }
       let changes = [gain, cost].compactMap(\.self)
       guard !changes.isEmpty else { return nil }

@@ -1,5 +1,4 @@
 import Conclusions
-import Datasets
 import Statistics
 import Studies
 
@@ -35,7 +34,7 @@ struct ColumnSummary: Encodable {
     /// The mean accuracy over the cells.
     let balanced: [String: Double]
 
-    let ordinary: [String: Double]
+    let overall: [String: Double]
   }
 
   let experiment: String
@@ -75,11 +74,11 @@ struct ColumnSummary: Encodable {
         patients: cell.patientCount, accuracy: accuracies.compactMapValues(\.self))
     }
     adjustments = analysis.adjustments.map { adjustment in
-      let ordinary = adjustment.comparison.effect?.difference
+      let overall = adjustment.comparison.effect?.difference
       return Adjustment(
         arm: adjustment.comparison.arm.name, reference: adjustment.comparison.reference.name,
         balanced: numbers(adjustment.balanced.map { $0.arm - $0.reference }, adjustment.balanced?.interval),
-        ordinary: numbers(ordinary?.value, ordinary?.interval))
+        overall: numbers(overall?.value, overall?.interval))
     }
   }
 }

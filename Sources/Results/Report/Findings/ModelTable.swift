@@ -29,10 +29,10 @@ struct ModelTable {
   private let source: ImageSource
 
   /// Returns `nil` for demo datasets without an external test set.
-  init?(_ assessment: Assessment) {
-    guard assessment.choice != nil else { return nil }
-    let experiment = assessment.experiment
-    let chosen = assessment.chosenArm
+  init?(_ evidence: Evidence) {
+    guard evidence.choice != nil else { return nil }
+    let experiment = evidence.experiment
+    let chosen = evidence.chosenArm
     let members = experiment.members(of: chosen)
     let testSets = chosen.testSets
     let quantities: [Metric.Quantity] =
@@ -46,7 +46,7 @@ struct ModelTable {
 
       guard let chosen = all.first(where: { $0.scores.contains { !$0.byReplicate.isEmpty && $0.patientCount > 0 } })
       else { return nil }
-      let noun = assessment.chosenArm.testedNoun(Metric(.auroc, scope: chosen.scope))
+      let noun = evidence.chosenArm.testedNoun(Metric(.auroc, scope: chosen.scope))
       return Row(
         testSet: testSet, size: (chosen.scores.map(\.patientCount).max() ?? 0).counted(noun),
         estimates: chosen.scores.map { $0.mean() })

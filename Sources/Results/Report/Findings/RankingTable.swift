@@ -1,5 +1,4 @@
 import Documents
-import Studies
 import TrialResults
 
 /// The best configurations of a search, as `summary.json` stores them for `status`.

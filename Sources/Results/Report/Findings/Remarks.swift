@@ -1,7 +1,6 @@
 import Conclusions
 import Documents
 import Foundation
-import Statistics
 import Studies
 
 /// A fact about how a study went, in a few sentences. What may invalidate its findings is a `Caveat` instead.
@@ -49,8 +48,8 @@ extension StudyReport {
   }
 
   private var limitationsOfAnswers: [String] {
-    zip(analysis.assessments, findings.experiments).flatMap { assessment, words in
-      let texts = assessment.limitations(for: words.conclusion.answer).map { words.text(of: $0).text }
+    zip(analysis.evidence, findings.experiments).flatMap { evidence, words in
+      let texts = evidence.limitations(for: words.conclusion.mainResult).map { words.text(of: $0).text }
       return words.hasOtherExperiments ? texts.map(words.introducing) : texts
     }
   }
@@ -155,7 +154,7 @@ extension StudyReport {
   private var swapObstacle: String? {
     main?.swapObstacle.map { obstacle in
       let remedy = obstacle == .body ? " To swap them, set `swap_test: always` in `evaluation`." : ""
-      return "Surroundings were not swapped: \(obstacle.text).\(remedy)"
+      return "Backgrounds were not swapped: \(obstacle.text).\(remedy)"
     }
   }
 

@@ -2,7 +2,6 @@ import Conclusions
 import Files
 import Foundation
 import Statistics
-import Studies
 import TrialResults
 
 /// `summary.json`: trial counts and planned comparisons with all statistics, for scripts.
@@ -81,7 +80,7 @@ struct Summary: Encodable {
     question = study.question
     seed = study.seed
     finding = report.finding
-    verdicts = zip(analysis.assessments, report.findings.experiments).map { VerdictSummary($0, sentence: $1.answer) }
+    verdicts = zip(analysis.evidence, report.findings.experiments).map { VerdictSummary($0, sentence: $1.mainResult) }
     conclusions = report.conclusions
     rankings = analysis.experiments.map(\.leaderboard).compactMap(RankingTable.init)
     resultsDigest = report.resultsDigest
@@ -213,8 +212,8 @@ struct VerdictSummary: Encodable {
   /// The model that `heatsweep predict` uses; `nil` if its results per patient or image are unknown.
   let model: ModelTable?
 
-  init(_ assessment: Assessment, sentence: String) {
-    let verdict = assessment.verdict
+  init(_ evidence: Evidence, sentence: String) {
+    let verdict = evidence.verdict
     experiment = verdict.experiment.name
     self.sentence = sentence
     testSet = verdict.testSet.name
@@ -222,7 +221,7 @@ struct VerdictSummary: Encodable {
     reference = verdict.reference.name
     referenceValue = verdict.reference.mean(of: verdict.metric)
     margin = verdict.margin
-    model = ModelTable(assessment)
+    model = ModelTable(evidence)
     arms = verdict.rows.map { row in
       let difference = row.comparison.effect?.difference
       return Row(

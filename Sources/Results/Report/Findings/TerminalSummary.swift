@@ -1,6 +1,5 @@
 import Conclusions
 import Documents
-import Studies
 
 /// The screen with which a study ends. How its numbers were made, and what cannot be known, is only on the page.
 extension StudyReport {
@@ -39,24 +38,24 @@ extension StudyReport {
   }
 
   /// Returns the table that shows the findings best.
-  private func table(of assessment: Assessment) -> TerminalTable {
-    let verdict = assessment.verdict
-    if assessment.isAboutSurroundings, !verdict.isExternal { return SwapTable(assessment).terminalTable }
-    let arms = VerdictTable(verdict).terminalTable(groups: assessment.followedColumn, chosen: assessment.chosenArm)
+  private func table(of evidence: Evidence) -> TerminalTable {
+    let verdict = evidence.verdict
+    if evidence.isAboutBackground, !verdict.isExternal { return SwapTable(evidence).terminalTable }
+    let arms = VerdictTable(verdict).terminalTable(groups: evidence.followedColumn, chosen: evidence.chosenArm)
     let comparesMethods = Set(verdict.judgedArms.map(\.settings.baseName)).count > 1
     if !comparesMethods, !verdict.isExternal, let table = verdict.experiment.leaderboard.terminalTable { return table }
     if !verdict.rows.isEmpty { return arms }
-    if !verdict.isExternal, let column = assessment.followedColumn {
+    if !verdict.isExternal, let column = evidence.followedColumn {
       return CellTable(column, maxRowCount: 6).terminalTable
     }
-    return ModelTable(assessment)?.terminalTable ?? arms
+    return ModelTable(evidence)?.terminalTable ?? arms
   }
 
   /// Returns the findings of some further experiments, and a sentence that counts the rest.
   private func otherVerdicts(count: Int) -> [String] {
     let others = findings.experiments.dropFirst()
     let shown = others.prefix(count).map { words in
-      words.introducing([words.shortShortcut, words.answer].compactMap(\.self).joined(separator: " "))
+      words.introducing([words.shortShortcut, words.mainResult].compactMap(\.self).joined(separator: " "))
     }
     let restCount = others.count - count
     return shown + (restCount > 0 ? ["The report has \(restCount.counted("more experiment"))."] : [])

@@ -60,7 +60,7 @@ extension StudyReport {
   }
 
   /// Returns a figure with a point per model; `nil` unless an arm has several models.
-  private func modelFigure(_ verdict: Verdict) -> Figure? {
+  private func modelFigure(_ verdict: TestSetVerdict) -> Figure? {
     let metric = verdict.metric
     let arms = verdict.testSet.arms.filter { !$0.values(of: metric).isEmpty }
     guard arms.contains(where: { $0.values(of: metric).count > 1 }) else { return nil }
@@ -71,14 +71,14 @@ extension StudyReport {
   }
 
   var otherVerdictsSection: Section? {
-    let blocks = zip(analysis.assessments, findings.experiments).dropFirst().flatMap { assessment, words -> [Block] in
-      let sentences = [words.shortcut, words.answer, words.externalResults].compactMap(\.self)
+    let blocks = zip(analysis.evidence, findings.experiments).dropFirst().flatMap { evidence, words -> [Block] in
+      let sentences = [words.shortcut, words.mainResult, words.externalResults].compactMap(\.self)
       var blocks: [Block] = [
         .heading("Experiment \(words.experiment.name)"), .paragraph(.strong(sentences.joined(separator: " "))),
       ]
       if let model = words.model { blocks.append(.paragraph(RichText(model))) }
-      if !assessment.swapTests.isEmpty { blocks.append(.table(SwapTable(assessment).table)) }
-      return blocks + assessment.tables + (ColumnFindings(assessment.columns)?.blocks ?? [])
+      if !evidence.swapTests.isEmpty { blocks.append(.table(SwapTable(evidence).table)) }
+      return blocks + evidence.tables + (ColumnFindings(evidence.columns)?.blocks ?? [])
     }
     return blocks.isEmpty ? nil : Section(id: "other-experiments", title: "Other experiments", blocks: blocks)
   }
@@ -130,14 +130,14 @@ extension ExperimentAnalysis {
   }
 }
 
-extension Assessment {
+extension Evidence {
   /// The comparison of the arms, also on each other external test set, and the results of the chosen model.
   fileprivate var tables: [Block] {
     let others = verdicts.filter { $0.isExternal && $0.testSet.name != verdict.testSet.name }
     let comparisons: [Table?] = ([verdict] + others).map { VerdictTable($0).table }
     var blocks = comparisons.compactMap(\.self).map(Block.table)
-    if choice?.cure != nil, !verdict.isExternal, !blocks.isEmpty {
-      blocks.append(.note("The choice does not follow this table: ordinary test images can reward the shortcut."))
+    if choice?.mitigation != nil, !verdict.isExternal, !blocks.isEmpty {
+      blocks.append(.note("The choice does not follow this table: original test images can reward the shortcut."))
     }
     if let shortfall = choice?.shortfall, !verdict.isExternal, !blocks.isEmpty {
       blocks.append(.note("The choice follows from the exploratory finding that \(shortfall.arm.inQuotes) fails."))

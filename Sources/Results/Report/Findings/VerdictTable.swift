@@ -13,18 +13,18 @@ struct VerdictTable {
     /// the value.
     let difference: String
 
-    let outcome: Outcome?
+    let outcome: TestDecision?
     var qualification: String?
     let need: String?
   }
 
-  private let verdict: Verdict
+  private let verdict: TestSetVerdict
   private let rows: [Row]
 
   /// The maximum number of compared arms in a terminal: the reference, the chosen arm, and then the best.
   private static let maxTerminalRowCount = 6
 
-  init(_ verdict: Verdict) {
+  init(_ verdict: TestSetVerdict) {
     self.verdict = verdict
     let unit = verdict.metric.quantity.unit
     let estimate = verdict.reference.estimate(of: verdict.metric)

@@ -184,8 +184,8 @@ extension StudyReport {
     }
     if pooled.contains(where: { $0.pooled?.areStable == true }) {
       folds += """
-         Where both arms are linear heads that were solved exactly, and the metric needs no threshold, the models \
-        added no variance (Bayle et al., 2020).
+         Where both arms are linear probes that were fitted to convergence, and the metric needs no threshold, the \
+         models dded no variance (Bayle et al., 2020).
         """
     }
     let clusters = unit == "image" ? "" : " with all images of a \(unit) as one cluster"
@@ -269,7 +269,7 @@ extension OptimizerKind {
     case .adam: "Adam (Kingma and Ba, 2015)"
     case .adamw: "AdamW (Loshchilov and Hutter, 2019)"
     case .sgd: "stochastic gradient descent with momentum 0.9"
-    case .lbfgs: "logistic regression on standardized features with C = 0.01, solved by L-BFGS"
+    case .lbfgs: "logistic regression on standardized features with C = 0.01, fitted by L-BFGS"
     }
   }
 }

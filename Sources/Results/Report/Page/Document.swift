@@ -122,7 +122,7 @@ extension RichText: ExpressibleByStringInterpolation {
     return RichText(plain: label == name ? name : "\(name) (\(label))", markup: markup)
   }
 
-  static func outcome(_ outcome: Outcome) -> RichText {
+  static func outcome(_ outcome: TestDecision) -> RichText {
     RichText(plain: outcome.word, markup: element("strong", ["class": "outcome \(outcome.word)"]) { outcome.word })
   }
 

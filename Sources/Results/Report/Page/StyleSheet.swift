@@ -29,7 +29,7 @@ enum FigureStyle {
       .interval.faint { stroke-width: 1.2; opacity: 0.45; }
       .pareto-front { fill: none; stroke: \(muted); stroke-width: 1.4; stroke-dasharray: 6 3; }
       .frame { fill: none; stroke: \(text); stroke-width: 2.5; }
-      .picture { fill: none; stroke: \(muted); stroke-width: 1; }
+      .image { fill: none; stroke: \(muted); stroke-width: 1; }
       .outline { fill: none; stroke: #ffffff; stroke-width: 0.9; }
 
       """

@@ -1,6 +1,5 @@
 import Conclusions
 import Documents
-import Statistics
 import Studies
 import TrialResults
 
@@ -63,7 +62,7 @@ extension ExperimentAnalysis {
   var unitNoun: String { (arms.first { !$0.included.isEmpty } ?? mainReference).testedNoun(.testAccuracy) }
 }
 
-extension Outcome {
+extension TestDecision {
   var word: String {
     switch self {
     case .better: "better"
@@ -74,7 +73,7 @@ extension Outcome {
   }
 }
 
-extension Verdict.Row {
+extension TestSetVerdict.Row {
   /// The reason why the comparison is undecided although its interval looks decisive; `nil` if there is none.
   var qualification: String? {
     guard case .undecided(let need) = outcome, need != .remainingTrials else { return nil }

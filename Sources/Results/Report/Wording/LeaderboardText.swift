@@ -1,5 +1,3 @@
-import Documents
-import Files
 import Foundation
 import Search
 import Studies
@@ -35,7 +33,7 @@ extension Leaderboard {
 
     func title(count: Int) -> String {
       let all = ranking.configurations.count
-      return "\(count < all ? "The best \(count) of \(all)" : "All") configurations; the validation loss breaks ties:"
+      return "The best \(count)\(count < all ? " of \(all)" : "") configurations; the validation loss breaks ties:"
     }
 
     let wide = TerminalTable(title: title(count: rows.count - 1), rows: rows, textColumns: 1 + settings.count)

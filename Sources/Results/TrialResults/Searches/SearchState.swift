@@ -1,7 +1,6 @@
 import Files
 import Foundation
 import Search
-import Studies
 
 /// What the samplers and pruners of a study have been told and have decided: the file `search.json`.
 package struct SearchState: Codable, Equatable, Sendable {

@@ -90,7 +90,8 @@ extension ResultsColumn {
   private static let settings = [
     ResultsColumn("fold") { $0.trial.fold.map { "\($0)" } },
     ResultsColumn(
-      "learning_rate", number: { $0.trial.arm.isSolved || $0.trial.awaitsSampler ? nil : $0.trial.arm.learningRate }),
+      "learning_rate",
+      number: { $0.trial.arm.isLinearProbe || $0.trial.awaitsSampler ? nil : $0.trial.arm.learningRate }),
     ResultsColumn("mitigation_weight", number: { $0.trial.awaitsSampler ? nil : $0.trial.arm.mitigationWeight }),
     ResultsColumn("seed") { "\($0.trial.seed)" },
   ]

@@ -40,7 +40,8 @@ package struct ResultsTable: Sendable {
     let columns = Dictionary(uniqueKeysWithValues: classes(sorted).map { ($0, ResultsColumn.ofClass($0, maps: maps)) })
     let fields = sorted.flatMap { record in
       record.trial.experiment.source.format.classes.filter { record.result?.testByClass[$0] != nil }.map { name in
-        let own: [ResultsColumn] = ResultsColumn.identity + [ResultsColumn("class") { _ in name }] + (columns[name] ?? [])
+        let own: [ResultsColumn] =
+          ResultsColumn.identity + [ResultsColumn("class") { _ in name }] + (columns[name] ?? [])
         return own.map { $0.text(record) }
       }
     }

@@ -1,4 +1,3 @@
-import DatasetSources
 import Datasets
 import Images
 import Studies
@@ -90,7 +89,7 @@ extension Study {
         return images
       }
       let weightsClasses = experiment.alternatives.allSatisfy { $0.classWeights != .equal }
-      let warnings = prepared.summary.warnings.filter { !(weightsClasses && $0.isSolvedByClassWeights) }
+      let warnings = prepared.summary.warnings.filter { !(weightsClasses && $0.isRemediedByClassWeights) }
       var record = DatasetRecord(
         experiment: experiment.name, grouping: prepared.summary.grouping, warnings: warnings,
         folds: folds)

@@ -1,7 +1,6 @@
 import Datasets
 import Foundation
 import Models
-import Statistics
 import Studies
 
 /// The results of a study's models on an external test set: images that were used neither for training nor for any

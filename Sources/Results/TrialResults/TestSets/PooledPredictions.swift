@@ -1,5 +1,4 @@
 import Datasets
-import Images
 import Statistics
 import Studies
 

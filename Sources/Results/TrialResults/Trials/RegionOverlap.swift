@@ -1,8 +1,7 @@
 import Images
 import Models
-import Studies
 
-/// The overlap between the regions that a model's locator has found in some images and the regions of their masks.
+/// The overlap between the regions that a model's localizer has found in some images and the regions of their masks.
 package struct RegionOverlap: Codable, Sendable, Equatable {
   /// The mean Dice coefficient of the predicted region and the mask, from 0 to 1; `nil` if no image has a mask.
   package var dice: Double?

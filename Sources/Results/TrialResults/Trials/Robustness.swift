@@ -1,4 +1,3 @@
-import Images
 import Studies
 
 /// Accuracies on the test images after their irrelevant regions were changed, and accuracies by subgroup.
@@ -7,7 +6,7 @@ package struct Robustness: Codable, Sendable, Equatable {
   ///
   /// It is a code instead of a text, since what a worker sends must not become the wording of the study's finding.
   package enum Unreliability: String, Codable, Sendable {
-    case fewMasks, missedArtefacts, hiddenObjects, missedShortcut, relatedObjects
+    case fewMasks, missedArtifacts, hiddenObjects, missedShortcut, relatedObjects
 
     /// Too few masks to rule out `relatedObjects`.
     case uncheckedObjects
@@ -22,18 +21,18 @@ package struct Robustness: Codable, Sendable, Equatable {
     package var text: String {
       switch self {
       case .fewMasks: "too few test images of a class have a mask that marks a region"
-      case .missedArtefacts:
-        "images whose artefact was removed or added are classified differently from unchanged ones: the masks seem to "
-          + "miss artefacts or parts of them"
-      case .hiddenObjects: "the artefacts hide parts of the objects, so that the measured accuracy would be too low"
+      case .missedArtifacts:
+        "images whose artifact was removed or added are classified differently from unchanged ones: the masks seem to "
+          + "miss artifacts or parts of them"
+      case .hiddenObjects: "the artifacts hide parts of the objects, so that the measured accuracy would be too low"
       case .missedShortcut:
         "slightly larger regions mislead the model far more: the masks seem to miss a part of the shortcut"
       case .relatedObjects:
-        "objects may also differ with their surroundings, such as in light, sharpness or size, so that exchanging the "
-          + "surroundings would remove only a part of the shortcut"
+        "objects may also differ with their backgrounds, such as in light, sharpness or size, so that exchanging the "
+          + "background would remove only a part of the shortcut"
       case .uncheckedObjects:
         "fewer than \(Robustness.minMasksPerClass) images of a class have a mask, too few to check that objects do not "
-          + "depend on their surroundings"
+          + "depend on their backgrounds"
       case .notTested: "the study sets `robustness: false`"
       case .noRegions: "these test images allow no test with a misleading shortcut"
       }
@@ -55,16 +54,16 @@ package struct Robustness: Codable, Sendable, Equatable {
 
   package var misledAccuracy: MisledAccuracy
 
-  /// The accuracy after all artefacts were removed; `nil` if the masks mark objects.
+  /// The accuracy after all artifacts were removed; `nil` if the masks mark objects.
   package var accuracyRegionRemoved: Double?
 
-  /// The accuracy after images without an artefact got one; `nil` if there are no such images.
+  /// The accuracy after images without an artifact got one; `nil` if there are no such images.
   package var accuracyRegionAdded: Double?
 
   /// Whether each test image was classified correctly, for each of the accuracies; `nil` for generated images.
   package var outcomes: [Metric.Quantity: ImageOutcomes]?
 
-  /// The number of masks that each class needs, so that a relation of objects and surroundings can be seen.
+  /// The number of masks that each class needs, so that a relation of objects and backgrounds can be seen.
   package static let minMasksPerClass = 100
 
   /// The accuracy by class and subgroup, such as `HCM with marker`; empty if there are no subgroups.

@@ -1,11 +1,11 @@
 import Statistics
 import Studies
 
-/// The result of a model in the swap test, which pastes the objects of some test images into other surroundings.
+/// The result of a model in the swap test, which pastes the objects of some test images into other backgrounds.
 package enum SwapResult: Codable, Sendable, Equatable {
   /// The reason why a swap would say nothing.
   package enum Obstacle: String, Codable, Sendable {
-    /// The surroundings are the patient's body.
+    /// The background is the patient's body.
     case body
 
     /// Most regions are nearly empty, nearly the whole image, or scattered over it.
@@ -14,7 +14,7 @@ package enum SwapResult: Codable, Sendable, Equatable {
     case fewImages
   }
 
-  /// The outcomes for the same objects, in the surroundings of their own class and of another one.
+  /// The outcomes for the same objects, in backgrounds of their own class and of another one.
   case tested(control: ImageOutcomes, swapped: ImageOutcomes)
 
   case skipped(because: Obstacle)

@@ -33,18 +33,18 @@ package struct TrialExamples: Sendable, Equatable {
   package struct SwapLabel: Codable, Sendable, Equatable {
     package let trueClass: Int
 
-    /// The class of the image that has given its surroundings; `nil` for the unchanged image.
-    package let surroundingsClass: Int?
+    /// The class of the image from which the background comes; `nil` for the unchanged image.
+    package let backgroundClass: Int?
 
     package let predictedClass: Int
 
-    package init(trueClass: Int, surroundingsClass: Int?, predictedClass: Int) {
+    package init(trueClass: Int, backgroundClass: Int?, predictedClass: Int) {
       self.trueClass = trueClass
-      self.surroundingsClass = surroundingsClass
+      self.backgroundClass = backgroundClass
       self.predictedClass = predictedClass
     }
 
-    fileprivate var classes: [Int] { [trueClass, surroundingsClass, predictedClass].compactMap(\.self) }
+    fileprivate var classes: [Int] { [trueClass, backgroundClass, predictedClass].compactMap(\.self) }
   }
 
   package struct Example: Sendable, Equatable {
@@ -79,7 +79,7 @@ package struct TrialExamples: Sendable, Equatable {
 
   package static let maxErrorCount = 8
 
-  /// The number of objects of the swap test that are shown, each in three surroundings.
+  /// The number of objects of the swap test that are shown, each in three backgrounds.
   package static let swappedObjectCount = 2
 
   private static let maxCount = maxCommonCount + 3 + maxErrorCount + minCommonCount + 3 * swappedObjectCount
@@ -115,12 +115,12 @@ package struct TrialExamples: Sendable, Equatable {
     examples += other.examples
   }
 
-  /// - Parameter picture: a dataset of one image, which was made from the test image at `image`.
-  package mutating func append(_ picture: ImageDataset, of image: Int, _ label: SwapLabel) {
-    let count = picture.format.pixelsPerImage
+  /// - Parameter edited: a dataset of one image, which was made from the test image at `image`.
+  package mutating func append(_ edited: ImageDataset, of image: Int, _ label: SwapLabel) {
+    let count = edited.format.pixelsPerImage
     examples.append(
       Example(
-        role: .swap, image: image, swap: label, pixels: picture.bytes(of: 0), mask: Array(repeating: 0, count: count),
+        role: .swap, image: image, swap: label, pixels: edited.bytes(of: 0), mask: Array(repeating: 0, count: count),
         hasMask: false, heatmap: Array(repeating: 0, count: count)))
   }
 

@@ -1,9 +1,7 @@
 import Attribution
-import Files
 import Kernels
 import Search
 import Statistics
-import Studies
 
 /// The result of a trial. Diverged and pruned trials have one too, but without an evaluation on the test images.
 package struct TrialResult: Codable, Sendable, Equatable {
@@ -58,7 +56,7 @@ package struct TrialResult: Codable, Sendable, Equatable {
   /// The overlap of predicted regions and masks; `nil` unless the model predicts regions.
   package var regionOverlap: RegionOverlap?
 
-  /// The swap test; `nil` unless the images are the user's own and in color, and masks or a locator give regions.
+  /// The swap test; `nil` unless the images are the user's own and in color, and masks or a localizer give regions.
   package var swap: SwapResult?
 
   /// The results on the variants of the test images; `nil` if the dataset has none.

@@ -111,12 +111,12 @@ package struct Arm: Codable, Sendable, Equatable {
 extension Arm {
   package var isPretrained: Bool { weights != nil }
 
-  /// Whether the head is a logistic regression that is solved to convergence, instead of being trained in steps.
+  /// Whether the model is a linear probe: a logistic regression on frozen features that L-BFGS fits to convergence.
   /// Learning rates and epochs then have no effect; for seeds, see `isDeterministic`.
-  package var isSolved: Bool { optimizer == .lbfgs }
+  package var isLinearProbe: Bool { optimizer == .lbfgs }
 
   /// Whether all models that learn from the same images are identical.
-  package var isDeterministic: Bool { isSolved && mitigationInput == .nothing && !usesCounterexamples }
+  package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !usesCounterexamples }
 
   /// Whether the arm has the mitigation that heatsweep recommends, under that name or as the region ensemble,
   /// and no adjustment for a group, which may be a true sign of the class.
@@ -144,7 +144,7 @@ extension Arm {
   /// Whether a mitigation retrains the head on the dataset's counterexamples.
   var usesCounterexamples: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }
 
-  /// The mitigation that needs a head that is solved; `nil` if none does.
+  /// The mitigation that needs a linear probe; `nil` if none does.
   var headPenalty: MitigationKind? { mitigations.map(\.type).first(where: \.penalizesHead) }
 
   /// An error message if two settings contradict each other; otherwise `nil`.
@@ -161,8 +161,9 @@ extension Arm {
         \(classificationLoss.rawValue)`; set `classification_loss: cross_entropy`
         """
     }
-    if let headPenalty, !isSolved {
-      return "`\(headPenalty.name)` is solved, found `optimizer: \(optimizer.rawValue)`; set `optimizer: lbfgs`"
+    if let headPenalty, !isLinearProbe {
+      return
+        "`\(headPenalty.name)` needs a linear probe, found `optimizer: \(optimizer.rawValue)`; set `optimizer: lbfgs`"
     }
     if weightDecay != 0, optimizer == .adam {
       return "`weight_decay` does not apply to `optimizer: adam`; set `optimizer: adamw`"

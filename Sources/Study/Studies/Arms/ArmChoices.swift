@@ -41,7 +41,7 @@ package enum OptimizerKind: String, Codable, Sendable, CaseIterable {
   /// Stochastic gradient descent with momentum 0.9.
   case sgd
 
-  /// A quasi-Newton method that solves for a linear head on frozen features: one "epoch" without steps.
+  /// A quasi-Newton method that fits a linear probe on frozen features: one "epoch" without steps.
   case lbfgs
 
   /// The weight decay if the study sets none, as in PyTorch.

@@ -1,4 +1,3 @@
-import Documents
 import Images
 import Mitigations
 import Networks
@@ -113,7 +112,7 @@ extension ArmSetting {
     .choice(
       "optimizer", \.optimizer,
       """
-      `adam`, `adamw`, `sgd` (with momentum 0.9), or `lbfgs`, which solves for a linear head on frozen features. That \
+      `adam`, `adamw`, `sgd` (with momentum 0.9), or `lbfgs`, which fits a linear probe on frozen features. That \
       is the default for such a head, unless a field for gradient descent, such as `epochs`, is set. Otherwise, the \
       default is `adam` if `learning_rate` is set, or else `adamw`.
       """),
@@ -200,7 +199,7 @@ extension ArmSetting {
       "refit", \.refit,
       """
       Whether the head is trained again before the test, on the training and validation images together. This needs a \
-      head that is solved (`optimizer: lbfgs`), and a cross-validation. It is the default if all arms meet \
+      linear probe (`optimizer: lbfgs`), and a cross-validation. It is the default if all arms meet \
       these conditions, so that all arms learn from the same images.
       """
     ).titled("learns from validation images"),

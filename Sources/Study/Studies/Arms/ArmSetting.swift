@@ -16,7 +16,7 @@ package struct ArmSetting: Sendable {
   /// The name in reports, such as `weight decay`.
   package private(set) var title: String
 
-  /// Whether the setting has an effect only on models that are trained in steps; see `Arm.isSolved`.
+  /// Whether the setting has an effect only on models that are trained by gradient descent; see `Arm.isLinearProbe`.
   package private(set) var requiresSteps = false
 
   /// The columns that show the value: one, or one for each of its parts.
@@ -113,7 +113,7 @@ extension ArmSetting {
     return setting
   }
 
-  /// Returns the setting, marked as having no effect on solved heads.
+  /// Returns the setting, marked as having no effect on linear probes.
   func requiringSteps() -> ArmSetting {
     var setting = self
     setting.requiresSteps = true
@@ -133,7 +133,7 @@ extension ArmSetting {
 extension Arm {
   /// Returns whether a setting has an effect on this arm.
   package func uses(_ setting: ArmSetting) -> Bool {
-    !(setting.requiresSteps && isSolved)
+    !(setting.requiresSteps && isLinearProbe)
   }
 
   /// Returns whether both arms have the same value and distributions of a setting, or whether one does not use it.

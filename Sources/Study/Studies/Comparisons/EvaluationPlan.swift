@@ -1,5 +1,4 @@
 import Attribution
-import Documents
 import Files
 import Networks
 
@@ -10,13 +9,14 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   /// Test images per class for slow methods and the metrics `deletion` and `insertion`; 0 to skip them.
   package var slowMethodImages: Int
 
-  /// Whether to skip the tests on images with changed regions, which take longer than the other tests together.
+  /// Whether to skip the tests that exchange, remove or add masked regions, which take longer than the other tests
+  /// together.
   package var skipsRobustness = false
 
-  /// Whether to skip the tests on the variants of a scenario's test images, such as with the marker removed.
+  /// Whether to skip the tests on the variants of a demo dataset's test images, such as with the marker removed.
   package var skipsVariants = false
 
-  /// The images on which the surroundings of the objects are swapped.
+  /// The images on which the backgrounds of the objects are swapped.
   package enum SwapPolicy: String, Codable, Sendable, CaseIterable {
     /// Photographs, unless they seem to show a patient's body.
     case auto

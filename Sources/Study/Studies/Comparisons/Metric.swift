@@ -1,5 +1,4 @@
 import Attribution
-import Images
 
 /// A metric of a trained model on the test images, by which arms (training configurations) are compared.
 package struct Metric: Sendable, Hashable {

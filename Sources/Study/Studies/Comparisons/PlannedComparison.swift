@@ -169,8 +169,8 @@ extension Experiment {
   package func areMatched(_ first: Arm, _ second: Arm) -> Bool {
     let arms = [first, second]
     let rates = arms.map { $0.searchSpace.contains("learning_rate") ? nil : $0.learningRate }
-    // A solved head has no learning rate.
-    let haveSameRates = rates[0] == rates[1] || arms.contains(where: \.isSolved)
+    // A linear probe has no learning rate.
+    let haveSameRates = rates[0] == rates[1] || arms.contains(where: \.isLinearProbe)
     return haveSameRates && !arms.contains(where: \.isAdaptive) && first.hasSameSamples(as: second)
   }
 }

@@ -94,15 +94,15 @@ extension Quantity {
     definition: "accuracy after replacing the irrelevant region with that of an image from the most misleading class")
 
   package static let swapAccuracy = Quantity(
-    "swap_accuracy", title: "Accuracy in swapped surroundings",
+    "swap_accuracy", title: "Accuracy in swapped backgrounds",
     definition: """
-      accuracy on a sample of the test images whose objects are pasted into the surroundings of a test image of \
+      accuracy on a sample of the test images whose objects are pasted into the background of a test image of \
       another class, from which its own object is removed
       """)
 
   package static let swapControlAccuracy = Quantity(
     "swap_control_accuracy", title: "Accuracy in the control of the swap",
-    definition: "accuracy on the objects of the swap test in the surroundings of another test image of their own class")
+    definition: "accuracy on the objects of the swap test in the background of another test image of their own class")
 
   package static let accuracyRegionRemoved = Quantity(
     "accuracy_region_removed", title: "Accuracy with the shortcut removed",

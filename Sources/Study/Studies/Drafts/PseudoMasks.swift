@@ -27,7 +27,8 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
   /// The absolute path of the command's argument: a folder of images, or a study file.
   package let source: String
 
-  /// The study file from which the masks were made. Corrections start from it, and so never learn from these masks.
+  /// The study file from which the pseudo-masks were predicted. Corrections start from it, and so never learn from
+  /// these masks.
   package let studyText: String
 
   /// The time at which the masks were written, in seconds since 1970.

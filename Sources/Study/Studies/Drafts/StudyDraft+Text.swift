@@ -77,7 +77,7 @@ extension StudyDraft {
   }
 
   private var adjustedArm: [YAMLEntry] {
-    guard case .done(_, let group?) = screening, group.canBeAdjustedFor else { return [] }
+    guard screening.group?.canBeAdjustedFor == true else { return [] }
     let mitigation: YAMLValue = hasMasks ? ["recommended", "group_adjustment"] : "group_adjustment"
     return [
       .comment(
@@ -105,17 +105,19 @@ extension StudyDraft {
     }
     guard hasMasks else { return arms + [.disabled(recommended)] }
     arms.append(recommended)
-    // For a network that is trained as a whole, and for artefacts, `recommended` is background exchange.
+    // For a network that is trained as a whole, and for artifacts, `recommended` is background exchange.
     guard dependsOnBackground else { return arms }
     arms.append(loss)
     switch screening {
     case .done(backgroundPredictsClass: true, _):
       return arms + [.comment("The background of the masks predicts the class:"), exchange]
-    case .done(backgroundPredictsClass: false, _):
+    case .notRun, .done(backgroundPredictsClass: false, _):
       let reason = "Left out, since it is slow, and helps only if the background predicts the class:"
       return arms + [.comment(reason), .disabled(exchange)]
     case .failed:
-      return arms + [.comment("Needed if the background of the masks predicts the class, which is not known:"), exchange]
+      return arms + [
+        .comment("Needed if the background of the masks predicts the class, which is not known:"), exchange,
+      ]
     }
   }
 
@@ -131,12 +133,13 @@ extension StudyDraft {
   }
 
   private var evaluation: YAMLEntry {
-    guard dependsOnBackground, case .done(backgroundPredictsClass: false, _) = screening else {
-      return .field("evaluation", ["methods": ["hirescam"]])
+    switch screening {
+    case .notRun where dependsOnBackground, .done(backgroundPredictsClass: false, _) where dependsOnBackground:
+      .field(
+        "evaluation", ["methods": ["hirescam"], "robustness": .boolean(false)], comment: "`true` adds `robust_accuracy`"
+      )
+    default: .field("evaluation", ["methods": ["hirescam"]])
     }
-    return .field(
-      "evaluation", ["methods": ["hirescam"], "robustness": .boolean(false)],
-      comment: "`true` adds `robust_accuracy`")
   }
 
   private func path(_ path: String) -> YAMLValue {

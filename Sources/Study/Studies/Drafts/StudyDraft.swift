@@ -1,15 +1,13 @@
 import DatasetSources
 import Datasets
-import Documents
 import Files
 import Foundation
-import Images
 import Networks
 
 /// The study that heatsweep proposes for a folder of images. It trains a few models within minutes.
 ///
-/// A draft begins with a survey of the folder. If `needsImages`, the caller prepares the images of `dataset`, and sets
-/// `screening` to what they show. `text` is then the study file.
+/// A draft begins with a survey of the folder, and `text` is its study file. If it `needsImages`, the caller prepares
+/// those of `dataset`, and refines the draft with `screened(_:)`.
 package struct StudyDraft: Sendable {
   package struct Options: Sendable, Equatable {
     /// The name of an architecture, or one of `StudyDraft.namedChoices`; `nil` for `best`.
@@ -18,7 +16,7 @@ package struct StudyDraft: Sendable {
     /// The number of epochs; `nil` for the default, which depends on the model and the number of images.
     package var epochs: Int?
 
-    /// A folder for the field `counterexamples`; `nil` for none.
+    /// A folder of images in which the shortcut points to a wrong class (bias-conflicting samples); `nil` for none.
     package var counterexamples: String?
 
     package init(model: String? = nil, epochs: Int? = nil, counterexamples: String? = nil) {
@@ -30,6 +28,9 @@ package struct StudyDraft: Sendable {
 
   /// What the prepared images show, on which the arms depend.
   package enum Screening: Sendable, Equatable {
+    /// The images have not been prepared.
+    case notRun
+
     /// - Parameters:
     ///   - backgroundPredictsClass: whether the pixels outside the masks predict the class so well that a model will
     ///     use them.
@@ -38,13 +39,15 @@ package struct StudyDraft: Sendable {
 
     /// The images could not be prepared. The study gets all arms that it may need.
     case failed
+
+    var group: Group? { if case .done(_, let group) = self { group } else { nil } }
   }
 
   /// A column whose values become the groups of the images.
   package struct Group: Sendable, Equatable {
     package let column: String
 
-    /// Whether enough training images contradict the column to train an arm against it.
+    /// Whether the minority groups have enough training images for a logit adjustment.
     package let canBeAdjustedFor: Bool
 
     package init(column: String, canBeAdjustedFor: Bool) {
@@ -75,17 +78,17 @@ package struct StudyDraft: Sendable {
   /// The masks that `heatsweep masks` has predicted for the folder, which replace its own; `nil` for none.
   package var pseudoMasks: PseudoMasks?
 
-  package var screening = Screening.done(backgroundPredictsClass: false, group: nil)
+  private(set) var screening = Screening.notRun
 
   /// Surveys a folder.
   /// - Parameters:
   ///   - folder: contains a folder per class, or a table that lists images.
   ///   - name: the study's name; `nil` to use the folder's name.
   ///   - directory: the directory for the study file.
-  /// - Precondition: `architecture(named:)` returns an architecture for `options.model`.
+  /// - Throws: `DatasetError` if the folder has no usable images; `HeatsweepError` if the model is unknown.
   package init(folder: URL, name: String? = nil, directory: URL, options: Options = Options()) throws {
     guard let architecture = Self.architecture(named: options.model ?? "best") else {
-      preconditionFailure("unknown model \(options.model ?? "")")
+      throw HeatsweepError("--model: unknown model \(quoted(options.model ?? ""))")
     }
     survey = try DatasetSurvey(folder: folder.standardizedFileURL.path)
     self.name = name ?? Self.name(of: folder)
@@ -93,6 +96,13 @@ package struct StudyDraft: Sendable {
     self.directory = directory
     self.options = options
     self.architecture = architecture
+  }
+
+  /// Returns the draft whose arms suit what the prepared images show.
+  package func screened(_ screening: Screening) -> StudyDraft {
+    var draft = self
+    draft.screening = screening
+    return draft
   }
 
   package static func name(of folder: URL) -> String {
@@ -118,9 +128,6 @@ package struct StudyDraft: Sendable {
   /// Whether the images can have a `group`. Counterexamples are groups already.
   package var dependsOnColumns: Bool { survey.hasColumns && options.counterexamples == nil }
 
-  /// Remarks for the user on how the folder is read.
-  package var notes: [String] { survey.notes + [resolutionNote, reductionNote].compactMap(\.self) }
-
   var isPretrained: Bool { architecture.pretrainedWeights != nil }
 
   var hasMasks: Bool { survey.hasMasks || pseudoMasks != nil }
@@ -132,100 +139,6 @@ package struct StudyDraft: Sendable {
     guard !hasMasks, isPretrained else { return false }
     let network = try? architecture.network(
       imageHeight: size.rows, imageWidth: size.columns, imageChannels: 3, classCount: 2)
-    return network?.attendsToLocatorCells == true
-  }
-}
-
-/// The dataset of the study.
-extension StudyDraft {
-  /// The seed of the study.
-  package static let seed: UInt64 = 1
-
-  /// The side of a square image with as many pixels as pretrained networks need.
-  private static let pretrainedSide = 224.0
-
-  /// The maximum number of images for a cross-validation. Of more images, only a part is tested.
-  private static let maxFoldedImages = 5_000
-
-  /// The settings that the field `data` of the study file describes.
-  package var dataset: DatasetSettings {
-    var settings = pseudoMasks?.replacingMasks(of: survey.settings) ?? survey.settings
-    settings.size = size
-    settings.resolution = resolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
-    settings.folds = foldCount.map(Folds.random)
-    settings.counterexampleFolder = options.counterexamples.map {
-      ($0.hasPrefix("/") ? URL(filePath: $0) : directory.appending(path: $0)).standardizedFileURL.path
-    }
-    if case .done(_, let group) = screening { settings.group = group?.column }
-    return settings
-  }
-
-  /// The number of folds. Last layers are trained so fast that all images can be tested by models not trained on them.
-  package var foldCount: Int? {
-    guard isPretrained, !survey.definesSplits, survey.imageCount <= Self.maxFoldedImages else {
-      return nil
-    }
-    // With masks or a heatmap loss, each fold takes longer.
-    return hasMasks || (canFindObjects && survey.isInColor) ? 5 : 10
-  }
-
-  /// The size of the prepared images: as many pixels as pretrained networks need, or else the median size, reduced to
-  /// at most 128 pixels per side.
-  var size: PixelSize {
-    guard !isPretrained else { return size(likeSquareOf: Self.pretrainedSide) }
-    let scale = 128 / Double(max(survey.size.rows, survey.size.columns))
-
-    func side(_ length: Int) -> Int {
-      // Multiples of 4 are easier to read. The network `compact` halves images five times, and so needs 32 pixels.
-      max(scale >= 1 ? length : Int((Double(length) * scale / 4).rounded()) * 4, 32)
-    }
-
-    return PixelSize(rows: side(survey.size.rows), columns: side(survey.size.columns))
-  }
-
-  /// Returns the size in the shape of the images that has about as many pixels as a square, and suits the network.
-  func size(likeSquareOf side: Double) -> PixelSize {
-    let unit = Double(architecture.sizeUnit)
-    let ratio = min(max(Double(survey.size.rows) / Double(survey.size.columns), 0.5), 2)
-
-    func rounded(_ length: Double) -> Int {
-      Int((length / unit).rounded() * unit)
-    }
-
-    return PixelSize(rows: rounded(side * ratio.squareRoot()), columns: rounded(side / ratio.squareRoot()))
-  }
-
-  /// A resolution that all images have, if the images of one class are smaller than the others and must be enlarged.
-  var resolution: Int? {
-    let (smallest, largest) = survey.sides
-    let isEnlarged = (8..<max(size.rows, size.columns)).contains(smallest)
-    return isEnlarged && Double(largest) > 1.25 * Double(smallest) ? smallest : nil
-  }
-
-  /// Returns whether a resolution is at least half of that which the largest images would have without it.
-  func keepsEnoughDetail(_ resolution: Int) -> Bool {
-    resolution >= min(survey.sides.largest, size.longerSide) / 2
-  }
-
-  private var resolutionNote: String? {
-    guard let resolution else { return nil }
-    let consequence =
-      keepsEnoughDetail(resolution)
-      ? "so that blur cannot reveal it, `resolution` reduces all images to this size"
-      : "models may recognize it by its blur. `resolution: \(resolution)` would prevent that, but remove most details"
-    return "one class has images of only \(resolution) pixels; \(consequence)"
-  }
-
-  /// The factor of reduction from which thin lines and small spots fade.
-  private static let strongReduction = 6
-
-  private var reductionNote: String? {
-    let side = max(survey.sides.largest, survey.size.longerSide)
-    let factor = side / size.longerSide
-    guard factor >= Self.strongReduction else { return nil }
-    return """
-      images of \(side) pixels are reduced to \(size.longerSide); if details of less than \(factor) pixels matter, set \
-      a larger `size`, or `crop`
-      """
+    return network?.hasAttentionOverFeatureMap == true
   }
 }

@@ -4,11 +4,14 @@ import Files
 import Images
 
 /// The user's own images, identified by their digest, so that all workers and resumed training runs use the same ones.
+///
+/// A study file can also be parsed without reading images, to find its errors early. The dataset is then not
+/// `isResolved`, and has nothing but its settings.
 package struct CustomDataset: Codable, Sendable, Equatable {
   package var settings: DatasetSettings
   package var seed: UInt64
 
-  /// The format of all images; without classes if the study file was parsed without reading files.
+  /// The format of all images.
   package var format: ImageFormat
 
   package var counts: ImageCounts
@@ -19,13 +22,13 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// Whether some classes have so few test images that accuracy hides errors in them.
   package var hasRareClasses = false
 
-  /// What the files were like; `nil` if the study file was parsed without reading files.
+  /// Statistics of the files, against which new files are checked.
   package var fingerprint: DatasetFingerprint?
 
-  /// The `ImageSets.digest` of the images; empty if the study file was parsed without reading files.
+  /// The `ImageSets.digest` of the images.
   package var digest: String
 
-  /// The `PreparedDataset.fileDigest`, which also covers the columns; empty like `digest`.
+  /// The `PreparedDataset.fileDigest`, which also covers the columns of a table of metadata.
   package var fileDigest: String
 
   /// The column whose values are the groups of the images.
@@ -39,8 +42,10 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     package var determinesClass: Bool
   }
 
-  /// The group; `nil` if the images have none, or if the study file was parsed without reading files.
+  /// The group; `nil` if the images have none.
   package var group: Group?
+
+  private var isResolved: Bool { !digest.isEmpty }
 
   package init(settings: DatasetSettings, seed: UInt64, format: ImageFormat, counts: ImageCounts, digest: String) {
     self.settings = settings
@@ -67,7 +72,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     fingerprint = images.summary.fingerprint
     foldCounts = images.foldCount.map { count in (0..<count).map { counts(images.sets.fold($0, of: count)) } }
     let classSizes = Dictionary(grouping: first.test.classIndices, by: \.self).values.map(\.count)
-    if let maximum = classSizes.max(), let minimum = classSizes.min(), maximum > 2 * minimum { hasRareClasses = true }
+    hasRareClasses = classSizes.max() ?? 0 > 2 * (classSizes.min() ?? 0)
   }
 
   /// Returns the prepared images.
@@ -79,8 +84,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   package func load(
     from store: DatasetStore, remoteData: () throws -> RemoteData?, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
-    // The digest is unknown until the study is resolved.
-    if !digest.isEmpty, let dataset = store.dataset(digest: fileDigest) {
+    if isResolved, let dataset = store.dataset(digest: fileDigest) {
       return try dataset.choosingColumns(of: settings)
     }
     if let file = try remoteData() {
@@ -89,19 +93,19 @@ package struct CustomDataset: Codable, Sendable, Equatable {
       else { throw ImageError("images of \(settings.name): received data in another format") }
       return try dataset.choosingColumns(of: settings)
     }
-    if !digest.isEmpty, let path = FileRelocation.missingPath(in: settings) {
+    if isResolved, let path = FileRelocation.missingPath(in: settings) {
       throw ImageError(
         "\(path): no longer exists; if the images were moved, run: heatsweep run OUTPUT --data FOLDER")
     }
     let dataset = try store.dataset(settings, seed: seed, progress: progress)
-    guard digest.isEmpty || dataset.digest == digest else {
+    guard !isResolved || dataset.digest == digest else {
       throw ImageError(
         """
         the images have changed since the study began; restore their files and the version of heatsweep, or start a \
         new study (expected SHA-256 \(digest), found \(dataset.digest))
         """)
     }
-    guard digest.isEmpty || dataset.fileDigest == fileDigest else {
+    guard !isResolved || dataset.fileDigest == fileDigest else {
       throw ImageError(
         "the columns of \(settings.name) have changed since the study was last run; run its study file again")
     }

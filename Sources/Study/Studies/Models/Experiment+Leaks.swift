@@ -1,7 +1,6 @@
 import Datasets
 import Documents
 import Images
-import Models
 
 extension Experiment {
   /// Returns a warning for each file of initial weights that was trained on test or validation images.

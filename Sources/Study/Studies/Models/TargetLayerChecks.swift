@@ -32,15 +32,16 @@ extension Network {
 }
 
 extension Arm {
-  /// Returns whether a locator on the initial layers can find the regions: from masks, or else from their attention.
+  /// Returns whether a localizer on the initial layers can find the regions: from masks, or else from their attention.
   package func canLocate(with backbone: Network, in format: ImageFormat) -> Bool {
     guard isPretrained else { return false }
-    return format.segments.isEmpty ? backbone.attendsToLocatorCells : (try? backbone.locating(regionCount: 1)) != nil
+    return format.segments.isEmpty
+      ? backbone.hasAttentionOverFeatureMap : (try? backbone.locating(regionCount: 1)) != nil
   }
 
   /// Returns why a mitigation that predicts regions does not fit the other settings, and how to fix it; `nil` if it
   /// does, or if there is none.
-  func locatorError(in backbone: Network, format: ImageFormat) -> String? {
+  func localizerError(in backbone: Network, format: ImageFormat) -> String? {
     let unmasked = mitigations.first { $0.type.predictsRegions && $0.maskFraction == 0 }
     if let unmasked, !format.segments.isEmpty {
       return "`\(unmasked.type.name)` learns the region from masks, and `mask_fraction` is 0; raise it"
@@ -126,7 +127,7 @@ extension Experiment {
     }
   }
 
-  /// Returns a warning if the HiResCAM maps that metrics and pictures use are zero, except for rounding errors.
+  /// Returns a warning if the HiResCAM maps that metrics and figures use are zero, except for rounding errors.
   func zeroMapWarning(for arm: Arm) -> String? {
     guard let network = try? arm.backbone(for: source.format),
       let layer = arm.targetLayers.first(where: network.normalizesPixels)

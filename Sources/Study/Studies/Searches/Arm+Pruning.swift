@@ -12,7 +12,7 @@ extension Arm {
   /// The first epoch, counted from 1, after which the warm-up has ended and all mitigations have been trained with. It
   /// is `nil` without a pruner, and if a mitigation or a branch of the model is trained only after the last epoch.
   package var firstComparableEpoch: Int? {
-    guard pruner != .none, !isSolved, !usesCounterexamples, mitigations.allSatisfy(\.type.branches.isEmpty) else {
+    guard pruner != .none, !isLinearProbe, !usesCounterexamples, mitigations.allSatisfy(\.type.branches.isEmpty) else {
       return nil
     }
     // The product may be rounded to just above an integer.

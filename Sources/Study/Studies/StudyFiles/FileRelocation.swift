@@ -1,5 +1,4 @@
 import Datasets
-import Files
 import Foundation
 
 /// Finds the images and weights of a stored study that were moved. It only proposes paths: the files are compared with

@@ -80,7 +80,8 @@ package struct StudyFile {
     let fields = try root.fields(known: Study.topLevelNames)
     let field = try fields.required("experiments").items(expected: "experiments")[index]
     let context = Context(directory: directory, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles)
-    return try Experiment(withoutArms: Experiment.ownFields(of: field), in: fields, seed: unresolved.seed, files: context)
+    return try Experiment(
+      withoutArms: Experiment.ownFields(of: field), in: fields, seed: unresolved.seed, files: context)
   }
 }
 

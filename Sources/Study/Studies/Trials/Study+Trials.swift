@@ -50,7 +50,8 @@ extension Study {
       experiment.images = folds[replicate % folds.count].limited(to: subset?.imagesPerSplit ?? .max)
     }
     var trial = Trial(
-      number: number, id: id, replicate: replicate, seed: trainingSeed, imageSeed: imageSeed(of: experiment), experiment: experiment,
+      number: number, id: id, replicate: replicate, seed: trainingSeed, imageSeed: imageSeed(of: experiment),
+      experiment: experiment,
       arm: arm.applying(values) ?? arm, instructionSet: instructionSet, requiredDevice: device.requiredDevice)
     if !arm.isAdaptive { trial.sampledValues = values }
     return trial

@@ -1,5 +1,4 @@
 import Images
-import Mitigations
 import Networks
 
 /// The network of a trial.
@@ -55,8 +54,8 @@ extension Trial {
 }
 
 extension Arm {
-  /// Returns why the head cannot be solved for; `nil` if it can.
-  func obstacleToSolving(backbone: Network, format: ImageFormat) -> String? {
+  /// Returns why the head cannot be a linear probe; `nil` if it can.
+  func obstacleToLinearProbe(backbone: Network, format: ImageFormat) -> String? {
     guard let plan = headPlan else {
       return "needs `weights`, `trainable_layers: head` and no `augmentation`"
     }
@@ -69,9 +68,9 @@ extension Arm {
   func obstacleToRefitting(on source: ImageSource) -> String? {
     // Without classes, the images have not been read, and the folds are unknown.
     guard source.foldCount != nil || source.format.classes.isEmpty else { return "needs `split: {folds: N}`" }
-    // Another training in steps gives another function, which no held-out image is left to calibrate.
-    guard isSolved || (source.format.classes.isEmpty && headPlan != nil) else {
-      return "needs a head that is solved: `weights`, `trainable_layers: head` and `optimizer: lbfgs`"
+    // Another training by gradient descent gives another function, which no held-out image is left to calibrate.
+    guard isLinearProbe || (source.format.classes.isEmpty && headPlan != nil) else {
+      return "needs a linear probe: `weights`, `trainable_layers: head` and `optimizer: lbfgs`"
     }
     return usesCounterexamples ? "does not apply to last-layer retraining" : nil
   }

@@ -69,8 +69,8 @@ extension Trial {
         if let error = network.layerNameError(in: mitigation.targetLayers) { return "target_layers: \(error)" }
         if let error = mitigation.unsupportedLayerError(in: network) { return "mitigation: \(error)" }
       }
-      if let error = arm.locatorError(in: network, format: format) { return "mitigation: \(error)" }
-      if arm.isSolved, let obstacle = arm.obstacleToSolving(backbone: network, format: format) {
+      if let error = arm.localizerError(in: network, format: format) { return "mitigation: \(error)" }
+      if arm.isLinearProbe, let obstacle = arm.obstacleToLinearProbe(backbone: network, format: format) {
         return "optimizer: \(obstacle)"
       }
       if arm.refit, let obstacle = arm.obstacleToRefitting(on: experiment.source) { return "refit: \(obstacle)" }

@@ -1,15 +1,14 @@
 import Coordination
 import Files
 import Foundation
-import ZeroMQ
 
 /// What a coordinator does: it stores changes, sends messages, and publishes events and its status.
 extension Coordinator {
   func applyActions() throws {
     let actions = pendingActions
     let time = time
-    for case .publish(let artifacts, let trialNumber) in actions.fileTasks {
-      files.link(artifacts, of: stateMachine.trials[trialNumber].stored)
+    for case .publish(let outputFiles, let trialNumber) in actions.fileTasks {
+      files.link(outputFiles, of: stateMachine.trials[trialNumber].stored)
     }
     // Otherwise, the next call tries again, and nothing is sent before it is stored.
     let newEvents = try waitingForSpace { try store.apply(actions.changes, events: actions.events, at: time) }

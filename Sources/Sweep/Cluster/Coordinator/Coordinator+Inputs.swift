@@ -25,10 +25,10 @@ extension Coordinator {
       return
     }
     let trial = stateMachine.trials[report.attempt.trialNumber].stored
-    if report.artifacts.isEmpty {
+    if report.outputFiles.isEmpty {
       step(.message(.result(files.checked(report, of: trial)), from: identity, keyName: keyName))
     } else {
-      // A result with artifacts is checked on another thread, since reading files may take long.
+      // A result with output files is checked on another thread, since reading files may take long.
       files.check(report, of: trial, from: identity)
     }
   }

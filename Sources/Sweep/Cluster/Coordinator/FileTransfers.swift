@@ -157,13 +157,13 @@ final class FileTransfers: Sendable {
     }
   }
 
-  /// Gives the artifacts of an accepted result their published names, before the result is stored: reports and
+  /// Gives the output files of an accepted result their published names, before the result is stored: reports and
   /// dashboards look for them as soon as they read the result.
   ///
-  /// The artifacts keep their old names until `FileTask.publish`, since the result is checked again if this process
-  /// exits before storing it. That task also publishes the artifacts on a file system without hard links.
-  func link(_ artifacts: [TrialFile], of trial: StoredTrial) {
-    for file in artifacts {
+  /// The output files keep their old names until `FileTask.publish`, since the result is checked again if this process
+  /// exits before storing it. That task also publishes the output files on a file system without hard links.
+  func link(_ outputFiles: [TrialFile], of trial: StoredTrial) {
+    for file in outputFiles {
       // A link cannot replace the file of an earlier result, but a rename can. `publish` removes a leftover link.
       let temporary = path(".\(file.name)", of: trial)
       unlink(temporary)
@@ -178,7 +178,7 @@ final class FileTransfers: Sendable {
       guard FileManager.default.fileExists(atPath: path) else { continue }
       try DurableFile.rename(path, to: self.path(file.publishedName, of: trial))
     }
-    // The names of unpublished artifacts end in a digest of 64 digits. A rename keeps both names of a linked file.
+    // The names of unpublished output files end in a digest of 64 digits. A rename keeps both names of a linked file.
     let directory = modelsDirectory.appending(path: trial.id).path
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
     for name in names where name.split(separator: ".").last?.utf8.count == 64 {
@@ -218,7 +218,7 @@ final class FileTransfers: Sendable {
 
   func checked(_ report: ResultReport, of trial: StoredTrial) -> ResultReport {
     // Once a result is accepted, files of other results are not stored.
-    let hasFiles = trial.resultDigest == nil && report.artifacts.allSatisfy(trial.artifacts.contains)
+    let hasFiles = trial.resultDigest == nil && report.outputFiles.allSatisfy(trial.outputFiles.contains)
     var report = report
     report.rejectionReason = workload.rejectionReason(
       of: report, files: hasFiles ? modelsDirectory.appending(path: trial.id) : nil)

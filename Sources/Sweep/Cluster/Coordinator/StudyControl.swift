@@ -1,6 +1,5 @@
 import Files
 import Foundation
-import Processes
 
 /// A command for a running coordinator.
 package enum ControlRequest: Codable, Sendable, Equatable {

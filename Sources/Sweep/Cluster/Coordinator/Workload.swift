@@ -15,7 +15,7 @@ package protocol Workload: Sendable {
   func answer(to query: String, ofTrial id: String) throws -> Data?
 
   /// Returns the reason to reject a result, which a faulty or malicious worker may have made up; `nil` if it is valid.
-  /// - Parameter files: the directory of the result's artifacts, if they are stored.
+  /// - Parameter files: the directory of the result's output files, if they are stored.
   func rejectionReason(of report: ResultReport, files: URL?) -> String?
 
   /// Returns a phrase for the line of a finished trial, whose result is stored; `nil` for none.

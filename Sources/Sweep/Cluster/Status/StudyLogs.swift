@@ -1,6 +1,4 @@
 import Coordination
-import Documents
-import Files
 import Foundation
 
 /// The logs of a study and of its trials, in the folder `logs` of the output directory, beside the workers' logs.

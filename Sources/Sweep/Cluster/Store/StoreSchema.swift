@@ -1,4 +1,3 @@
-import Coordination
 import Files
 import Foundation
 import SQLite

@@ -1,5 +1,4 @@
 import Coordination
-import Files
 import Foundation
 import SQLite
 

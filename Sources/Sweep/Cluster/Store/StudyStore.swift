@@ -181,11 +181,11 @@ package final class StudyStore {
   package func trials() throws -> [StoredTrial] {
     try withReadableErrors(path: path) {
       let checkpoints = try files(.checkpoint)
-      let artifacts = try files(.artifact)
+      let outputFiles = try files(.outputFile)
       var trials = try database.trials(where: "number < (SELECT trials FROM study)", includesResults: false)
       for number in trials.indices {
         trials[number].checkpoints = checkpoints[number] ?? []
-        trials[number].artifacts = artifacts[number] ?? []
+        trials[number].outputFiles = outputFiles[number] ?? []
       }
       return trials
     }
@@ -314,13 +314,13 @@ extension DurableChange {
         of: "trial", "UPDATE trial SET state = 'done', worker = ? WHERE number = ?",
         [worker, report.attempt.trialNumber])
       try database.execute("DELETE FROM file WHERE trial = ?", [report.attempt.trialNumber])
-      for file in report.artifacts {
-        try database.insert(file, .artifact, ofTrial: report.attempt.trialNumber)
+      for file in report.outputFiles {
+        try database.insert(file, .outputFile, ofTrial: report.attempt.trialNumber)
       }
     case .fileStored(let attempt, let file, let kind):
       try database.insert(file, kind, ofTrial: attempt.trialNumber)
       // Keeps only the latest files, as `StoredTrial.add` does.
-      let count = kind == .checkpoint ? StoredTrial.maxCheckpoints : StoredTrial.maxArtifacts
+      let count = kind == .checkpoint ? StoredTrial.maxCheckpoints : StoredTrial.maxOutputFiles
       try database.execute(
         """
         DELETE FROM file WHERE trial = ?1 AND kind = ?2 AND id NOT IN (

@@ -90,7 +90,7 @@ extension StudyStore {
     try writeTransaction {
       try invalidateAttempts()
       for number in numbers {
-        // The table contains names that the artifacts of a finished trial had before the result was accepted.
+        // The table contains names that the output files of a finished trial had before the result was accepted.
         let hasResult = "EXISTS (SELECT 1 FROM result WHERE trial = ?1 AND NOT is_outdated)"
         try database.execute("DELETE FROM file WHERE trial = ?1 AND \(hasResult)", [number])
         try database.writeRows(of: "result", "UPDATE result SET is_outdated = 1 WHERE trial = ?", [number])

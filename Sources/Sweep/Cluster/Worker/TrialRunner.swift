@@ -17,14 +17,14 @@ package struct TrialOutcome: Sendable {
 
   package var kind: ResultKind
 
-  /// Names of files in `TrialSession.artifactDirectory`, which are stored with the result.
-  package var artifacts: [String]
+  /// Names of files in `TrialSession.stagingDirectory`, which are stored with the result.
+  package var outputFiles: [String]
 
-  package init(payload: Data, reproducible: Data, kind: ResultKind, artifacts: [String] = []) {
+  package init(payload: Data, reproducible: Data, kind: ResultKind, outputFiles: [String] = []) {
     self.payload = payload
     self.reproducible = reproducible
     self.kind = kind
-    self.artifacts = artifacts
+    self.outputFiles = outputFiles
   }
 }
 

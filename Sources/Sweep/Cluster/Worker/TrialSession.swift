@@ -28,7 +28,7 @@ package final class TrialSession: Sendable {
   package let directory: URL
 
   /// The existing directory that contains the files of the result. Each attempt has its own.
-  package let artifactDirectory: URL
+  package let stagingDirectory: URL
 
   private let assignment: Assignment
   private let fingerprint: String
@@ -62,7 +62,7 @@ package final class TrialSession: Sendable {
     }
     directory = modelsDirectory.appending(path: assignment.trialID)
     // The directory is named like a temporary file, so that `removeTemporaryFiles` removes it after a crash.
-    artifactDirectory = URL(filePath: DurableFile.temporaryPath(for: directory.appending(path: "artifacts").path))
+    stagingDirectory = URL(filePath: DurableFile.temporaryPath(for: directory.appending(path: "outputFiles").path))
   }
 
   package var trialNumber: Int { assignment.attempt.trialNumber }
@@ -209,15 +209,15 @@ package final class TrialSession: Sendable {
 
   private func train(_ runner: any TrialRunner) -> StateMachineCall {
     let attempt = assignment.attempt
-    defer { try? FileManager.default.removeItem(at: artifactDirectory) }
+    defer { try? FileManager.default.removeItem(at: stagingDirectory) }
     do {
       let result = try loadOrComputeResult(with: runner)
       logger.info("finished trial \(trialNumber)")
-      let artifacts = result.artifacts.map { offer($0, .artifact) }
+      let outputFiles = result.outputFiles.map { offer($0, .outputFile) }
       let report = result.report(for: attempt)
       state.withLock { $0.resultPayload = report.payload }
       let message = report.replacingLargePayload(digest: blake2b)
-      return { $0.didFinish(message, artifacts: artifacts, at: $1) }
+      return { $0.didFinish(message, outputFiles: outputFiles, at: $1) }
     } catch is CancellationError {
       logger.info("stopped trial \(trialNumber)")
       return { $0.didStop(attempt, at: $1) }
@@ -236,12 +236,12 @@ package final class TrialSession: Sendable {
     // harmless, since this attempt replaces it.
     DurableFile.removeTemporaryFiles(in: directory.path)
     do {
-      try artifactDirectory.makeDirectory()
+      try stagingDirectory.makeDirectory()
     } catch {
       throw WorkerFault("\(error)")
     }
     if let existing = PendingResultFile.read(from: directory, fingerprint: fingerprint, trialID: trialID),
-      existing.artifacts.allSatisfy({ (try? file($0.name, in: directory)) == $0 })
+      existing.outputFiles.allSatisfy({ (try? file($0.name, in: directory)) == $0 })
     {
       return existing
     }
@@ -252,16 +252,17 @@ package final class TrialSession: Sendable {
         "the result is too large: \(outcome.payload.count) bytes, at most \(MessageLimits.payloadSize) are allowed")
     }
     let result = PendingResultFile(
-      fingerprint: fingerprint, trialID: trialID, outcome: outcome, artifacts: try outcome.artifacts.map(storeArtifact))
+      fingerprint: fingerprint, trialID: trialID, outcome: outcome,
+      outputFiles: try outcome.outputFiles.map(storeOutputFile))
     try result.write(to: directory)
     FaultPoint.resultSaved.hit()
     return result
   }
 
-  private func storeArtifact(_ name: String) throws -> TrialFile {
-    let source = try file(name, in: artifactDirectory)
-    let file = TrialFile.artifact(name, digest: source.digest, size: source.size)
-    try DurableFile.rename(artifactDirectory.appending(path: name).path, to: directory.appending(path: file.name).path)
+  private func storeOutputFile(_ name: String) throws -> TrialFile {
+    let source = try file(name, in: stagingDirectory)
+    let file = TrialFile.outputFile(name, digest: source.digest, size: source.size)
+    try DurableFile.rename(stagingDirectory.appending(path: name).path, to: directory.appending(path: file.name).path)
     return file
   }
 
@@ -343,16 +344,16 @@ extension TrialSession: FileExchange {
 package struct PendingResultFile: Codable, Equatable {
   package let digest: String
   private let kind: ResultKind
-  let artifacts: [TrialFile]
+  let outputFiles: [TrialFile]
   private let payload: Data
 
   /// The digest by which a damaged payload is detected, and a file of another study or trial.
   private let checksum: String
 
-  package init(fingerprint: String, trialID: String, outcome: TrialOutcome, artifacts: [TrialFile] = []) {
+  package init(fingerprint: String, trialID: String, outcome: TrialOutcome, outputFiles: [TrialFile] = []) {
     digest = sha256(outcome.reproducible)
     kind = outcome.kind
-    self.artifacts = artifacts
+    self.outputFiles = outputFiles
     payload = outcome.payload
     checksum = Self.checksum(fingerprint, trialID, payload)
   }
@@ -384,6 +385,6 @@ package struct PendingResultFile: Codable, Equatable {
   /// The worker's state machine sets the request number.
   func report(for attempt: TrialAttempt) -> ResultReport {
     ResultReport(
-      attempt: attempt, requestNumber: 0, digest: digest, kind: kind, artifacts: artifacts, payload: payload)
+      attempt: attempt, requestNumber: 0, digest: digest, kind: kind, outputFiles: outputFiles, payload: payload)
   }
 }

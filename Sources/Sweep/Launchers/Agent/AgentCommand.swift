@@ -1,5 +1,3 @@
-import Cluster
-
 /// A line of the agent's standard input, after its configuration.
 package enum AgentCommand: String {
   /// Stop the workers, and keep their files.

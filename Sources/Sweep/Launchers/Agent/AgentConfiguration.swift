@@ -2,7 +2,6 @@ import Cluster
 import Coordination
 import Files
 import Foundation
-import Processes
 
 /// The first line of the agent's standard input, as a JSON object. Contains secret keys, so it must not be passed as an
 /// argument.

@@ -1,4 +1,3 @@
-import Cluster
 import Foundation
 
 /// A line of the agent's standard output, as a JSON object. `worker` is the worker's number in the configuration.

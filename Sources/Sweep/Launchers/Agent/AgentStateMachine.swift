@@ -1,5 +1,3 @@
-import Cluster
-
 /// Decides what a `HostAgent` does, without processes, files or a clock: gets an input and the time, and returns
 /// actions. Workers are identified by their names.
 ///

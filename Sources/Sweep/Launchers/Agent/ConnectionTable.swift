@@ -1,4 +1,3 @@
-import Cluster
 import Foundation
 
 /// The kernel's table of TCP connections, which shows whether workers are connected to their coordinator.

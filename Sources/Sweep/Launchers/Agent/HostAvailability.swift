@@ -1,5 +1,3 @@
-import Cluster
-
 /// Whether workers may run on a host at the moment.
 package enum HostAvailability: Codable, Equatable {
   case available

@@ -1,4 +1,3 @@
-import Cluster
 import Foundation
 
 /// Reads a log file in chunks while it grows.

@@ -1,4 +1,3 @@
-import Cluster
 import Documents
 import Foundation
 import Processes

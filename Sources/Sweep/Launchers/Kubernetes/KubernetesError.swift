@@ -1,4 +1,3 @@
-import Cluster
 import Coordination
 
 /// A problem that may pass: a call of `kubectl` has failed or hung, or a pod has not started.

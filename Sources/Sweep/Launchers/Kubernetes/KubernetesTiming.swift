@@ -1,4 +1,3 @@
-import Cluster
 import Foundation
 
 /// The times for which the user's machine waits for Kubernetes.

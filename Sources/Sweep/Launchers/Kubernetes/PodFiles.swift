@@ -1,5 +1,4 @@
 import Cluster
-import Files
 import Foundation
 
 /// The places of a study's files in its pods.

@@ -1,4 +1,3 @@
-import Cluster
 import Foundation
 
 /// Starts commands of Slurm, such as `sbatch`, so that the variables of the user's shell cannot mislead them.

@@ -54,7 +54,7 @@ package struct ExternalRun: Workload {
   }
 
   package func maxFileSize(_ kind: FileOffer.Kind, ofTrial number: Int) -> Int {
-    // A chunk has neither checkpoints nor weights. The limit of artifacts does not apply to its result.
+    // A chunk has neither checkpoints nor weights. The limit of output files does not apply to its result.
     0
   }
 

@@ -1,5 +1,4 @@
 import Coordination
-import Foundation
 import Images
 import Models
 import Studies

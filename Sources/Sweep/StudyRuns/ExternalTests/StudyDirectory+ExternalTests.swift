@@ -1,7 +1,6 @@
 import Datasets
 import Files
 import Foundation
-import Images
 import Models
 import Processes
 import Studies

@@ -108,7 +108,7 @@ extension DashboardTrial.State {
         case .leased, .running: .running
         case .backoff: .retrying
         case .otherShard: .elsewhere
-        default: .waiting
+        default: .pending
         }
       }
   }

@@ -2,7 +2,6 @@ import Coordination
 import Dashboard
 import Foundation
 import Search
-import Studies
 import TrialResults
 
 /// Turns the trials that change in a study's store into updates of its dashboard.

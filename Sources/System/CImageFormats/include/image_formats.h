@@ -47,7 +47,7 @@ typedef struct {
   uint8_t channels; /* 1 gray, 2 gray and alpha, 3 RGB, 4 RGB and alpha; alpha is not premultiplied */
   uint8_t ignored_channels; /* further channels in the file, which are neither colors nor alpha */
   heatsweep_sample_type type;
-  /* How rows and columns are turned for display, 1 to 8, as EXIF and TIFF define it; 0 if the file does not state it. */
+  /* How rows and columns are oriented for display, 1 to 8, as EXIF and TIFF define it; 0 if the file does not state it. */
   uint8_t orientation;
   /* The sum of the quantization table for brightness, which is larger for stronger compression; 0 for formats other than JPEG. */
   uint32_t quantization;

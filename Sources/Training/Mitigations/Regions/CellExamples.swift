@@ -3,7 +3,7 @@ import Kernels
 import Models
 import Networks
 
-/// Cells of a feature map and what they show, from which a locator learns.
+/// Cells of a feature map and what they show, from which a localizer learns.
 package struct CellExamples: Sendable {
   /// The features, cells x channels.
   private var inputs: [Float] = []
@@ -51,7 +51,7 @@ package struct CellExamples: Sendable {
     return examples
   }
 
-  /// Returns a network whose locator is fitted to the cells, of which there is at least one.
+  /// Returns a network whose localizer is fitted to the cells, of which there is at least one.
   func fitting(_ network: FittedNetwork) -> FittedNetwork {
     let classCount = targets.count / count
     let offsets = excesses.flatMap { [0] + repeatElement($0, count: classCount - 1) }
@@ -60,14 +60,14 @@ package struct CellExamples: Sendable {
       penalty: penalty, maxIterations: Self.maxIterations,
       offsets: excesses.contains { $0 != 0 } ? Tensor([count, classCount], offsets) : nil)
     let kernel = regression.kernel.reshaped(Shape([1, 1] + regression.kernel.shape.sizes))
-    let weights = [Network.locatorKernel: kernel, Network.locatorBias: regression.bias]
+    let weights = [Network.localizerKernel: kernel, Network.localizerBias: regression.bias]
     return FittedNetwork(
       network.network, network.parameters.replacing(weights), lastFrozenLayer: network.lastFrozenLayer)
   }
 }
 
-extension RegionLocator {
-  /// Fits the last layer of a network that ends with a locator.
+extension RegionLocalizer {
+  /// Fits the last layer of a network that ends with a localizer.
   package init(_ network: FittedNetwork, learning examples: CellExamples) {
     self.init(members: [Member(network: examples.fitting(network), seenImages: [])])
   }

@@ -1,6 +1,6 @@
 import Images
 
-/// Which images have a mask that mitigations use, and which need a locator.
+/// Which images have a mask that mitigations use, and which need a localizer.
 extension ImageSets {
   /// Returns whether the mask at each position of the dataset is used.
   /// - Parameter fraction: see `MitigationSettings.maskFraction`.
@@ -19,7 +19,7 @@ extension ImageSets {
   }
 
   /// Returns the positions of the images that may be trained on, and whose region is to be predicted. It is empty if
-  /// masks mark artefacts, or if the dataset has masks but none of these images uses one.
+  /// masks mark artifacts, or if the dataset has masks but none of these images uses one.
   /// - Parameter fraction: see `MitigationSettings.maskFraction`.
   package func positionsWithoutRegion(maskFraction fraction: Double, seed: UInt64) -> [Int] {
     let format = training.format

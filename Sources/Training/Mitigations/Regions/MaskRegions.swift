@@ -1,7 +1,7 @@
 import Attribution
 import Images
 
-/// The regions that a locator tells apart: each structure that the masks mark as relevant, such as the cavities and
+/// The regions that a localizer tells apart: each structure that the masks mark as relevant, such as the cavities and
 /// the muscle of a heart.
 package struct MaskRegions: Sendable {
   /// Masks with more values number their objects, or have smooth edges.

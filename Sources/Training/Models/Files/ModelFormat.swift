@@ -6,7 +6,7 @@ package enum ModelFormat {
   ///
   /// Raise it only if a stored model could no longer be read, or would give other predictions. A change in how models
   /// are trained does not affect it. `FormatVersionTests` notices most such changes.
-  package static let version = "5"
+  package static let version = "6"
 
   /// The key of the version in the metadata of a file.
   package static let key = "heatsweep_format_version"

@@ -1,5 +1,4 @@
 import Autodiff
-import Kernels
 import Networks
 import Statistics
 

@@ -3,7 +3,7 @@ import Networks
 import Statistics
 
 /// Marks images that are unlike the training images, whatever the cause: those whose features are far from the
-/// principal components of the training images' features, and blank ones, whose features may be quite ordinary.
+/// principal components of the training images' features, and blank ones, whose features may be in distribution.
 ///
 /// It holds only statistics over many patients, and no features of any of them.
 package struct OODDetector: Codable, Sendable {

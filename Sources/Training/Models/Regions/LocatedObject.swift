@@ -1,11 +1,11 @@
 import Autodiff
 
-/// What a locator has found in an image, for a `SwapTest`.
+/// What a localizer has found in an image, for a `SwapTest`.
 package struct LocatedObject {
   /// The probability of the object at each pixel, height x width.
   package var probabilities: [Float]
 
-  /// The cosine distance between the mean features of the object and of its surroundings, from 0 to 2.
+  /// The cosine distance between the mean features of the object and of its background, from 0 to 2.
   package let contrast: Float
 
   package init(probabilities: [Float], contrast: Float) {
@@ -34,11 +34,11 @@ package struct LocatedObject {
   }
 }
 
-extension RegionLocator {
+extension RegionLocalizer {
   /// Returns the object of each image; `nil` where the region does not look like one.
   /// - Parameter hasMasks: whether masks say that there are objects. Attention finds something in every image.
   package func objects(in batch: ImageBatch, hasMasks: Bool) throws -> [LocatedObject?] {
-    guard let layer = networks[0].network.locatorInputIndex else { preconditionFailure("a member has no locator") }
+    guard let layer = networks[0].network.localizerInputIndex else { preconditionFailure("a member has no localizer") }
     let maps = try maps(in: batch)
     let features = try batch.output(of: layer, in: networks[0]).array
     let size = features.count / maps.count

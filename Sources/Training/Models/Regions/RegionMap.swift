@@ -3,7 +3,7 @@ import Autodiff
 import Foundation
 import Networks
 
-/// A locator's prediction for one image: the probability that each position shows any of the regions.
+/// A localizer's prediction for one image: the probability that each position shows any of the regions.
 package struct RegionMap: Sendable {
   /// The probability in each cell, rows x columns.
   private let cells: [Float]

@@ -1,5 +1,3 @@
-import Kernels
-import Networks
 import Studies
 import TrialResults
 

@@ -1,6 +1,4 @@
-import Attribution
 import Autodiff
-import Images
 import Kernels
 import Models
 import Networks
@@ -82,7 +80,7 @@ package struct DurationEstimate {
   /// Returns the time of a training step per image. With small batches, much of it is the update of the weights.
   private mutating func trainingSeconds(of trial: Trial, _ network: Network, from start: Start) -> Double {
     let arm = trial.arm
-    let batchSize = min(arm.isSolved ? trial.experiment.images.training : arm.batchSize, start.maxBatchSize)
+    let batchSize = min(arm.isLinearProbe ? trial.experiment.images.training : arm.batchSize, start.maxBatchSize)
     // Only powers of two are measured, since a sweep may have many batch sizes.
     let count = 1 << (Int.bitWidth - 1 - max(batchSize, 1).leadingZeroBitCount)
     let seconds = measured("step \(start) \(arm.trainableLayers) \(arm.optimizer)", of: network, imageCount: count) {

@@ -1,5 +1,4 @@
 import Attribution
-import Images
 import Mitigations
 import Models
 import Networks
@@ -34,8 +33,8 @@ package struct TrialWork {
   /// pass counts as two.
   package private(set) var pixelPasses = 0
 
-  /// The typical number of iterations in which a head is solved, each of which takes all training images.
-  private static let solverIterations = 100
+  /// The typical number of iterations in which a linear probe is fitted, each of which takes all training images.
+  private static let lbfgsIterations = 100
 
   /// The passes of a slow method per image: about 32 gradients, or a window of occlusion at each position.
   private static let slowMethodPasses = 96
@@ -43,8 +42,8 @@ package struct TrialWork {
   /// The passes of `deletion` and `insertion` per map.
   private static let perturbationPasses = 26
 
-  /// The passes over the test images that masks of artefacts add: two accuracies, and the checks of the masks.
-  private static let artefactPasses = 8
+  /// The passes over the test images that masks of artifacts add: two accuracies, and the checks of the masks.
+  private static let artifactPasses = 8
 
   /// - Parameters:
   ///   - trial: one of `Trial.branches`.
@@ -53,10 +52,10 @@ package struct TrialWork {
     let arm = trial.arm
     let counts = trial.experiment.images
     let classCount = network.classCount
-    // A solved head is fitted again in each inner fold, and once more with the validation images.
+    // A linear probe is fitted again in each inner fold, and once more with the validation images.
     let fitCount = arm.refit ? 2 + ModelFitting.maxInnerFoldCount : 1
-    trained = fitCount * (arm.isSolved ? Self.solverIterations : arm.epochs) * counts.training
-    validated = (arm.isSolved ? 1 : arm.epochs) * counts.validation
+    trained = fitCount * (arm.isLinearProbe ? Self.lbfgsIterations : arm.epochs) * counts.training
+    validated = (arm.isLinearProbe ? 1 : arm.epochs) * counts.validation
     explained = min(counts.validation, Tester.thresholdImagesPerClass * classCount) + counts.test
     let sampleSize = PooledFeatures(of: network).map(OODDetectorFitting.sampleSize) ?? 0
     classified = counts.validation + min(counts.training, sampleSize) + min(counts.validation, sampleSize) + explained
@@ -73,7 +72,7 @@ package struct TrialWork {
     let key = Self.featureKey(of: trial, network)
     if arm.trainableLayers != .all { addFeatures(of: trial, key: key) }
     if trial.experiment.learnsRegionsFromAttention(arm) {
-      stored[key + ["attention"]] = min(counts.training, LocatorFit.attendedImageCount)
+      stored[key + ["attention"]] = min(counts.training, LocalizerFit.attendedImageCount)
     }
     addEditedImages(of: trial, classCount: classCount, key: key)
   }
@@ -105,7 +104,7 @@ package struct TrialWork {
     let test = testsRobustness ? counts.test : 0
     let variants = experiment.evaluation.skipsVariants ? 0 : source.variants.count * counts.test
     let swaps = 2 * min(trial.swappedObjectCount, counts.test)
-    let others = variants + swaps + (source.format.masksMarkIrrelevantRegion ? Self.artefactPasses * test : 0)
+    let others = variants + swaps + (source.format.masksMarkIrrelevantRegion ? Self.artifactPasses * test : 0)
     // With more than two classes, a second exchange follows, with the most misleading class.
     let secondExchanges = classCount > 2 ? 1 : 0
     guard trial.sharesEvaluation else {

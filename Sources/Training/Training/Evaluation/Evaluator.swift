@@ -1,5 +1,4 @@
 import Attribution
-import Images
 import Networks
 import Studies
 import TrialResults

@@ -1,5 +1,4 @@
 import Images
-import Mitigations
 import Statistics
 
 /// Changes regions of test images and classifies the results, to find out whether predictions depend on these regions.
@@ -9,7 +8,7 @@ struct RegionInterventions {
     /// The image is replaced by another image, without that image's irrelevant region.
     case substitute(Int)
 
-    /// The region is inpainted from its surroundings.
+    /// The region is inpainted from the pixels around it.
     case remove([Bool])
 
     /// The irrelevant region is replaced by the irrelevant region of another image; see `RegionEditor.exchange`.

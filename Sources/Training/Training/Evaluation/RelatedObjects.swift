@@ -1,23 +1,21 @@
-import DatasetSources
 import Images
 import Kernels
 import Statistics
-import Studies
 import Synchronization
 import TrialResults
 
-/// Checks whether an exchange of the surroundings removes the whole shortcut.
+/// Checks whether an exchange of the background removes the whole shortcut.
 ///
-/// In photographs, objects differ with their surroundings: a dog on a lawn is lit, focused and seen differently from
-/// one on a sofa. If all dogs are on lawns, a model can tell them from cats by this light, whatever surroundings it
+/// In photographs, objects differ with their backgrounds: a dog on a lawn is lit, focused and seen differently from
+/// one on a sofa. If all dogs are on lawns, a model can tell them from cats by this light, whatever background it
 /// sees.
 package struct RelatedObjects {
   /// The fraction of the variance that related properties explain.
   private static let minExplained = 0.1
 
-  /// The images per class that are measured. The surroundings alone are tested for a larger effect, which needs fewer.
+  /// The images per class that are measured. The background alone is tested for a larger effect, which needs fewer.
   private static let imageCounts = Robustness.minMasksPerClass...300
-  private static let imageCountsForSurroundings = 20...Robustness.minMasksPerClass
+  private static let imageCountsForBackground = 20...Robustness.minMasksPerClass
 
   private let images: ImageDataset
 
@@ -37,7 +35,7 @@ package struct RelatedObjects {
     return result
   }
 
-  /// The reason why exchanging the surroundings is no reliable test: they reveal the class and depend on the objects,
+  /// The reason why exchanging the background is no reliable test: it reveals the class and depends on the objects,
   /// or the masks are too few to tell. It is `nil` if the test is reliable.
   package var unreliability: Robustness.Unreliability? {
     // Synthetic images, which have no names, differ only in what was planted.
@@ -56,10 +54,10 @@ package struct RelatedObjects {
     return isRelated ? .relatedObjects : nil
   }
 
-  /// The fraction of the variance of a class that the brightness and contrast of the surroundings explain, for the
+  /// The fraction of the variance of a class that the brightness and contrast of the background explains, for the
   /// class in which it is largest; `nil` if the masks are too few to tell. For scans, which have no swap test.
-  package var varianceExplainedBySurroundings: Double? {
-    let samples = sample(perClass: Self.imageCountsForSurroundings) { image in
+  package var varianceExplainedByBackground: Double? {
+    let samples = sample(perClass: Self.imageCountsForBackground) { image in
       return images.appearance(of: image, ignoring: images.irrelevantPixels(of: image).inverted)
     }
     return samples.map { explainedClass(of: $0.map(\.classIndex), by: $0.map(\.value)) }
@@ -104,7 +102,7 @@ package struct RelatedObjects {
     return squaredDeviations > 0 ? 1 - squaredErrors / squaredDeviations : 0
   }
 
-  /// The properties of an object and of its surroundings; `nil` if one of them is tiny.
+  /// The properties of an object and of its background; `nil` if one of them is tiny.
   private func appearances(of image: Int) -> (object: [Double], rest: [Double])? {
     let isIrrelevant = images.irrelevantPixels(of: image)
     guard let object = images.appearance(of: image, ignoring: isIrrelevant),

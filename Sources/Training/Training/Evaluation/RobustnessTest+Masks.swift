@@ -28,47 +28,47 @@ extension RobustnessTest {
     return nil
   }
 
-  /// Checks whether artefacts can be removed and added without a trace: the accuracy on changed images is then the same
+  /// Checks whether artifacts can be removed and added without a trace: the accuracy on changed images is then the same
   /// as on unchanged ones. Both parameters have an element for each of `imagesWithKnownRegion`.
   func checkMaskConsistency(
-    _ isCorrectWithoutArtefact: [Bool]?, _ isCorrectWithArtefact: [Bool]?
+    _ isCorrectWithoutArtifact: [Bool]?, _ isCorrectWithArtifact: [Bool]?
   ) throws -> Robustness.Unreliability? {
-    guard let isCorrectWithoutArtefact, let isCorrectWithArtefact else { return nil }
+    guard let isCorrectWithoutArtifact, let isCorrectWithArtifact else { return nil }
     for classIndex in images.format.classes.indices {
       let positions = imagesWithKnownRegion.indices.filter {
         images.classIndices[imagesWithKnownRegion[$0]] == classIndex
       }
-      let withArtefact = positions.filter { hasIrrelevantRegion[imagesWithKnownRegion[$0]] }
-      let withoutArtefact = positions.filter { !hasIrrelevantRegion[imagesWithKnownRegion[$0]] }
+      let withArtifact = positions.filter { hasIrrelevantRegion[imagesWithKnownRegion[$0]] }
+      let withoutArtifact = positions.filter { !hasIrrelevantRegion[imagesWithKnownRegion[$0]] }
 
       /// Whether the accuracies on the two groups differ by significantly more than the tolerance.
       func differ(_ isCorrect: [Bool]) throws -> Bool {
-        guard !withArtefact.isEmpty, !withoutArtefact.isEmpty else { return false }
-        let rates = try [withArtefact, withoutArtefact].map { group in
+        guard !withArtifact.isEmpty, !withoutArtifact.isEmpty else { return false }
+        let rates = try [withArtifact, withoutArtifact].map { group in
           try rateInterval(group.count { isCorrect[$0] }, of: group.count, confidence: 0.99)
         }
         let difference = try rateDifference(rates[0], rates[1]).interval
         return difference.lower > Self.tolerance || difference.upper < -Self.tolerance
       }
 
-      if try differ(isCorrectWithoutArtefact) || differ(isCorrectWithArtefact) { return .missedArtefacts }
+      if try differ(isCorrectWithoutArtifact) || differ(isCorrectWithArtifact) { return .missedArtifacts }
     }
     return nil
   }
 
-  /// Checks whether artefacts hide what the model classifies by. To estimate the effect, a region of the same shape is
+  /// Checks whether artifacts hide what the model classifies by. To estimate the effect, a region of the same shape is
   /// also removed from another image of the class, and the loss of margin is added to `misledMargins`.
   func checkHiddenObjects(_ misledMargins: [Float]) throws -> Robustness.Unreliability? {
     guard images.format.masksMarkIrrelevantRegion else { return nil }
     let positions = Array(
       imagesWithKnownRegion.indices.filter { hasIrrelevantRegion[imagesWithKnownRegion[$0]] }
         .prefix(Self.maxCheckedImages))
-    let imagesWithArtefact = positions.map { imagesWithKnownRegion[$0] }
-    /// The images of each class that have no artefact, or all images of the class if these are too few.
+    let imagesWithArtifact = positions.map { imagesWithKnownRegion[$0] }
+    /// The images of each class that have no artifact, or all images of the class if these are too few.
     let candidates = images.format.classes.indices.map { classIndex in
       let imagesOfClass = imagesWithKnownRegion.filter { images.classIndices[$0] == classIndex }
-      let withoutArtefact = imagesOfClass.filter { !hasIrrelevantRegion[$0] }
-      return withoutArtefact.count < Self.minImagesPerClass ? imagesOfClass : withoutArtefact
+      let withoutArtifact = imagesOfClass.filter { !hasIrrelevantRegion[$0] }
+      return withoutArtifact.count < Self.minImagesPerClass ? imagesOfClass : withoutArtifact
     }
 
     /// Returns a change that replaces an image by a random other image of its class.
@@ -78,8 +78,8 @@ extension RobustnessTest {
       return .substitute(candidates[random.uniform(below: candidates.count)])
     }
 
-    let complete = try margins(imagesWithArtefact) { [substitution(of: $0)] }
-    let incomplete = try margins(imagesWithArtefact) { image in
+    let complete = try margins(imagesWithArtifact) { [substitution(of: $0)] }
+    let incomplete = try margins(imagesWithArtifact) { image in
       [substitution(of: image), .remove(images.irrelevantPixels(of: image))]
     }
     let measured = positions.map { misledMargins[$0] }
@@ -93,7 +93,11 @@ extension RobustnessTest {
   func checkMaskCompleteness(_ misleadingClasses: [Int]) throws -> Robustness.Unreliability? {
     let checkedImages = Array(imagesWithKnownRegion.prefix(Self.maxCheckedImages))
     // Most object masks are never enlarged.
-    guard checkedImages.contains(where: { images.enlargedIrrelevantPixels(of: $0).area != images.irrelevantPixels(of: $0).area }) else { return nil }
+    guard
+      checkedImages.contains(where: {
+        images.enlargedIrrelevantPixels(of: $0).area != images.irrelevantPixels(of: $0).area
+      })
+    else { return nil }
 
     /// The accuracy with regions of the same class minus that with regions of another class.
     func reliance(_ extent: Extent) throws -> Double {
@@ -104,7 +108,7 @@ extension RobustnessTest {
 
     let excess = try reliance(.enlarged) - reliance(.exact)
     guard excess > Self.tolerance else { return nil }
-    // The surroundings of an artefact belong to the shortcut only if they reveal more than a region elsewhere.
+    // The area around an artifact belongs to the shortcut only if it reveals more than a region elsewhere.
     if images.format.masksMarkIrrelevantRegion {
       let relianceElsewhere = try reliance(.enlargedAndShifted)
       guard excess - relianceElsewhere > Self.tolerance else { return nil }
@@ -125,7 +129,8 @@ extension RobustnessTest {
     switch extent {
     case .exact: return images.irrelevantPixels(of: image)
     case .enlarged: return images.enlargedIrrelevantPixels(of: image)
-    case .enlargedAndShifted: return images.enlargedIrrelevantPixels(of: image).shiftedByHalf(width: images.format.width)
+    case .enlargedAndShifted:
+      return images.enlargedIrrelevantPixels(of: image).shiftedByHalf(width: images.format.width)
     }
   }
 }

@@ -19,8 +19,8 @@ package struct RobustnessTest {
   let seed: UInt64
   let hasIrrelevantRegion: [Bool]
 
-  /// The images whose irrelevant region is known. With artefact masks, these are all images: one without a mask has no
-  /// artefact.
+  /// The images whose irrelevant region is known. With artifact masks, these are all images: one without a mask has no
+  /// artifact.
   let imagesWithKnownRegion: [Int]
 
   /// The images of each class whose irrelevant regions are pasted into others: the correctly classified half with the
@@ -72,22 +72,22 @@ package struct RobustnessTest {
   /// The accuracies, or the reason why they would be unreliable.
   package func run() throws -> Robustness {
     let misled = try withMisleadingRegions()
-    let isCorrectWithoutArtefact = try areCorrectWithoutArtefact()
-    let isCorrectWithArtefact = try areCorrectWithArtefact()
+    let isCorrectWithoutArtifact = try areCorrectWithoutArtifact()
+    let isCorrectWithArtifact = try areCorrectWithArtifact()
     let unreliability: Robustness.Unreliability? =
       try checkMaskCount()
-      ?? checkMaskConsistency(isCorrectWithoutArtefact, isCorrectWithArtefact)
+      ?? checkMaskConsistency(isCorrectWithoutArtifact, isCorrectWithArtifact)
       ?? checkHiddenObjects(misled.margins)
       ?? checkMaskCompleteness(misled.misleadingClasses)
     if let unreliability { return Robustness(.unreliable(unreliability)) }
     var robustness = Robustness(
-      .measured(misled.accuracy), accuracyRegionRemoved: isCorrectWithoutArtefact.map(balancedAccuracy),
-      accuracyRegionAdded: isCorrectWithArtefact.map(balancedAccuracy))
+      .measured(misled.accuracy), accuracyRegionRemoved: isCorrectWithoutArtifact.map(balancedAccuracy),
+      accuracyRegionAdded: isCorrectWithArtifact.map(balancedAccuracy))
     // Generated images, which have no names, are compared over models only.
     guard !images.names.isEmpty else { return robustness }
     let isCorrect: [Metric.Quantity: [Bool]?] = [
-      .robustAccuracy: misled.margins.map { $0 > 0 }, .accuracyRegionRemoved: isCorrectWithoutArtefact,
-      .accuracyRegionAdded: isCorrectWithArtefact,
+      .robustAccuracy: misled.margins.map { $0 > 0 }, .accuracyRegionRemoved: isCorrectWithoutArtifact,
+      .accuracyRegionAdded: isCorrectWithArtifact,
     ]
     robustness.outcomes = isCorrect.compactMapValues { outcomes in
       outcomes.map { ImageOutcomes($0, of: imagesWithKnownRegion, imageCount: images.count) }
@@ -127,20 +127,20 @@ package struct RobustnessTest {
     return (balancedAccuracy(worstMargins), worstMargins, misleadingClasses)
   }
 
-  /// Whether each image is classified correctly without its artefact; `nil` for object masks.
-  private func areCorrectWithoutArtefact() throws -> [Bool]? {
+  /// Whether each image is classified correctly without its artifact; `nil` for object masks.
+  private func areCorrectWithoutArtifact() throws -> [Bool]? {
     guard images.format.masksMarkIrrelevantRegion else { return nil }
     return try margins(imagesWithKnownRegion) { [.remove(images.irrelevantPixels(of: $0))] }.map { $0 > 0 }
   }
 
-  /// Whether each image is classified correctly after images without an artefact got one; `nil` if all have one.
-  private func areCorrectWithArtefact() throws -> [Bool]? {
-    let imagesWithArtefact = imagesWithKnownRegion.filter { hasIrrelevantRegion[$0] }
-    guard imagesWithArtefact.count < imagesWithKnownRegion.count else { return nil }
+  /// Whether each image is classified correctly after images without an artifact got one; `nil` if all have one.
+  private func areCorrectWithArtifact() throws -> [Bool]? {
+    let imagesWithArtifact = imagesWithKnownRegion.filter { hasIrrelevantRegion[$0] }
+    guard imagesWithArtifact.count < imagesWithKnownRegion.count else { return nil }
     return try margins(imagesWithKnownRegion) { image in
       guard !hasIrrelevantRegion[image] else { return [] }
       var random = RandomGenerator(seed: RandomGenerator.derive(seed, "added", "\(image)"))
-      return [exchange(of: image, with: imagesWithArtefact[random.uniform(below: imagesWithArtefact.count)])]
+      return [exchange(of: image, with: imagesWithArtifact[random.uniform(below: imagesWithArtifact.count)])]
     }.map { $0 > 0 }
   }
 

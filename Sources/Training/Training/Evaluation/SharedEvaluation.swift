@@ -1,6 +1,5 @@
 import Autodiff
 import Images
-import Kernels
 import Models
 import Networks
 import Randomness

@@ -7,26 +7,26 @@ import Statistics
 import Studies
 import TrialResults
 
-/// Pastes held-out objects into the surroundings of another class and, as a control, into other surroundings of their
+/// Pastes held-out objects into the background of another class and, as a control, into another background of their
 /// own class, as in the backgrounds challenge (Xiao et al., ICLR 2021).
 ///
 /// The images depend only on the test images, their regions and the seed, so that all arms get the same ones.
 package struct SwapTest {
   /// Returns the objects of some images; `nil` where there is none.
-  package typealias Locator = (_ images: [Int]) throws -> [LocatedObject?]
+  package typealias Localizer = (_ images: [Int]) throws -> [LocatedObject?]
 
-  /// An object, and the images whose surroundings it gets.
+  /// An object, and the images whose background it gets.
   private struct Swap {
     let image: Int
     let control: Int
     let other: Int
   }
 
-  /// The fractions of an image that an object can cover, so that both it and its surroundings can be seen.
+  /// The fractions of an image that an object can cover, so that both it and its background can be seen.
   private static let areas = 0.01...0.8
 
   /// Of an object that fills its image, only a part is located, and the rest would pass for a shortcut. Such a part
-  /// resembles its surroundings: its contrast is below this fraction of the median.
+  /// resembles its background: its contrast is below this fraction of the median.
   private static let minRelativeContrast: Float = 0.8
 
   private let images: ImageDataset
@@ -45,7 +45,7 @@ package struct SwapTest {
 
   /// Chooses the objects, equally many of each class and one per patient.
   /// - Parameter locate: finds the objects that have no mask, or only a box; `nil` to use the masks as they are.
-  package init(on images: ImageDataset, objectCount: Int, seed: UInt64, locate: Locator?) throws {
+  package init(on images: ImageDataset, objectCount: Int, seed: UInt64, locate: Localizer?) throws {
     self.images = images
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "swap"))
     // A patient can have several classes, and images are listed by class.
@@ -81,11 +81,11 @@ package struct SwapTest {
   }
 
   /// Sets `objects`, and returns the images in which these seem to be only parts.
-  private mutating func findObjects(in candidates: [Int], _ locate: Locator?) throws -> Set<Int> {
+  private mutating func findObjects(in candidates: [Int], _ locate: Localizer?) throws -> Set<Int> {
     var contrasts: [Int: Float] = [:]
     var unknown: [Int] = []
     for image in candidates {
-      // A box contains much of the surroundings.
+      // A box contains much of the background.
       if images.hasMask[image], locate == nil || MaskBoxes(images.mask(of: image), images.format) == nil {
         objects[image] = images.mask(of: .inside, image: image)
       } else {
@@ -109,7 +109,7 @@ package struct SwapTest {
     try run(EditedImageClassifier(models: pipeline.models, isCancelled: { false })).result
   }
 
-  /// Returns the result, and the predicted classes of each object in the control and in the other surroundings.
+  /// Returns the result, and the predicted classes of each object in the control and in the other class's background.
   func run(_ classifier: EditedImageClassifier) throws -> (
     result: SwapResult, predictions: [(control: Int, other: Int)]
   ) {
@@ -126,7 +126,7 @@ package struct SwapTest {
     return (.tested(control: outcomes[0], swapped: outcomes[1]), zip(predictions[0], predictions[1]).map { ($0, $1) })
   }
 
-  /// Tests a model, and adds the result and pictures of the first objects on which the surroundings mislead it.
+  /// Tests a model, and adds the result and images of the first objects on which the background misleads it.
   func run(_ classifier: EditedImageClassifier, into result: inout TrialResult, _ examples: inout TrialExamples) throws
   {
     let (outcome, predictions) = try run(classifier)
@@ -144,10 +144,10 @@ package struct SwapTest {
         (swaps[index].other, predictions[index].other),
       ]
       for (donor, predicted) in versions {
-        let picture = interventions.image(image, after: donor.map { [exchange(of: image, with: $0)] } ?? [])
+        let edited = interventions.image(image, after: donor.map { [exchange(of: image, with: $0)] } ?? [])
         let label = TrialExamples.SwapLabel(
-          trueClass: classes[image], surroundingsClass: donor.map { classes[$0] }, predictedClass: predicted)
-        examples.append(picture, of: image, label)
+          trueClass: classes[image], backgroundClass: donor.map { classes[$0] }, predictedClass: predicted)
+        examples.append(edited, of: image, label)
       }
     }
   }

@@ -98,15 +98,15 @@ package struct Tester {
   /// Returns the test images that reports show, with their heatmaps and predicted regions.
   /// - Parameters:
   ///   - result: the result of `run` for the same input.
-  ///   - locator: the one that has completed the masks of the training images; `nil` for none.
-  func examples(of result: TrialResult, _ input: BatchedImages, locator: RegionLocator?) throws -> TrialExamples {
+  ///   - localizer: the one that has completed the masks of the training images; `nil` for none.
+  func examples(of result: TrialResult, _ input: BatchedImages, localizer: RegionLocalizer?) throws -> TrialExamples {
     var examples = try TrialExamples(of: result, on: input.images) { indices in
       let request = HeatmapRequest(.hirescam, classes: indices.map { result.predictions[$0] })
       return try model.heatmaps([request], for: input.batch(indices))[0].map { $0?.pixels }
     }
     let regions = try TrialExamples(regionsIn: input.images) { indices in
       let batch = input.batch(indices)
-      return try model.regions(in: batch) ?? locator?.maps(in: batch)
+      return try model.regions(in: batch) ?? localizer?.maps(in: batch)
     }
     examples.append(regions)
     return examples

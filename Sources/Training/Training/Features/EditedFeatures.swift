@@ -12,7 +12,7 @@ final class EditedFeatures {
   /// Datasets of one image each.
   private let images: [ImageDataset]
 
-  /// The image that each was made from, by which a cross-fitted locator chooses its network.
+  /// The image that each was made from, by which a cross-fitted localizer chooses its network.
   private let originals: [ImageDataset]
 
   private let name: String

@@ -51,7 +51,8 @@ package final class FeatureCache: Sendable {
     /// The digests of the latest weights. Pretrained weights are the same objects in all trials of a worker.
     var digests: [(buffers: [Buffer], digest: String)] = []
 
-    /// The latest results of `shared`: a locator, the images after a step, a locator on these, and predicted regions.
+    /// The latest results of `shared`: a localizer, the images after a step, a localizer on these, and predicted
+    /// regions.
     var shared: [(key: String, value: any Sendable)] = []
 
     var exchange: (any FileExchange)?
@@ -124,7 +125,7 @@ package final class FeatureCache: Sendable {
   }
 
   /// Returns the outputs of a frozen layer for each position of the dataset, or `nil` if they are not worth keeping.
-  /// - Parameter layer: the layer of the features, or the input of the locator or of the head.
+  /// - Parameter layer: the layer of the features, or the input of the localizer or of the head.
   func outputs(
     ofLayer layer: Int, in sets: ImageSets, network: Network, parameters: Parameters, isShared: Bool,
     progress: ProgressHandler
@@ -134,7 +135,7 @@ package final class FeatureCache: Sendable {
     if layer == network.featureLayerIndex { return try features(request, progress).selecting(images.indices) }
     let isKept =
       layer == network.headInputIndex && network.hasSmallHeadInput
-      || layer == startOfLocator(in: network, imageCount: images.count)
+      || layer == startOfLocalizer(in: network, imageCount: images.count)
     return isKept ? try outputs(ofLayer: layer, request, progress).selecting(images.indices) : nil
   }
 
@@ -197,10 +198,10 @@ package final class FeatureCache: Sendable {
     let imageCount = request.source.imageCount
     let layers = network.layers.prefix(index + 1).dropFirst(network.featureLayerIndex + 1)
     let weights = digest(of: request.parameters, layers.flatMap(\.parameterDeclarations).map(\.name))
-    let isHeadInput = index != network.locatorInputIndex
+    let isHeadInput = index != network.localizerInputIndex
     let name = "\(request.source.name) \(isHeadInput) \(network.layers[index].name) \(weights)"
     return try request.entry.set(named: name) {
-      let start = isHeadInput ? startOfLocator(in: network, imageCount: imageCount) : network.featureLayerIndex
+      let start = isHeadInput ? startOfLocalizer(in: network, imageCount: imageCount) : network.featureLayerIndex
       let inputs =
         try start == network.featureLayerIndex
         ? features(request, progress) : outputs(ofLayer: start, request, progress)
@@ -215,10 +216,10 @@ package final class FeatureCache: Sendable {
     }
   }
 
-  /// Returns the last layer whose outputs are kept for the locators of all folds: their input if that takes time to
+  /// Returns the last layer whose outputs are kept for the localizers of all folds: their input if that takes time to
   /// compute and fits in memory, and otherwise the layer of the features.
-  private func startOfLocator(in network: Network, imageCount: Int) -> Int {
-    guard let index = network.locatorInputIndex, index > network.featureLayerIndex,
+  private func startOfLocalizer(in network: Network, imageCount: Int) -> Int {
+    guard let index = network.localizerInputIndex, index > network.featureLayerIndex,
       network.layers[(network.featureLayerIndex + 1)...index].contains(where: { $0.multiplyAccumulates > 0 }),
       4 * network.layers[index].shape.count * imageCount <= Self.maxBytesInMemory
     else { return network.featureLayerIndex }
@@ -263,8 +264,8 @@ package final class FeatureCache: Sendable {
       state.digests.first { $0.buffers.elementsEqual(buffers, by: ===) }?.digest
     }
     let digest = cached ?? parameters.digest(of: names)
-    // Five digests are kept, with the latest last: for the features, the input of a locator, and the inputs of several
-    // heads.
+    // Five digests are kept, with the latest last: for the features, the input of a localizer, and the inputs of
+    // several heads.
     state.withLock { $0.digests = $0.digests.filter { $0.digest != digest }.suffix(4) + [(buffers, digest)] }
     return digest
   }

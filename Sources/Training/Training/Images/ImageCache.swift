@@ -1,7 +1,6 @@
 import DatasetSources
 import Datasets
 import Files
-import Foundation
 import Images
 import Studies
 import Synchronization

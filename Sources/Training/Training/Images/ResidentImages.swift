@@ -2,7 +2,6 @@ import Autodiff
 import Images
 import Kernels
 import Randomness
-import Studies
 import Synchronization
 
 /// The images of a dataset in the memory of a device, where batches are selected, scaled and augmented.

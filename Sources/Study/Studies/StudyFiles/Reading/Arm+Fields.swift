@@ -41,12 +41,12 @@ extension Arm {
     throws
   {
     try self.init(name: name, trainedInStepsBy: fields, model: model, in: experiment)
-    if let network = model.network, try solvesForHead(fields, in: experiment, backbone: network) {
-      self = try solved(fields, model: model)
+    if let network = model.network, try usesLinearProbe(fields, in: experiment, backbone: network) {
+      self = try linearProbe(fields, model: model)
     }
     try check(fields, network: model.network, in: experiment)
     // Unlike that of other numbers, the lower bound of an integer is likely to be sampled.
-    for range in ranges where !isSolved {
+    for range in ranges where !isLinearProbe {
       guard case .integer(let low, _) = range.distribution else { continue }
       var lowest = self
       NumericSetting(named: range.name)?.apply(&lowest, Double(low))
@@ -94,28 +94,28 @@ extension Arm {
     }
   }
 
-  /// Returns whether the head is solved for: if the study file says so, or if that is possible and the file does not
-  /// ask for steps.
-  private func solvesForHead(_ fields: StudyFields, in experiment: Experiment, backbone: Network) throws -> Bool {
-    // Studies set `last_layer_init` for all their arms, of which only some are trained in steps.
+  /// Returns whether the head is a linear probe: if the study file says so, or if that is possible and the file does
+  /// not ask for steps.
+  private func usesLinearProbe(_ fields: StudyFields, in experiment: Experiment, backbone: Network) throws -> Bool {
+    // Studies set `last_layer_init` for all their arms, of which only some are trained by gradient descent.
     let stepSettings = ArmSetting.all.filter { $0.requiresSteps && $0.property != \Arm.lastLayerInit }
     // In a sweep over the strength of an augmentation, the arm with 0 is trained like the others.
     let hasAugmentation = fields["augmentation"]?.node.fields != nil
     let asksForSteps = fields["optimizer"] != nil || hasAugmentation || stepSettings.contains { fields[$0.name] != nil }
-    guard isSolved || !asksForSteps else { return false }
-    if let obstacle = obstacleToSolving(backbone: backbone, format: experiment.source.format) {
+    guard isLinearProbe || !asksForSteps else { return false }
+    if let obstacle = obstacleToLinearProbe(backbone: backbone, format: experiment.source.format) {
       if let name = headPenalty?.name {
-        throw fields.mapping.error("`\(name)` \(obstacle); to train in steps, use `mitigation: contrastive`")
+        throw fields.mapping.error("`\(name)` \(obstacle); to train by gradient descent, use `mitigation: contrastive`")
       }
-      if isSolved { throw fields.mapping.error("`optimizer: lbfgs` \(obstacle); set `optimizer: adamw`") }
+      if isLinearProbe { throw fields.mapping.error("`optimizer: lbfgs` \(obstacle); set `optimizer: adamw`") }
       return false
     }
     return true
   }
 
-  /// Returns this arm with a head that is solved for. The fields that configure steps are meant for other arms, and
+  /// Returns this arm as a linear probe. The fields that configure steps are meant for other arms, and
   /// are ignored.
-  private func solved(_ fields: StudyFields, model: ArmModel) throws -> Arm {
+  private func linearProbe(_ fields: StudyFields, model: ArmModel) throws -> Arm {
     var arm = Arm(
       name: name, mitigations: mitigations, optimizer: .lbfgs, learningRate: 0, epochs: 1, batchSize: 1)
     arm.recommendation = recommendation
@@ -147,10 +147,10 @@ extension Arm {
         if let error = network.layerNameError(in: mitigation.targetLayers) { throw field.error("mitigation: \(error)") }
         if let error = mitigation.unsupportedLayerError(in: network) { throw field.error(error) }
       }
-      if let error = locatorError(in: network, format: source.format) { throw field.error(error) }
+      if let error = localizerError(in: network, format: source.format) { throw field.error(error) }
     }
     if let field = fields["class_weights"], classWeights != .equal {
-      try classWeights.check(field, classCount: network?.classCount, batchSize: isSolved ? .max : batchSize)
+      try classWeights.check(field, classCount: network?.classCount, batchSize: isLinearProbe ? .max : batchSize)
     }
     if let error = combinationError ?? network.flatMap({ layerError(in: $0) }) { throw field.error(error) }
     for mitigation in mitigations {
@@ -186,7 +186,7 @@ extension ImageSource {
   /// Returns the best mitigation for the kind of masks and of network. No image takes part in this choice.
   /// - Parameter pretrained: the network, whose attention may replace masks; `nil` unless it is pretrained.
   fileprivate func recommendedMitigation(for pretrained: Network?, isBackboneFrozen: Bool) -> MitigationKind {
-    let marksObjects = mayHaveMasks ? !format.masksMarkIrrelevantRegion : pretrained?.attendsToLocatorCells == true
+    let marksObjects = mayHaveMasks ? !format.masksMarkIrrelevantRegion : pretrained?.hasAttentionOverFeatureMap == true
     return .recommended(masksMarkObjects: marksObjects, isBackboneFrozen: isBackboneFrozen)
   }
 }

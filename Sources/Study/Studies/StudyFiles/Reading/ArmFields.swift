@@ -33,9 +33,9 @@ struct ArmFields {
     for variant in try FieldVariant.ofArm(fields, expanding: ListedValue.expand) {
       var inactive = variant.fields.settingsInactive(forOneOfSeveralValuesOf: variant.origins.map(\.name))
       let armFields = inactive.reduce(variant.fields) { $0.setting($1, to: nil) }
-      // A solved head has no steps, whose settings are meant for the other optimizers or arms.
+      // A linear probe has no steps, whose settings are meant for the other optimizers or arms.
       let hasOtherArms = !baseName.isEmpty || variant.origins.contains { $0.name == "optimizer" }
-      if hasOtherArms, try armFields.asksForSolvedHead() {
+      if hasOtherArms, try armFields.asksForLinearProbe() {
         inactive += ArmSetting.all.filter(\.requiresSteps).map(\.name)
       }
       let listed = variant.origins.filter { !inactive.contains($0.name) }.map(\.origin)
@@ -82,8 +82,8 @@ extension StudyFields {
     return (hasNoDecay ? ["weight_decay"] : []) + (loss == .crossEntropy ? [] : ["label_smoothing"])
   }
 
-  /// Returns whether the fields of an arm name the solver, or only mitigations that need it.
-  fileprivate func asksForSolvedHead() throws -> Bool {
+  /// Returns whether the fields of an arm name L-BFGS, or only mitigations that need it.
+  fileprivate func asksForLinearProbe() throws -> Bool {
     if let optimizer = self["optimizer"] { return optimizer.node.text == OptimizerKind.lbfgs.rawValue }
     guard let field = self["mitigation"] else { return false }
     return try FieldVariant.all(of: field, setting: "mitigation", expanding: SampledField.expand).allSatisfy {

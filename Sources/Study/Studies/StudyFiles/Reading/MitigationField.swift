@@ -24,24 +24,29 @@ extension MitigationSettings {
     ] + settings.map(\.definition)
 
   private static let settings: [Setting<MitigationSettings>] = [
-    Setting(Field.method.rawValue, "`hirescam` or `gradcam`: the class activation map that the loss is computed from.") {
+    Setting(Field.method.rawValue, "`hirescam` or `gradcam`: the class activation map that the loss is computed from.")
+    {
       $0.method = try $1.lossMethod()
     },
-    Setting(Field.targetLayers.rawValue, "A list of layers, whose losses are averaged; by default those of the experiment.") {
+    Setting(
+      Field.targetLayers.rawValue, "A list of layers, whose losses are averaged; by default those of the experiment."
+    ) {
       $0.targetLayers = try $1.items(expected: "layer names").map { try $0.name() }
     },
     Setting(
-      Field.targetClass.rawValue, "`true` (default) or `predicted`: the class whose logit the map explains. Not for `contrastive`."
+      Field.targetClass.rawValue,
+      "`true` (default) or `predicted`: the class whose logit the map explains. Not for `contrastive`."
     ) { $0.targetClass = try $1.choice(TargetClass.self) },
     Setting(
       Field.mask.rawValue,
       """
       `inside` (default) is the image's own mask, and `object` the same without the background, for masks that mark an \
-      artefact. Controls are `random` (the mask's cells in random order), `shuffled` (another image's mask), `whole` \
+      artifact. Controls are `random` (the mask's cells in random order), `shuffled` (another image's mask), `whole` \
       (the whole image), `shifted` (by half the image) and `half` (covers half of the irrelevant region).
       """
     ) { $0.mask = try $1.choice(MaskKind.self) },
-    Setting(Field.weight.rawValue, "The factor of the loss or, for `background_exchange`, the fraction of the images.") {
+    Setting(Field.weight.rawValue, "The factor of the loss or, for `background_exchange`, the fraction of the images.")
+    {
       try $0.readWeight($1)
     },
     Setting(
@@ -63,7 +68,7 @@ extension MitigationSettings {
       Field.maskFraction.rawValue,
       """
       The fraction of the training images whose masks are used, 0 to 1; all by default. On a pretrained network, the \
-      others get [predicted regions](how-mitigations-work.md#the-locator).
+      others get [predicted regions](how-mitigations-work.md#the-localizer).
       """
     ) { $0.maskFraction = try $1.number(in: StudyLimits.fraction) },
     Setting(Field.startEpoch.rawValue, "Epochs to train before the mitigation is enabled; 0 by default.") {

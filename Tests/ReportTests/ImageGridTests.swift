@@ -4,7 +4,7 @@ import Images
 import Report
 import Testing
 
-@Suite struct PictureTests {
+@Suite struct ImageGridTests {
   private func format(height: Int, width: Int) -> ImageFormat {
     ImageFormat(height: height, width: width, classes: ["a"], segments: ImageFormat.cardiac.segments)
   }

@@ -1,9 +1,8 @@
 import Autodiff
-import Kernels
 import Networks
 
 /// The features by which a network describes a whole image: the mean over all positions of each channel that enters its
-/// locator or, without one, its head. A model computes these channels anyway.
+/// localizer or, without one, its head. A model computes these channels anyway.
 package struct PooledFeatures: Codable, Sendable {
   /// The name of the layer that takes the channels. It has weights, so that it keeps its name in an ONNX file, unlike
   /// the reshapes before it.
@@ -14,7 +13,7 @@ package struct PooledFeatures: Codable, Sendable {
 
   /// Returns `nil` if the head takes the pixels, or has no dense layer or convolution.
   package init?(of network: Network) {
-    guard let name = network.locatorInputIndex == nil ? network.firstHeadLayerName : Network.locatorLayer,
+    guard let name = network.localizerInputIndex == nil ? network.firstHeadLayerName : Network.localizerLayer,
       let index = network.inputIndex(ofLayer: name)
     else { return nil }
     let layer = network.layers[index]

@@ -1,7 +1,7 @@
 import Images
 
-/// A panel with a grid of equally sized pictures and their labels.
-struct PictureGrid {
+/// A panel with a grid of equally sized images and their labels.
+struct ImageGrid {
   struct Item {
     let source: String
 
@@ -34,19 +34,19 @@ struct PictureGrid {
   let items: [Item]
   var columns = 2
 
-  /// Width of each picture in pixels. The report's page fits four panels side by side if they have two pictures per row
-  /// and this default width, and three panels if they have three pictures per row and a width of 112.
-  var pictureWidth = 127.0
+  /// Width of each image in pixels. The report's page fits four panels side by side if they have two images per row
+  /// and this default width, and three panels if they have three images per row and a width of 112.
+  var imageWidth = 127.0
 
   private static let titleHeight = 26.0
   private static let gap = 6.0
   private static let labelHeight = 18.0
 
-  private var pictureHeight: Double { pictureWidth * Double(format.height) / Double(format.width) }
+  private var imageHeight: Double { imageWidth * Double(format.height) / Double(format.width) }
 
   var panel: Panel {
-    let cellWidth = pictureWidth + Self.gap
-    let cellHeight = pictureHeight + Self.labelHeight + Self.gap
+    let cellWidth = imageWidth + Self.gap
+    let cellHeight = imageHeight + Self.labelHeight + Self.gap
     let rows = (items.count + columns - 1) / columns
     let plot = Plot(width: Double(columns) * cellWidth, height: Self.titleHeight + Double(rows) * cellHeight)
     return plot.panel(title: title, description: items.map(\.description).joined(separator: "; ") + ".") {
@@ -61,13 +61,13 @@ struct PictureGrid {
   private func draw(_ item: Item, x: Double, y: Double) -> Markup {
     let translation = "translate(\(NumberText.short(x)) \(NumberText.short(y)))"
     return group {
-      element("g", ["transform": "\(translation) scale(\(pictureWidth / Double(format.width)))"]) {
+      element("g", ["transform": "\(translation) scale(\(imageWidth / Double(format.width)))"]) {
         element("image", ["href": item.source, "width": "\(format.width)", "height": "\(format.height)"])
         if !item.outline.isEmpty { element("path", ["d": item.outline, "class": "outline"]) }
       }
       // Without a frame, a white marker in a corner would look like a part of the page.
-      svgShape("rect", ["x": x, "y": y, "width": pictureWidth, "height": pictureHeight], ["class": "picture"])
-      Plot.text(item.label, width: pictureWidth + 8, x: x, y: y + pictureHeight + 14, anchor: "start", style: "label")
+      svgShape("rect", ["x": x, "y": y, "width": imageWidth, "height": imageHeight], ["class": "image"])
+      Plot.text(item.label, width: imageWidth + 8, x: x, y: y + imageHeight + 14, anchor: "start", style: "label")
     }
   }
 }

@@ -3,8 +3,8 @@ import Randomness
 import Testing
 import Training
 
-/// Images with three channels, whose surroundings are brighter in one of two classes.
-@Suite struct SurroundingsTests {
+/// Images with three channels, whose background is brighter in one of two classes.
+@Suite struct BackgroundVarianceTests {
   /// - Parameters:
   ///   - distance: the difference between the brightness of the classes, in standard deviations within a class.
   ///   - redness: what is added to the red channel, from 0 to 255.
@@ -34,13 +34,13 @@ import Training
   @Test(arguments: [0.0, 1.3, 4], [0.0, 20])
   func `explained variance is that of the distributions`(distance: Double, redness: Double) throws {
     let images = Self.images(distance: distance, redness: redness)
-    let explained = try #require(RelatedObjects(images).varianceExplainedBySurroundings)
+    let explained = try #require(RelatedObjects(images).varianceExplainedByBackground)
     let squared = distance * distance
     #expect(abs(explained - squared / (squared + 4)) < 0.12)
   }
 
   @Test func `too few masks cannot tell`() {
     #expect(
-      RelatedObjects(Self.images(distance: 4, redness: 0).subset(Array(0..<4))).varianceExplainedBySurroundings == nil)
+      RelatedObjects(Self.images(distance: 4, redness: 0).subset(Array(0..<4))).varianceExplainedByBackground == nil)
   }
 }

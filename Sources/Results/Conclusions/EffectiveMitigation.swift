@@ -3,11 +3,11 @@ import Studies
 
 /// The arm that does best where a shortcut misleads, if it is clearly better there than an arm that relies on the
 /// shortcut, and better than chance.
-package struct Cure: Codable, Sendable, Equatable {
+package struct EffectiveMitigation: Codable, Sendable, Equatable {
   /// The shortcut, and with it the accuracy that is compared.
   package enum Target: Codable, Sendable, Equatable {
-    /// The accuracy in the surroundings of another class.
-    case surroundings
+    /// The accuracy in the background of another class.
+    case background
 
     /// The mean accuracy over the combinations of class and value.
     case column(name: String)
@@ -22,8 +22,8 @@ package struct Cure: Codable, Sendable, Equatable {
   package let accuracy: Double
   package let referenceAccuracy: Double
 
-  /// The arm's accuracy on the ordinary test images minus the reference's.
-  package let ordinaryChange: Double
+  /// The arm's accuracy on the original test images minus the reference's.
+  package let originalChange: Double
 
   private init(of target: Target, _ comparison: ArmComparison, _ test: PooledDifference) {
     self.target = target
@@ -32,36 +32,36 @@ package struct Cure: Codable, Sendable, Equatable {
     accuracy = test.arm
     referenceAccuracy = test.reference
     let experiment = comparison.experiment
-    ordinaryChange =
+    originalChange =
       ArmComparison(
         comparison.arm, with: comparison.reference, by: experiment.source.accuracyMetric, in: experiment, among: 1
       ).direction
   }
 
-  /// Finds the cure for a reference that relies on the surroundings.
+  /// Finds the mitigation for a reference that relies on the background.
   /// - Parameter arms: the arms that have a swap test, the reference first.
-  init?(ofSurroundingsAmong arms: [ArmAnalysis], in experiment: Experiment) {
+  init?(ofBackgroundAmong arms: [ArmAnalysis], in experiment: Experiment) {
     let comparisons = arms.dropFirst().map {
       ArmComparison($0, with: arms[0], by: .swapAccuracy, in: experiment, among: arms.count - 1)
     }
-    let cures = comparisons.filter { comparison in
+    let mitigations = comparisons.filter { comparison in
       // A model that always predicts the most frequent class reaches its share.
       let classes = comparison.arm.swappedClasses
       let largestCount = Dictionary(grouping: classes, by: \.self).values.map(\.count).max() ?? 0
       let lower = comparison.arm.estimate(of: .swapAccuracy)?.interval?.lower ?? 0
       return comparison.outcome(margin: 0) == .better && lower * Double(classes.count) > Double(largestCount)
     }
-    guard let best = cures.max(by: { $0.gain < $1.gain }), let test = best.pooled else { return nil }
-    self.init(of: .surroundings, best, test)
+    guard let best = mitigations.max(by: { $0.gain < $1.gain }), let test = best.pooled else { return nil }
+    self.init(of: .background, best, test)
   }
 
-  /// Finds the cure for a column; `nil` also if no arm follows it.
+  /// Finds the mitigation for a column; `nil` also if no arm follows it.
   init?(of analysis: ColumnAnalysis) {
     let experiment = analysis.experiment
     // The effect on the reference comes first.
     guard let follower = analysis.effects.first(where: \.isFollowed)?.arm else { return nil }
     let others = analysis.arms.filter { $0.name != follower.name && !$0.hasLostManyMoreModels(than: follower) }
-    let cures = others.compactMap { arm -> Cure? in
+    let mitigations = others.compactMap { arm -> EffectiveMitigation? in
       let comparison = ArmComparison(
         experiment.bestConfiguration(of: arm) ?? arm, with: experiment.bestConfiguration(of: follower) ?? follower,
         by: experiment.source.accuracyMetric, in: experiment.settings, among: 1)
@@ -69,9 +69,9 @@ package struct Cure: Codable, Sendable, Equatable {
         test.p * Double(others.count) < GroupComparison.significanceLevel, let minGain = test.interval?.lower,
         minGain > 0, test.reference + minGain > experiment.source.chanceAccuracy
       else { return nil }
-      return Cure(of: .column(name: analysis.column.name), comparison, test)
+      return EffectiveMitigation(of: .column(name: analysis.column.name), comparison, test)
     }
-    guard let best = cures.max(by: { $0.accuracy < $1.accuracy }) else { return nil }
+    guard let best = mitigations.max(by: { $0.accuracy < $1.accuracy }) else { return nil }
     self = best
   }
 }

@@ -12,8 +12,8 @@ extension ConclusionText {
     conclusion.shortcuts.isEmpty ? "Usually, a shortcut misleads, or labels are swapped." : nil
   }
 
-  /// The answer: the most detailed wording of at most `maxWordCount` words, or else the shortest.
-  var answer: String {
+  /// The main result: the most detailed wording of at most `maxWordCount` words, or else the shortest.
+  var mainResult: String {
     let names = [{ (metric: Metric) in metric.phrase(in: source) }, \.name]
     let candidates = names.flatMap { name in wordings { name($0) + location(conclusion.testSet) } }
     return candidates.first { $0.split(whereSeparator: \.isWhitespace).count <= Self.maxWordCount }
@@ -25,7 +25,7 @@ extension ConclusionText {
     let reference = conclusion.reference.inQuotes
     let metric = name(conclusion.metric)
     let hasOneArm = conclusion.differences.isEmpty && conclusion.choice?.arm == conclusion.reference
-    switch conclusion.answer {
+    switch conclusion.mainResult {
     case .unfinished(let trials):
       return ["No verdict yet: \(trials.pending) of \(trials.planned.counted("trial")) pending."]
     case .allExcluded(let trials): return ["All trials are excluded: \(trials.outcomeSummary)."]
@@ -52,15 +52,15 @@ extension ConclusionText {
       let split = conclusion.testSet != nil || conclusion.metric == .testAccuracy ? "" : "test "
       return ["In the best configuration, \(split)\(metric) is \(text(of: estimate))."]
     case .reliance(let reliance):
-      return [source.shortcut, "a shortcut"].map { reliance.sentence(about: "Models", shortcut: $0) }
-    case .cure(let cure): return [wording(of: cure)]
+      return [source.shortcut, "a shortcut"].map { reliance.sentence(about: "The model", shortcut: $0) }
+    case .mitigated(let mitigation): return [wording(of: mitigation)]
     case .shortfall(let shortfall):
       let chosen = conclusion.choice?.arm ?? shortfall.otherArm
       let start = "Use \(chosen.inQuotes), since \(shortfall.arm.inQuotes) fails (exploratory)"
       return ["\(start): its \(figures(of: shortfall)).", "\(start) in \(name(shortfall.metric))."]
-    case .noCure(let arm, let accuracy):
+    case .unmitigated(let arm, let accuracy):
       let value = NumberText.percent(accuracy)
-      return ["No arm is shown to help: \(arm.inQuotes) gets \(value) right in another class’s surroundings."]
+      return ["No arm is shown to help: \(arm.inQuotes) gets \(value) right in another class’s background."]
     case .contradicted(let better):
       let start = "\(better.arm.inQuotes) beats the chosen arm \(better.reference.inQuotes) by \(better.amount)"
       return ["\(start) in \(metric). To use it instead, add `--arm\u{A0}\(better.arm.shellWord)`."]
@@ -92,12 +92,15 @@ extension ConclusionText {
     }
   }
 
-  private func wording(of cure: Cure) -> String {
-    let (before, after) = MetricUnit.fraction.texts(cure.referenceAccuracy, cure.accuracy)
-    let accuracy = cure.target == .surroundings ? "accuracy in swapped surroundings" : "the mean accuracy of the groups"
-    let cost = cure.ordinaryChange < -0.0005 ? MetricUnit.fraction.amount(cure.ordinaryChange) : "no accuracy"
+  private func wording(of mitigation: EffectiveMitigation) -> String {
+    let (before, after) = MetricUnit.fraction.texts(mitigation.referenceAccuracy, mitigation.accuracy)
+    let accuracy =
+      mitigation.target == .background ? "accuracy in swapped backgrounds" : "the mean accuracy of the groups"
+    let cost =
+      mitigation.originalChange < -0.0005 ? MetricUnit.fraction.amount(mitigation.originalChange) : "no accuracy"
     return """
-      Use \(cure.arm.inQuotes): it raises \(accuracy) from \(before) to \(after), and costs \(cost) on ordinary images.
+      Use \(mitigation.arm.inQuotes): it raises \(accuracy) from \(before) to \(after), and costs \(cost) on original \
+      images.
       """
   }
 
@@ -116,7 +119,7 @@ extension ConclusionText {
     case .validation: ", the best in validation"
     case .lostModels(let arm): ", since \(arm.inQuotes) lost many models"
     case .better: ", the best internally"
-    case .cure: ", which resists the shortcut"
+    case .mitigated: ", which resists the shortcut"
     case .shortfall(let shortfall): ", since \(shortfall.arm.inQuotes) fails internally"
     case .reference, nil: ""
     }

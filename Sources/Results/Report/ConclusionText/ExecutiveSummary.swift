@@ -1,11 +1,9 @@
 import Conclusions
 import Documents
-import Files
-import Statistics
 import Studies
 
 /// The conclusions of a study in words. The terminal, `status`, both pages and Python all show these.
-package struct Findings: Sendable {
+package struct ExecutiveSummary: Sendable {
   private static let maxCaveatCount = 3
 
   /// The texts of the experiments, beginning with the one that answers the study's question.
@@ -19,12 +17,12 @@ package struct Findings: Sendable {
     }
   }
 
-  /// What the study has found: the first shortcut if there is one, the answer, and the results of external tests.
+  /// What the study has found: the first shortcut if there is one, the main result, and the results of external tests.
   package var sentences: [String] {
     guard let main = experiments.first else { return ["The study has no trials."] }
-    var start = [main.shortcut, main.answer]
+    var start = [main.shortcut, main.mainResult]
     if main.shortcut == nil, let other = experiments.first(where: { $0.shortcut != nil }) {
-      start = [other.shortcut.map(other.introducing), main.introducing(main.answer)]
+      start = [other.shortcut.map(other.introducing), main.introducing(main.mainResult)]
     }
     return (start + [main.externalResults]).compactMap(\.self)
   }
@@ -35,7 +33,7 @@ package struct Findings: Sendable {
   /// A sentence about the chosen model of each experiment that has one.
   package var models: [String] { experiments.compactMap(\.model) }
 
-  /// The most important caveats, which stand right below the answer.
+  /// The most important caveats, which stand right below the main result.
   package var caveats: [String] { allCaveats.prefix(Self.maxCaveatCount).map(\.text) }
 
   var furtherCaveats: [String] { allCaveats.dropFirst(Self.maxCaveatCount).map(\.text) }

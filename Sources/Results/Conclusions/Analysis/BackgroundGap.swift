@@ -2,9 +2,11 @@ import Statistics
 import Studies
 import TrialResults
 
-/// Whether models rely on the surroundings of the objects: their accuracy on objects in the surroundings of another
-/// class, against that on the same objects in other surroundings of their own class. Both images have the same seams.
-package struct SurroundingsReliance: Codable, Sendable, Equatable {
+/// The accuracy on objects in another background of their own class, minus that on the same objects in the background
+/// of another class. Both images have the same seams, so that a gap shows that the models rely on the background.
+///
+/// It follows the BG-gap of Xiao et al. (2021), who take backgrounds of a random class.
+package struct BackgroundGap: Codable, Sendable, Equatable {
   package enum Finding: String, Codable, Sendable {
     case relies
 
@@ -47,7 +49,7 @@ package struct SurroundingsReliance: Codable, Sendable, Equatable {
     self.init(control: arm.scores(of: .swapControlAccuracy), swapped: swapped, objectCount: arm.swappedClasses.count)
   }
 
-  /// Creates the reliance of a single model; `nil` if it was not tested.
+  /// Creates the gap of a single model; `nil` if it was not tested.
   package init?(_ result: SwapResult) {
     guard case .tested(let control, let swapped) = result else { return nil }
     self.init(control: control.scores, swapped: swapped.scores, objectCount: swapped.testedImages.count)

@@ -3,7 +3,7 @@ import TrialResults
 
 /// All evidence about an experiment, and the one choice of a model that follows from it. Its `Conclusion` is what can
 /// be said without tables and figures.
-package struct Assessment: Sendable {
+package struct Evidence: Sendable {
   package let study: Study
   package let experiment: ExperimentAnalysis
 
@@ -11,17 +11,17 @@ package struct Assessment: Sendable {
   package let counts: TrialCounts
 
   /// A verdict for each of `experiment.testSets`.
-  package let verdicts: [Verdict]
+  package let verdicts: [TestSetVerdict]
 
   /// The columns that are associated with the class, and the group; empty while trials are pending.
   package let columns: [ColumnAnalysis]
 
   /// The swap test of the reference, and then of the other arms, each for the models of its best configuration; empty
   /// if the reference has none, and while trials are pending.
-  package let swapTests: [(arm: ArmAnalysis, reliance: SurroundingsReliance)]
+  package let swapTests: [(arm: ArmAnalysis, gap: BackgroundGap)]
 
   /// The choice; `nil` if no arm has a model.
-  package private(set) var choice: Choice?
+  package private(set) var choice: ModelChoice?
 
   /// The largest shortfall of the chosen arm; `nil` unless the other arms fail, too.
   private(set) var remainingShortfall: Shortfall?
@@ -35,14 +35,16 @@ package struct Assessment: Sendable {
     self.experiment = experiment
     self.counts = counts
     verdicts = experiment.testSets.map {
-      Verdict(experiment, on: $0, margin: study.equivalenceMargin, isFinished: isFinished)
+      TestSetVerdict(experiment, on: $0, margin: study.equivalenceMargin, isFinished: isFinished)
     }
-    choice = Choice(by: verdicts[0], isFinished: isFinished)
+    choice = ModelChoice(by: verdicts[0], isFinished: isFinished)
     let defaultArm = choice.flatMap { experiment.arms[named: $0.arm] }
     columns = isFinished ? ColumnAnalysis.all(in: experiment, defaultArm: defaultArm) : []
     swapTests = isFinished ? Self.swapTests(in: experiment) : []
     guard isFinished else { return }
-    if let cure { choice = Choice(cure.arm, because: .cure(cure: cure), from: experiment.leaderboard) }
+    if let mitigation {
+      choice = ModelChoice(mitigation.arm, because: .mitigated(by: mitigation), from: experiment.leaderboard)
+    }
     replaceFailingChoice()
     contradiction = verdicts.dropFirst().compactMap { $0.contradiction(of: chosenArm) }.last
   }
@@ -51,39 +53,43 @@ package struct Assessment: Sendable {
   private mutating func replaceFailingChoice() {
     guard let planned = choice else { return }
     // Original test images can reward a shortcut, so that an arm that relies on it does not replace its mitigation.
-    let relying = planned.cure.map { cure in
-      let followers = columns.filter { cure.target == .column(name: $0.column.name) }.flatMap(\.followers)
-      return Set(followers.map(\.name) + [cure.reference]).subtracting([cure.arm])
+    let relying = planned.mitigation.map { mitigation in
+      let followers = columns.filter { mitigation.target == .column(name: $0.column.name) }.flatMap(\.followers)
+      return Set(followers.map(\.name) + [mitigation.reference]).subtracting([mitigation.arm])
     }
     let search = ShortfallSearch(in: experiment, excluding: relying ?? [])
     if let (arm, shortfall) = search.remedy(for: planned.arm) {
-      choice = Choice(arm, because: .shortfall(shortfall: shortfall), from: experiment.leaderboard)
+      choice = ModelChoice(arm, because: .shortfall(shortfall: shortfall), from: experiment.leaderboard)
     }
     remainingShortfall = search.shortfall(of: chosenArm.name)
   }
 
-  private static func swapTests(in experiment: ExperimentAnalysis) -> [(ArmAnalysis, SurroundingsReliance)] {
+  private static func swapTests(in experiment: ExperimentAnalysis) -> [(ArmAnalysis, BackgroundGap)] {
     let reference = experiment.mainReference
-    guard SurroundingsReliance(experiment.bestConfiguration(of: reference) ?? reference) != nil else { return [] }
+    guard BackgroundGap(experiment.bestConfiguration(of: reference) ?? reference) != nil else { return [] }
     return ([reference] + experiment.arms.filter { $0.name != reference.name }).compactMap { arm in
       let best = experiment.bestConfiguration(of: arm) ?? arm
-      return SurroundingsReliance(best).map { (best, $0) }
+      return BackgroundGap(best).map { (best, $0) }
     }
   }
 
   /// Real images in which the shortcut misleads count more than pasted ones, and the study's own criterion counts most.
-  private var cure: Cure? {
+  private var mitigation: EffectiveMitigation? {
     let hasWon = verdicts[0].comparisons(.better).contains { $0.arm.name == choice?.arm && $0.metric.method == nil }
     guard study.comparisons.isEmpty || (choice?.reason != .better && !hasWon) else { return nil }
     // The shortcut of an arm that would not be used anyway decides nothing.
     let candidates = [experiment.mainReference.name, chosenArm.name]
-    if let cure = columns.compactMap(Cure.init(of:)).first(where: { candidates.contains($0.reference) }) { return cure }
-    return isDecidedBySwap ? Cure(ofSurroundingsAmong: swapTests.map(\.arm), in: experiment.settings) : nil
+    if let mitigation = columns.compactMap(EffectiveMitigation.init(of:)).first(where: {
+      candidates.contains($0.reference)
+    }) {
+      return mitigation
+    }
+    return isDecidedBySwap ? EffectiveMitigation(ofBackgroundAmong: swapTests.map(\.arm), in: experiment.settings) : nil
   }
 
-  /// Whether the reference relies on the surroundings, and no counterexamples show better which arm helps.
+  /// Whether the reference relies on the background, and no counterexamples show better which arm helps.
   var isDecidedBySwap: Bool {
-    swapTests.first?.reliance.finding == .relies
+    swapTests.first?.gap.finding == .relies
       && experiment.source.customDataset?.settings.counterexampleFolder == nil
   }
 
@@ -92,8 +98,8 @@ package struct Assessment: Sendable {
   /// The arm of the choice or, without any model, the reference.
   package var chosenArm: ArmAnalysis { choice.flatMap { experiment.arms[named: $0.arm] } ?? experiment.mainReference }
 
-  /// The verdict that the answer is about: that of the `contradiction`, or else that of the latest test set.
-  package var verdict: Verdict {
+  /// The verdict that the main result is about: that of the `contradiction`, or else that of the latest test set.
+  package var verdict: TestSetVerdict {
     verdicts.first { $0.isExternal && $0.testSet.name == contradiction?.testSet } ?? verdicts[verdicts.count - 1]
   }
 
@@ -102,8 +108,8 @@ package struct Assessment: Sendable {
     swapTests.isEmpty ? experiment.mainReference.included.lazy.compactMap(\.result?.swap?.obstacle).first : nil
   }
 
-  /// Whether the most important shortcut is in the surroundings.
-  package var isAboutSurroundings: Bool { Shortcut.all(in: self).first?.target == .surroundings }
+  /// Whether the most important shortcut is in the background.
+  package var isAboutBackground: Bool { Shortcut.all(in: self).first?.target == .background }
 
   /// The strongest column that models follow.
   package var followedColumn: ColumnAnalysis? { columns.first(where: \.isFollowed) }

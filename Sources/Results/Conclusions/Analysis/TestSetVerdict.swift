@@ -2,10 +2,10 @@ import Statistics
 import Studies
 
 /// The outcome of each arm against the reference on one test set. It chooses no model.
-package struct Verdict: Sendable {
+package struct TestSetVerdict: Sendable {
   package struct Row: Sendable {
     package let comparison: ArmComparison
-    package let outcome: Outcome
+    package let outcome: TestDecision
   }
 
   package let experiment: ExperimentAnalysis
@@ -41,7 +41,7 @@ package struct Verdict: Sendable {
   }
 
   /// Returns the comparisons that have the given outcome, with the best arms first.
-  package func comparisons(_ outcome: Outcome) -> [ArmComparison] {
+  package func comparisons(_ outcome: TestDecision) -> [ArmComparison] {
     rows.filter { $0.outcome == outcome }.map(\.comparison).sorted { $0.gain > $1.gain }
   }
 

@@ -1,13 +1,12 @@
 import Autodiff
 import Files
-import Foundation
 import Networks
 
 /// Predicts where the regions of the masks are: the mean of one or more networks that end with `Network.regionLayer`.
 ///
 /// In a cross-validation, all folds share two networks, each of which was fitted to the masks of half of the folds. An
 /// image of the study is then located by the one that has not seen its mask, and a new image by both.
-package struct RegionLocator: Codable, Sendable {
+package struct RegionLocalizer: Codable, Sendable {
   /// A network, and the images that it has learned from.
   package struct Member: Codable, Sendable {
     let network: FittedNetwork
@@ -31,28 +30,28 @@ package struct RegionLocator: Codable, Sendable {
     }
   }
 
-  /// The locators whose maps are combined, of which there is at least one.
+  /// The localizers whose maps are combined, of which there is at least one.
   let members: [Member]
 
-  /// A cross-fitted locator has two members.
+  /// A cross-fitted localizer has two members.
   private static let maxMemberCount = 8
 
   package init(members: [Member]) {
     self.members = members
   }
 
-  /// Creates the locator that a network contains; `nil` if it has none.
+  /// Creates the localizer that a network contains; `nil` if it has none.
   package init?(in network: FittedNetwork) {
-    guard network.locatorInputIndex != nil else { return nil }
+    guard network.localizerInputIndex != nil else { return nil }
     members = [Member(network: network, seenImages: [])]
   }
 
   package init(from decoder: any Decoder) throws {
     members = try [Member](from: decoder)
-    guard members.count <= Self.maxMemberCount else { throw WeightsError("the locator has too many networks") }
+    guard members.count <= Self.maxMemberCount else { throw WeightsError("the localizer has too many networks") }
     let geometries = Set(members.map { $0.network.network.mapGeometry(ofLayer: Network.regionLayer) })
-    guard geometries.count == 1, members.allSatisfy({ $0.network.locatorInputIndex != nil }) else {
-      throw WeightsError("the locator has no map of regions")
+    guard geometries.count == 1, members.allSatisfy({ $0.network.localizerInputIndex != nil }) else {
+      throw WeightsError("the localizer has no map of regions")
     }
   }
 
@@ -66,7 +65,7 @@ package struct RegionLocator: Codable, Sendable {
   package var digest: String {
     let hash = BLAKE2b()
     for member in members {
-      member.network.parameters[Network.locatorKernel].buffer.withBytes { hash.update($0) }
+      member.network.parameters[Network.localizerKernel].buffer.withBytes { hash.update($0) }
     }
     return hash.hexDigest
   }
@@ -76,7 +75,7 @@ package struct RegionLocator: Codable, Sendable {
     let byMember = try networks.map { fitted in
       let network = fitted.network
       guard let index = network.regionLayerIndex, let geometry = network.layers[index].geometry else {
-        preconditionFailure("\(network.name) has no locator")
+        preconditionFailure("\(network.name) has no localizer")
       }
       return RegionMap.all(in: try batch.output(of: index, in: fitted), geometry: geometry)
     }

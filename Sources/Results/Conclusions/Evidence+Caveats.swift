@@ -3,23 +3,23 @@ import Studies
 import TrialResults
 
 /// The rules by which caveats are found.
-extension Assessment {
+extension Evidence {
   /// A smaller difference between internal and external results is usual, and may be chance.
   private static let maxExternalLoss = 0.1
 
   /// Returns the caveats, the most important first.
-  package func caveats(for answer: Answer) -> [Caveat] {
+  package func caveats(for mainResult: MainResult) -> [Caveat] {
     let source = experiment.source
     let lists: [[Caveat?]] = [
       dataset?.leaks.map(Caveat.leak) ?? [],
       [source.stampedClass.map(Caveat.plantedLetter), source.preprocessing.needsMasks ? .needsMasks : nil],
       [choice?.shortfall.map(Caveat.exploratoryChoice), remainingShortfall.map(Caveat.shortfall)],
-      [worseThanGuessing(despite: answer), missingFolds(for: answer)], omissions, harms(besides: answer),
+      [worseThanGuessing(despite: mainResult), missingFolds(for: mainResult)], omissions, harms(besides: mainResult),
       [untestedModels, verdict.rows.contains(where: \.comparison.isExploratory) ? .exploratory : nil],
       [neglectedClasses], externalLosses(of: chosenArm),
       [verdict.rows.contains { $0.comparison.pooled?.patientCount == 0 } ? .unknownPatients : nil],
       [swapCaveat, unprovenAdjustment], datasetWarnings,
-      [experiment.settings.evaluation.skipsRobustness ? nil : reliance(besides: answer)],
+      [experiment.settings.evaluation.skipsRobustness ? nil : reliance(besides: mainResult)],
       verdict.metric.method == nil ? [] : [pooledHeatmaps, emptyMaps], [mixedDevices, betterModelsExcluded],
       // The instruction set does not affect a model that a GPU has trained.
       [mixedPairs { $0.gpu == nil ? $0.instructionSet : nil }.map(Caveat.mixedInstructionSets)],
@@ -28,9 +28,9 @@ extension Assessment {
     return lists.joined().compactMap(\.self)
   }
 
-  /// Returns the limitations that are caveats in other experiments, but do not affect this answer.
-  package func limitations(for answer: Answer) -> [Caveat] {
-    let reliance = experiment.settings.evaluation.skipsRobustness ? reliance(besides: answer) : nil
+  /// Returns the limitations that are caveats in other experiments, but do not affect this main result.
+  package func limitations(for mainResult: MainResult) -> [Caveat] {
+    let reliance = experiment.settings.evaluation.skipsRobustness ? reliance(besides: mainResult) : nil
     return ([reliance] + (verdict.metric.method == nil ? [pooledHeatmaps, emptyMaps] : [])).compactMap(\.self)
   }
 
@@ -40,18 +40,18 @@ extension Assessment {
 
   private var dataset: DatasetRecord? { testSets.datasets.first { $0.experiment == experiment.name } }
 
-  private func worseThanGuessing(despite answer: Answer) -> Caveat? {
+  private func worseThanGuessing(despite mainResult: MainResult) -> Caveat? {
     guard let measure = verdict.chanceLevel?.measure,
       let estimate = verdict.results(of: chosenArm).estimate(of: measure), verdict.isWorseThanGuessing(estimate)
     else { return nil }
-    switch answer {
+    switch mainResult {
     case .worseThanGuessing, .unfinished, .bestConfiguration: return nil
     default: return .worseThanGuessing(arm: chosenArm.name, metric: measure, value: estimate.value)
     }
   }
 
-  private func missingFolds(for answer: Answer) -> Caveat? {
-    guard case .bestConfiguration = answer, !verdict.isExternal, let total = experiment.source.foldCount else {
+  private func missingFolds(for mainResult: MainResult) -> Caveat? {
+    guard case .bestConfiguration = mainResult, !verdict.isExternal, let total = experiment.source.foldCount else {
       return nil
     }
     let count = Set(experiment.members(of: chosenArm).map(\.trial.fold)).count
@@ -62,12 +62,12 @@ extension Assessment {
     testSets.external.flatMap { test in test.omissions.map { .externalImages(testSet: test.name, warning: $0) } }
   }
 
-  private func harms(besides answer: Answer) -> [Caveat] {
+  private func harms(besides mainResult: MainResult) -> [Caveat] {
     var harms = otherHarms
-    // The answer names what a cure costs in accuracy.
-    if case .cure(let cure) = answer {
+    // The main result names what a mitigation costs in accuracy.
+    if case .mitigated(let mitigation) = mainResult {
       let named = [experiment.source.accuracyMetric, .testAccuracy]
-      harms.removeAll { $0.arm == cure.arm && $0.reference == cure.reference && named.contains($0.metric) }
+      harms.removeAll { $0.arm == mitigation.arm && $0.reference == mitigation.reference && named.contains($0.metric) }
     }
     let keys = harms.map { [$0.reference, $0.metric.name, $0.testSet] }
     return keys.uniqued().map { key in .harm(differences: zip(keys, harms).filter { $0.0 == key }.map(\.1)) }
@@ -110,31 +110,31 @@ extension Assessment {
 
   private var swapCaveat: Caveat? {
     guard isFinished, !verdict.isExternal else { return nil }
-    guard let (arm, reliance) = swapTests.first else { return swapObstacle == .noObjects ? .noObjects : nil }
-    if reliance.finding == .undecided { return .possibleReliance(arm: arm.name, reliance: reliance) }
-    let hasChosen = choice?.cure?.target == .surroundings || choice?.shortfall?.metric == .swapAccuracy
+    guard let (arm, gap) = swapTests.first else { return swapObstacle == .noObjects ? .noObjects : nil }
+    if gap.finding == .undecided { return .possibleReliance(arm: arm.name, gap: gap) }
+    let hasChosen = choice?.mitigation?.target == .background || choice?.shortfall?.metric == .swapAccuracy
     return hasChosen ? .swapIsNoEstimate : nil
   }
 
   private var unprovenAdjustment: Caveat? {
-    guard choice?.cure == nil, !chosenArm.settings.adjustsForGroups,
+    guard choice?.mitigation == nil, !chosenArm.settings.adjustsForGroups,
       let followed = columns.first(where: { $0.isFollowed && !$0.adjustments.isEmpty })
     else { return nil }
     return .unprovenAdjustment(column: followed.column.name, arm: followed.adjustments[0].comparison.arm.name)
   }
 
-  /// A problem of the study's own images does not affect an answer about an external test set.
+  /// A problem of the study's own images does not affect a result about an external test set.
   private var datasetWarnings: [Caveat] {
     guard !verdict.isExternal else { return [] }
     return (dataset?.warnings ?? []).filter(\.canOverturnConclusion).map(Caveat.dataset)
   }
 
   /// Returns whether the chosen arm relies on the irrelevant region, unless the findings say so or settle it.
-  private func reliance(besides answer: Answer) -> Caveat? {
+  private func reliance(besides mainResult: MainResult) -> Caveat? {
     guard !verdict.isExternal, swapTests.isEmpty, let reliance = ShortcutReliance(chosenArm, in: experiment.source),
       Shortcut.all(in: self).first != .region(reliance: reliance)
     else { return nil }
-    switch (answer, reliance.degree) {
+    switch (mainResult, reliance.degree) {
     case (.reliance, _), (.guessing, _), (.worseThanGuessing, _), (.unfinished, _), (_, .notDetected): return nil
     default: return .reliance(reliance: reliance)
     }

@@ -2,8 +2,8 @@ import Statistics
 import Studies
 import TrialResults
 
-/// The answer to an experiment's question. It follows the `Choice`, and never makes one.
-package enum Answer: Codable, Sendable, Equatable {
+/// The result that answers an experiment's question. It follows the `ModelChoice`, and never makes one.
+package enum MainResult: Codable, Sendable, Equatable {
   case unfinished(trials: TrialCounts)
   case allExcluded(trials: TrialCounts)
 
@@ -28,14 +28,14 @@ package enum Answer: Codable, Sendable, Equatable {
   /// The result of an experiment with one arm, whose masks allow a conclusion.
   case reliance(reliance: ShortcutReliance)
 
-  /// The chosen arm cures a shortcut.
-  case cure(cure: Cure)
+  /// The chosen arm mitigates a shortcut.
+  case mitigated(by: EffectiveMitigation)
 
   /// The arm that would have been used fails, so that another one is chosen.
   case shortfall(shortfall: Shortfall)
 
-  /// The reference relies on the surroundings, and no arm clearly helps. This other arm does best in the swap test.
-  case noCure(arm: String, accuracy: Double)
+  /// The reference relies on the background, and no arm clearly helps. This other arm does best in the swap test.
+  case unmitigated(arm: String, accuracy: Double)
 
   /// On an external test set, an arm is better than the chosen one, which is the reference of the difference.
   case contradicted(difference: Difference)
@@ -52,35 +52,35 @@ package enum Answer: Codable, Sendable, Equatable {
   /// The reference is chosen, and no arm is an improvement. `isCertain` is `true` if no arm is undecided.
   case noImprovement(isCertain: Bool)
 
-  init(_ assessment: Assessment) {
-    guard assessment.isFinished else {
-      self = .unfinished(trials: assessment.counts)
+  init(_ evidence: Evidence) {
+    guard evidence.isFinished else {
+      self = .unfinished(trials: evidence.counts)
       return
     }
-    guard assessment.choice != nil else {
-      let own = TrialCounts(assessment.experiment.arms.flatMap(\.records))
-      let counts = assessment.counts.included == 0 ? assessment.counts : own
+    guard evidence.choice != nil else {
+      let own = TrialCounts(evidence.experiment.arms.flatMap(\.records))
+      let counts = evidence.counts.included == 0 ? evidence.counts : own
       self = own.included > 0 ? .noValues : .allExcluded(trials: counts)
       return
     }
     self =
-      assessment.contradiction.map(Answer.contradicted) ?? assessment.answerAboutShortcut ?? assessment.improvement
-      ?? assessment.guessing ?? assessment.answerWithoutImprovement
+      evidence.contradiction.map(MainResult.contradicted) ?? evidence.mainResultAboutShortcut ?? evidence.improvement
+      ?? evidence.guessing ?? evidence.mainResultWithoutImprovement
   }
 }
 
-extension Assessment {
+extension Evidence {
   /// The study's own test images share the shortcut, so that their verdict is beside the point.
-  fileprivate var answerAboutShortcut: Answer? {
+  fileprivate var mainResultAboutShortcut: MainResult? {
     guard !verdict.isExternal else { return nil }
-    if let cure = choice?.cure { return .cure(cure: cure) }
-    // A planned result about heatmaps recommends no model, and so it remains the answer.
+    if let mitigation = choice?.mitigation { return .mitigated(by: mitigation) }
+    // A planned result about heatmaps recommends no model, and so it remains the main result.
     if let shortfall = choice?.shortfall {
       return (verdict.metric.method == nil ? nil : improvement) ?? .shortfall(shortfall: shortfall)
     }
     guard isDecidedBySwap, study.comparisons.isEmpty else { return nil }
-    let best = swapTests.dropFirst().max { $0.reliance.swapAccuracy < $1.reliance.swapAccuracy }
-    return best.map { .noCure(arm: $0.arm.name, accuracy: $0.reliance.swapAccuracy) }
+    let best = swapTests.dropFirst().max { $0.gap.swapAccuracy < $1.gap.swapAccuracy }
+    return best.map { .unmitigated(arm: $0.arm.name, accuracy: $0.gap.swapAccuracy) }
   }
 
   /// The chosen arm against the reference; `nil` if it is the reference.
@@ -88,7 +88,7 @@ extension Assessment {
     chosenArm.name == verdict.reference.name ? nil : verdict.difference(of: chosenArm, from: verdict.reference)
   }
 
-  fileprivate var improvement: Answer? {
+  fileprivate var improvement: MainResult? {
     let harms = otherHarms
 
     /// Only harm on the same test set counts: without its shortcut, a model is often less accurate on the study's own.
@@ -102,8 +102,8 @@ extension Assessment {
     return best.map { .improvement(difference: $0, cost: cost(of: $0)) }
   }
 
-  /// The answer that all arms are guessing, or worse; `nil` if an arm is better than chance, or than another one.
-  fileprivate var guessing: Answer? {
+  /// The main result that all arms are guessing, or worse; `nil` if an arm is better than chance, or than another one.
+  fileprivate var guessing: MainResult? {
     let verdict = verdict
     guard verdict.comparisons(.worse).isEmpty, let (measure, chance) = verdict.chanceLevel else { return nil }
     let arms = verdict.judgedArms + [verdict.results(of: chosenArm)]
@@ -121,12 +121,12 @@ extension Assessment {
       ? .worseThanGuessing(metric: measure, value: best) : .guessing(metric: measure, value: best, chance: chance)
   }
 
-  fileprivate var answerWithoutImprovement: Answer {
+  fileprivate var mainResultWithoutImprovement: MainResult {
     let rows = verdict.rows
     let obstacles = rows.compactMap(\.comparison.obstacle)
     if let first = obstacles.first, obstacles.count == rows.count { return .notCompared(obstacle: first) }
     if let chosenDifference { return .unproven(difference: chosenDifference) }
-    guard !rows.isEmpty else { return answerForOneArm }
+    guard !rows.isEmpty else { return mainResultForOneArm }
     let undecided = rows.filter { !$0.outcome.isDecided }.map(Difference.init)
     if let ahead = undecided.max(by: { $0.gain < $1.gain }), ahead.gain > verdict.margin {
       return .possibleImprovement(difference: ahead)
@@ -134,7 +134,7 @@ extension Assessment {
     return .noImprovement(isCertain: undecided.isEmpty)
   }
 
-  private var answerForOneArm: Answer {
+  private var mainResultForOneArm: MainResult {
     let arm = verdict.reference
     if !verdict.isExternal, swapTests.isEmpty, let reliance = ShortcutReliance(arm, in: experiment.source),
       reliance.isDetected || reliance.degree == .notDetected
@@ -144,6 +144,6 @@ extension Assessment {
     if let best = experiment.bestConfiguration(of: arm)?.estimate(of: verdict.metric) {
       return .bestConfiguration(estimate: best)
     }
-    return arm.estimate(of: verdict.metric).map(Answer.accuracy) ?? .noValues
+    return arm.estimate(of: verdict.metric).map(MainResult.accuracy) ?? .noValues
   }
 }

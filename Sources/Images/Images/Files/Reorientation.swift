@@ -1,5 +1,5 @@
 /// One of the eight ways to rotate and mirror the slices of a volume within their plane, without interpolation.
-package struct SliceTurn: Sendable, Equatable {
+package struct Reorientation: Sendable, Equatable {
   /// Whether rows become columns. The flips follow this.
   package var swapsAxes = false
 
@@ -9,17 +9,17 @@ package struct SliceTurn: Sendable, Equatable {
   /// Whether the slices are in the opposite order. They are not reordered, since users refer to them by their numbers.
   package var hasReversedSlices = false
 
-  package static let identity = SliceTurn()
+  package static let identity = Reorientation()
 
-  /// The eight turns, beginning with the identity.
+  /// The eight reorientations, beginning with the identity.
   package static let all = (0..<8).map {
-    SliceTurn(swapsAxes: $0 & 4 != 0, flipsColumns: $0 & 1 != 0, flipsRows: $0 & 2 != 0)
+    Reorientation(swapsAxes: $0 & 4 != 0, flipsColumns: $0 & 1 != 0, flipsRows: $0 & 2 != 0)
   }
 
   package var movesPixels: Bool { swapsAxes || flipsColumns || flipsRows }
 
-  /// The turn that undoes this one.
-  package var inverse: SliceTurn {
+  /// The reorientation that undoes this one.
+  package var inverse: Reorientation {
     guard swapsAxes else { return self }
     var inverse = self
     inverse.flipsColumns = flipsRows
@@ -28,17 +28,17 @@ package struct SliceTurn: Sendable, Equatable {
   }
 
   /// - Parameter values: a slice, rows x columns x channels.
-  /// - Returns: the turned slice, which is columns x rows x channels if the axes are swapped.
+  /// - Returns: the reoriented slice, which is columns x rows x channels if the axes are swapped.
   package func apply(to values: [Float], rows: Int, columns: Int) -> [Float] {
-    turned(values, rows: rows, columns: columns)
+    reoriented(values, rows: rows, columns: columns)
   }
 
-  /// Turns a mask. Other modules could not specialize a generic function.
+  /// Reorients a mask. Other modules could not specialize a generic function.
   package func apply(to values: [UInt8], rows: Int, columns: Int) -> [UInt8] {
-    turned(values, rows: rows, columns: columns)
+    reoriented(values, rows: rows, columns: columns)
   }
 
-  private func turned<Value>(_ values: [Value], rows: Int, columns: Int) -> [Value] {
+  private func reoriented<Value>(_ values: [Value], rows: Int, columns: Int) -> [Value] {
     guard movesPixels else { return values }
     let channels = values.count / (rows * columns)
     let (height, width) = swapsAxes ? (columns, rows) : (rows, columns)

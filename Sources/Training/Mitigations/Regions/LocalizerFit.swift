@@ -7,9 +7,9 @@ import Models
 import Networks
 import Randomness
 
-/// The fit of a locator's last layer, while all layers before it are constant. It learns from masks and boxes or, if
+/// The fit of a localizer's last layer, while all layers before it are constant. It learns from masks and boxes or, if
 /// the dataset has none, from the attention of the network.
-package struct LocatorFit {
+package struct LocalizerFit {
   /// A linear layer gains nothing from more images and cells.
   private static let maxImageCount = 400
   private static let maxCellCount = 32_000
@@ -30,11 +30,11 @@ package struct LocatorFit {
   private static let attentionPenalty: Float = 2.5e-3
 
   /// The penalty for masks, chosen by the Dice coefficient of the crops on the folds of the tasks in
-  /// `cluster/evidence.md`. With a tenth of it, locators that learn from other patients disagree more, and the second
+  /// `cluster/evidence.md`. With a tenth of it, localizers that learn from other patients disagree more, and the second
   /// pass sees that as noise.
   private static let maskPenalty: Float = 1e-2
 
-  /// A network that ends with a locator, whose last layer is not used.
+  /// A network that ends with a localizer, whose last layer is not used.
   private let network: FittedNetwork
 
   private let sets: ImageSets
@@ -58,24 +58,24 @@ package struct LocatorFit {
     isUsed = sets.usedMasks(fraction: maskFraction, seed: seed)
   }
 
-  /// Returns the locator that is fitted to the training images.
+  /// Returns the localizer that is fitted to the training images.
   /// - Throws: `HeatsweepError` if none of them has a mask, unless the attention can replace masks.
-  package func locator() throws -> RegionLocator {
-    let learnsFromAttention = sets.training.format.segments.isEmpty && network.network.attendsToLocatorCells
-    return RegionLocator(network, learning: try learnsFromAttention ? attentionExamples() : maskExamples())
+  package func localizer() throws -> RegionLocalizer {
+    let learnsFromAttention = sets.training.format.segments.isEmpty && network.network.hasAttentionOverFeatureMap
+    return RegionLocalizer(network, learning: try learnsFromAttention ? attentionExamples() : maskExamples())
   }
 
-  /// Returns the locator that all folds of a cross-validation share, or `locator()` without folds or masks.
-  package func crossFittedLocator() throws -> RegionLocator {
+  /// Returns the localizer that all folds of a cross-validation share, or `localizer()` without folds or masks.
+  package func crossFittedLocalizer() throws -> RegionLocalizer {
     let halves = Dictionary(grouping: isUsed.indices) { sets.image(at: $0).fold(of: 0) % 2 }
     let positions = [0, 1].map { halves[$0] ?? [] }
-    guard positions.allSatisfy({ $0.contains { isUsed[$0] } }) else { return try locator() }
+    guard positions.allSatisfy({ $0.contains { isUsed[$0] } }) else { return try localizer() }
     let members = try positions.map { positions in
-      RegionLocator.Member(
+      RegionLocalizer.Member(
         network: try maskExamples(at: positions).fitting(network),
         seenImages: positions.map { sets.image(at: $0).fingerprint(of: 0) }.sorted())
     }
-    return RegionLocator(members: members)
+    return RegionLocalizer(members: members)
   }
 
   /// The training images, and the other slices of their volumes.
@@ -119,10 +119,10 @@ package struct LocatorFit {
   }
 
   /// Returns the cells that get the most and the least attention in some training images. A transformer attends to the
-  /// object in coarse spots, which a locator completes to whole objects.
+  /// object in coarse spots, which a localizer completes to whole objects.
   ///
   /// All folds of a cross-validation get the same cells, since attention knows neither classes nor masks.
-  /// - Precondition: the network `attendsToLocatorCells`.
+  /// - Precondition: the network `hasAttentionOverFeatureMap`.
   package func attentionExamples() throws -> CellExamples {
     let candidates = sets.original.positions(of: .training)
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "locator"))
@@ -143,13 +143,15 @@ package struct LocatorFit {
   }
 
   private var inputIndex: Int {
-    guard let index = network.locatorInputIndex else { preconditionFailure("\(network.network.name) has no locator") }
+    guard let index = network.localizerInputIndex else {
+      preconditionFailure("\(network.network.name) has no localizer")
+    }
     return index
   }
 
   private var geometry: MapGeometry {
-    guard let geometry = network.network.mapGeometry(ofLayer: Network.locatorLayer) else {
-      preconditionFailure("\(network.network.name) has no locator")
+    guard let geometry = network.network.mapGeometry(ofLayer: Network.localizerLayer) else {
+      preconditionFailure("\(network.network.name) has no localizer")
     }
     return geometry
   }

@@ -7,7 +7,7 @@ import TrialResults
 /// Small test sets cannot choose between methods, so that an arm is fixed before any test image is read. Only a
 /// significant result on the study's own test images replaces it, or a `Shortfall` there. External test sets never do:
 /// they would no longer be a test of the chosen model.
-package struct Choice: Codable, Sendable, Equatable {
+package struct ModelChoice: Codable, Sendable, Equatable {
   package enum Reason: Codable, Sendable, Equatable {
     /// No arm is shown to be better than the reference.
     case reference
@@ -24,7 +24,7 @@ package struct Choice: Codable, Sendable, Equatable {
     /// The arm is significantly better than the one that would have been used.
     case better
 
-    case cure(cure: Cure)
+    case mitigated(by: EffectiveMitigation)
 
     /// The model that would have been used fails where that of another arm does not.
     case shortfall(shortfall: Shortfall)
@@ -56,16 +56,18 @@ package struct Choice: Codable, Sendable, Equatable {
     loss = configuration.loss
   }
 
-  /// Creates the choice that holds unless an arm cures a shortcut; `nil` if no arm has a model.
+  /// Creates the choice that holds unless an arm mitigates a shortcut; `nil` if no arm has a model.
   /// - Parameter verdict: that of the study's own test images.
-  init?(by verdict: Verdict, isFinished: Bool) {
+  init?(by verdict: TestSetVerdict, isFinished: Bool) {
     let experiment = verdict.experiment
     guard let (fixed, reason) = Self.fixedArm(in: experiment) else { return nil }
     let winner = isFinished ? Self.replacement(of: fixed, by: verdict) : nil
     self.init(winner ?? fixed.name, because: winner == nil ? reason : .better, from: experiment.leaderboard)
   }
 
-  package var cure: Cure? { if case .cure(let cure) = reason { cure } else { nil } }
+  package var mitigation: EffectiveMitigation? {
+    if case .mitigated(let mitigation) = reason { mitigation } else { nil }
+  }
 
   package var shortfall: Shortfall? { if case .shortfall(let shortfall) = reason { shortfall } else { nil } }
 
@@ -86,7 +88,7 @@ package struct Choice: Codable, Sendable, Equatable {
   }
 
   /// Returns the name of the best arm that is significantly better than the fixed one.
-  private static func replacement(of fixed: ArmAnalysis, by verdict: Verdict) -> String? {
+  private static func replacement(of fixed: ArmAnalysis, by verdict: TestSetVerdict) -> String? {
     // A heatmap on the relevant region is not by itself a reason to use a model.
     guard verdict.metric.method == nil else { return nil }
     let experiment = verdict.experiment

@@ -1,9 +1,8 @@
 import Foundation
 import Statistics
-import Studies
 
-/// The conclusion of a comparison about an arm.
-package enum Outcome: Codable, Sendable, Equatable {
+/// What the hypothesis tests of one comparison decide about an arm.
+package enum TestDecision: Codable, Sendable, Equatable {
   /// The arm is significantly better or worse, after the correction for multiple comparisons.
   case better, worse
 
@@ -37,7 +36,7 @@ package enum Outcome: Codable, Sendable, Equatable {
 
 extension ArmComparison {
   /// - Parameter margin: see `Study.equivalenceMargin`.
-  package func outcome(margin: Double) -> Outcome {
+  package func outcome(margin: Double) -> TestDecision {
     guard let test else { return .undecided(need: .values) }
     guard arm.counts.pending + reference.counts.pending == 0 else { return .undecided(need: .remainingTrials) }
     if isSignificant {
@@ -71,7 +70,7 @@ extension ArmComparison {
     return standardError * standardError
   }
 
-  private func need(_ means: PooledDifference, modelCount count: Int, margin: Double) -> Outcome.Need {
+  private func need(_ means: PooledDifference, modelCount count: Int, margin: Double) -> TestDecision.Need {
     // With fewer models, even the most extreme result is not significant. 50 are always enough.
     let minCount =
       (1...50).first { count in
@@ -82,7 +81,7 @@ extension ArmComparison {
     return .modelsPerArm(count: max(roundedUp(estimate), minCount, count + 1))
   }
 
-  private func need(_ difference: PooledDifference, margin: Double) -> Outcome.Need {
+  private func need(_ difference: PooledDifference, margin: Double) -> TestDecision.Need {
     let foldCount = experiment.source.foldCount
     let count = difference.unitCount
     if let foldCount, count < foldCount { return .allFolds(count: foldCount) }

@@ -1,0 +1,102 @@
+import DatasetSources
+import Images
+import PixelProcessing
+
+extension Preprocessing {
+  /// Reads and prepares new images, with their masks in the values of the training masks. Unusable files are left out,
+  /// and named in the result, which the caller has to check.
+  /// - Parameters:
+  ///   - allowsMismatch: whether files that cannot be converted to the fingerprint are usable.
+  ///   - progress: receives a line from time to time. Its errors stop the reading.
+  package func read(
+    _ list: ImageList, allowsMismatch: Bool = false, progress: (String) throws -> Void = { _ in }
+  ) throws -> NewImages {
+    let hasMasks = list.entries.contains { $0.mask != nil }
+    let target = TargetFormat(self, hasMasks: hasMasks, allowsMismatch: allowsMismatch)
+    let draft = DatasetDraft(file: nil, checkSpace: DatasetStore.memoryCheck(location: "the new images"))
+    let reader = DatasetReader(
+      settings: target.settings, classes: format.classes, entries: list.entries, unusable: list.unusableFiles,
+      draft: draft, target: target)
+    let stored = try ImageDecoder.withReusedMemory { try reader.read(progress: progress) }
+    let samples = stored.samples
+    let emptyMask = try [UInt8](repeating: 0, count: format.pixelsPerImage).withUnsafeBytes { try draft.add($0) }
+    let metadata = SplitMetadata(
+      intensityPositions: samples.map(\.pixelPosition), maskPositions: samples.map { $0.maskPosition ?? emptyMask },
+      classIndices: samples.map(\.classIndex), hasMask: samples.map { $0.maskPosition != nil },
+      names: samples.map(\.name), groupIndices: [], hashes: samples.map(\.hashes))
+    var images = ImageDataset(format: target.format, file: try draft.data(), metadata: metadata)
+    let hasPatients = samples.contains { $0.file.stack.isVolume || $0.patient.name.map(Patient.named) == $0.patient }
+    let names = samples.patientNames
+    images.setPatients(samples.map(\.patient), names: hasPatients ? samples.map { names[$0.patient] ?? "" } : nil)
+    images.setViews(samples.map(\.view))
+    return NewImages(
+      images: images, unusableFiles: stored.unusableFiles, warnings: warnings(about: samples, in: list),
+      remarks: stored.remarks)
+  }
+
+  private func warnings(about samples: [Sample], in list: ImageList) -> [String] {
+    let withMask = Set(samples.filter { $0.maskPosition != nil }.map { ObjectIdentifier($0.file) })
+    let withNonEmptyMask = Set(
+      samples.filter { $0.maskPosition != nil && $0.maskLoss == nil }.map { ObjectIdentifier($0.file) })
+    let lossByFile = samples.compactMap { sample in sample.maskLoss.map { (ObjectIdentifier(sample.file), $0) } }
+    let losses = Dictionary(lossByFile) { first, _ in first }
+    var files: Set<ObjectIdentifier> = []
+    return samples.filter { files.insert(ObjectIdentifier($0.file)).inserted }.flatMap { sample -> [String] in
+      let stack = sample.file.stack
+      // In a dataset, small images were enlarged for the training as well, and healthy patients have empty masks.
+      var problems = [sizeWarning(for: stack, includesSmallImages: list.purpose == .prediction)].compactMap(\.self)
+      let file = ObjectIdentifier(sample.file)
+      if let loss = losses[file], !withNonEmptyMask.contains(file) {
+        problems.append("\(loss.step(settings)) empties the mask")
+      } else if list.purpose == .prediction, sample.maskContent != .missing, !withMask.contains(file) {
+        problems.append("the mask marks no relevant region")
+      }
+      if !stack.hasConsistentMaskPosition {
+        problems.append(
+          "only the image or only the mask has a position in space; their voxels are matched in file order")
+      }
+      if stack.maskRemarks.contains(.resized) { problems.append("the mask has another size; scaled to the image") }
+      return problems.map { "\(sample.fileName): \($0)" }
+    }
+  }
+
+  /// Warns if resizing stretches the image, or enlarges it to more than double, and did so to no training file.
+  private func sizeWarning(for stack: PixelStack, includesSmallImages: Bool) -> String? {
+    guard settings.crop == nil else { return nil }
+    let size = stack.fullSize
+    let target = PixelSize(rows: format.height, columns: format.width)
+    let tolerance = 1.25
+
+    func hasShape(among ratios: ClosedRange<Double>) -> Bool {
+      size.aspectRatio * tolerance >= ratios.lowerBound && size.aspectRatio <= ratios.upperBound * tolerance
+    }
+
+    func isShort(_ side: Int, for target: Int, among sides: ClosedRange<Int>?) -> Bool {
+      2 * side < target && Double(side) * tolerance < Double(sides?.lowerBound ?? target)
+    }
+
+    let usualRatios = [target.aspectRatio...target.aspectRatio, fingerprint?.aspectRatios].compactMap(\.self)
+    let isStretched = !usualRatios.contains(where: hasShape)
+    let isSmall =
+      isShort(size.rows, for: target.rows, among: fingerprint?.rows)
+      || isShort(size.columns, for: target.columns, among: fingerprint?.columns)
+    guard isStretched || (includesSmallImages && isSmall) else { return nil }
+    return "\(isStretched ? "stretched" : "enlarged") from \(size) pixels to the training images' "
+      + "\(format.height) x \(format.width); predictions may be unreliable"
+  }
+}
+
+/// The result of `Preprocessing.read`.
+package struct NewImages {
+  /// The images, in the order of their list. Images without a label have the first class.
+  package let images: ImageDataset
+
+  /// The files that were left out.
+  package let unusableFiles: UnusableFiles
+
+  /// A line for each file of an unusual size, or whose mask may be wrong.
+  package let warnings: [String]
+
+  /// The remarks about headers, and about differences from the training files.
+  package let remarks: [FileRemark]
+}

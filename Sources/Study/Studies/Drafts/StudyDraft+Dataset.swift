@@ -1,0 +1,100 @@
+import DatasetSources
+import Foundation
+
+/// The dataset of the study.
+extension StudyDraft {
+  /// The seed of the study.
+  package static let seed: UInt64 = 1
+
+  /// The side of a square image with as many pixels as pretrained networks need.
+  private static let pretrainedSide = 224.0
+
+  /// The maximum number of images for a cross-validation. Larger datasets get a single holdout split.
+  private static let maxFoldedImages = 5_000
+
+  /// The settings that the field `data` of the study file describes.
+  package var dataset: DatasetSettings {
+    var settings = pseudoMasks?.replacingMasks(of: survey.settings) ?? survey.settings
+    settings.size = size
+    settings.resolution = resolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
+    settings.folds = foldCount.map(Folds.random)
+    settings.counterexampleFolder = options.counterexamples.map {
+      ($0.hasPrefix("/") ? URL(filePath: $0) : directory.appending(path: $0)).standardizedFileURL.path
+    }
+    settings.group = screening.group?.column
+    return settings
+  }
+
+  /// The number of folds. Linear probes are fitted so fast that a cross-validation is affordable.
+  package var foldCount: Int? {
+    guard isPretrained, !survey.definesSplits, survey.imageCount <= Self.maxFoldedImages else {
+      return nil
+    }
+    // With masks or a heatmap loss, each fold takes longer.
+    return hasMasks || (canFindObjects && survey.isInColor) ? 5 : 10
+  }
+
+  /// The size of the prepared images: as many pixels as pretrained networks need, or else the median size, reduced to
+  /// at most 128 pixels per side.
+  var size: PixelSize {
+    guard !isPretrained else { return size(likeSquareOf: Self.pretrainedSide) }
+    let scale = 128 / Double(max(survey.size.rows, survey.size.columns))
+
+    func side(_ length: Int) -> Int {
+      // Sides are rounded to multiples of 4. The network `compact` halves images five times, and so needs 32 pixels.
+      max(scale >= 1 ? length : Int((Double(length) * scale / 4).rounded()) * 4, 32)
+    }
+
+    return PixelSize(rows: side(survey.size.rows), columns: side(survey.size.columns))
+  }
+
+  /// Returns the size in the shape of the images that has about as many pixels as a square, and suits the network.
+  func size(likeSquareOf side: Double) -> PixelSize {
+    let unit = Double(architecture.sizeUnit)
+    let ratio = min(max(Double(survey.size.rows) / Double(survey.size.columns), 0.5), 2)
+
+    func rounded(_ length: Double) -> Int {
+      Int((length / unit).rounded() * unit)
+    }
+
+    return PixelSize(rows: rounded(side * ratio.squareRoot()), columns: rounded(side / ratio.squareRoot()))
+  }
+
+  /// The side in pixels to which all images should be downsampled, so that the blur of a class with smaller images
+  /// does not reveal it; `nil` if no class has such images.
+  var resolution: Int? {
+    let (smallest, largest) = survey.sides
+    let isEnlarged = (8..<max(size.rows, size.columns)).contains(smallest)
+    return isEnlarged && Double(largest) > 1.25 * Double(smallest) ? smallest : nil
+  }
+
+  /// Returns whether a resolution is at least half of that which the largest images would have without it.
+  func keepsEnoughDetail(_ resolution: Int) -> Bool {
+    resolution >= min(survey.sides.largest, size.longerSide) / 2
+  }
+
+  /// Remarks for the user on how the folder is read.
+  package var notes: [String] { survey.notes + [resolutionNote, reductionNote].compactMap(\.self) }
+
+  private var resolutionNote: String? {
+    guard let resolution else { return nil }
+    let consequence =
+      keepsEnoughDetail(resolution)
+      ? "so that blur cannot reveal it, `resolution` reduces all images to this size"
+      : "models may recognize it by its blur. `resolution: \(resolution)` would prevent that, but remove most details"
+    return "one class has images of only \(resolution) pixels; \(consequence)"
+  }
+
+  /// The factor of reduction from which thin lines and small spots fade.
+  private static let strongReduction = 6
+
+  private var reductionNote: String? {
+    let side = max(survey.sides.largest, survey.size.longerSide)
+    let factor = side / size.longerSide
+    guard factor >= Self.strongReduction else { return nil }
+    return """
+      images of \(side) pixels are reduced to \(size.longerSide); if details of less than \(factor) pixels matter, set \
+      a larger `size`, or `crop`
+      """
+  }
+}
