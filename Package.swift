@@ -80,7 +80,7 @@ let study = group(
       name: "Studies",
       dependencies: [
         "Attribution", "DatasetSources", "Datasets", "Demos", "Documents", "Files", "Images", "Kernels", "Mitigations",
-        "ModelExchange", "Models", "Networks", "Randomness", "Search",
+        "ModelExchange", "Models", "Networks", "PixelProcessing", "Randomness", "Search",
       ]),
   ])
 
@@ -90,8 +90,8 @@ let training = group(
     .target(
       name: "Models",
       dependencies: [
-        "Attribution", "Autodiff", "Datasets", "Files", "Images", "Kernels", "ModelExchange", "Networks", "Randomness",
-        "Statistics",
+        "Attribution", "Autodiff", "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels",
+        "ModelExchange", "Networks", "Randomness", "Statistics",
       ]),
     .target(
       name: "Mitigations",
@@ -162,13 +162,14 @@ let results = group(
     .target(
       name: "Conclusions",
       dependencies: [
-        "Attribution", "Datasets", "Documents", "Images", "Search", "Statistics", "Studies", "TrialResults",
+        "Attribution", "Datasets", "Documents", "Images", "Models", "PixelProcessing", "Search", "Statistics",
+        "Studies", "TrialResults",
       ]),
     .target(
       name: "Report",
       dependencies: [
         "Attribution", "Conclusions", "Datasets", "Documents", "Files", "Images", "Mitigations", "Models",
-        "Parallelism", "Search", "Statistics", "Studies", "TrialResults",
+        "Parallelism", "PixelProcessing", "Search", "Statistics", "Studies", "TrialResults",
       ]),
   ])
 
@@ -217,10 +218,11 @@ let interface = group(
     .target(
       name: "Application",
       dependencies: [
-        "Attribution", "CProcessor", "Cluster", "Coordination", "Dashboard", "DashboardPage", "DatasetSources",
-        "Datasets", "Demos", "Documents", "Downloads", "Files", "Images", "Kernels", "Launchers", "Masking",
-        "Mitigations", "ModelExchange", "Models", "Networks", "PixelProcessing", "Processes", "PyTorch", "Report",
-        "Statistics", "Studies", "StudyRuns", "TensorBoard", "Terminal", "Training", "TrialResults", "ZeroMQ", logging,
+        "Attribution", "CProcessor", "Cluster", "Conclusions", "Coordination", "Dashboard", "DashboardPage",
+        "DatasetSources", "Datasets", "Demos", "Documents", "Downloads", "Files", "Images", "Kernels", "Launchers",
+        "Masking", "Mitigations", "ModelExchange", "Models", "Networks", "PixelProcessing", "Processes", "PyTorch",
+        "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Terminal", "Training", "TrialResults", "ZeroMQ",
+        logging,
       ]),
     .target(
       name: "Commands",

@@ -28,8 +28,8 @@ struct StudyStatusTests {
         "sample: running, 5/10 trials finished after 1 h 00 min, 4.0 trials/h, 1 h 30 min left",
         "  done 3, diverged 1, failed 1, running 1, pending 4 (1 retrying)",
         "  subset: the first trial of each arm", "workers: 2",
-        "  worker-1   lab1     NVIDIA A100  t5       50%  epoch 1/2  3.3/h  last seen 0.4 s ago",
-        "  worker-22  lab-two  CPU          idle                            last seen 12 s ago (silent)",
+        "  worker-1   lab1     NVIDIA A100  t5    50%  epoch 1/2  3.3/h  last seen 0.4 s ago",
+        "  worker-22  lab-two  CPU          idle                         last seen 12 s ago (silent)",
         "incidents: 1 worker lost, 1 trial requeued, 2 failures retried, 1 duplicate result",
         // Control characters are replaced.
         "t3: failed after 3 attempts: no  [2Jluck", "WARNING: 1 result differed from the accepted one",

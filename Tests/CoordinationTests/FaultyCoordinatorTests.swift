@@ -6,9 +6,10 @@ import Testing
 struct FaultyCoordinatorTests {
   private typealias FaultInjector = @Sendable (inout CoordinatorActions) -> Void
 
-  /// The invariants violated with the first seed that violates any.
+  /// The invariants violated with the first seed that violates `invariant`, or any if it is `nil`.
   private func firstViolations(
-    acceptsAnyToken: Bool = false, _ faultInjector: @escaping FaultInjector = { _ in }
+    of invariant: HistoryViolation.Invariant? = nil, acceptsAnyToken: Bool = false,
+    _ faultInjector: @escaping FaultInjector = { _ in }
   ) throws -> Set<HistoryViolation.Invariant> {
     for seed in UInt64(0)..<200 {
       let scenario = SimulatedScenario(seed: seed)
@@ -16,8 +17,8 @@ struct FaultyCoordinatorTests {
       cluster.faultInjector = faultInjector
       cluster.acceptsAnyToken = acceptsAnyToken
       try cluster.run()
-      let violations = scenario.violations(in: cluster.history)
-      if !violations.isEmpty { return Set(violations.map(\.invariant)) }
+      let violated = Set(scenario.violations(in: cluster.history).map(\.invariant))
+      if invariant.map(violated.contains) ?? !violated.isEmpty { return violated }
     }
     return []
   }
@@ -37,7 +38,8 @@ struct FaultyCoordinatorTests {
   }
 
   @Test func `requeued trials that are not stored are detected`() throws {
-    let violated = try firstViolations { actions in
+    // The fault may first show elsewhere: a trial that seems to run on reaches its time limit.
+    let violated = try firstViolations(of: .leasesAreExclusive) { actions in
       actions.changes.removeAll { if case .requeued = $0 { true } else { false } }
     }
     #expect(violated.contains(.leasesAreExclusive))

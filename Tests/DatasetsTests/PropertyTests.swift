@@ -106,22 +106,53 @@ import Testing
     #expect(!many.properties.isEmpty && many.text.contains("This is for 200 of the 201 classes"))
   }
 
-  @Test func `the positive class comes last`() throws {
+  /// The summary of noisy color images with a disc, of which the first class may be on black.
+  private func summary(classCount: Int, isFirstOnBlack: Bool) throws -> DatasetSummary {
+    var summary: DatasetSummary?
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, [])
+      for number in 0..<20 * classCount {
+        var random = RandomGenerator(seed: UInt64(number))
+        let color = (0..<3).map { _ in 90 + 80 * random.uniform() }
+        let bytes = (0..<32 * 32 * 3).map { index -> UInt8 in
+          let (y, x) = (Double(index / 96) - 15.5, Double(index / 3 % 32) - 15.5)
+          // Only the corners are black, so that neither plain rows nor the median brightness show it.
+          let isBlack = isFirstOnBlack && number % classCount == 0 && y * y + x * x > 340
+          return UInt8(isBlack ? 0 : color[index % 3] + 40 * random.uniform())
+        }
+        let file = try PNGWriter.encode(bytes, width: 32, height: 32, as: .rgb)
+        try folder.write(file, to: "kind\(number % classCount)/\(number).png")
+      }
+      summary = try folder.prepare("folder: .").summary
+    }
+    return try #require(summary)
+  }
+
+  @Test func `one of many classes that is on black is named`() throws {
+    let summary = try summary(classCount: 6, isFirstOnBlack: true)
+    #expect(revealed(summary) == ["border color alone tells “kind0” from the other classes"])
+    let separation = try #require(summary.warnings.compactMap(\.property).first).separation
+    #expect(separation.auroc > 0.99 && separation.members.count == 20 && separation.others.count == 60)
+    #expect(try revealed(self.summary(classCount: 6, isFirstOnBlack: false)) == [])
+  }
+
+  @Test func `the positive class does not change the order`() throws {
     func classes(_ names: [String], _ yaml: String = "") throws -> [String] {
       var classes: [String] = []
       try inTemporaryDirectory { url in
         let folder = try ImageFolder(url, names.flatMap { name in (0..<3).map { "\(name)/\($0).jpg" } })
-        classes = try folder.prepare("folder: .\n\(yaml)").summary.classes
+        let format = try folder.prepare("folder: .\n\(yaml)").test.format
+        classes = format.classes.enumerated().map { $0 == format.positiveClass ? "+\($1)" : $1 }
       }
       return classes
     }
 
-    #expect(try classes(["abnormal", "normal"]) == ["normal", "abnormal"])
-    #expect(try classes(["Covid-19", "No_findings"]) == ["No_findings", "Covid-19"])
-    #expect(try classes(["healthy", "ill"]) == ["healthy", "ill"])
-    #expect(try classes(["cat", "dog"]) == ["cat", "dog"])
-    #expect(try classes(["cat", "dog"], "positive: cat") == ["dog", "cat"])
-    #expect(try classes(["abnormal", "normal"], "classes: [abnormal, normal]") == ["abnormal", "normal"])
+    #expect(try classes(["abnormal", "normal"]) == ["+abnormal", "normal"])
+    #expect(try classes(["Covid-19", "No_findings"]) == ["+Covid-19", "No_findings"])
+    #expect(try classes(["healthy", "ill"]) == ["healthy", "+ill"])
+    #expect(try classes(["cat", "dog"]) == ["cat", "+dog"])
+    #expect(try classes(["cat", "dog"], "positive: cat") == ["+cat", "dog"])
+    #expect(try classes(["abnormal", "normal"], "classes: [normal, abnormal]") == ["normal", "+abnormal"])
     #expect(
       message { _ = try classes(["cat", "dog"], "positive: bird") }?.contains("`positive`: expected one of") == true)
   }

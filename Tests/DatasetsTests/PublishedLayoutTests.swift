@@ -168,7 +168,7 @@ private func expectLesions(
         try set.writeImage(number, to: "ab\(number / 2)-\(number)-\(number < 6 ? "ill" : "well").png")
       }
       let prepared = try set.folder.prepare("images: '{patient}-{id}-{label}.png'")
-      #expect(prepared.training.format.classes == ["well", "ill"])
+      #expect(prepared.training.format.classes == ["ill", "well"])
       #expect(prepared.training.patientNames == prepared.training.names.map { String($0.prefix(3)) })
     }
   }

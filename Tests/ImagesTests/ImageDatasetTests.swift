@@ -75,8 +75,8 @@ private func sample(channels: Int = 1, bits: Int = 8, count: Int = 3) -> ImageDa
 
   /// Expected digests are from Python's hashlib and struct.
   @Test(arguments: [
-    (1, 8, "eebda4479abe1db09a89ab63f00a75d9c3c6d806915ac51e4a86a9d092b90758"),
-    (3, 16, "9b7d580b4c727e23ae3c662cb6a3f1e67ca3b62462e25f39a7502913a40c4fb0"),
+    (1, 8, "e84928f66ff31ac9f6ea34dafae6e056de3f866dd0eab95ec7ca2919ae6d9aaf"),
+    (3, 16, "52645548eb5745fff35f635666cb0e4dff2666583caa7bb6eccc29b313e365e2"),
   ])
   func `digest is the SHA-256 of format and data`(channels: Int, bits: Int, digest: String) {
     #expect(sample(channels: channels, bits: bits).digest == digest)

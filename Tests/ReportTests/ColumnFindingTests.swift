@@ -84,7 +84,7 @@ import Testing
 
     let page = try text(of: report)
     let parts = [
-      "The arm “arm0” follows “Marks”: among images of the same class, Marks = Yes changes how often they predict",
+      "The arm “arm0” follows “Marks”: among images of the same class, Marks = Yes changes how often models predict",
       "Compared with “arm0”, “arm1” changes the accuracy balanced over classes and groups from",
       "These are associations", "heatsweep cannot know whether a column is a shortcut", "80 (40)",
       "If “Marks” should count, keep “arm0”",
@@ -94,7 +94,7 @@ import Testing
     }
     #expect(report.conclusions[0].choice?.arm == "arm1")
     #expect(report.conclusions[0].nextSteps == [.testExternally, .keep(arm: "arm0", target: .column(name: "Marks"))])
-    #expect(page.contains("Experiment scans by Marks, per patient."))
+    #expect(page.contains("Experiment scans, internal test set, by Marks, per patient."))
   }
 
   @Test func `adjusted arm is not chosen if no model follows its column, unless it is compared`() throws {
@@ -129,7 +129,7 @@ import Testing
     study.addColumn("site", kind: .site) { $0 / 2 % 5 < 2 ? 1 : 0 }
     let text = try text(of: study.report())
     let parts = [
-      "Models are not shown to follow “Marks”", "have a single value of “dx”, so that no test is possible",
+      "No arm is shown to follow “Marks”", "have a single value of “dx”, so that no test is possible",
       "“typo” is associated with the class, but whether models follow it cannot be tested: too few test patients",
       "cannot be tested: each site is tested by other models",
     ]

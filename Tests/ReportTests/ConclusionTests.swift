@@ -2,8 +2,10 @@ import Conclusions
 import Datasets
 import Documents
 import Foundation
+import Images
 import Mitigations
 import Report
+import Statistics
 import Studies
 import StudyTestKit
 import Testing
@@ -11,9 +13,9 @@ import TrialResults
 
 /// The rules that choose a model, on made-up results.
 @Suite struct ConclusionTests {
-  private func photographs(_ swaps: [[Double]], external: [[Double]] = []) -> PatientStudy {
-    // The reference is significantly better on the original images.
-    let skills = swaps.indices.map { $0 == 0 ? 4 : 2.5 }
+  /// - Parameter skill: that of the other arms. By default, the reference is significantly better on original images.
+  private func photographs(_ swaps: [[Double]], skill: Double = 2.5, external: [[Double]] = []) -> PatientStudy {
+    let skills = swaps.indices.map { $0 == 0 ? 4 : skill }
     return PatientStudy(
       .init(skills: skills, externalSkills: external, foldCount: 5, hasMasks: false, isLinearProbe: true, swaps: swaps))
   }
@@ -42,19 +44,32 @@ import TrialResults
     }
   }
 
+  /// The gap of 19 points is significant, but its interval reaches below 10.
+  @Test(arguments: [(4.0, "arm1"), (1.6, "arm0")])
+  func `gain under the swap counts only if it exceeds the cost`(skill: Double, chosen: String) {
+    let conclusion = photographs([[1, 0.8125], [1, 0.9375]], skill: skill).report().conclusions[0]
+    #expect(conclusion.choice?.arm == chosen && conclusion.shortcuts.isEmpty, "\(conclusion.mainResult)")
+  }
+
+  @Test func `small gap chooses no mitigation`() {
+    #expect(photographs([[1, 0.9375], [1, 1]], skill: 4).report().conclusions[0].choice?.reason == .reference)
+  }
+
   @Test func `loss that the control shares is no reliance, but still a failure`() {
     let conclusion = photographs([[0.625, 0.5625], [1, 1]]).report().conclusions[0]
     #expect(conclusion.shortcuts.isEmpty && conclusion.choice?.shortfall?.metric == .swapAccuracy)
   }
 
-  @Test func `photographs without objects get a caveat and no finding`() {
+  @Test func `photographs without objects get no all-clear`() {
     var study = photographs([[1, 0.5], [1, 1]])
     for index in study.records.indices where study.records[index].trial.fold != 0 {
       study.records[index].result?.swap = .skipped(because: .noObjects)
     }
-    let conclusion = study.report().conclusions[0]
+    let report = study.report()
+    let conclusion = report.conclusions[0]
     #expect(conclusion.shortcuts.isEmpty && conclusion.choice?.arm == "arm0")
-    #expect(conclusion.caveats.contains(.noObjects), "\(conclusion.caveats)")
+    #expect(conclusion.leadingCaveats == [.untestedBackground(obstacle: .noObjects)])
+    #expect(report.summary()[0].hasPrefix("Whether the models rely on the background is unknown"))
   }
 
   @Test func `external test that speaks against the choice is the headline, and changes nothing`() {
@@ -114,7 +129,51 @@ import TrialResults
   func `model that fails on external images is not sent on to predict`(skill: Double, isLost: Bool) {
     let conclusion = conclusion(.init(skills: [3, 3], externalSkills: [[skill, skill]]))
     #expect(conclusion.nextSteps == [isLost ? .trainOnExternalImages : .predict])
-    #expect(conclusion.caveats.contains { if case .externalLoss = $0 { true } else { false } } == isLost)
+    #expect(conclusion.leadingCaveats.contains { if case .externalLoss = $0 { true } else { false } } == isLost)
+  }
+
+  @Test func `failure on an external test set is the headline, and has its own tables`() throws {
+    var study = PatientStudy(.init(skills: [3, 3], externalSkills: [[3, 3]]))
+    var stored = try #require(study.external[0].predictions["scans"])
+    let alwaysBenign = stored.trueClasses.flatMap { _ -> [Float] in [1, 0] }
+    stored.logits = stored.logits.mapValues { _ in ClassLogits(alwaysBenign, classCount: 2) }
+    study.external[0].add(stored, of: study.study.experiments[0], records: study.records)
+    let report = study.report()
+    let lines = report.unwrappedSummary()
+    #expect(
+      lines[0].contains(/^All arms are far worse on “hospital0”: AUROC falls .*“arm0” and from .*“arm1”/), "\(lines)")
+    #expect(lines[1] == "The arm “arm0” finds none of the 150 cases of “malignant” in “hospital0”.")
+    let captions = try report.html().matches(of: /<caption>(.*?)<\/caption>/).map { String($0.1) }
+    for table in ["confusion matrix", "the most confident errors"] {
+      for testSet in ["external test set “hospital0”", "internal test set"] {
+        #expect(captions.contains { $0.contains("\(testSet), \(table)") }, "\(testSet), \(table)")
+      }
+    }
+  }
+
+  @Test func `headline has at most two lines, however long the names are`() {
+    var study = PatientStudy(.init(markEffects: [4, 4]))
+    study.addColumn(
+      String(repeating: "A long name ", count: 3), values: ["Never marked", "Marked by a pen"], value: PatientStudy.mark
+    )
+    let lines = study.report().summary()
+    #expect(lines[0].contains("follows") && lines.dropFirst().prefix { $0.hasPrefix("  ") }.count <= 1, "\(lines)")
+  }
+
+  @Test func `sensitivity is that of the positive class, wherever it stands`() throws {
+    func sensitivity(positiveClass: Int) throws -> Double? {
+      var format = ImageFormat(height: 1, width: 1, classes: ["abnormal", "normal"], segments: [])
+      format.positiveClass = positiveClass
+      let predictions = ClassifierPredictions(
+        classCount: 2, trueClasses: [0, 0, 1, 1], predictedClasses: [0, 1, 1, 1], logits: [1, 0, 0, 1, 0, 2, 0, 3])
+      return PredictionMetrics(try #require(predictions), format: format).overall[.sensitivity]?.value
+    }
+
+    #expect(try sensitivity(positiveClass: 0) == 0.5 && sensitivity(positiveClass: 1) == 1)
+    let logits: [[Float]] = (0..<200).map { [0, Float($0 % 2) + Float($0) / 50] }
+    let rule = DecisionRule(logits: logits, classes: (0..<200).map { $0 % 2 })
+    let sensitive = try #require(rule.withSensitivity(0.95, positiveClass: 0))
+    #expect((95...97).contains(stride(from: 0, to: 200, by: 2).count { sensitive(logits[$0]).classIndex == 0 }))
   }
 
   @Test func `caveat keeps a name with a period, in the terminal and in status`() {

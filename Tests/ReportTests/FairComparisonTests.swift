@@ -86,7 +86,7 @@ import Testing
       let stored = ExecutiveSummary(claims.conclusions, of: study.study)
       let models = loaded.count == 1 ? "trial \(first.id)" : "the mean of \(loaded.count) models"
       let displays = [
-        report.unwrappedSummary(), stored.statusSentences(hasVerdict: true), [stored.headline] + stored.models,
+        report.unwrappedSummary(), stored.statusSentences(hasVerdict: true), [stored.text] + stored.models,
         [try report.html()],
       ]
       for text in displays.map({ $0.joined(separator: "\n") }) {

@@ -173,7 +173,7 @@ struct PatientStudy {
       result.patientDecisions = Self.patientDecisions(values, of: images)
       result.predictionMetrics = ClassifierPredictions(
         classCount: 2, trueClasses: classes, predictedClasses: predictions, logits: values
-      ).map { PredictionMetrics($0, classes: Self.classes) }
+      ).map { PredictionMetrics($0, format: ImageFormat(height: 1, width: 1, classes: Self.classes, segments: [])) }
       if !shape.swaps.isEmpty {
         let count = 80 / (shape.foldCount ?? 1)
         let outcomes = shape.swaps[arm].map { accuracy in

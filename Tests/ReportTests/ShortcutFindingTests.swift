@@ -125,15 +125,14 @@ import TrialResults
       caveats(study) == ["Whether the arm “plain” relies on the marked artifact is unknown: \(unreliability.text)."])
   }
 
-  @Test func `classes that models neglect are a caveat`() throws {
+  @Test func `class that models never find is the headline`() throws {
     var study = Self.study(try Self.stamps(), [("plain", Models(test: 0.95, robust: 0.99))])
     for index in study.records.indices {
-      study.records[index].result?.testByClass = [
-        "benign": Evaluation(imageCount: 95, accuracy: 1, loss: 0.1, mapMetrics: [:]),
-        "malignant": Evaluation(imageCount: 5, accuracy: 0, loss: 2, mapMetrics: [:]),
-      ]
+      study.records[index].result?.trueClasses = (0..<100).map { $0 < 95 ? 0 : 1 }
+      study.records[index].result?.predictions = Array(repeating: 0, count: 100)
     }
-    #expect(caveats(study) == ["The arm “plain” recognizes only 0 % of the class malignant."])
+    #expect(
+      title(study).hasPrefix("The arm “plain” finds none of the 5 cases of “malignant” in the internal test set."))
   }
 
   @Test func `models that have learned little get no conclusion about reliance`() throws {
@@ -142,7 +141,7 @@ import TrialResults
       // With a range of learning rates, a single arm would be a search.
       study.study.experiments[0].arms[0].searchSpace = SearchSpace()
       #expect(title(study) == "Test accuracy is 60.1 %.")
-      #expect(caveats(study).first?.hasSuffix("is unknown: their accuracy is only 60 % (chance: 50 %).") == true)
+      #expect(caveats(study).first?.hasSuffix("is unknown: its accuracy is only 60 % (chance: 50 %).") == true)
     }
   }
 
@@ -253,7 +252,7 @@ import TrialResults
       study.records[index].result = nil
     }
     let rows = study.report().unwrappedSummary()[4...8].map { $0.split(separator: #/ {2,}/#).map(String.init) }
-    #expect(rows[0] == ["Accuracy with a misleading shortcut (10 seeds):"])
+    #expect(rows[0] == ["Accuracy with a misleading shortcut on the internal test set (10 seeds):"])
     #expect(rows[1] == ["arm", "mean", "difference (95 % CI)", "verdict"])
     #expect(rows[2] == ["plain", "2.2 %", "reference"])
     #expect(rows[3] == ["mitigated", "97.2 %", "+95.0 points (+95.0 to +95.0)", "better"])

@@ -102,7 +102,7 @@ import TrialResults
 
   @Test func `adjusted arm that makes the groups worse is not recommended`() {
     let report = PatientStudy(.init(skills: [3, 0], markEffects: [1.5, 0], hasAdjustedArm: true)).report()
-    #expect(report.title.contains("follow “Marks”") && report.conclusions[0].choice?.arm == "arm0")
+    #expect(report.title.contains("follows “Marks”") && report.conclusions[0].choice?.arm == "arm0")
   }
 
   @Test func `long names keep their ends`() {
@@ -143,7 +143,7 @@ import TrialResults
     let terminal = report.summary().joined(separator: "\n")
     let page = try text(ofPage: report)
     #expect(report.title.contains(/accuracy on y = [01] is \d+ % with place = [01], but \d+ % with place = [01]/))
-    #expect(page.contains("Sensitivity (y = 1)") && page.contains("place = 1 changes how often they predict y = 1"))
+    #expect(page.contains("Sensitivity (y = 1)") && page.contains("place = 1 changes how often models predict y = 1"))
     let medical = (terminal + page).matches(of: /(?i).{0,40}(patient|diagnos).{0,20}/).map(\.0)
     #expect(medical == [])
   }

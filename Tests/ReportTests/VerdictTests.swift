@@ -36,7 +36,7 @@ import Testing
   {
     let shape = PatientStudy.Shape(foldCount: 5, foldsAreSites: foldsAreSites, isLinearProbe: isLinearProbe)
     let page = try PatientStudy(shape).report().html()
-    #expect(page.contains("as the models are stable") == isStable)
+    #expect(page.contains("as the models hardly vary") == isStable)
     #expect(page.contains("from the test set and the models") == !isStable)
   }
 
@@ -112,7 +112,7 @@ import Testing
     let title = report.findings.sentences[0].replacing("\u{A0}", with: " ")
     let conclusion = report.conclusions[0]
     let verdict = try report.mainVerdict()
-    #expect(title.split(separator: " ").count <= 25, "\(title)")
+    #expect(StudyReport.lines([title]).count <= 2, "\(title)")
     #expect(verdict.arms.map(\.arm) == shape.skills.indices.dropFirst().map { "arm\($0)" })
     guard shape.failed.count < shape.skills.count * shape.trials else { return }
     let prefix = (shape.externalSkills.isEmpty ? "" : "external_") + (shape.slicesPerPatient > 1 ? "patient_" : "")

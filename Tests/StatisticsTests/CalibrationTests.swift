@@ -39,7 +39,7 @@ import Testing
     let found = logits.map { rule($0).probabilities[1] }
     let expected: [Float] = [0.196_910, 0.568_923, 0.137_116, 0.048_470, 0.755_890]
     #expect(zip(found, expected).allSatisfy { abs($0 - $1) < 2e-3 }, "\(found.prefix(5))")
-    #expect(rule.operatingPoint.threshold == 0.25)
+    #expect(rule.operatingPoint.threshold(ofClass: 1) == 0.25)
   }
 
   /// A small validation set may have no image that contradicts its group.
@@ -124,10 +124,11 @@ import Testing
     let sensitivities = try (1...30).map { seed in
       let (logits, classes) = Self.sample(count: 440, classCount: 2, seed: UInt64(seed))
       return Self.recalls(
-        try #require(DecisionRule(logits: logits, classes: classes).withSensitivity(0.95)), classCount: 2)[1]
+        try #require(DecisionRule(logits: logits, classes: classes).withSensitivity(0.95, positiveClass: 1)),
+        classCount: 2)[1]
     }
     #expect((0.935...0.975).contains(sensitivities.reduce(0, +) / 30), "\(sensitivities)")
-    #expect(DecisionRule(classCount: 2).withSensitivity(0.95) == nil)
+    #expect(DecisionRule(classCount: 2).withSensitivity(0.95, positiveClass: 1) == nil)
   }
 
   @Test func `models decide together by the mean of their logits and thresholds`() throws {
@@ -136,7 +137,7 @@ import Testing
     }
     let mean = Decision(meanOf: decisions)
     #expect(abs(mean.probabilities[1] - 0.75) < 1e-6 && mean.classIndex == 1)
-    #expect(abs(try #require(mean.operatingPoint.threshold) - 0.25) < 1e-9)
+    #expect(abs(try #require(mean.operatingPoint.threshold(ofClass: 1)) - 0.25) < 1e-9)
     #expect(abs(try #require(mean.disagreement) - 0.4 / 2.0.squareRoot()) < 1e-6)
     #expect(Decision(meanOf: [decisions[0]]).disagreement == nil)
   }

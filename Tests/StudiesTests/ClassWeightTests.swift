@@ -12,6 +12,17 @@ import Testing
     #expect(study.experiments[1].arms.map(\.classWeights) == [.values([1, 2, 0.5, 4])])
   }
 
+  @Test func `classes are weighted by name, and others get 1`() throws {
+    func text(_ weights: String) -> String {
+      StudySamples.valid(replacing: "epochs: 2", by: "class_weights: \(weights)\nepochs: 2")
+    }
+
+    let classes = try StudyFile.parse(text: text("none"), name: "study.yaml").experiments[0].source.format.classes
+    let study = try StudyFile.parse(text: text("{\(classes[2]): 5, \(classes[0]): 20}"), name: "study.yaml")
+    #expect(study.experiments[0].arms[0].classWeights == .values([20, 1, 5, 1]))
+    #expect(StudySamples.failure(text("{unicorn: 2}"))?.contains("known are \(classes[0]), ") == true)
+  }
+
   /// The weights of scikit-learn's `compute_class_weight("balanced")`.
   @Test func `balanced weights are inversely proportional to the class sizes`() {
     #expect(ClassWeights.balanced.values(classIndices: [0, 0, 1, 0], classCount: 2) == [4.0 / 6, 2])

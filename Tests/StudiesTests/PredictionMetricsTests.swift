@@ -55,7 +55,9 @@ import TrialResults
       ClassifierPredictions(
         classCount: 2, trueClasses: [0, 0, 1, 1, 1], predictedClasses: [0, 0, 1, 1, 0],
         logits: [0, -3, 0, -1, 0, 2, 0, 1, 0, -2]))
-    let metrics = PredictionMetrics(predictions, classes: ["healthy", "ill"], groups: ["a", "a", "a", "b", "b"])
+    let metrics = PredictionMetrics(
+      predictions, format: ImageFormat(height: 1, width: 1, classes: ["healthy", "ill"], segments: []),
+      groups: ["a", "a", "a", "b", "b"])
     #expect(metrics.overall[.sensitivity]?.value == 2.0 / 3)
     #expect(metrics.overall[.specificity]?.value == 1)
     #expect(metrics.overall[.auroc]?.value == 5.0 / 6)

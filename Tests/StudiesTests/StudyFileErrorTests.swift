@@ -126,8 +126,8 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     (
       "epochs: 2", "class_weights: balance\nepochs: 2",
       """
-      4: class_weights: expected `balanced`, `none` or a list of one number per class, found `balance`; did you mean \
-      `balanced`?
+      4: class_weights: expected `balanced`, `none` or a number per class, such as `{abnormal: 3}` or `[3, 1]`, \
+      found `balance`; did you mean `balanced`?
       """
     ),
     (

@@ -31,7 +31,11 @@ import TrialResults
     let pipeline = Pipeline(
       preprocessing: Preprocessing(nil, format: images.format),
       models: [TrainedModel(network, network.initialParameters(seed: 1))])
-    return try SwapTest(on: images, objectCount: 12, seed: 1, locate: locate).result(of: pipeline)
+    var result = TrialResult(test: nil, testByClass: [:])
+    result.predictions = images.classIndices
+    var examples = TrialExamples(regionsIn: images) { _ in nil }
+    try SwapTest(on: images, objectCount: 12, seed: 1, locate: locate).run(pipeline, into: &result, &examples)
+    return try #require(result.swap)
   }
 
   @Test(arguments: [(2, 40), (6, 5), (30, 2)])

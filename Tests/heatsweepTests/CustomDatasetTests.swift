@@ -124,7 +124,7 @@ extension EndToEndTests {
       #expect(try export.waitForExit() == 0, "\(export.errors)")
       let test = try sandbox.run("test", "best.onnx", "new")
       #expect(
-        test.output.contains("patients: 3 of a, 3 of b") && test.output.contains("sensitivity (b)"),
+        test.output.contains("(patients: 3 of a, 3 of b)") && test.output.contains("sensitivity (b)"),
         "\(test.output)\(test.errors)")
     }
 

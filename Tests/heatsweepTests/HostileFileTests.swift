@@ -254,11 +254,10 @@ extension EndToEndTests {
       var message = try Onnx_ModelProto(serializedBytes: #require(try original.onnxModel(metadata: [:])).encoded())
       // Then the file alone determines the images, as that of another program does.
       message.metadataProps.removeAll { $0.key == "heatsweep_preprocessing" }
-      let file = sandbox.root.appending(path: "model.onnx")
       var fuzzer = FieldFuzzer("an ONNX model")
       try fuzzer.fuzz(json: message.jsonUTF8Data()) { json in
-        try Onnx_ModelProto(jsonUTF8Data: json).serializedData().write(to: file)
-        let pipeline = try Pipeline(onnx: file)
+        let data = try Onnx_ModelProto(jsonUTF8Data: json).serializedData()
+        let pipeline = try ForeignNetwork(data, name: "model.onnx", options: Conventions.Options()).pipeline()
         try predict(Self.images(in: newFolder, for: pipeline.preprocessing), with: pipeline)
       }
       expectBothOutcomes(fuzzer)

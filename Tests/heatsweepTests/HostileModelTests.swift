@@ -45,10 +45,7 @@ struct HostileModelTests {
     model.graph.initializer = [Self.ones("kernel", [2, 1, 3, 3]), Self.ones("constant", constant)]
     model.graph.input = [images]
     model.graph.output = [.with { $0.name = "logits" }]
-    let file = FileManager.default.temporaryDirectory.appending(path: "hostile-\(UUID().uuidString).onnx")
-    try model.serializedData().write(to: file)
-    defer { try? FileManager.default.removeItem(at: file) }
-    return try Pipeline(onnx: file)
+    return try ForeignNetwork(model.serializedData(), name: "hostile.onnx", options: Conventions.Options()).pipeline()
   }
 
   private func expectError(_ text: String, sourceLocation: SourceLocation = #_sourceLocation, _ body: () throws -> Any)

@@ -10,6 +10,15 @@ package struct ImportedNetwork {
   /// The weights by parameter name, with the parameters' shapes.
   package let weights: [String: Tensor]
 
+  /// The softmax or sigmoid with which the file ends, and which the network lacks; `nil` for none.
+  package let finalActivation: OutputActivation?
+
+  /// Whether the two logits of the network come from one output of the file.
+  package let hasSingleOutput: Bool
+
+  /// The rows and columns of the images that the file was exported for; `nil` if it has dynamic axes.
+  package let fileSize: (rows: Int, columns: Int)?
+
   /// - Parameters:
   ///   - size: the rows and columns of the images; `nil` for those in the file.
   ///   - defaultSize: the size to use if the file does not state one either.
@@ -22,7 +31,7 @@ package struct ImportedNetwork {
       let file = try ONNXFile(data, classCount: classCount)
       let sizes = file.imageSizes
       guard sizes.count == 3 else { return try Self(file, name: name, inputShape: nil) }
-      let fileSize = sizes[1] > 0 && sizes[2] > 0 ? (rows: sizes[1], columns: sizes[2]) : nil
+      let fileSize = file.imageSize
       guard let chosen = size ?? fileSize ?? defaultSize else { return try Self(file, name: name, inputShape: nil) }
       // Nearly all networks without a stated number of channels take color images.
       let channels = sizes[0] > 0 ? sizes[0] : 3
@@ -51,6 +60,19 @@ package struct ImportedNetwork {
   private init(_ file: ONNXFile, name: String, inputShape: Shape?) throws {
     var importer = try ONNXImporter(file, name: name, inputShape: inputShape)
     (network, weights) = try importer.importNetwork()
+    finalActivation = importer.finalActivation
+    hasSingleOutput = importer.hasSingleOutput
+    fileSize = file.imageSize
+  }
+
+  /// Whether the outputs are probabilities although the file does not end with a softmax, as those of an ensemble are.
+  package var outputsProbabilities: Bool {
+    guard finalActivation == nil, (try? network.requireMemory(imageCount: 2)) != nil else { return false }
+    let count = network.inputShape.count
+    let pixels = (0..<2 * count).map { $0 < count ? 0.5 : Float($0 % 7) / 7 }
+    let parameters = network.initialParameters(seed: 0, pretrained: PretrainedWeights(weights))
+    let outputs = network.lastOutput(Tensor(Shape([2] + network.inputShape.sizes), pixels), parameters)
+    return outputs.array.allSatisfy { $0 >= 0 } && outputs.sum(axes: [1]).array.allSatisfy { abs($0 - 1) < 1e-4 }
   }
 
   /// The range of the images if the network normalizes them itself; `nil` if it expects normalized images.

@@ -55,6 +55,12 @@ struct ONNXFile {
     return hasChannelsLast ? [sizes[2], sizes[0], sizes[1]] : sizes
   }
 
+  /// The rows and columns of the images; `nil` if these axes are dynamic.
+  var imageSize: (rows: Int, columns: Int)? {
+    let sizes = imageSizes
+    return sizes.count == 3 && sizes[1] > 0 && sizes[2] > 0 ? (sizes[1], sizes[2]) : nil
+  }
+
   /// Whether the images are stored as in Keras: their last axis is shorter than the others.
   var hasChannelsLast: Bool {
     let sizes = (inputs.first?.sizes.dropFirst() ?? []).map { $0 > 0 ? $0 : .max }

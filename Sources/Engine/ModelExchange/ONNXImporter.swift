@@ -41,6 +41,12 @@ struct ONNXImporter {
   /// Other parameters by name, in the network's layout.
   private var constants: [String: Tensor] = [:]
 
+  /// The softmax or sigmoid with which the file ends, and which the network lacks; `nil` for none.
+  private(set) var finalActivation: OutputActivation?
+
+  /// Whether the two logits of the network come from one output of the file.
+  private(set) var hasSingleOutput = false
+
   private var copies: [Copy: Int] = [:]
 
   private struct Copy: Hashable {
@@ -135,6 +141,12 @@ struct ONNXImporter {
     }
   }
 
+  private static let finalActivations: [String: OutputActivation] = [
+    "Softmax": .softmax, "LogSoftmax": .softmax, "Sigmoid": .sigmoid,
+  ]
+
+  private static let valuePreservingOperators = ["Cast", "Flatten", "Identity", "Reshape", "Squeeze", "Unsqueeze"]
+
   /// Imports all operators that the output depends on, since files can have more outputs, such as `activations`.
   private mutating func importLayers() throws {
     var producers: [String: Int] = [:]
@@ -148,11 +160,11 @@ struct ONNXImporter {
     var name = file.output
     var end = operators.count
     while let index = producers[name], index < end, let input = operators[index].inputs.first {
-      let isProbability = ["Softmax", "LogSoftmax", "Sigmoid"].contains(operators[index].opType)
-      guard isProbability || ["Cast", "Identity", "Squeeze"].contains(operators[index].opType) else { break }
+      let activation = Self.finalActivations[operators[index].opType]
+      guard activation != nil || Self.valuePreservingOperators.contains(operators[index].opType) else { break }
       name = input
       end = index
-      if isProbability { output = input }
+      if let activation { (output, finalActivation) = (input, activation) }
     }
     var needed: Set<Int> = []
     var pending: [String] = [output]
@@ -179,7 +191,8 @@ struct ONNXImporter {
     guard finished.classCount == 1, !(finished.layers.last?.operation is Arithmetic),
       let pair = try? finished.replacingClassifier(classCount: 2)
     else { return (finished, weights) }
-    // A single logit z belongs to the second class. The logits -z / 2 and z / 2 give the same probabilities.
+    // A single logit z belongs to the second class. The softmax of -z / 2 and z / 2 equals its sigmoid.
+    hasSingleOutput = true
     for parameter in pair.parameterDeclarations where weights[parameter.name]?.shape != parameter.shape {
       weights[parameter.name] = weights[parameter.name].map { concatenated([$0 * -0.5, $0 * 0.5]) }
     }

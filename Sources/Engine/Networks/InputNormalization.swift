@@ -30,6 +30,11 @@ package struct InputNormalization: Codable, Sendable, Equatable {
   /// The normalization for networks that expect pixels from 0 to 1.
   package static let unitRange = InputNormalization(mean: [0], standardDeviation: [1])
 
+  /// The usual normalizations, by their names in study files and options.
+  package static let named: KeyValuePairs<String, InputNormalization> = [
+    "imagenet": .imagenet, "inception": .inception, "none": .pixelValues, "unit": .unitRange,
+  ]
+
   package func isValid(channels: Int) -> Bool {
     [1, channels].contains(mean.count) && [1, channels].contains(standardDeviation.count)
       && mean.allSatisfy((-10...10).contains) && standardDeviation.allSatisfy((1e-3...1e3).contains)

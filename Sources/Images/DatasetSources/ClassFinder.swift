@@ -28,7 +28,8 @@ package struct ClassFinder {
       throw DatasetError(
         settings.source.path, expected: "2 to 1000 classes", found: "\(classes.count): \(names)\(absence)")
     }
-    return try withPositiveClassLast(classes)
+    try checkPositive(among: classes)
+    return classes
   }
 
   /// The number of different labels from which they are probably measurements, provided that all are numbers and some
@@ -92,22 +93,23 @@ package struct ClassFinder {
       """)
   }
 
-  /// Two classes in the order negative, positive, by the field `positive` or their names. AUROC refers to the second.
-  private func withPositiveClassLast(_ names: [String]) throws -> [String] {
-    if let positive = settings.positive {
-      guard names.contains(positive) else {
-        throw DatasetError(
-          settings.source.path, "`positive`: expected one of \(names.prefix(20).map(quoted).joined(separator: ", "))")
-      }
-      guard names.count == 2 else {
-        throw DatasetError(settings.source.path, "`positive` applies only to two classes, found \(names.count)")
-      }
-      return names.filter { $0 != positive } + [positive]
+  private func checkPositive(among names: [String]) throws {
+    guard let positive = settings.positive else { return }
+    guard names.contains(positive) else {
+      throw DatasetError(
+        settings.source.path, "`positive`: expected one of \(names.prefix(20).map(quoted).joined(separator: ", "))")
     }
-    guard names.count == 2, settings.classes == nil, Self.isPositive(names[0]), !Self.isPositive(names[1]) else {
-      return names
+    guard names.count == 2 else {
+      throw DatasetError(settings.source.path, "`positive` applies only to two classes, found \(names.count)")
     }
-    return names.reversed()
+  }
+
+  /// Returns the index of the positive one of two classes: the one that is named, else the only one whose name means a
+  /// finding, else the second.
+  package static func positiveClass(among names: [String], named positive: String? = nil) -> Int {
+    guard names.count == 2 else { return 1 }
+    if let positive { return names[0] == positive ? 0 : 1 }
+    return isPositive(names[0]) && !isPositive(names[1]) ? 0 : 1
   }
 
   /// Whether a name means that something was found, such as a disease.

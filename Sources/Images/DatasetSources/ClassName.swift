@@ -31,7 +31,12 @@ package enum ClassName {
   /// Returns the labels sorted numerically if all are integers, else as text.
   package static func sorted(_ labels: Set<String>) -> [String] {
     let numbered = labels.compactMap { label in Int(label).map { (number: $0, label: label) } }
-    guard numbered.count == labels.count else { return labels.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) } }
+    guard numbered.count == labels.count else { return alphabetical(labels) }
     return numbered.sorted { ($0.number, $0.label) < ($1.number, $1.label) }.map(\.label)
+  }
+
+  /// Sorts names as torchvision's `ImageFolder` does: by their bytes, also if they are numbers.
+  package static func alphabetical(_ names: some Sequence<String>) -> [String] {
+    names.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
   }
 }

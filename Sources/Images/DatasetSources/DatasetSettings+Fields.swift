@@ -12,8 +12,8 @@ extension DatasetSettings {
     FieldDefinition(
       "positive",
       """
-      The class of two that sensitivity and AUROC refer to. By default the second or, unless `classes` \
-      is set, the one whose name means a finding, such as `abnormal`, `ill` or `defective`.
+      The class of two that sensitivity and the threshold refer to. By default the one whose name means a finding, \
+      such as `abnormal`, `ill` or `defective`, or else the second. It does not change the order of the classes.
       """),
     FieldDefinition(
       "masks",

@@ -50,14 +50,14 @@ package struct MaskShape: Hashable, Sendable {
     guard parts.count == 4, numbers.count == 4, numbers.allSatisfy(\.isFinite), numbers[0] < numbers[2],
       numbers[1] < numbers[3]
     else { return nil }
-    // Some tables have fractions of the sides.
+    // Some tables have normalized coordinates.
     self.init(
       value: 1, outline: .box(left: numbers[0], top: numbers[1], right: numbers[2], bottom: numbers[3]),
       imageSize: numbers[2] <= 1 && numbers[3] <= 1 ? PixelSize(rows: 1, columns: 1) : nil)
   }
 }
 
-/// The outline of an object in an image as it is displayed. The first pixel covers 0 to 1 in both directions.
+/// The outline of an object in an image as it is displayed. Pixel (0, 0) spans [0, 1) x [0, 1).
 package enum Outline: Hashable, Sendable {
   package struct Point: Hashable, Sendable {
     package var x: Double

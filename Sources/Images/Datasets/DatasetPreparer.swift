@@ -5,7 +5,7 @@ import PixelProcessing
 import Randomness
 
 /// Reads, crops, resizes, normalizes, splits and balances the images of a dataset. Equal files, settings and seeds give
-/// equal bytes on every machine. Classes alternate in each split.
+/// equal bytes on every machine. Each split is interleaved by class.
 package struct DatasetPreparer {
   private let settings: DatasetSettings
   private let manifest: DatasetManifest

@@ -134,6 +134,9 @@ package struct DatasetWarning: Codable, Sendable, Hashable {
   /// A clause that says why test images do not represent new images, such as `color alone reveals the class`, or `nil`.
   package var testSetBias: String?
 
+  /// The property that reveals a class, if that is the problem.
+  package var property: PropertyAccuracy?
+
   /// Whether the problem disappears if the loss weights the classes.
   package var isRemediedByClassWeights = false
 
@@ -247,10 +250,12 @@ extension DatasetSummary {
     guard !properties.isEmpty else { return "" }
     let rows = properties.map { result -> [String] in
       let interval = result.interval.map { "\(percent($0.lower)) to \(percent($0.upper))" } ?? ""
-      return [result.property, percent(result.accuracy), interval]
+      let best = String(format: "%.2f", result.separation.auroc) + " (\(classes[result.separation.classIndex]))"
+      return [result.property, percent(result.accuracy), interval, best]
     }
-    let chance = ["chance", percent(propertyChance), ""]
-    let table = TextTable([["Class predicted by", "accuracy", "95 % interval"]] + rows + [chance]).description
+    let chance = ["chance", percent(propertyChance), "", ""]
+    let titles = ["Class predicted by", "accuracy", "95 % interval", "best AUROC of a class"]
+    let table = TextTable([titles] + rows + [chance]).description
     guard let propertyClassCount else { return table }
     return """
       \(table)

@@ -60,12 +60,13 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   /// The patterns that select the images; empty if all of the folder or table are taken.
   package var selection: [WildcardPattern] { layout.flatMap { $0.isFolder ? nil : $0.images } ?? [] }
 
-  /// The classes that the dataset defines itself, for a network that names none.
+  /// The classes that the dataset defines itself, for a network that names none. Folders are in torchvision's order.
   package func classes() throws -> [String] {
     var table = TableSuggestion.isTable(path) ? TableSuggestion(path: path) : nil
     let stated = layout ?? table?.columns().map { .table(path, columns: $0) }
     let settings = try stated.map { DatasetSettings(source: .files($0)) } ?? DatasetSurvey(folder: path).settings
-    return try ClassFinder(settings: settings).classNames(DatasetLister(settings: settings).manifest())
+    let classes = try ClassFinder(settings: settings).classNames(DatasetLister(settings: settings).manifest())
+    return settings.source.layout?.table == nil ? ClassName.alphabetical(classes) : classes
   }
 
   /// Whether both select the same files of the same folder or table, however they find classes and masks.

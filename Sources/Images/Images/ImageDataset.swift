@@ -12,7 +12,11 @@ package struct ImageFormat: Codable, Sendable, Equatable {
   /// The bit depth, 8 or 16. 0 is black, the maximum is white.
   package var bits: Int
 
+  /// The names of the classes, in the order of a network's outputs.
   package var classes: [String]
+
+  /// The index of the class that sensitivity and thresholds refer to if there are two classes.
+  package var positiveClass = 1
 
   /// Pixels with other mask values belong to no region.
   package var segments: [Segment]

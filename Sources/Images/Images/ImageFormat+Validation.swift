@@ -11,6 +11,7 @@ extension ImageFormat {
       [1, 3].contains(channels) ? nil : "channels: expected 1 or 3, found \(channels)",
       [8, 16].contains(bits) ? nil : "bits: expected 8 or 16, found \(bits)",
       classes.isEmpty ? "classes: expected at least one" : nil, ctWindow?.rejectionReason,
+      (0...1).error(for: positiveClass, of: "positiveClass"),
       (0...Int(Int32.max)).error(for: patients.maxFileCount, of: "maxFileCount"),
     ].firstError
   }

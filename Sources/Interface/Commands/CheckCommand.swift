@@ -47,9 +47,9 @@ struct CheckCommand: ParsableCommand {
       }
     }
     print(study.planLines(cores: AvailableCores.count).joined(separator: "\n") + "\n")
-    let leaks = try study.datasetRecords(from: datasets).flatMap(\.leaks).map(\.text).uniqued()
+    let ofWeights = try study.datasetRecords(from: datasets).flatMap(\.weightWarnings).map(\.text).uniqued()
     let warnings = [study.powerWarning].compactMap(\.self) + study.modelWarnings
-    for warning in warnings + leaks {
+    for warning in ofWeights + warnings {
       print("warning: \(warning)\n")
     }
     print("report: \(page.path)")

@@ -1,11 +1,10 @@
 import Application
 import ArgumentParser
-import Documents
-import Files
+import DatasetSources
 import Foundation
+import ModelExchange
 import Models
 import Networks
-import StudyRuns
 
 /// The options that choose trained models of a study.
 struct ModelOptions: ParsableArguments {
@@ -29,14 +28,6 @@ struct ModelOptions: ParsableArguments {
 
 /// The argument of `predict` and `test` that names a model, with the options for the ONNX files of other programs.
 struct ModelArgument: ParsableArguments {
-  enum Source {
-    /// A file that `heatsweep export` wrote, or an ONNX file of any program.
-    case file(Pipeline)
-
-    /// The trained models of a study.
-    case study(StudyDirectory)
-  }
-
   @Argument(
     help: .value(
       "model",
@@ -46,44 +37,54 @@ struct ModelArgument: ParsableArguments {
       """), completion: .file())
   var path: String
 
-  @Option(help: .value("names", "For an ONNX file that does not state its classes: their names, separated by commas."))
+  @OptionGroup(title: "Options for the ONNX file of another program") var conventions: ConventionOptions
+
+  /// Reads the model or the study.
+  /// - Parameter defaultClasses: the classes of an ONNX file if neither the file nor `--classes` names them.
+  func read(defaultClasses: @autoclosure () throws -> [String]? = nil) throws -> ModelSource {
+    try ModelSource(path: path, options: conventions.options(), defaultClasses: defaultClasses)
+  }
+}
+
+/// The options that state what an ONNX file does not.
+struct ConventionOptions: ParsableArguments {
+  @Option(
+    help: .value("names", "The classes in the order of the outputs, separated by commas (default: alphabetical)."))
   var classes: String?
+
+  @Option(help: .value("size", "The size of the training images, such as 64 or 240x320 (default: the file's, or 224)."))
+  var size: PixelSize?
 
   @Option(
     help: .value(
       "name",
       """
-      For an ONNX file of another program, how it takes pixels: imagenet, inception (from -1 to 1), unit (from 0 to \
-      1), none (from 0 to 255), or '{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}'.
+      How it takes pixels: imagenet (the default), inception (from -1 to 1), unit (from 0 to 1), none (from 0 to \
+      255), or '{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}'.
       """))
   var preprocessing: String?
 
-  /// Reads the model or the study.
-  /// - Parameter defaultClasses: the classes of an ONNX file if neither the file nor `--classes` names them.
-  func read(defaultClasses: @autoclosure () throws -> [String]? = nil) throws -> Source {
-    let url = URL(filePath: path)
-    guard url.pathExtension.lowercased() == "onnx" else {
-      if ["pth", "pt", "ckpt"].contains(url.pathExtension.lowercased()), !StudyDirectory.containsStudy(url) {
-        throw HeatsweepError(
-          """
-          \(path): this is a file of PyTorch; load the model there, run `torch.onnx.export(model.eval(), \
-          (torch.rand(1, 3, 224, 224),), "model.onnx")`, and use that file. See “Test your own model” in the manual
-          """)
-      }
-      guard classes == nil, preprocessing == nil else {
-        throw ValidationError("\(classes == nil ? "--preprocessing" : "--classes"): applies only to ONNX files")
-      }
-      let isExported = url.pathExtension.lowercased() == Pipeline.fileExtension
-      return try isExported ? .file(Pipeline(contentsOf: url)) : .study(StudyDirectory(ofStudy: path))
-    }
-    do {
-      let names = classes?.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
-      let pipeline = try Pipeline(
-        onnx: url, classes: names ?? defaultClasses(),
-        normalization: preprocessing.map { try InputNormalization(text: $0, name: "--preprocessing") })
-      return .file(pipeline)
-    } catch let error as NetworkError {
-      throw HeatsweepError("\(error)")
-    }
+  @Option(
+    help: .value("name", "What turns its outputs into probabilities (default: softmax; for one output, sigmoid)."))
+  var activation: OutputActivation?
+
+  func options() throws -> Conventions.Options {
+    var options = Conventions.Options()
+    options.classes = classes?.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
+    options.size = size
+    options.normalization = try preprocessing.map { try InputNormalization(text: $0, name: "--preprocessing") }
+    options.activation = activation
+    return options
+  }
+}
+
+extension OutputActivation: ExpressibleByArgument {}
+
+extension PixelSize: ExpressibleByArgument {
+  /// Reads `HEIGHTxWIDTH`, or the side of a square.
+  package init?(argument: String) {
+    let sides = argument.split(separator: "x", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
+    guard sides.count <= 2, sides.allSatisfy((1...4096).contains) else { return nil }
+    self.init(rows: sides[0], columns: sides[sides.count - 1])
   }
 }

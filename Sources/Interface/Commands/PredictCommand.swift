@@ -90,7 +90,7 @@ struct PredictCommand: ParsableCommand {
     Threads.setCount(AvailableCores.count)
     let result: PredictionRequest.Output
     switch try model.read() {
-    case .file(let pipeline):
+    case .file(let pipeline, _):
       guard !images.isEmpty else { throw ValidationError("expected image files or folders") }
       guard choice.isEmpty else { throw ValidationError("--trial, --arm and --experiment apply only to studies") }
       result = try request.classify(by: pipeline)

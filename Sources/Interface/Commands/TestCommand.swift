@@ -18,9 +18,9 @@ struct TestCommand: ParsableCommand {
     discussion: """
       Test images that were split from the same collection contain the same shortcuts. Images from another hospital, \
       camera or year show how good models are. They need the same classes: a folder per class, or a table.
-      The report's verdict is then based on these images, except for copies of training images. For a \
-      model file, which may be an ONNX network of another program, the metrics are printed, and for photographs \
-      whether the model relies on the background of the objects. Masks are used for that if there are any.
+      The report's verdict is then based on these images, except for copies of training images. A model file, which \
+      may be an ONNX network of another program, gets a report in heatsweep-audit-MODEL-FOLDER. For photographs, it \
+      says whether the model relies on the background of the objects. Masks are used for that if there are any.
       With --hosts, workers on these hosts divide the images among them, as in 'heatsweep run'. Ctrl-C stops the \
       test, and the same command resumes it.
       Examples: heatsweep test photos new-photos
@@ -55,17 +55,14 @@ struct TestCommand: ParsableCommand {
   func run() throws {
     Threads.setCount(AvailableCores.count)
     switch try model.read(defaultClasses: dataset.classes()) {
-    case .file(let pipeline):
+    case .file(let pipeline, let foreign):
       guard hosts.path == nil else {
         throw HeatsweepError("\(model.path): --hosts is for the models of a study; name its directory")
       }
-      let audit = try ModelAudit(pipeline, path: model.path, on: dataset)
-      let (lines, warning) = try audit.metricLines()
-      print(lines.joined(separator: "\n"))
-      if let warning { Logger.console.warning("\(warning)") }
-      for line in try audit.swapTestLines(swapTest) {
-        print(line)
-      }
+      let audit = try ModelAudit(pipeline, foreign: foreign, path: model.path, on: dataset)
+      let (report, summary) = try audit.run(swapPolicy: swapTest)
+      print(summary.joined(separator: "\n"))
+      print("\nreport: \(try report.write(to: audit.directory).relativePath)")
     case .study(let results):
       guard swapTest == .auto else {
         throw HeatsweepError(

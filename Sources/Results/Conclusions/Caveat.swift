@@ -1,14 +1,10 @@
 import Attribution
 import Datasets
 import Studies
+import TrialResults
 
 /// Something that may invalidate the main result of an experiment.
 package enum Caveat: Codable, Sendable, Equatable {
-  package struct NeglectedClass: Codable, Sendable, Equatable {
-    package let name: String
-    package let sensitivity: Double
-  }
-
   package struct EmptyMaps: Codable, Sendable, Equatable {
     package let arm: String
     package let method: AttributionMethodKind
@@ -30,8 +26,8 @@ package enum Caveat: Codable, Sendable, Equatable {
   /// A letter was planted on the training images of a class.
   case plantedLetter(className: String)
 
-  /// Initial weights were trained on test or validation images.
-  case leak(warning: DatasetWarning)
+  /// Initial weights need other conventions, or were trained on test or validation images.
+  case initialWeights(warning: DatasetWarning)
 
   /// No planned comparison has chosen the model, but the failure of another arm.
   case exploratoryChoice(shortfall: Shortfall)
@@ -60,18 +56,19 @@ package enum Caveat: Codable, Sendable, Equatable {
   /// The main comparison was added when its result was known.
   case exploratory
 
-  case neglectedClasses(arm: String, classes: [NeglectedClass])
+  /// The chosen arm almost never finds some classes. `testSet` is `nil` for the internal test set.
+  case missedClasses(arm: String, testSet: String?, classes: [MissedClass])
 
   /// The chosen arm is far worse on an external test set than on the study's own test images.
-  case externalLoss(arm: String, testSet: String, metric: Metric, own: Double, external: Double)
+  case externalLoss(loss: ExternalLoss)
 
   case unknownPatients
 
   /// The swap test has chosen the model, but does not say how good it is elsewhere.
   case swapIsNoEstimate
 
-  /// The images are photographs, but the swap test has found nothing to paste.
-  case noObjects
+  /// The swap test was skipped, and nothing else says whether the models rely on the background.
+  case untestedBackground(obstacle: SwapResult.Obstacle)
 
   /// The swap test is undecided about the reference.
   case possibleReliance(arm: String, gap: BackgroundGap)
@@ -100,4 +97,7 @@ package enum Caveat: Codable, Sendable, Equatable {
 
   /// The threshold on validation images, which share the shortcuts of the training, has excluded the better models.
   case betterModelsExcluded(excludedAccuracy: Double, includedAccuracy: Double)
+
+  /// Whether the caveat is about a property of the images that reveals a class.
+  package var isAboutProperty: Bool { if case .dataset(let warning) = self { warning.property != nil } else { false } }
 }

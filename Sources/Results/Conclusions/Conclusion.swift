@@ -15,6 +15,9 @@ package struct Conclusion: Codable, Sendable, Equatable {
 
   package let experiment: String
 
+  /// The caveats that matter more than everything else, such as a failure on an external test set.
+  package let leadingCaveats: [Caveat]
+
   /// The shortcuts that models rely on, the most important first.
   package let shortcuts: [Shortcut]
 
@@ -38,7 +41,7 @@ package struct Conclusion: Codable, Sendable, Equatable {
   /// The results of the chosen arm on each external test set.
   package let externalResults: [ExternalResult]
 
-  /// The caveats, the most important first.
+  /// The other caveats, the most important first.
   package let caveats: [Caveat]
 
   package let nextSteps: [NextStep]
@@ -58,7 +61,10 @@ package struct Conclusion: Codable, Sendable, Equatable {
       guard let name = verdict.testSet.name, let value = verdict.mean(ofBest: evidence.chosenArm) else { return nil }
       return ExternalResult(testSet: name, metric: verdict.metric, value: value)
     }
-    caveats = furtherCaveats + evidence.caveats(for: mainResult)
+    let all = evidence.caveats(for: mainResult)
+    let leading = evidence.leadingCaveats(among: all, before: mainResult)
+    leadingCaveats = leading
+    caveats = furtherCaveats + all.filter { !leading.contains($0) }
     nextSteps = evidence.nextSteps(after: mainResult)
   }
 }
@@ -73,10 +79,10 @@ extension Conclusion {
   /// The caveats that matter even if another experiment answers the study's question: harm, and doubtful results.
   package var caveatsForStudy: [Caveat] {
     let worse = differences.filter { $0.outcome == .worse && $0.metric.method == nil }
-    let doubts = caveats.filter { caveat in
+    let doubts = (leadingCaveats + caveats).filter { caveat in
       switch caveat {
       case .harm, .dataset, .emptyMaps, .mixedDevices, .betterModelsExcluded: true
-      case .leak, .shortfall, .mixedInstructionSets, .mixedBuilds: true
+      case .externalLoss, .missedClasses, .initialWeights, .shortfall, .mixedInstructionSets, .mixedBuilds: true
       default: false
       }
     }

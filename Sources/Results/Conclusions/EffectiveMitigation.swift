@@ -25,6 +25,9 @@ package struct EffectiveMitigation: Codable, Sendable, Equatable {
   /// The arm's accuracy on the original test images minus the reference's.
   package let originalChange: Double
 
+  /// The gain where the shortcut misleads, minus the cost on the original images.
+  private var netGain: Double { accuracy - referenceAccuracy + min(originalChange, 0) }
+
   private init(of target: Target, _ comparison: ArmComparison, _ test: PooledDifference) {
     self.target = target
     arm = comparison.arm.name
@@ -38,21 +41,25 @@ package struct EffectiveMitigation: Codable, Sendable, Equatable {
       ).direction
   }
 
-  /// Finds the mitigation for a reference that relies on the background.
+  /// Finds the mitigation for a reference with a background gap: of the arms that are significantly better under the
+  /// swap, the one whose gain there exceeds its cost on the original images most.
   /// - Parameter arms: the arms that have a swap test, the reference first.
   init?(ofBackgroundAmong arms: [ArmAnalysis], in experiment: Experiment) {
     let comparisons = arms.dropFirst().map {
       ArmComparison($0, with: arms[0], by: .swapAccuracy, in: experiment, among: arms.count - 1)
     }
-    let mitigations = comparisons.filter { comparison in
+    let significant = comparisons.filter { comparison in
       // A model that always predicts the most frequent class reaches its share.
       let classes = comparison.arm.swappedClasses
       let largestCount = Dictionary(grouping: classes, by: \.self).values.map(\.count).max() ?? 0
       let lower = comparison.arm.estimate(of: .swapAccuracy)?.interval?.lower ?? 0
       return comparison.outcome(margin: 0) == .better && lower * Double(classes.count) > Double(largestCount)
     }
-    guard let best = mitigations.max(by: { $0.gain < $1.gain }), let test = best.pooled else { return nil }
-    self.init(of: .background, best, test)
+    let mitigations = significant.compactMap { comparison in
+      comparison.pooled.map { EffectiveMitigation(of: .background, comparison, $0) }
+    }
+    guard let best = mitigations.max(by: { $0.netGain < $1.netGain }), best.netGain > 0 else { return nil }
+    self = best
   }
 
   /// Finds the mitigation for a column; `nil` also if no arm follows it.

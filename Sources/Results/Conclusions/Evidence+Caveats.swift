@@ -1,22 +1,20 @@
 import Documents
+import PixelProcessing
 import Studies
 import TrialResults
 
 /// The rules by which caveats are found.
 extension Evidence {
-  /// A smaller difference between internal and external results is usual, and may be chance.
-  private static let maxExternalLoss = 0.1
-
   /// Returns the caveats, the most important first.
   package func caveats(for mainResult: MainResult) -> [Caveat] {
     let source = experiment.source
     let lists: [[Caveat?]] = [
-      dataset?.leaks.map(Caveat.leak) ?? [],
+      dataset?.weightWarnings.map(Caveat.initialWeights) ?? [],
       [source.stampedClass.map(Caveat.plantedLetter), source.preprocessing.needsMasks ? .needsMasks : nil],
       [choice?.shortfall.map(Caveat.exploratoryChoice), remainingShortfall.map(Caveat.shortfall)],
       [worseThanGuessing(despite: mainResult), missingFolds(for: mainResult)], omissions, harms(besides: mainResult),
       [untestedModels, verdict.rows.contains(where: \.comparison.isExploratory) ? .exploratory : nil],
-      [neglectedClasses], externalLosses(of: chosenArm),
+      externalLosses(of: chosenArm), missedClasses,
       [verdict.rows.contains { $0.comparison.pooled?.patientCount == 0 } ? .unknownPatients : nil],
       [swapCaveat, unprovenAdjustment], datasetWarnings,
       [experiment.settings.evaluation.skipsRobustness ? nil : reliance(besides: mainResult)],
@@ -27,6 +25,40 @@ extension Evidence {
     ]
     return lists.joined().compactMap(\.self)
   }
+
+  /// Returns those of the caveats that matter more than the main result, and so come before it.
+  ///
+  /// Initial weights that spoil the results and a model that fails come first. Without these, and unless the reliance
+  /// of the models was measured, a shortcut that the data permit and a background that was not tested keep the main
+  /// result from reading like an all-clear.
+  func leadingCaveats(among caveats: [Caveat], before mainResult: MainResult) -> [Caveat] {
+    guard isFinished, choice != nil else { return [] }
+    let weights = caveats.first { if case .initialWeights = $0 { true } else { false } }
+    let loss = caveats.first { if case .externalLoss = $0 { true } else { false } }
+    let missed = caveats.first { if case .missedClasses = $0 { true } else { false } }
+    // A model that guesses misses classes as a matter of course.
+    guard !mainResult.isGuessing else { return [weights, loss, verdict.isExternal ? missed : nil].compactMap(\.self) }
+    let failures = [weights, loss, missed].compactMap(\.self)
+    guard failures.isEmpty else { return failures }
+    guard swapTests.isEmpty, !experiment.hasValues(.robustAccuracy), Shortcut.all(in: self).isEmpty else { return [] }
+    return [
+      caveats.first(where: \.isAboutProperty),
+      caveats.first { $0 == untestedBackground } ?? skippedSwapTest(mainResult),
+    ].compactMap(\.self)
+  }
+
+  /// Returns the caveat that the swap test has not even been tried, if photographs end with the advice to change
+  /// nothing.
+  private func skippedSwapTest(_ mainResult: MainResult) -> Caveat? {
+    let source = experiment.source
+    guard case .noImprovement = mainResult, source.customDataset != nil, source.format.channels == 3,
+      swapObstacle == nil, !verdict.isExternal, !experiment.settings.isSearch
+    else { return nil }
+    return .untestedBackground(obstacle: .notRun)
+  }
+
+  /// The property of the study's own images that reveals a class; `nil` if the checks have found none.
+  package var revealingProperty: PropertyAccuracy? { dataset?.warnings.lazy.compactMap(\.property).first }
 
   /// Returns the limitations that are caveats in other experiments, but do not affect this main result.
   package func limitations(for mainResult: MainResult) -> [Caveat] {
@@ -83,37 +115,41 @@ extension Evidence {
     return nil
   }
 
-  private var neglectedClasses: Caveat? {
-    let classes = chosenArm.neglectedClasses
-    return classes.isEmpty ? nil : .neglectedClasses(arm: chosenArm.name, classes: classes)
+  /// A caveat for each test set with classes that the chosen arm does not find, the latest external one first.
+  private var missedClasses: [Caveat] {
+    verdicts.reversed().compactMap { verdict in
+      // In demo datasets, the shortcut may mislead in the test images.
+      guard verdict.isExternal || experiment.source.customDataset != nil else { return nil }
+      let arm = verdict.results(of: chosenArm)
+      let classes = (experiment.bestConfiguration(of: arm) ?? arm).missedClasses
+      return classes.isEmpty ? nil : .missedClasses(arm: arm.name, testSet: verdict.testSet.name, classes: classes)
+    }
   }
 
-  /// Returns a caveat for each external test set on which an arm is far worse. Its ranking of the images may carry over
-  /// although its threshold does not, so that the balanced accuracy counts too.
+  /// Returns a caveat for each external test set on which an arm is far worse, the largest loss first. Its ranking of
+  /// the images may carry over although its threshold does not, so that the balanced accuracy counts too.
   func externalLosses(of arm: ArmAnalysis) -> [Caveat] {
-    verdicts.compactMap { verdict in
-      guard let name = verdict.testSet.name else { return nil }
-      let scope = verdict.metric.scope
-      for quantity in [verdict.metric.quantity, .balancedAccuracy] where quantity.higherIsBetter {
-        // The study's own patients may have one image each.
-        let metrics = [Metric(quantity, scope: scope.subtracting(.external)), Metric(quantity)]
-        guard let metric = metrics.first(where: experiment.hasValues),
-          let own = verdicts[0].mean(ofBest: arm, by: metric),
-          let external = verdict.mean(ofBest: arm, by: Metric(quantity, scope: scope)),
-          own - external > Self.maxExternalLoss
-        else { continue }
-        return .externalLoss(arm: arm.name, testSet: name, metric: metric, own: own, external: external)
-      }
-      return nil
+    let losses = verdicts.compactMap { verdict -> ExternalLoss? in
+      let quantities = [verdict.metric.quantity, .balancedAccuracy].filter(\.higherIsBetter)
+      return quantities.lazy.compactMap { ExternalLoss(of: arm, by: $0, from: verdicts[0], to: verdict) }.first
     }
+    return losses.sorted { $0.arms[0].size > $1.arms[0].size }.map(Caveat.externalLoss)
   }
 
   private var swapCaveat: Caveat? {
     guard isFinished, !verdict.isExternal else { return nil }
-    guard let (arm, gap) = swapTests.first else { return swapObstacle == .noObjects ? .noObjects : nil }
-    if gap.finding == .undecided { return .possibleReliance(arm: arm.name, gap: gap) }
+    guard let (arm, gap) = swapTests.first else { return untestedBackground }
     let hasChosen = choice?.mitigation?.target == .background || choice?.shortfall?.metric == .swapAccuracy
-    return hasChosen ? .swapIsNoEstimate : nil
+    if hasChosen { return .swapIsNoEstimate }
+    return gap.finding == .undecided ? .possibleReliance(arm: arm.name, gap: gap) : nil
+  }
+
+  /// The caveat that the swap test was skipped; `nil` if masks have served instead. Nobody expects the test of a
+  /// patient's body, unless an arm was trained against the background.
+  private var untestedBackground: Caveat? {
+    guard let obstacle = swapObstacle, !experiment.hasValues(.robustAccuracy), obstacle != .body || hasMitigation
+    else { return nil }
+    return .untestedBackground(obstacle: obstacle)
   }
 
   private var unprovenAdjustment: Caveat? {

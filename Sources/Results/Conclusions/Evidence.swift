@@ -84,14 +84,16 @@ package struct Evidence: Sendable {
     }) {
       return mitigation
     }
-    return isDecidedBySwap ? EffectiveMitigation(ofBackgroundAmong: swapTests.map(\.arm), in: experiment.settings) : nil
+    guard swapTests.first?.gap.isSignificant == true, !hasCounterexamples else { return nil }
+    return EffectiveMitigation(ofBackgroundAmong: swapTests.map(\.arm), in: experiment.settings)
   }
 
   /// Whether the reference relies on the background, and no counterexamples show better which arm helps.
   var isDecidedBySwap: Bool {
-    swapTests.first?.gap.finding == .relies
-      && experiment.source.customDataset?.settings.counterexampleFolder == nil
+    swapTests.first?.gap.finding == .relies && !hasCounterexamples
   }
+
+  private var hasCounterexamples: Bool { experiment.source.customDataset?.settings.counterexampleFolder != nil }
 
   package var isFinished: Bool { counts.pending == 0 }
 
@@ -109,7 +111,9 @@ package struct Evidence: Sendable {
   }
 
   /// Whether the most important shortcut is in the background.
-  package var isAboutBackground: Bool { Shortcut.all(in: self).first?.target == .background }
+  package var isAboutBackground: Bool {
+    (Shortcut.all(in: self).first?.target ?? choice?.mitigation?.target) == .background
+  }
 
   /// The strongest column that models follow.
   package var followedColumn: ColumnAnalysis? { columns.first(where: \.isFollowed) }

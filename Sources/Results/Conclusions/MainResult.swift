@@ -52,6 +52,14 @@ package enum MainResult: Codable, Sendable, Equatable {
   /// The reference is chosen, and no arm is an improvement. `isCertain` is `true` if no arm is undecided.
   case noImprovement(isCertain: Bool)
 
+  /// Whether no arm is better than chance.
+  var isGuessing: Bool {
+    switch self {
+    case .guessing, .worseThanGuessing: true
+    default: false
+    }
+  }
+
   init(_ evidence: Evidence) {
     guard evidence.isFinished else {
       self = .unfinished(trials: evidence.counts)

@@ -5,6 +5,10 @@ package enum NextStep: Codable, Sendable, Equatable {
   case trainMoreModels(perArm: Int)
   case runFullStudy
   case testExternally
+
+  /// A test on images in which a property that reveals a class in the study's own does not.
+  case testWithout(property: String)
+
   case checkImages
   case useOwnImages
 
@@ -25,6 +29,9 @@ package enum NextStep: Codable, Sendable, Equatable {
 
   /// A look at the regions, which may miss the objects.
   case correctRegions
+
+  /// The marking of objects that are too small to be found, so that the swap test can paste them.
+  case markObjects
 
   /// Training with images in which the shortcut misleads.
   case addCounterexamples
@@ -70,11 +77,12 @@ extension Evidence {
     case .possibleImprovement where needsMoreModels, .unproven where needsMoreModels:
       study.subset?.trialsPerArm == nil ? .trainMoreModels(perArm: neededModelCount) : .runFullStudy
     case _ where experiment.source.customDataset == nil: .useOwnImages
-    default: verdict.isExternal ? .predict : .testExternally
+    case _ where verdict.isExternal: .predict
+    default: revealingProperty.map { .testWithout(property: $0.property) } ?? .testExternally
     }
   }
 
-  private var hasMitigation: Bool {
+  var hasMitigation: Bool {
     experiment.settings.alternatives.contains { !$0.mitigationsWithoutAdjustment.isEmpty }
   }
 
@@ -95,6 +103,7 @@ extension Evidence {
       return .adjust(column: followed.column.name, isGroup: experiment.screening.group == followed.column.name)
     }
     if isDecidedBySwap, !hasMitigation { return .addMitigation }
+    if swapObstacle == .noObjects, !verdict.isExternal, revealingProperty == nil { return .markObjects }
     guard case .unmitigated = mainResult, !experiment.source.hasMasks else { return nil }
     return .addCounterexamples
   }

@@ -17,13 +17,17 @@ extension StudyReport {
     }
     let swap = try swapSection(showsImages: selection != .none)
     let isSwapFirst = main?.isAboutBackground == true
+    let property = try propertySection(showsImages: selection != .none)
+    let isPropertyFirst = conclusions.first?.leadingCaveats.contains(where: \.isAboutProperty) == true
     // The chosen settings are the result of a search. Otherwise, the first screen belongs to the evidence.
     let isModelFirst = main?.experiment.settings.isSearch == true
-    let conclusions: [Section?] = [
-      isModelFirst ? modelSection : nil, tradeOffSection, isSwapFirst ? swap : nil, groupSection,
+    let results: [Section?] = [
+      isPropertyFirst ? property : nil, isModelFirst ? modelSection : nil, tradeOffSection, isSwapFirst ? swap : nil,
+      groupSection,
       try heatmapSection(maps), verdictSection, isModelFirst ? nil : modelSection,
       nextStepSection, list("caveats", "Caveats", style: .warning, caveats), isSwapFirst ? nil : swap,
-      columnFindingSection, settingsSection, try findingSection(maps), otherVerdictsSection, replicationSection,
+      isPropertyFirst ? nil : property, columnFindingSection, settingsSection, try findingSection(maps),
+      otherVerdictsSection, replicationSection,
     ]
     let limitations = findings.furtherCaveats + texts(.warning, .note) + omissionNotes(selection)
     let details: [Section?] = [
@@ -37,9 +41,9 @@ extension StudyReport {
     if isInterim { return interimDocument(overline: overline, figures: figures.compactMap(\.self)) }
     let methods: [Section?] = [designSection, analysis.exclusionSection, methodsSection, reproducibilitySection]
     return Document(
-      title: findings.sentences[0], lead: findings.sentences.dropFirst().joined(separator: " "), overline: overline,
+      title: findings.page.title, lead: findings.page.lead, overline: overline,
       subtitle: subtitle,
-      sections: (conclusions + details + figures + methods).compactMap(\.self))
+      sections: (results + details + figures + methods).compactMap(\.self))
   }
 
   /// The question that the title answers.

@@ -63,7 +63,7 @@ package struct StudyReport: Sendable {
   /// The columns that are associated with the class, and the groups, in the order of the conclusions.
   var columns: [ColumnAnalysis] { analysis.evidence.flatMap(\.columns) }
 
-  package var finding: String { findings.headline }
+  package var finding: String { findings.text }
 
   package var caveats: [String] { findings.caveats }
 
@@ -105,10 +105,6 @@ package struct StudyReport: Sendable {
   /// - Throws: `FileError` with the file that couldn't be written; those written before are complete.
   @discardableResult
   package func write(to directory: URL, format: Format = .html) throws -> URL {
-    func write(_ text: String, to name: String) throws {
-      try DurableFile.write(Data(text.utf8), to: directory.appending(path: name).path)
-    }
-
     // The document and the tables are made at the same time, since each takes seconds for thousands of models.
     let parts = concurrentMap(format == .json ? 1 : 2, threads: 2) { part in
       Result<Document?, any Error> {
@@ -120,12 +116,8 @@ package struct StudyReport: Sendable {
     guard let document = try parts.compactMap({ try $0.get() }).first else {
       return directory.appending(path: "summary.json")
     }
-    try directory.appending(path: "figures").makeDirectory()
-    for figure in document.figures {
-      try write(figure.svgFile, to: "figures/\(figure.name).svg")
-      try write(figure.data.csv, to: "figures/\(figure.name).csv")
-    }
-    try write(try page(document), to: "report.html")
+    try document.writeFigures(to: directory)
+    try DurableFile.write(Data(try page(document).utf8), to: directory.appending(path: "report.html").path)
     return directory.appending(path: "report.html")
   }
 

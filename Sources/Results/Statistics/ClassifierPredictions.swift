@@ -4,7 +4,7 @@
 /// intervals have a confidence level of 95 %.
 package struct ClassifierPredictions: Sendable {
   package struct RankingMetric: Sendable, Equatable {
-    /// The metric over all classes. With two classes, it is the metric of the second class, which is called positive.
+    /// The metric over all classes. With two classes, it is the metric of the positive class.
     /// With more, it is the mean over the classes. It is `nil` unless at least two classes have observations.
     package let overall: Estimate?
 
@@ -22,6 +22,9 @@ package struct ClassifierPredictions: Sendable {
 
   /// The probabilities that the logits stand for, observations x classes.
   package let probabilities: [Float]
+
+  /// The class that average precision and the ROC curve refer to if there are two classes.
+  package private(set) var positiveClass = 1
 
   private let indicesByClass: [[Int]]
 
@@ -45,6 +48,13 @@ package struct ClassifierPredictions: Sendable {
     self.indicesByClass = indicesByClass
   }
 
+  /// Returns the same predictions, of whose two classes the given one is positive.
+  package func withPositiveClass(_ classIndex: Int) -> ClassifierPredictions {
+    var predictions = self
+    predictions.positiveClass = classIndex
+    return predictions
+  }
+
   /// Returns the logits of an observation.
   package func logits(of index: Int) -> ArraySlice<Float> {
     logits[index * classCount..<(index + 1) * classCount]
@@ -65,7 +75,7 @@ package struct ClassifierPredictions: Sendable {
     LinearizedMetric.mean(overallRankings.map(\.averagePrecision))
   }
 
-  /// Returns the receiver operating characteristic curve of the second class or, with more classes, the mean of their
+  /// Returns the receiver operating characteristic curve of the positive class or, with more classes, the mean of their
   /// curves; `nil` if all observations are of one class.
   /// - Parameter falsePositiveRates: in ascending order, from 0 to 1.
   package func truePositiveRates(at falsePositiveRates: [Double]) -> [Double]? {
@@ -78,7 +88,8 @@ package struct ClassifierPredictions: Sendable {
   package func subset(_ indices: [Int]) -> ClassifierPredictions? {
     ClassifierPredictions(
       classCount: classCount, trueClasses: indices.map { trueClasses[$0] },
-      predictedClasses: indices.map { predictedClasses[$0] }, logits: indices.flatMap(logits(of:)))
+      predictedClasses: indices.map { predictedClasses[$0] }, logits: indices.flatMap(logits(of:))
+    )?.withPositiveClass(positiveClass)
   }
 
   /// Returns the ranking of each of some classes against all others; `nil` if it has no observations, or all.
@@ -91,7 +102,7 @@ package struct ClassifierPredictions: Sendable {
 
   /// The rankings of the classes over which `RankingMetric.overall` is the mean.
   private var overallRankings: [ScoreRanking] {
-    rankings(of: classCount == 2 ? 1..<2 : 0..<classCount).compactMap(\.self)
+    rankings(of: classCount == 2 ? positiveClass..<positiveClass + 1 : 0..<classCount).compactMap(\.self)
   }
 
   private func rankingMetric(_ metric: (ScoreRanking) -> LinearizedMetric) -> RankingMetric {
@@ -101,7 +112,7 @@ package struct ClassifierPredictions: Sendable {
       metric.estimate(indicesByClass: indicesByClass, range: 0...1)
     }
 
-    let overall = classCount == 2 ? metrics[1] : LinearizedMetric.mean(metrics.compactMap(\.self))
+    let overall = classCount == 2 ? metrics[positiveClass] : LinearizedMetric.mean(metrics.compactMap(\.self))
     return RankingMetric(overall: overall.map(estimate), byClass: metrics.map { $0.map(estimate) })
   }
 
@@ -136,7 +147,7 @@ package struct ClassifierPredictions: Sendable {
   }
 
   /// The mean squared difference between the probability of a class and the outcome, 1 for the true class and 0 for
-  /// others. With two classes, this is the score of the second class, 0...1. With more, it is their sum, 0...2.
+  /// others. With two classes, this is the score of either class, 0...1. With more, it is their sum, 0...2.
   package var brierScore: Estimate {
     linearizedBrierScore.estimate(indicesByClass: indicesByClass, range: 0...(classCount == 2 ? 1 : 2))
   }

@@ -3,12 +3,12 @@ package struct DecisionRule: Codable, Sendable, Equatable {
   package let calibration: Calibration
   package private(set) var operatingPoint: OperatingPoint
 
-  /// The calibrated probabilities of held-out observations of the second of two classes, in ascending order. They allow
-  /// to choose a threshold for another sensitivity later.
-  private let positives: [Float]
+  /// The calibrated probabilities of each of two classes for its held-out observations, in ascending order. They allow
+  /// to choose a threshold for another sensitivity later. It is empty for more classes.
+  private let heldOut: [[Float]]
 
-  /// The maximum number of positives that are stored. Of more positives, evenly spaced quantiles are kept.
-  private static let maxPositiveCount = 999
+  /// The maximum number of probabilities that are stored per class. Of more, evenly spaced quantiles are kept.
+  private static let maxHeldOutCount = 999
 
   /// Creates the rule that takes the logits as they are, and predicts the most probable class.
   package init(classCount: Int) {
@@ -18,7 +18,7 @@ package struct DecisionRule: Codable, Sendable, Equatable {
   package init(_ calibration: Calibration, _ operatingPoint: OperatingPoint) {
     self.calibration = calibration
     self.operatingPoint = operatingPoint
-    positives = []
+    heldOut = []
   }
 
   /// Fits the rule to held-out observations, with the operating point of the best balanced accuracy.
@@ -34,16 +34,19 @@ package struct DecisionRule: Codable, Sendable, Equatable {
       offsets.isEmpty
       ? OperatingPoint(balancing: probabilities, classes: classes)
       : OperatingPoint(prevalencesOf: classes, classCount: logits[0].count)
-    let all = zip(probabilities, classes).filter { $0.count == 2 && $1 == 1 }.map { $0.0[1] }.sorted()
-    let count = min(all.count, Self.maxPositiveCount)
-    positives = (0..<count).map { all[$0 * all.count / count] }
+    heldOut = (logits[0].count == 2 ? [0, 1] : []).map { classIndex in
+      let all = zip(probabilities, classes).filter { $1 == classIndex }.map { $0.0[classIndex] }.sorted()
+      let count = min(all.count, Self.maxHeldOutCount)
+      return (0..<count).map { all[$0 * all.count / count] }
+    }
   }
 
   /// Returns the rule with the threshold for a sensitivity; `nil` unless it was fitted to positives of two classes.
-  package func withSensitivity(_ sensitivity: Double) -> DecisionRule? {
-    guard !positives.isEmpty else { return nil }
+  package func withSensitivity(_ sensitivity: Double, positiveClass: Int) -> DecisionRule? {
+    guard heldOut.indices.contains(positiveClass), !heldOut[positiveClass].isEmpty else { return nil }
     var rule = self
-    rule.operatingPoint = OperatingPoint(sensitivity: sensitivity, positives: positives)
+    let point = OperatingPoint(sensitivity: sensitivity, positives: heldOut[positiveClass])
+    rule.operatingPoint = positiveClass == 1 ? point : point.reversed
     return rule
   }
 
@@ -55,6 +58,7 @@ package struct DecisionRule: Codable, Sendable, Equatable {
   package func isValid(classCount: Int) -> Bool {
     calibration.slope > 0 && calibration.intercepts.count == classCount
       && operatingPoint.isValid(classCount: classCount)
-      && (positives.isEmpty || classCount == 2) && positives.allSatisfy { $0 >= 0 && $0 <= 1 }
+      && (heldOut.isEmpty || (heldOut.count == 2 && classCount == 2))
+      && heldOut.joined().allSatisfy { $0 >= 0 && $0 <= 1 }
   }
 }

@@ -1,4 +1,4 @@
-package struct ConfidenceInterval: Codable, Sendable, Equatable {
+package struct ConfidenceInterval: Codable, Sendable, Hashable {
   package var lower: Double
   package var upper: Double
 

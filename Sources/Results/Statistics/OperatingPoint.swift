@@ -1,7 +1,7 @@
 import Foundation
 
 /// The rule by which probabilities become a class: the predicted class is the one whose probability exceeds its cutoff
-/// by the largest factor. For two classes, the cutoff of the second one is the usual threshold.
+/// by the largest factor. For two classes, the cutoff of the positive one is the usual threshold.
 package struct OperatingPoint: Codable, Sendable, Hashable {
   /// The cutoffs, one per class: positive, and 1 in total.
   package let cutoffs: [Double]
@@ -79,8 +79,13 @@ package struct OperatingPoint: Codable, Sendable, Hashable {
     self.init(threshold: lowest * (1 - 1e-6))
   }
 
-  /// The probability of the second of two classes above which it is predicted; `nil` for more classes.
-  package var threshold: Double? { cutoffs.count == 2 ? cutoffs[1] : nil }
+  /// Returns the probability of one of two classes above which it is predicted; `nil` for more classes.
+  package func threshold(ofClass classIndex: Int) -> Double? {
+    cutoffs.count == 2 ? cutoffs[classIndex] : nil
+  }
+
+  /// The same rule for the classes in the opposite order.
+  var reversed: OperatingPoint { OperatingPoint(cutoffs: cutoffs.reversed()) }
 
   /// Returns the logarithm of each probability relative to its cutoff. The predicted class has the largest score.
   func scores(logits: [Float]) -> [Float] {

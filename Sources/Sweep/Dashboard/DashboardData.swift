@@ -247,20 +247,20 @@ package struct DashboardHeatmap: Codable, Sendable {
 
 /// The result of a study, which the page can show after the server has exited.
 package struct DashboardConclusion: Codable, Sendable {
-  /// The finding, in one to three sentences.
+  /// The headline.
   package var finding: String
 
-  /// A sentence about the chosen model of each experiment.
-  package var models: [String]
+  /// The sentences that follow it, which end with one about the chosen model of each experiment.
+  package var sentences: [String]
 
   package var caveats: [String]
 
   /// The report as an HTML document.
   package var report: String
 
-  package init(finding: String, models: [String] = [], caveats: [String] = [], report: String) {
+  package init(finding: String, sentences: [String] = [], caveats: [String] = [], report: String) {
     self.finding = finding
-    self.models = models
+    self.sentences = sentences
     self.caveats = caveats
     self.report = report
   }

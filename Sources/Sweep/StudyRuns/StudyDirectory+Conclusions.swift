@@ -34,8 +34,9 @@ extension StudyDirectory {
 
 extension DashboardConclusion {
   package init(_ findings: ExecutiveSummary, report: URL) throws {
+    let (title, lead) = findings.page
     self.init(
-      finding: findings.headline, models: findings.models, caveats: findings.caveats,
+      finding: title, sentences: (lead.isEmpty ? [] : [lead]) + findings.models, caveats: findings.caveats,
       report: try String(contentsOf: report, encoding: .utf8))
   }
 }

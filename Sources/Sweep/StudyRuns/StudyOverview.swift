@@ -145,7 +145,7 @@ package struct StudyOverview: WatchedStatus {
     try status.encode(to: encoder)
     var container = encoder.container(keyedBy: CodingKeys.self)
     try container.encode(known?.conclusions ?? [], forKey: .conclusions)
-    try container.encodeIfPresent(status.hasVerdict ? known?.findings.headline : nil, forKey: .verdict)
+    try container.encodeIfPresent(status.hasVerdict ? known?.findings.text : nil, forKey: .verdict)
     try container.encodeIfPresent(known?.report?.path, forKey: .report)
     try container.encodeIfPresent(link?.outputURL, forKey: .dashboard)
   }

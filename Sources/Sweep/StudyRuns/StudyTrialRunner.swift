@@ -77,7 +77,7 @@ package struct StudyTrialRunner: TrialRunner {
         fraction: progress.fraction, description: progress.description, setupFraction: progress.setupFraction)
     }
     trainer.reportProgress = { progress.report($0) }
-    // The trainer asks between all batches.
+    // The trainer polls for cancellation between all batches.
     trainer.isCancelled = {
       progress.didAdvance()
       didFinishBatch(session)

@@ -14,14 +14,7 @@ extension ImageDataset {
   package func locatedObjects(in indices: [Int], report: (String) -> Void) throws -> [LocatedObject?] {
     let own = PixelSize(rows: format.height, columns: format.width)
     let size = Self.attendedSize
-    let values = indices.flatMap {
-      BilinearResize.resize(pixels(of: $0, channels: 3), from: own, channels: 3, to: size)
-    }
-    let resized = ImageDataset(
-      format: ImageFormat(height: size.rows, width: size.columns, channels: 3, classes: format.classes, segments: []),
-      intensities: .uint8(values.map { UInt8(clamping: Int((127.5 * ($0 + 1)).rounded())) }),
-      masks: Array(repeating: 0, count: values.count / 3),
-      classIndices: indices.map { classIndices[$0] })
+    let resized = resized(indices, to: size, channels: 3)
     let sets = ImageSets(training: resized, validation: resized.subset([]), test: resized.subset([]))
     let features = try PatchFeatures(sets, usesBFloat16: false, cache: FeatureCache(directory: nil), report: report)
     let localizer = try LocalizerFit(features.network, sets: sets, maskFraction: 1, seed: 0, batch: features.batch)

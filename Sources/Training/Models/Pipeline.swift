@@ -62,10 +62,18 @@ package struct Pipeline: Codable, Sendable {
   /// The rule for images. That for patients may differ.
   package var operatingPoint: OperatingPoint { OperatingPoint(meanOf: models.map(\.rule.operatingPoint)) }
 
+  /// The positive one of two classes, and the probability above which it is predicted; `nil` for more classes.
+  package var threshold: (className: String, probability: Double)? {
+    let positiveClass = preprocessing.format.positiveClass
+    return operatingPoint.threshold(ofClass: positiveClass).map { (classes[positiveClass], $0) }
+  }
+
   /// Returns the pipeline with the thresholds for a sensitivity; `nil` unless all models can have them.
   package func withSensitivity(_ sensitivity: Double) -> Pipeline? {
     var pipeline = self
-    pipeline.models = models.compactMap { $0.withSensitivity(sensitivity) }
+    pipeline.models = models.compactMap {
+      $0.withSensitivity(sensitivity, positiveClass: preprocessing.format.positiveClass)
+    }
     return pipeline.models.count == models.count ? pipeline : nil
   }
 

@@ -128,11 +128,11 @@ package struct TrainedModel: Codable, Sendable {
   package var hasPatientSteps: Bool { hasPatientClassifier || sliceLocalizer != nil || patientRule != nil }
 
   /// Returns the model with the thresholds for a sensitivity; `nil` unless it has two classes and held-out positives.
-  package func withSensitivity(_ sensitivity: Double) -> TrainedModel? {
-    guard let rule = rule.withSensitivity(sensitivity) else { return nil }
+  package func withSensitivity(_ sensitivity: Double, positiveClass: Int) -> TrainedModel? {
+    guard let rule = rule.withSensitivity(sensitivity, positiveClass: positiveClass) else { return nil }
     var model = self
     model.rule = rule
-    model.patientRule = patientRule.map { $0.withSensitivity(sensitivity) ?? $0 }
+    model.patientRule = patientRule.map { $0.withSensitivity(sensitivity, positiveClass: positiveClass) ?? $0 }
     return model
   }
 

@@ -59,7 +59,9 @@ struct ModelFitting {
     }
     model.rule = heldOut.images.rule ?? model.rule
     model.patientRule = heldOut.patients.rule
-    model = trial.experiment.evaluation.sensitivity.flatMap(model.withSensitivity) ?? model
+    if let sensitivity = trial.experiment.evaluation.sensitivity {
+      model = model.withSensitivity(sensitivity, positiveClass: trial.experiment.source.format.positiveClass) ?? model
+    }
     let validation = Validation(of: validationLogits, by: model.rule)
     var tested = model
     if trial.arm.refit { tested.branches = try refitted(to: images.sets.trainingWithValidation).branches }

@@ -45,7 +45,7 @@ final class RandomStudyRun {
     cacheOptions = draw.one(of: [[], ["--cache", "elsewhere"], ["--cache-limit", "0"]])
     var refusals: [String] = []
     for attempt in 0..<20 {
-      let file = RandomStudyFile(seed: RandomGenerator.derive(UInt64(seed), "\(attempt)"))
+      let file = RandomStudyFile(seed: Self.fileSeed(of: seed, attempt: attempt))
       let sandbox = try StudySandbox()
       try file.write(to: sandbox.root)
       let inputs = try Self.files(in: sandbox.root)
@@ -61,6 +61,11 @@ final class RandomStudyRun {
       refusals.append(String(error))
     }
     throw Violation(description: "`check` accepts no study: \(refusals)")
+  }
+
+  /// Returns the seed of a study's file. There are several attempts, since `check` refuses some files.
+  static func fileSeed(of seed: Int, attempt: Int) -> UInt64 {
+    RandomGenerator.derive(UInt64(seed), "\(attempt)")
   }
 
   /// - Throws: the first `Violation`.

@@ -20,9 +20,19 @@ import Testing
 
   private static let thoroughSeeds = Array(0..<500)
 
-  /// Among these are volumes, patients, folds, searches, frozen networks, many classes, `keep: best` and `ema`.
-  /// A new field changes what the seeds draw, and they should then be chosen again.
-  private static let sampleSeeds = [487, 168, 4, 8, 24, 28, 33, 39, 46]
+  /// The first seeds that have each of the features whose combinations have failed before, or take other paths.
+  private static var sampleSeeds: [Int] {
+    let texts = [
+      "keep: best", "ema: ", "sampler: bayesian", "{choice: ", "pruner: asha", "folds: ", "trainable_layers: head",
+      "{patient}",
+    ]
+    let features: [(RandomStudyFile) -> Bool] =
+      texts.map { text in { $0.text.contains(text) } } + [
+        { $0.dataset?.sliceCount != nil }, { $0.dataset?.classCount ?? 0 > 4 }, { $0.dataset == nil },
+      ]
+    let files = thoroughSeeds.lazy.map { RandomStudyFile(seed: RandomStudyRun.fileSeed(of: $0, attempt: 0)) }
+    return features.compactMap { files.firstIndex(where: $0) }.uniqued()
+  }
 
   @Test func `studies that check accepts keep the guarantees`() async {
     let seeds = Self.chosenSeeds ?? (isThorough ? Self.thoroughSeeds : Self.sampleSeeds)

@@ -103,7 +103,9 @@ extension EndToEndTests {
       }
       let state = try state(of: link) { $0.runState == .complete && !$0.leaderboards.isEmpty }
       let summary = try Findings(sandbox.text("output/summary.json"))
-      #expect(state.conclusion?.finding == summary.finding)
+      let conclusion = try #require(state.conclusion)
+      let shown = ([conclusion.finding] + conclusion.sentences).joined(separator: " ")
+      #expect(try shown.hasPrefix(#require(summary.finding)))
       #expect(state.leaderboards[0].configurations.first?.trials == summary.conclusions.first?.choice?.trials)
       let results = try sandbox.results()
       #expect(state.trials.count == 4)

@@ -24,7 +24,7 @@ package enum ACDC {
     for path in try FileTree(below: folder.url).visibleFiles where path.hasSuffix("/Info.cfg") {
       guard let match = path.wholeMatch(of: /(.*\/)?(patient[0-9]+)\/Info\.cfg/) else { continue }
       let info = try ACDCInfo(contentsOf: folder.file(path, location: "\(folder.url.path)/\(path)"))
-      let split = match.1?.hasSuffix("testing/") == true ? "test" : "training"
+      let split = match.1?.split(separator: "/").last == "testing" ? "test" : "training"
       rows += info.frames.map { [String(match.2), "\($0.number)", $0.phase.rawValue, info.diagnosis, split] }
     }
     guard !rows.isEmpty else {

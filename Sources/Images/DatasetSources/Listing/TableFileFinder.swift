@@ -1,7 +1,8 @@
 import Foundation
 
 /// Finds the image files that a table names: at their path or, in the folder and its subfolders, at a path that ends
-/// with it, also without the extension or in another case or Unicode form. A number may lack the zeros in front.
+/// with it, also without the extension, with it in another case, or in another Unicode form. A number may lack the
+/// zeros in front.
 struct TableFileFinder {
   /// The kind of file that a column lists. The role decides between an image and a mask with the same name.
   enum Role {
@@ -63,7 +64,7 @@ struct TableFileFinder {
   /// Finds a file, and its path relative to the folder; `nil` if it is absent.
   private mutating func file(_ path: String, role: Role, location: String) throws -> (url: URL, path: String)? {
     let relativePath = folder.relativePath(path)
-    // Below `root`, a path such as `../scans/1.png` may also be found by its last folders, like one from another
+    // If `root` is set, a path such as `../scans/1.png` may also be found by its last folders, like one from another
     // computer.
     let leadsUp = folder.followsLinks && relativePath.hasPrefix("../")
     let isForeign = !leadsUp && relativePath.hasPrefix("/") && DatasetFolder.resolve(path) == nil
@@ -110,7 +111,7 @@ struct TableFileFinder {
     let masks = try index().masks
     switch role {
     case .image:
-      // A mask without an image is what remains of an absent image. Others may be listed on purpose.
+      // A mask whose image is missing must not be taken for that image. Others may be listed on purpose.
       let excluded = matches.count == 1 ? masks.unpairedPaths : masks.paths
       return matches.filter { !excluded.contains($0) }
     case .mask:

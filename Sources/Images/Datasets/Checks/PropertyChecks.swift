@@ -2,40 +2,73 @@ import Foundation
 import PixelProcessing
 
 extension DatasetChecks {
+  /// The AUROC of a class against the rest from which a property counts as revealing it. The border of photographs
+  /// without a known shortcut, such as landscapes, reaches up to 0.96.
+  private static let minAUROC = 0.97
+
+  /// The accuracy from which a property reveals all classes, so that naming one would understate it.
+  private static let minAccuracyForAllClasses = 0.9
+
+  /// Warns of the property that reveals the classes best, or else a single class.
   func checkProperties() {
-    let chance = summary.propertyChance
     // With masks of objects, properties are measured inside the object, where classes may rightly differ.
-    let hasObjectMasks =
-      !settings.maskValues.marksIrrelevantRegion && samples.allSatisfy { $0.maskPosition != nil }
-    // The limits are well above what datasets without a shortcut reach, and higher for properties in which objects can
-    // differ.
-    let revealing = summary.properties.filter { result in
-      let lower = result.interval?.lower ?? result.accuracy
-      let canBelongToObject = ImageProperty(rawValue: result.property)?.canBelongToObject == true
-      if canBelongToObject, hasObjectMasks { return false }
-      let limit = canBelongToObject ? 0.5 : 0.35
-      return (lower - chance) / (1 - chance) > limit
+    let hasObjectMasks = !settings.maskValues.marksIrrelevantRegion && samples.allSatisfy { $0.maskPosition != nil }
+    let candidates = summary.properties.filter { !(hasObjectMasks && $0.kind?.canBelongToObject == true) }
+    let revealing = candidates.filter(revealsClasses)
+    let separating = candidates.filter { $0.separation.auroc >= Self.minAUROC }
+    // Of the properties that do about equally well, the border is the one that a user can see.
+    let single =
+      separating.first { $0.kind == .borderColor } ?? separating.max { $0.separation.auroc < $1.separation.auroc }
+    if let best = revealing.first, single == nil || best.accuracy >= Self.minAccuracyForAllClasses {
+      warn(ofAllClasses: best, others: Array(revealing.dropFirst()))
+    } else if let single {
+      warn(ofOneClass: single)
     }
-    guard let best = revealing.first else { return }
-
-    func percent(_ fraction: Double) -> String {
-      String(format: "%.0f %%", 100 * fraction)
-    }
-
-    let others = revealing.dropFirst().prefix(3).map { "\($0.property) \(percent($0.accuracy))" }
-    let name = best.property.prefix(1).uppercased() + best.property.dropFirst()
-    var advice = ""
-    if revealing.contains(where: { $0.property == ImageProperty.sharpness.rawValue }) {
-      advice =
-        "To blur all images to the same sharpness, set `resolution`, for example to half of the longer side of "
-        + "`size`. "
-    }
-    warn(
-      isSerious: true,
-      "\(name) alone predicts the class in \(percent(best.accuracy)) of the images "
-        + "(\((others + ["chance: \(percent(chance))"]).joined(separator: "; "))). Unless \(best.property) is what "
-        + "distinguishes the classes, it is a shortcut, and accuracy on images from elsewhere may be far lower. "
-        + "\(advice)Test the models on such images: heatsweep test STUDY FOLDER",
-      testSetBias: "\(best.property) alone reveals the class")
   }
+
+  /// The limits are well above what datasets without a shortcut reach, and higher for properties in which objects can
+  /// differ. The border says something about the class in most photographs, and counts only by its AUROC.
+  private func revealsClasses(_ result: PropertyAccuracy) -> Bool {
+    let chance = summary.propertyChance
+    let lower = result.interval?.lower ?? result.accuracy
+    let limit = result.kind?.canBelongToObject == true ? 0.5 : 0.35
+    return result.kind != .borderColor && (lower - chance) / (1 - chance) > limit
+  }
+
+  private func warn(ofAllClasses best: PropertyAccuracy, others: [PropertyAccuracy]) {
+    let figures = others.prefix(3).map { "\($0.property) \(percent($0.accuracy))" }
+    let context = (figures + ["chance: \(percent(summary.propertyChance))"]).joined(separator: "; ")
+    warn(
+      best, finding: "predicts the class in \(percent(best.accuracy)) of the images (\(context))",
+      bias: "reveals the class", isBlurred: ([best] + others).contains { $0.kind == .sharpness })
+  }
+
+  private func warn(ofOneClass result: PropertyAccuracy) {
+    let others = summary.classes.count > 2 ? "the other classes" : "the other class"
+    let bias = "tells “\(summary.classes[result.separation.classIndex])” from \(others)"
+    let auroc = String(format: "%.2f", result.separation.auroc)
+    warn(result, finding: "\(bias), with an AUROC of \(auroc)", bias: bias, isBlurred: result.kind == .sharpness)
+  }
+
+  private func warn(_ result: PropertyAccuracy, finding: String, bias: String, isBlurred: Bool) {
+    let name = result.property
+    let blurring =
+      "To blur all images to the same sharpness, set `resolution`, for example to half of the longer side of `size`. "
+    var warning = DatasetWarning(
+      """
+      \(name.prefix(1).uppercased() + name.dropFirst()) alone \(finding). Unless \(name) is what distinguishes the \
+      classes, it is a shortcut, and accuracy on images from elsewhere may be far lower. \(isBlurred ? blurring : "")\
+      Test the models on such images: heatsweep test STUDY FOLDER
+      """, canOverturnConclusion: true, testSetBias: "\(name) alone \(bias)")
+    warning.property = result
+    warn(warning)
+  }
+
+  private func percent(_ fraction: Double) -> String {
+    String(format: "%.0f %%", 100 * fraction)
+  }
+}
+
+extension PropertyAccuracy {
+  fileprivate var kind: ImageProperty? { ImageProperty(rawValue: property) }
 }

@@ -3,7 +3,7 @@ import Documents
 import Foundation
 import Images
 
-/// The texts that a column has in a dataset, and the ways to reduce them to a few values.
+/// The cell values of a column, and the ways to reduce them to a few values.
 struct ColumnTexts {
   /// A text, and the images that have it.
   private struct Entry {
@@ -12,7 +12,7 @@ struct ColumnTexts {
     /// The text without spaces around it; `nil` if it stands for a missing value.
     var content: String?
 
-    /// A text that the spellings of one value have in common; `nil` like `content`.
+    /// The normalized value, which is the same for all its spellings; `nil` like `content`.
     var spelling: String?
 
     let images: [Int]
@@ -24,11 +24,11 @@ struct ColumnTexts {
   /// A column with more texts has identifiers or free text.
   private static let maxTextCount = 1_000
 
-  /// At most this many different numbers are categories, such as the codes of scanners. A counter with more numbers the
-  /// files.
+  /// At most this many different numbers are categories, such as the codes of scanners. With more, a counter is taken
+  /// for an index of the files.
   private static let maxCodeCount = 12
 
-  /// The categories of fewer patients become `ColumnValues.other`.
+  /// Categories with fewer patients than this become `ColumnValues.other`.
   private static let minPatientCount = 3
 
   /// The entries, the most frequent one first.
@@ -51,7 +51,7 @@ struct ColumnTexts {
 
   private var known: [Entry] { entries.filter { $0.content != nil } }
 
-  /// Whether the texts name both sexes, and nothing else.
+  /// Whether the column has several values, all of which name a sex.
   var areSexes: Bool {
     let texts = Set(known.prefix(Self.maxCategoryCount).compactMap { $0.content?.lowercased() })
     return texts.count > 1 && texts.isSubset(of: ["m", "f", "w", "male", "female", "man", "woman", "o", "other"])

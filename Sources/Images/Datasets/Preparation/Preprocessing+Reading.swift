@@ -31,7 +31,7 @@ extension Preprocessing {
     images.setViews(samples.map(\.view))
     return NewImages(
       images: images, unusableFiles: stored.unusableFiles, warnings: warnings(about: samples, in: list),
-      remarks: stored.remarks)
+      remarks: stored.remarks, fileSizes: samples.map(\.file.stack.fullSize))
   }
 
   private func warnings(about samples: [Sample], in list: ImageList) -> [String] {
@@ -62,7 +62,7 @@ extension Preprocessing {
 
   /// Warns if resizing stretches the image, or enlarges it to more than double, and did so to no training file.
   private func sizeWarning(for stack: PixelStack, includesSmallImages: Bool) -> String? {
-    guard settings.crop == nil else { return nil }
+    guard settings.crop == nil, knowsTrainingImages else { return nil }
     let size = stack.fullSize
     let target = PixelSize(rows: format.height, columns: format.width)
     let tolerance = 1.25
@@ -99,4 +99,7 @@ package struct NewImages {
 
   /// The remarks about headers, and about differences from the training files.
   package let remarks: [FileRemark]
+
+  /// The size of each image in its file.
+  package let fileSizes: [PixelSize]
 }

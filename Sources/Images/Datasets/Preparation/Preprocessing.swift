@@ -11,6 +11,13 @@ package struct Preprocessing: Codable, Sendable {
   /// networks of other programs.
   package let fingerprint: DatasetFingerprint?
 
+  /// Whether the shape of the training images is known, so that a stretched image is known to be unusual.
+  private(set) var knowsTrainingImages = true
+
+  private enum CodingKeys: CodingKey {
+    case settings, format, fingerprint
+  }
+
   /// Whether new images need a mask, since the crop depends on it.
   package var needsMasks: Bool { settings.needsMasks }
 
@@ -39,6 +46,12 @@ package struct Preprocessing: Codable, Sendable {
     self.settings = fileSettings
     self.format = format
     self.fingerprint = fingerprint
+  }
+
+  /// Creates the preprocessing for a network of another program, about whose training images nothing is known.
+  package init(ofForeignNetwork format: ImageFormat) {
+    self.init(nil, format: format)
+    knowsTrainingImages = false
   }
 
   /// The reason why no images can be read with this preprocessing, which may come from a file; `nil` if they can.

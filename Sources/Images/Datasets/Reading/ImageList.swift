@@ -30,6 +30,15 @@ package struct ImageList {
   /// The number of patients whom a pattern or a table names.
   package var patientCount: Int { Set(entries.compactMap(\.patient.name)).count }
 
+  /// Returns the list of some entries.
+  /// - Parameter choose: returns their indices, given a number for the label of each entry.
+  package func sample(by choose: (_ classes: [Int]) -> [Int]) -> ImageList {
+    let numbers = Dictionary(uniqueKeysWithValues: zip(entries.map(\.label).uniqued(), 0...))
+    var sample = self
+    sample.entries = choose(entries.map { numbers[$0.label, default: 0] }).map { entries[$0] }
+    return sample
+  }
+
   /// Lists the images of an external test set that have one of the model's classes.
   /// - Parameter warn: receives a line for each class whose name is spelled differently.
   /// - Throws: `DatasetError` if there are none, or if the model needs their patients or views and cannot get them.

@@ -13,7 +13,7 @@ struct StoredImages {
 
   var files: [SourceFile] = []
 
-  /// The planes to whose orientations the files were reoriented.
+  /// The orientation that the files of each plane have been given.
   var planes = SlicePlanes()
 
   var remarks: [FileRemark] = []

@@ -29,6 +29,7 @@ struct DatasetBuilder {
     var format = ImageFormat(
       height: stored.size.rows, width: stored.size.columns, channels: stored.channels, bits: stored.bits,
       classes: classes, segments: segments)
+    format.positiveClass = ClassFinder.positiveClass(among: classes, named: settings.positive)
     format.hasSoftMasks = images.maskEncoding == .weights
     format.patients = PatientFormat(manifest.entries, settings)
     format.ctWindow = settings.ctWindow

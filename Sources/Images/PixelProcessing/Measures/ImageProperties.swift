@@ -8,6 +8,7 @@ package enum ImageProperty: String, CaseIterable {
   case size = "image size"
   case format = "file format"
   case compression, device, date, borders, sharpness, brightness, contrast, color
+  case borderColor = "border color"
 
   /// Whether objects of different classes can differ in the property.
   package var canBelongToObject: Bool { [.brightness, .contrast, .color].contains(self) }
@@ -16,6 +17,12 @@ package enum ImageProperty: String, CaseIterable {
 /// Numbers that describe the properties of an image, in units of a difference that can just be noticed.
 struct ImageProperties {
   private(set) var values: [ImageProperty: [Double]] = [:]
+
+  /// The median red, green and blue of the border.
+  private(set) var borderColor: [UInt8] = []
+
+  /// The border is this fraction of each side.
+  private static let borderDivisor = 16
 
   /// An object that covers less than half of the parts hardly changes the median over all of them.
   private static let partsPerSide = 8
@@ -55,6 +62,7 @@ struct ImageProperties {
     _ intensities: [Float], _ isRelevant: [Bool]?, _ size: PixelSize, channels: Int, noise fileNoise: [Float]
   ) {
     values[.borders] = Self.borders(Intensities.gray(intensities, channels: channels), size)
+    addBorderColor(intensities, size, channels: channels)
     let parts = Self.relevantParts(isRelevant, size)
     let appearances = parts.map { Self.appearance(ofPart: $0, intensities, size, channels: channels) }
 
@@ -72,6 +80,24 @@ struct ImageProperties {
     guard channels == 3 else { return }
     // Red and blue are measured relative to green.
     values[.color] = [0, 2].map { channel in median(appearances.map { $0.color[channel] - $0.color[1] }) / 3 }
+  }
+
+  /// Adds the 10th, 50th and 90th percentile of each channel in the border, so that a color counts even if the object
+  /// covers most of the border.
+  private mutating func addBorderColor(_ intensities: [Float], _ size: PixelSize, channels: Int) {
+    let (height, width) = (max(size.rows / Self.borderDivisor, 1), max(size.columns / Self.borderDivisor, 1))
+    let border = (0..<size.rows * size.columns).filter { pixel in
+      let (row, column) = pixel.quotientAndRemainder(dividingBy: size.columns)
+      return row < height || row >= size.rows - height || column < width || column >= size.columns - width
+    }
+    // A thousand pixels give the percentiles well enough.
+    let sample = border.evenSample(of: 1000)
+    let percentiles = (0..<channels).map { channel in
+      let sorted = sample.map { intensities[$0 * channels + channel] }.sorted()
+      return [1, 5, 9].map { Double(sorted[$0 * (sorted.count - 1) / 10]) }
+    }
+    values[.borderColor] = percentiles.joined().map { $0 / Double(12 * channels) }
+    borderColor = (0..<3).map { UInt8(min(max(percentiles[min($0, channels - 1)][1], 0), 255)) }
   }
 
   /// Returns the parts that are at least half relevant. If objects are too small for that, returns the parts with the

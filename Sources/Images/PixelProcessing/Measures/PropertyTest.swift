@@ -1,4 +1,5 @@
 import DatasetSources
+import Foundation
 import Parallelism
 import Processes
 import Statistics
@@ -48,9 +49,14 @@ package struct PropertyTest {
     return ImageProperty.allCases.compactMap { property -> PropertyAccuracy? in
       let values = all.map { $0.values[property] ?? [] }
       guard let first = values.first, !first.isEmpty, values.contains(where: { $0 != first }),
-        let accuracy = accuracy(chosen, classes, values)
+        let (tested, predictions) = predictions(chosen, classes, values),
+        let accuracy = predictions.confusion.balancedAccuracy
       else { return nil }
-      return .init(property: property.rawValue, accuracy: accuracy.value, interval: accuracy.interval)
+      let separation = ClassSeparation(
+        bestIn: predictions, classIndices: imagesByClass.map { samples[$0[0]].classIndex },
+        borderColors: tested.map { all[$0].borderColor })
+      return PropertyAccuracy(
+        property: property.rawValue, accuracy: accuracy.value, interval: accuracy.interval, separation: separation)
     }.sorted { $0.accuracy > $1.accuracy }
   }
 
@@ -63,8 +69,10 @@ package struct PropertyTest {
     return images.filter { patients.insert(samples[$0].patient).inserted }.evenSample(of: count)
   }
 
-  /// The mean accuracy over the classes for one image of each patient in each class.
-  private func accuracy(_ chosen: [Int], _ classes: [Int], _ values: [[Double]]) -> Estimate? {
+  /// Returns the predictions for one image of each patient in each class, and the indices of these among the chosen.
+  private func predictions(
+    _ chosen: [Int], _ classes: [Int], _ values: [[Double]]
+  ) -> (tested: [Int], predictions: ClassifierPredictions)? {
     var patientsByClass = [Set<Patient>](repeating: [], count: classCount)
     let tested = chosen.indices.filter { patientsByClass[classes[$0]].insert(samples[chosen[$0]].patient).inserted }
     let patients = Set(patientsByClass.joined())
@@ -72,7 +80,7 @@ package struct PropertyTest {
     let patientNumbers = chosen.map { numbers[samples[$0].patient] ?? 0 }
     let dimensions = values[0].count
     let values = values.flatMap(\.self)
-    let predictions = concurrentMap(tested.count, threads: AvailableCores.count) { position -> Int in
+    let votes = concurrentMap(tested.count, threads: AvailableCores.count) { position -> (Int, [Float]) in
       let index = tested[position]
       var classSizes = [Double](repeating: 0, count: classCount)
       var distances = [Double](repeating: .infinity, count: chosen.count)
@@ -98,16 +106,17 @@ package struct PropertyTest {
       let fractions = zip(counts, classSizes).map { $0 / max($1, 1) }
       // If classes are about equally likely, the choice must not favor any.
       let best = fractions.indices.filter { fractions[$0] >= (fractions.max() ?? 0) * 0.8 }
-      return best[position % best.count]
+      return (best[position % best.count], fractions.map { Float(log($0 + 1e-3)) })
     }
-    let trueClasses = tested.map { classes[$0] }
-    let confusion = ConfusionMatrix(classCount: classCount, trueClasses: trueClasses, predictedClasses: predictions)
-    return confusion.balancedAccuracy
+    return ClassifierPredictions(
+      classCount: classCount, trueClasses: tested.map { classes[$0] }, predictedClasses: votes.map(\.0),
+      logits: votes.flatMap(\.1)
+    ).map { (tested, $0) }
   }
 }
 
 /// The accuracy with which a property that does not depend on what images show predicts their class.
-package struct PropertyAccuracy: Codable, Sendable, Equatable {
+package struct PropertyAccuracy: Codable, Sendable, Hashable {
   /// The property of the images, such as `file format` or `sharpness`.
   package var property: String
 
@@ -116,4 +125,7 @@ package struct PropertyAccuracy: Codable, Sendable, Equatable {
 
   /// The 95 % confidence interval over the patients, or over the images if these are independent.
   package var interval: ConfidenceInterval?
+
+  /// The class that the property tells best from all others. With many classes, the accuracy hides it.
+  package var separation: ClassSeparation
 }

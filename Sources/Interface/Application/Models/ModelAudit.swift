@@ -1,3 +1,6 @@
+import Attribution
+import Conclusions
+import DatasetSources
 import Datasets
 import Documents
 import Files
@@ -16,14 +19,21 @@ import TrialResults
 /// Tests the model in a file, which may be that of another program, on an external test set.
 package struct ModelAudit {
   private let pipeline: Pipeline
+  private let foreign: ForeignNetwork?
   private let path: String
   private let dataset: ExternalDataset
   private let images: ImageDataset
 
+  /// The sentences about the model, and about images that do not count.
+  private let warnings: [String]
+
   /// Reads the images, without those from which the model has learned.
-  /// - Parameter path: the file of the model, for messages.
-  package init(_ pipeline: Pipeline, path: String, on dataset: ExternalDataset) throws {
+  /// - Parameters:
+  ///   - foreign: the network of the pipeline if another program has written it.
+  ///   - path: the file of the model, for messages.
+  package init(_ pipeline: Pipeline, foreign: ForeignNetwork?, path: String, on dataset: ExternalDataset) throws {
     self.pipeline = pipeline
+    self.foreign = foreign
     self.path = path
     self.dataset = dataset
     var external = try ExternalImages(
@@ -31,7 +41,8 @@ package struct ModelAudit {
     external.exclude(pipeline.trainingImages)
     let omissions =
       external.omissions.map { "\(dataset.path): \($0.text)" } + external.unusableFiles.lines.map { "left out \($0)" }
-    for line in pipeline.warnings + omissions {
+    warnings = pipeline.warnings + omissions
+    for line in warnings {
       Logger.console.warning("\(line)")
     }
     guard !external.evidence.isEmpty else {
@@ -40,58 +51,107 @@ package struct ModelAudit {
     images = external.images.subset(external.evidence)
   }
 
-  /// Returns the metrics of the predictions, and a warning if the images are out of distribution as a whole.
-  package func metricLines() throws -> (lines: [String], warning: String?) {
-    let all = try pipeline.decisions(for: images)
-    let patients = images.imagesByPatient
-    let isPerPatient = images.hasPatients && patients.allSatisfy { Set($0.map { images.classIndices[$0] }).count == 1 }
-    let counted = isPerPatient ? patients.map { $0[0] } : Array(0..<images.count)
-    let decisions = isPerPatient ? counted.map { all.patients[$0] } : all.images
-    let trueClasses = counted.map { images.classIndices[$0] }
-    let classes = pipeline.classes
-    guard let predictions = ClassifierPredictions(decisions, trueClasses: trueClasses) else {
-      throw HeatsweepError("\(path): the outputs are not finite")
+  /// The directory of the report, which is named after the model and the test set.
+  package var directory: URL {
+    let names = [path, dataset.path].map {
+      URL(filePath: $0).standardizedFileURL.deletingPathExtension().lastPathComponent
     }
-    let metrics = PredictionMetrics(predictions, classes: classes)
-    let counts = classes.enumerated().map { index, name in "\(trueClasses.count { $0 == index }) of \(name)" }
-    var lines = [(isPerPatient ? "patients: " : "") + counts.joined(separator: ", ")]
-    let positive = classes.count == 2 ? " (\(classes[1]))" : ""
-    let rows = Metric.Quantity.predictionQuantities.compactMap { quantity -> [String]? in
-      guard let estimate = metrics.overall[quantity] else { return nil }
-
-      func text(_ value: Double) -> String {
-        String(format: "%.3f", value)
-      }
-
-      let interval = estimate.interval.map { "\(text($0.lower)) to \(text($0.upper))" }
-      let name = Metric(quantity).name + ([.sensitivity, .auroc, .averagePrecision].contains(quantity) ? positive : "")
-      return [name, text(estimate.value), interval ?? ""]
-    }
-    lines += TextTable([["metric", "value", "95 % interval"]] + rows).lines
-    guard !all.oodLevels.isEmpty else { return (lines, nil) }
-    let unusualCount = all.oodLevels.count { $0 == .outOfDistribution }
-    lines.append("out-of-distribution: \(unusualCount) of \(images.count.counted("image"))")
-    let isShifted = DistributionShift(all.oodLevels, patients: images.imagesByPatient).isOutOfDistribution
-    return (lines, isShifted ? "\(dataset.path): \(DistributionShift.testSetWarning)" : nil)
+    return URL(filePath: "heatsweep-audit-\(names.joined(separator: "-"))")
   }
 
-  /// Runs the background swap test, and returns its result; no lines if it does not apply.
-  package func swapTestLines(_ policy: EvaluationPlan.SwapPolicy) throws -> [String] {
-    guard policy != .never, !images.format.masksMarkIrrelevantRegion else { return [] }
-    guard policy == .always || !images.seemsToShowBody else {
-      Logger.console.info("\(SwapResult.skipped(because: .body).sentences[0]) To test it, add: --swap-test always")
-      return []
-    }
+  /// Runs all tests, and returns the report and its lines for a terminal.
+  package func run(swapPolicy: EvaluationPlan.SwapPolicy) throws -> (report: AuditReport, summary: [String]) {
     let progress = ProgressLine()
     defer { progress.update(nil) }
-    let locate: SwapTest.Localizer = { indices in
+    let decisions = try pipeline.decisions(for: images) { _, range, _ in
+      progress.update("Classifying images: \(range.upperBound) of \(images.count)")
+    }
+    guard let byImage = ClassifierPredictions(decisions.images, trueClasses: images.classIndices) else {
+      throw HeatsweepError("\(path): the outputs are not finite")
+    }
+    let byPatient = patientPredictions(decisions)
+    var result = TrialResult(test: nil, testByClass: [:])
+    result.trueClasses = images.classIndices
+    result.predictions = decisions.images.map(\.classIndex)
+    result.logits = ClassLogits(of: decisions.images)
+    var examples = try TrialExamples(of: result, on: images) { try heatmaps(of: $0, predictions: result.predictions) }
+    progress.update("Checking the assumptions")
+    let conventions = try checkConventions()
+    try testBackground(swapPolicy, into: &result, &examples, progress: progress)
+    progress.update(nil)
+    let audit = Audit(
+      format: images.format, files: images.names, result: result, byImage: byImage, byPatient: byPatient,
+      examples: examples, conventions: conventions)
+    let (count, shift) = outOfDistribution(decisions.oodLevels)
+    if let shift { Logger.console.warning("\(shift)") }
+    let notes = [foreign?.assumptionLine].compactMap(\.self) + warnings + [count, shift].compactMap(\.self)
+    let command = (["heatsweep"] + CommandLine.arguments.dropFirst().map(\.shellWord)).joined(separator: " ")
+    let report = AuditReport(audit, model: path, testSet: dataset.path, command: command, notes: notes)
+    return (report, report.summary(details: [count].compactMap(\.self)))
+  }
+
+  /// Returns the predictions for the patients; `nil` unless there are patients, and each has a single class.
+  private func patientPredictions(_ all: Pipeline.Decisions) -> ClassifierPredictions? {
+    let patients = images.imagesByPatient
+    guard images.hasPatients, patients.allSatisfy({ Set($0.map { images.classIndices[$0] }).count == 1 }) else {
+      return nil
+    }
+    return ClassifierPredictions(
+      patients.map { all.patients[$0[0]] }, trueClasses: patients.map { images.classIndices[$0[0]] })
+  }
+
+  /// Returns the HiResCAM heatmap of each of some images; `nil` for all if the network has no feature map.
+  private func heatmaps(of indices: [Int], predictions: [Int]) throws -> [[Float]?] {
+    let plan = EvaluationPlan(methods: [.hirescam], slowMethodImages: 0)
+    let networks = pipeline.models.flatMap(\.branches).map(\.network.network)
+    guard networks.allSatisfy({ plan.unsupportedMethod(of: $0) == nil }) else { return indices.map { _ in nil } }
+    return try ImageBatch.ranges(indices.count).flatMap { range in
+      let request = HeatmapRequest(.hirescam, classes: indices[range].map { predictions[$0] })
+      return try pipeline.heatmaps([request], for: ImageBatch(images, indices[range]))[0].map { $0?.pixels }
+    }
+  }
+
+  private func checkConventions() throws -> ConventionCheck.Finding? {
+    guard let foreign, !foreign.assumptions.isEmpty else { return nil }
+    let list = try ImageList(dataset, for: pipeline.preprocessing).sample(by: ConventionCheck.sample)
+
+    func read(_ preprocessing: Preprocessing) throws -> NewImages {
+      try preprocessing.read(list, allowsMismatch: dataset.allowsMismatch)
+    }
+
+    let sizes = try read(pipeline.preprocessing).fileSizes.sorted { $0.rows * $0.columns < $1.rows * $1.columns }
+    let medianSize = sizes.isEmpty ? nil : sizes[sizes.count / 2]
+    return try ConventionCheck(of: foreign, assuming: foreign.assumptions).run(fileSize: medianSize) { preprocessing in
+      // A volume has many images.
+      let images = try read(preprocessing).images
+      return images.subset(ConventionCheck.sample(ofClasses: images.classIndices))
+    }
+  }
+
+  private func testBackground(
+    _ policy: EvaluationPlan.SwapPolicy, into result: inout TrialResult, _ examples: inout TrialExamples,
+    progress: ProgressLine
+  ) throws {
+    guard policy != .never, !images.format.masksMarkIrrelevantRegion else { return }
+    guard policy == .always || !images.seemsToShowBody else {
+      result.swap = .skipped(because: .body)
+      return
+    }
+    let test = try SwapTest(on: images, objectCount: SwapTest.maxObjectCount, seed: 1) { indices in
       try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
       return try images.locatedObjects(in: indices) { progress.update("Finding the objects: \($0)") }
     }
-    let test = try SwapTest(
-      on: images, objectCount: SwapTest.objectCount(forImages: images.count), seed: 1,
-      locate: locate)
     progress.update("Swapping the backgrounds")
-    return [""] + StudyReport.lines(try test.result(of: pipeline).sentences)
+    try test.run(pipeline, into: &result, &examples)
+  }
+
+  /// Returns the number of images that are out of distribution, and a warning if they are as a whole.
+  private func outOfDistribution(_ levels: [OODLevel]) -> (count: String?, warning: String?) {
+    guard !levels.isEmpty else { return (nil, nil) }
+    let isShifted = DistributionShift(levels, patients: images.imagesByPatient).isOutOfDistribution
+    return (
+      "out-of-distribution: \(levels.count { $0 == .outOfDistribution }) of \(images.count.counted("image"))",
+      isShifted ? "\(dataset.path): \(DistributionShift.testSetWarning)" : nil
+    )
   }
 }

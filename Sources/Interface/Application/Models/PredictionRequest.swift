@@ -135,9 +135,9 @@ package struct PredictionRequest {
     for warning in pipeline.warnings {
       Logger.console.warning("\(warning)")
     }
-    if let threshold = pipeline.operatingPoint.threshold, threshold != 0.5 {
+    if let (positive, threshold) = pipeline.threshold, threshold != 0.5 {
       Logger.console.info(
-        "\(pipeline.classes[1]) is predicted above a probability of \(String(format: "%.3g", threshold))")
+        "\(positive) is predicted above a probability of \(String(format: "%.3g", threshold))")
     }
     var predictor = Predictor(pipeline: pipeline)
     guard let heatmaps else { return predictor }

@@ -102,7 +102,8 @@ package struct StudyExport {
       of: preprocessing.intensityExpression, channels: network.imageChannels,
       areGray: preprocessing.format.channels == 1)
     if hasSameLayers {
-      metadata["threshold"] = pipeline.operatingPoint.threshold.map { "\($0)" }
+      metadata["positive"] = pipeline.threshold?.className
+      metadata["threshold"] = pipeline.threshold.map { "\($0.probability)" }
       metadata["cutoffs"] = "\(pipeline.operatingPoint.cutoffs)"
     } else {
       Logger.console.notice("the logits are not calibrated, since the network does not end with a dense layer")

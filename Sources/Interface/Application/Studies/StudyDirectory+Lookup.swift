@@ -78,7 +78,7 @@ extension StudyDirectory {
     String(name.prefix(30))
   }
 
-  /// Returns whether the images or their table are in a folder. A study of a subfolder is one of the folder only if it
+  /// Returns whether the images or their table are in a folder. A study of a subfolder belongs to the folder only if it
   /// is named after the folder.
   private func isStudy(of folder: URL) -> Bool {
     let components = folder.resolvingSymlinksInPath().pathComponents

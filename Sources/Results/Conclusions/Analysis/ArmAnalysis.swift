@@ -137,17 +137,48 @@ package struct ArmAnalysis: Sendable {
     counts.lost > other.counts.lost && counts.lost * 4 >= counts.lost + counts.included
   }
 
-  /// The classes of which the models recognize at most 5 %, with that fraction. A high accuracy can hide them.
-  package var neglectedClasses: [Caveat.NeglectedClass] {
-    // In demo datasets, the shortcut may mislead in the test images.
-    guard source.customDataset != nil else { return [] }
-    return source.format.classes.compactMap { name in
-      let evaluations = included.compactMap { $0.result?.testByClass[name] }
-      guard let first = evaluations.first, first.imageCount >= 5,
-        let sensitivity = included.mean(of: { $0.result?.testByClass[name]?.accuracy }), sensitivity <= 0.05
-      else { return nil }
-      return Caveat.NeglectedClass(name: name, sensitivity: sensitivity)
+  /// Returns the predictions of a model for the images of this test set; `nil` if they are not stored.
+  package func tested(_ record: TrialRecord, scope: Metric.Scope = []) -> TestSets.Tested? {
+    testSets.tested(record, scope: testSet == nil ? scope : scope.union(.external)).first
+  }
+
+  /// Returns the metrics of a model on this test set.
+  package func predictionMetrics(of record: TrialRecord) -> PredictionMetrics? {
+    guard let testSet else { return record.result?.predictionMetrics }
+    return testSets.external.first { $0.name == testSet }?.metrics[record.trial.id]
+  }
+
+  /// Returns the confusion matrix on this test set, summed over the included models; `nil` without predictions.
+  /// - Parameter scope: `patients` to count patients, or empty to count images.
+  package func confusion(scope: Metric.Scope = []) -> ConfusionMatrix? {
+    let pairs = included.flatMap { record -> [(Int, Int)] in
+      // Demo datasets have no stored list of their test images.
+      if testSet == nil, scope.isEmpty, let result = record.result {
+        return Array(zip(result.trueClasses, result.predictions))
+      }
+      return tested(record, scope: scope).map {
+        Array(zip($0.predictions.trueClasses, $0.predictions.predictedClasses))
+      }
+        ?? []
     }
+    guard !pairs.isEmpty else { return nil }
+    return ConfusionMatrix(
+      classCount: source.format.classes.count, trueClasses: pairs.map(\.0), predictedClasses: pairs.map(\.1))
+  }
+
+  /// The classes that the models almost never find in this test set. On external images, their mean counts, as in
+  /// `heatsweep predict`.
+  var missedClasses: [MissedClass] {
+    let classes = source.format.classes
+    guard testSet != nil else {
+      let repetitionCount = Double(included.count) / Double(Set(included.map(\.trial.fold)).count)
+      let matrix = confusion(scope: .patients) ?? confusion()
+      return matrix.map { MissedClass.all(in: $0, classes: classes, repetitionCount: repetitionCount) } ?? []
+    }
+    let models = included.filter { tested($0) != nil }
+    guard !models.isEmpty else { return [] }
+    let sets = [[.external, .patients], .external].flatMap { testSets.tested(meanOf: models, scope: $0) }
+    return sets.first.map { MissedClass.all(in: $0.predictions.confusion, classes: classes) } ?? []
   }
 
   /// Values by replicate number, which matching trials share. `nil` for excluded trials and undefined values;

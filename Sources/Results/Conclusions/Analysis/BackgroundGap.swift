@@ -25,6 +25,9 @@ package struct BackgroundGap: Codable, Sendable, Equatable {
   package let objectCount: Int
   package let finding: Finding
 
+  /// Whether the gap is large and significant. Imperfect regions may explain it, unless the finding is `relies`.
+  var isSignificant: Bool { finding != .notDetected && interval?.lower ?? 0 > 0 }
+
   /// Fails without models.
   private init?(control: ModelScores, swapped: ModelScores, objectCount: Int) {
     guard let test = PooledDifference(control, minus: swapped, isMatched: true) else { return nil }

@@ -33,7 +33,7 @@ extension ConclusionText {
         It is on the training images of \(name.inQuotes), and on the test images of the other classes, where models \
         that read it are wrong.
         """)
-    case .leak(let warning): return CaveatText(warning.problem, warning.details)
+    case .initialWeights(let warning): return CaveatText(warning.problem, warning.details)
     case .exploratoryChoice(let shortfall):
       return CaveatText(
         "The choice of the model is exploratory: no planned comparison shows that \(shortfall.arm.inQuotes) fails.",
@@ -67,25 +67,23 @@ extension ConclusionText {
       return CaveatText(
         "The main comparison was added when its result was known.",
         "Such a result can be due to chance: confirm it with a new study that has another seed.")
-    case .neglectedClasses(let arm, let classes):
-      let parts = classes.map { "\(NumberText.percent($0.sensitivity)) of the class \(source.className($0.name))" }
-      return CaveatText("\(Self.subject(arm)) recognizes only \(parts.enumeration ?? "").")
-    case .externalLoss(let arm, let testSet, let metric, let own, let external):
-      let (before, after) = metric.quantity.unit.texts(own, external)
-      let loss = "\(metric.phrase(in: source)) falls from \(before) to \(after)"
-      return CaveatText("On \(testSet.inQuotes), \(Self.subject(arm).lowercasedStart) is far worse: \(loss).")
+    case .missedClasses(let arm, let testSet, let classes):
+      let place = testSet.map { "in \($0.inQuotes)" } ?? "in the internal test set"
+      return CaveatText("\(Self.subject(arm)) \(classes.clause(place: place, className: source.className)).")
+    case .externalLoss(let loss): return CaveatText(sentence(about: loss))
     case .unknownPatients:
       return CaveatText(
         "The intervals leave out the uncertainty from the test set.",
         "The results have no value for each image, or do not say which images belong together.")
     case .swapIsNoEstimate:
       return CaveatText(
-        "Accuracy on real images from other places may be far lower than in the swap test.",
-        "Objects carry a part of a shortcut with them, such as their light or their pose.")
-    case .noObjects:
-      return CaveatText(
-        "Reliance on the background is not tested, since no clear objects were found.",
-        "If the images have small ones, mark them: heatsweep masks FOLDER --size 448 --web 8080")
+        "Accuracy on real images from other places may be far lower or higher than in the swap test.",
+        """
+        Objects carry a part of a shortcut with them, such as their light or their pose, and regions can cut off parts \
+        that define the class.
+        """)
+    case .untestedBackground(let obstacle):
+      return CaveatText("Whether the models rely on the background is unknown: \(obstacle.text).")
     case .pooledHeatmaps(let arms): return CaveatText(ConclusionText.poolingSentence(arms))
     case .possibleReliance(let arm, let gap):
       return CaveatText(
@@ -95,6 +93,7 @@ extension ConclusionText {
       return CaveatText("\(arm.inQuotes) is trained against \(column.inQuotes), but is not shown to help.")
     case .dataset(let warning):
       guard let bias = warning.testSetBias else { return CaveatText(warning.problem, warning.details) }
+      guard warning.property == nil else { return CaveatText("The data permit a shortcut: \(bias).") }
       return CaveatText("Accuracy on images from elsewhere may be far lower: \(bias).")
     case .reliance(let reliance):
       return CaveatText(reliance.sentence(about: Self.subject(reliance.arm), shortcut: source.shortcut))
@@ -132,6 +131,26 @@ extension ConclusionText {
     return "The models of \(names) classify only the predicted region, which by itself keeps their maps in it."
   }
 
+  /// Names every arm, or gives the range of the others if there are many.
+  private func sentence(about loss: ExternalLoss) -> String {
+    let unit = loss.metric.quantity.unit
+    let others = loss.arms.dropFirst()
+    var parts = loss.arms.prefix(others.count > 2 ? 1 : .max).enumerated().map { index, change in
+      let (before, after) = unit.texts(change.own, change.external)
+      let fall = "\(index == 0 ? "falls " : "")from \(before) to \(after)"
+      return (isLarge: change.isLarge, text: "\(change.isLarge ? fall : "is \(after)") for \(change.arm.inQuotes)")
+    }
+    if others.count > 2, let low = others.map(\.external).min(), let high = others.map(\.external).max() {
+      let (lowest, highest) = unit.texts(low, high)
+      parts.append((false, "is \(lowest) to \(highest) for the \(others.count) other arms"))
+    }
+    let texts = (parts.filter(\.isLarge) + parts.filter { !$0.isLarge }).map(\.text)
+    let areAllWorse = loss.arms.count > 1 && loss.arms.allSatisfy(\.isLarge)
+    let subject = areAllWorse ? "All arms are" : "\(Self.subject(loss.arms[0].arm)) is"
+    return
+      "\(subject) far worse on \(loss.testSet.inQuotes): \(loss.metric.phrase(in: source)) \(texts.enumeration ?? "")."
+  }
+
   private func text(ofHarm differences: [Difference]) -> CaveatText {
     let heading = differences.first.map { first in
       let scope = conclusion.testSet != nil && first.testSet == nil ? "internal " : ""
@@ -146,4 +165,18 @@ extension Caveat.MixedPairs {
   fileprivate var text: String { "\(count) of \(total.counted("pair"))" }
 
   fileprivate var valueText: String { values.enumeration ?? "" }
+}
+
+extension [MissedClass] {
+  private static let maxNamedCount = 2
+
+  /// Returns what follows the subject in a sentence, such as "finds none of the 40 cases of “rust” in “field”".
+  func clause(place: String, className: (String) -> String) -> String {
+    let named = prefix(Self.maxNamedCount).map { missed in
+      let part = missed.sensitivity == 0 ? "none" : "only \(NumberText.percent(missed.sensitivity))"
+      return "\(part) of the \(missed.count) cases of \(className(missed.name).inQuotes)"
+    }
+    let rest = count > named.count ? ", and misses \(count) classes in all" : ""
+    return "finds \(named.enumeration ?? "") \(place)\(rest)"
+  }
 }

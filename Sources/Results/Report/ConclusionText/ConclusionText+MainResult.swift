@@ -60,7 +60,7 @@ extension ConclusionText {
       return ["\(start): its \(figures(of: shortfall)).", "\(start) in \(name(shortfall.metric))."]
     case .unmitigated(let arm, let accuracy):
       let value = NumberText.percent(accuracy)
-      return ["No arm is shown to help: \(arm.inQuotes) gets \(value) right in another class’s background."]
+      return ["No arm is shown to gain more than it costs: \(arm.inQuotes) gets \(value) right in swapped backgrounds."]
     case .contradicted(let better):
       let start = "\(better.arm.inQuotes) beats the chosen arm \(better.reference.inQuotes) by \(better.amount)"
       return ["\(start) in \(metric). To use it instead, add `--arm\u{A0}\(better.arm.shellWord)`."]
@@ -119,7 +119,8 @@ extension ConclusionText {
     case .validation: ", the best in validation"
     case .lostModels(let arm): ", since \(arm.inQuotes) lost many models"
     case .better: ", the best internally"
-    case .mitigated: ", which resists the shortcut"
+    case .mitigated(let mitigation):
+      mitigation.target == .background ? ", the best in the swap test" : ", which resists the shortcut"
     case .shortfall(let shortfall): ", since \(shortfall.arm.inQuotes) fails internally"
     case .reference, nil: ""
     }

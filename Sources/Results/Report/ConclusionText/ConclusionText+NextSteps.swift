@@ -17,6 +17,10 @@ extension ConclusionText {
     case .trainMoreModels(let count): return ("set `trials_per_arm: \(count)`, and train the new models", run)
     case .runFullStudy: return ("run the full study, without --trials or `subset`", run)
     case .testExternally: return ("test on images from another source", "heatsweep test \(directory) FOLDER")
+    case .testWithout(let property):
+      return ("test on images whose \(property) does not reveal the class", "heatsweep test \(directory) FOLDER")
+    case .markObjects:
+      return ("if the images show small objects, mark them", "heatsweep masks FOLDER --size 448 --web 8080")
     case .checkImages:
       return ("look at the images and labels as the models see them", "heatsweep check \(studyFile)")
     case .useOwnImages: return ("replace this demo by your own images, in a folder per class", "heatsweep run FOLDER")

@@ -58,6 +58,11 @@ struct ConclusionText: Sendable {
     return "\(conclusion.metric.title(in: source)) of \(arm.inQuotes): \(figures.joined(separator: ", "))\(rest)."
   }
 
+  /// The sentences of the caveats that come first.
+  var leadingCaveats: [String] {
+    conclusion.leadingCaveats.map(text).flatMap { [$0.point, $0.explanation].compactMap(\.self) }
+  }
+
   /// A sentence about the first shortcut; `nil` if there is none, or if the main result is itself about it.
   var shortcut: String? { shortcutClauses.map { "\($0.claim)\($0.figures.map { ": \($0)" } ?? "")." } }
 

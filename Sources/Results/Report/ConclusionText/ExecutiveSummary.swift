@@ -17,18 +17,27 @@ package struct ExecutiveSummary: Sendable {
     }
   }
 
-  /// What the study has found: the first shortcut if there is one, the main result, and the results of external tests.
+  /// What the study has found, the most important first: what is wrong with the chosen model, a shortcut, the main
+  /// result, and the results of external tests. The first sentence is the headline.
   package var sentences: [String] {
     guard let main = experiments.first else { return ["The study has no trials."] }
     var start = [main.shortcut, main.mainResult]
     if main.shortcut == nil, let other = experiments.first(where: { $0.shortcut != nil }) {
       start = [other.shortcut.map(other.introducing), main.introducing(main.mainResult)]
     }
-    return (start + [main.externalResults]).compactMap(\.self)
+    var leading = main.leadingCaveats
+    if main.hasOtherExperiments, !leading.isEmpty { leading[0] = main.introducing(leading[0]) }
+    return Headline.terminal.fitting(leading + (start + [main.externalResults]).compactMap(\.self))
+  }
+
+  /// The headline of a page, and the sentences that follow it as one text.
+  package var page: (title: String, lead: String) {
+    let all = Headline.page.fitting(sentences)
+    return (all[0], all.dropFirst().joined(separator: " "))
   }
 
   /// The `sentences` as one text.
-  package var headline: String { sentences.joined(separator: " ") }
+  package var text: String { sentences.joined(separator: " ") }
 
   /// A sentence about the chosen model of each experiment that has one.
   package var models: [String] { experiments.compactMap(\.model) }
@@ -49,14 +58,15 @@ package struct ExecutiveSummary: Sendable {
 
   /// Returns what `status` shows, which is only the models until the study has ended.
   package func statusSentences(hasVerdict: Bool) -> [String] {
-    hasVerdict ? ["verdict: \(headline)"] + models + caveatLines : models
+    hasVerdict ? ["verdict: \(sentences[0])"] + sentences.dropFirst() + models + caveatLines : models
   }
 
   /// The caveats of the first experiment, and those of the others that it does not share.
   private var allCaveats: [CaveatText] {
     guard let main = experiments.first else { return [] }
+    let shared = main.conclusion.leadingCaveats + main.conclusion.caveats
     let others = experiments.dropFirst().flatMap { other in
-      other.conclusion.caveatsForStudy.filter { !main.conclusion.caveats.contains($0) }.map { caveat in
+      other.conclusion.caveatsForStudy.filter { !shared.contains($0) }.map { caveat in
         let text = other.text(of: caveat)
         return CaveatText(other.introducing(text.point), text.explanation)
       }

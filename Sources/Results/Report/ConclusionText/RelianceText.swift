@@ -21,6 +21,15 @@ extension BackgroundGap {
     return "accuracy \(change) if objects are pasted into another class’s background instead of their own class’s"
   }
 
+  /// The finding about a single model.
+  var sentence: String {
+    switch finding {
+    case .relies: "The model relies on the background: \(figures)."
+    case .undecided: "The model may rely on the background, but the swap test is undecided: \(figures)."
+    case .notDetected: "The swap test finds no reliance on the background: \(figures)."
+    }
+  }
+
   /// The paired difference with its interval.
   var lossText: String { NumberText.difference(controlAccuracy - swapAccuracy, interval, .fraction).text }
 }
@@ -31,28 +40,9 @@ extension SwapResult.Obstacle {
     switch self {
     case .body: "the images seem to be scans or to show patients, whose body is no mere background"
     case .noObjects: "most images have no object that stands out from its background"
+    case .notRun: "the swap test is switched off, or has neither masks of objects nor a transformer to find them"
     case .fewImages: "two classes need two test images each"
     }
-  }
-}
-
-extension SwapResult {
-  /// The finding about a single model, in sentences.
-  package var sentences: [String] {
-    guard let gap = BackgroundGap(self) else {
-      return ["Whether the model relies on the background is not tested: \((obstacle ?? .fewImages).text)."]
-    }
-    let claim =
-      switch gap.finding {
-      case .relies: "The model relies on the background"
-      case .undecided: "The model may rely on the background, but the test is undecided"
-      case .notDetected: "The model shows no reliance on the background of these images"
-      }
-    return [
-      "\(claim): \(gap.figures).",
-      "Background gap (95\u{A0}% CI): \(gap.lossText), for \(gap.objectCount.counted("object")).",
-      "The swap test does not estimate the accuracy on real images from other places.",
-    ]
   }
 }
 

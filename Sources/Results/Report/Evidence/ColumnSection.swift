@@ -51,7 +51,8 @@ extension ExperimentAnalysis {
     let unit = countsPatients ? "patient" : "image"
     return Table(
       caption: """
-        Experiment \(name) by \(column.name), per \(unit).\(design) Small print: 95\u{A0}% confidence intervals.
+        Experiment \(name), internal test set, by \(column.name), per \(unit).\(design) Small print: 95\u{A0}% \
+        confidence intervals.
         """,
       columns: [.text("\(column.name) and arm"), .number("\(unit)s")]
         + Table.Column.metrics(quantities.map { Metric($0) }, in: source),

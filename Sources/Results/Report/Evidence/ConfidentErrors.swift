@@ -4,7 +4,7 @@ import Studies
 import TrialResults
 
 /// A test image that most of the models which were tested on it classify wrongly.
-private struct Misclassification {
+struct Misclassification {
   let file: String
   let trueClass: Int
   let predictedClass: Int
@@ -13,13 +13,13 @@ private struct Misclassification {
   let logits: [Float]
 
   /// - Parameter sets: the predictions of at least one model for the same images.
-  init?(image: Int, in sets: [TestSets.Tested]) {
-    let trueClass = sets[0].predictions.trueClasses[image]
-    let wrong = sets.map { $0.predictions.predictedClasses[image] }.filter { $0 != trueClass }
+  init?(image: Int, file: String, in sets: [ClassifierPredictions]) {
+    let trueClass = sets[0].trueClasses[image]
+    let wrong = sets.map { $0.predictedClasses[image] }.filter { $0 != trueClass }
     guard 2 * wrong.count > sets.count else { return nil }
-    let rows = sets.map { Array($0.predictions.logits(of: image)) }
+    let rows = sets.map { Array($0.logits(of: image)) }
     let logits = rows[0].indices.map { index in rows.reduce(0) { $0 + $1[index] / Float(rows.count) } }
-    file = sets[0].images.files[image]
+    self.file = file
     predictedClass = wrong.max { logits[$0] < logits[$1] } ?? wrong[0]
     self.trueClass = trueClass
     self.logits = logits
@@ -29,27 +29,39 @@ private struct Misclassification {
   var margin: Float { logits[predictedClass] - logits[trueClass] }
 }
 
-extension ExperimentAnalysis {
-  private static let maxNamedErrors = 20
+extension [Misclassification] {
+  private static let maxNamedCount = 20
 
-  /// The files on which the first arm with models errs most confidently; `nil` without errors, and for demos.
-  var confidentErrors: Table? {
-    guard let arm = arms.first(where: { !$0.included.isEmpty }) else { return nil }
-    let folds = Dictionary(grouping: arm.included) { $0.trial.fold ?? 0 }.values
-    let errors = folds.flatMap { records -> [Misclassification] in
-      let sets = records.flatMap { arm.testSets.tested($0, scope: []) }
-      return sets.first?.images.files.indices.compactMap { Misclassification(image: $0, in: sets) } ?? []
-    }
-    guard !errors.isEmpty else { return nil }
-    let named = errors.sorted { ($1.margin, $0.file) < ($0.margin, $1.file) }.prefix(Self.maxNamedErrors)
+  /// Returns the table of the most confident errors; `nil` without errors.
+  /// - Parameter caption: returns the caption, given a phrase for the errors that are shown.
+  func table(className: (Int) -> String, caption: (String) -> RichText) -> Table? {
+    guard !isEmpty else { return nil }
+    let named = sorted { ($1.margin, $0.file) < ($0.margin, $1.file) }.prefix(Self.maxNamedCount)
     let rows = named.map { error -> [RichText] in
       let probability = Double(probabilities(logits: error.logits)[error.predictedClass])
-      let classes = [error.trueClass, error.predictedClass].map { source.className(at: $0) }
+      let classes = [error.trueClass, error.predictedClass].map(className)
       return ([error.file] + classes + [NumberText.percent(probability)]).map { RichText($0) }
     }
-    let title = RichText("Experiment \(name), the most confident errors (\(named.count) of \(errors.count)): ")
     return Table(
-      caption: title + .arm(arm) + ". Check the labels of these files. images.csv has all predictions.",
+      caption: caption("the most confident errors (\(named.count) of \(count))"),
       columns: [.text("file"), .text("label"), .text("predicted"), .number("probability")], rows: rows)
+  }
+}
+
+extension ExperimentAnalysis {
+  /// Returns the files of a test set on which an arm errs most confidently; `nil` without errors, and for demos.
+  func confidentErrors(of arm: ArmAnalysis) -> Table? {
+    // The models of all folds have classified all images of an external test set.
+    let folds = Dictionary(grouping: arm.included) { arm.testSet == nil ? $0.trial.fold : nil }.values
+    let errors = folds.flatMap { records -> [Misclassification] in
+      let sets = records.compactMap { arm.tested($0) }
+      return (sets.first?.files ?? []).enumerated().compactMap {
+        Misclassification(image: $0, file: $1, in: sets.map(\.predictions))
+      }
+    }
+    return errors.table(className: source.className(at:)) { shown in
+      RichText("Experiment \(name), \(arm.testSetTitle), \(shown): ") + .arm(arm)
+        + ". Check the labels of these files. images.csv has all predictions."
+    }
   }
 }

@@ -45,7 +45,8 @@ extension StudyReport {
     }
     return Table(
       caption: """
-        Planned comparisons of the included models. Small print: 95 % confidence intervals (not corrected) and \
+        Planned comparisons of the included models, on the internal test set unless the metric says “external”. \
+        Small print: 95 % confidence intervals (not corrected) and \
         p-values after Holm’s correction for \(familySize.counted("comparison")).\(notes.joined()) \
         Bold: significant.\(analysis.comparisons.matchingNote)
         """,
@@ -79,7 +80,7 @@ extension StudyReport {
   private var effectSizeTable: Table? {
     guard analysis.comparisons.contains(where: { $0.statistics != nil }) else { return nil }
     return Table(
-      caption: "Effect sizes of the planned comparisons.",
+      caption: "Effect sizes of the planned comparisons, on the same test sets.",
       columns: [
         .text("metric and arms"),
         .number("CLES", "common-language effect size, the probability that a model of the arm has the higher value"),
@@ -108,7 +109,8 @@ extension StudyReport {
     }
 
     return Table(
-      caption: "Worst-rank analysis: all finished trials, with excluded trials and undefined values ranked worst.",
+      caption:
+        "Worst-rank analysis on the same test sets: all finished trials, with excluded and undefined ones ranked worst.",
       columns: [
         .text("metric and arms"), .number("excluded, arm", "with Wilson’s 95 % interval of the rate"),
         .number("excluded, reference"), .number("CLES", "over all finished trials"),
@@ -133,7 +135,11 @@ extension ExperimentAnalysis {
     let reportedMetrics: [Metric] = [.testAccuracy, .robustAccuracy] + onVariant + others
     let metrics = reportedMetrics.filter { metric in arms.contains { !$0.values(of: metric).isEmpty } }
     return Table(
-      caption: "Experiment \(name): mean and standard deviation over the included models, and mean training time.",
+      caption:
+        """
+        Experiment \(name), internal test set unless a column says “external”: mean and standard deviation over the \
+        included models, and mean training time.
+        """,
       columns: [.text("arm")] + Table.Column.metrics(metrics, in: source)
         + [.number("models", isHiddenOnPhones: true), .number("seconds", isHiddenOnPhones: true)],
       rows: arms.map { arm in

@@ -27,11 +27,13 @@ extension ExperimentAnalysis {
       func row(_ name: String, overlap: (TrialRecord) -> RegionOverlap?) -> [RichText]? {
         guard let missing = arm.included.mean(of: { overlap($0)?.missingFraction }) else { return nil }
         let dice = arm.included.mean { overlap($0)?.dice }
+        // Without masks, there is only something to tell if regions are missing.
+        guard dice != nil || missing > 0 else { return nil }
         let texts = [name, dice == nil ? "no masks" : NumberText.percent(dice), NumberText.percent(missing)]
         return [.arm(arm)] + texts.map { RichText($0) }
       }
 
-      let own = row("test images") { $0.result?.regionOverlap }
+      let own = row("internal") { $0.result?.regionOverlap }
       let external = tests.map { test in row(test.name) { test.regionOverlaps[$0.trial.id] } }
       return ([own] + external).compactMap(\.self)
     }
@@ -42,7 +44,8 @@ extension ExperimentAnalysis {
       """
     return Table(
       caption: RichText(caption),
-      columns: [.text("arm"), .text("images"), .number("Dice with the masks"), .number("no region found")], rows: rows)
+      columns: [.text("arm"), .text("test set"), .number("Dice with the masks"), .number("no region found")], rows: rows
+    )
   }
 
   /// - Parameter examples: the examples of one test set.

@@ -35,3 +35,17 @@ extension ExperimentAnalysis {
       legend: legend, panels: panels, data: data)
   }
 }
+
+extension Figure {
+  /// Returns the figure with the words before its caption that say what it is about.
+  func introduced(by words: String, name: String? = nil) -> Figure {
+    Figure(
+      name: name ?? self.name, title: title, caption: RichText("\(words): ") + caption, legend: legend, panels: panels,
+      data: data)
+  }
+
+  /// Returns the figure as one of an experiment.
+  func attributed(to experiment: String, testSet: String) -> Figure {
+    introduced(by: "Experiment \(experiment), \(testSet)", name: "\(experiment)-\(name)")
+  }
+}

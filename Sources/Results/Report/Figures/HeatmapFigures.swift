@@ -134,24 +134,9 @@ struct HeatmapFigures {
   }
 
   func errors() throws -> Figure? {
-    guard let first = errorExamples.first else { return nil }
-    let items = try errorExamples.map { example in
-      try ImageGrid.Item(
-        example.pixels, example.format, map: example.map,
-        label: "\(className(of: example)), not \(example.error ?? "")",
-        description: "\(className(of: example)), predicted: \(example.error ?? "")")
+    try Figure(errors: errorExamples, className: experiment.source.className).map {
+      $0.attributed(to: experiment.name, testSet: "internal test set")
     }
-    return experiment.figure(
-      "errors", title: "Errors with the highest probability",
-      caption: """
-        test images that are classified wrongly with the highest probability, with their class, and the predicted \
-        class and its probability. Look for wrong labels among them. Yellow: the parts of the image that the \
-        prediction depends on most.
-        """,
-      panels: [ImageGrid(title: "", format: first.format, items: items, columns: 4, imageWidth: 170).panel],
-      data: DataTable(
-        columns: ["trial_id", "class", "predicted"],
-        rows: errorExamples.map { [$0.trialID, $0.className, $0.error ?? ""] }))
   }
 
   /// Best, median and worst heatmaps of each arm's median model.

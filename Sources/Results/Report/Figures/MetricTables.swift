@@ -15,13 +15,14 @@ extension ExperimentAnalysis {
       let cells = arms.map { Self.meanWithQuartiles($0, metric) }
       return [RichText(metric.title(in: source)).noting(metric.name)] + cells
     }
+    guard !metricRows.isEmpty else { return nil }
     let emptyMapRows = settings.evaluation.methods.map { method -> [RichText] in
       let cells = arms.map { RichText(NumberText.percent($0.emptyMapFraction(method))) }
       return [RichText("empty \(method.title) heatmaps")] + cells
     }
     // Arms are columns because there are many more metrics than arms.
     return Table(
-      caption: "Experiment \(name): means of the included models. Small print: quartiles.",
+      caption: "Experiment \(name), internal test set: means of the included models. Small print: quartiles.",
       columns: [.text("metric")] + arms.map { .number($0.name) },
       rows: [countRow] + metricRows + emptyMapRows)
   }
@@ -45,7 +46,7 @@ extension ExperimentAnalysis {
     let shown = (fractions.map { Metric(.hirescam, $0) } + fractions.map { Metric(.gradcam, $0) })
       .filter(metrics.contains)
     return Table(
-      caption: "Experiment \(name) by class: means of the included models.",
+      caption: "Experiment \(name), internal test set, by class: means of the included models.",
       columns: [.text("class and arm"), .number("Test accuracy")] + shown.map { .number($0.title(in: source)) },
       rows: names.flatMap { name in
         arms.map { arm -> [RichText] in

@@ -104,12 +104,22 @@ extension TrialRecord {
   fileprivate func examples(in models: URL) throws -> [ExampleMap] {
     guard let result else { return [] }
     let source = trial.experiment.source
-    let format = source.format
-    let saved = try TrialExamples(contentsOf: examplesFile(in: models), of: trial)
-    let heatmaps = saved.examples.filter { ![.region, .swap].contains($0.role) && $0.image < result.trueClasses.count }
+    return try TrialExamples(contentsOf: examplesFile(in: models), of: trial).maps(
+      of: result, format: source.format, origin: (trial.experiment.name, trial.arm.name, trial.id),
+      className: source.className(at:))
+  }
+}
+
+extension TrialExamples {
+  /// Returns the examples that have a heatmap, with the classes and predictions of a result.
+  func maps(
+    of result: TrialResult, format: ImageFormat, origin: (experiment: String, arm: String, trialID: String),
+    className: (Int) -> String
+  ) -> [ExampleMap] {
+    let heatmaps = examples.filter { ![.region, .swap].contains($0.role) && $0.image < result.trueClasses.count }
     return heatmaps.map { example in
       var map = ExampleMap(
-        experiment: trial.experiment.name, arm: trial.arm.name, trialID: trial.id,
+        experiment: origin.experiment, arm: origin.arm, trialID: origin.trialID,
         className: format.classes[result.trueClasses[example.image]], format: format, pixels: example.pixels,
         mask: example.mask, map: example.heatmap, rank: ExampleMap.Rank(rawValue: example.role.rawValue))
       map.image = example.image
@@ -117,7 +127,7 @@ extension TrialRecord {
       if example.role == .error {
         let probabilities = result.logits?.probabilities(of: example.image) ?? []
         let probability = probabilities.dropFirst(result.predictions[example.image]).first.map { Double($0) }
-        map.error = "\(source.className(at: result.predictions[example.image])) \(NumberText.percent(probability))"
+        map.error = "\(className(result.predictions[example.image])) \(NumberText.percent(probability))"
       }
       return map
     }

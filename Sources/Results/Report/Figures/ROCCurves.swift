@@ -31,7 +31,7 @@ extension ExperimentAnalysis {
     let all = byScope.flatMap { $0.curves }
     let classes = source.format.classes
     let target =
-      classes.count == 2 ? "for \(source.className(at: 1))" : "averaged over the classes, each against the others"
+      classes.count == 2 ? "for \(source.positiveClassName)" : "averaged over the classes, each against the others"
     let points = all.contains { $0.operatingPoint != nil } ? " Markers: their operating points." : ""
     return figure(
       "roc", title: "ROC curves",
@@ -68,8 +68,8 @@ extension ExperimentAnalysis {
 
   private static func operatingPoint(of predictions: ClassifierPredictions) -> [Double]? {
     let confusion = predictions.confusion
-    guard predictions.classCount == 2, let sensitivity = confusion.sensitivity(of: 1),
-      let specificity = confusion.specificity(of: 1)
+    guard predictions.classCount == 2, let sensitivity = confusion.sensitivity(of: predictions.positiveClass),
+      let specificity = confusion.specificity(of: predictions.positiveClass)
     else { return nil }
     return [1 - specificity.value, sensitivity.value]
   }

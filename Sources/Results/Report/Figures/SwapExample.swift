@@ -1,4 +1,6 @@
 import Conclusions
+import Documents
+import Images
 import Studies
 import TrialResults
 
@@ -7,13 +9,10 @@ package struct SwapExample: Sendable, Equatable {
   fileprivate let experiment: String
   fileprivate let arm: String
   fileprivate let example: TrialExamples.Example
-  fileprivate let label: TrialExamples.SwapLabel
 
   static func all(in saved: TrialExamples?, of trial: Trial) -> [SwapExample] {
-    (saved?.examples ?? []).compactMap { example in
-      example.swap.map {
-        SwapExample(experiment: trial.experiment.name, arm: trial.arm.name, example: example, label: $0)
-      }
+    (saved?.examples ?? []).filter { $0.swap != nil }.map {
+      SwapExample(experiment: trial.experiment.name, arm: trial.arm.name, example: $0)
     }
   }
 }
@@ -23,41 +22,44 @@ extension StudyReport {
   func swapSection(showsImages: Bool) throws -> Section? {
     guard let main, let reference = main.swapTests.first?.arm else { return nil }
     let examples = swaps.filter { showsImages && $0.experiment == main.experiment.name && $0.arm == reference.name }
-    let figure = try main.experiment.swapFigure(examples, of: reference).map { [Block.figure($0)] } ?? []
+    let source = main.experiment.source
+    let figure = try Figure(
+      swaps: examples.map(\.example), format: source.format, model: "a model of \(reference.quotedName)",
+      className: source.className(at:)
+    )?.attributed(to: main.experiment.name, testSet: "internal test set")
     return Section(
       id: "swap", title: "Swap test", style: main.isAboutBackground ? .finding : .plain,
-      blocks: figure + [.table(SwapTable(main).table)])
+      blocks: (figure.map { [.figure($0)] } ?? []) + [.table(SwapTable(main).table)])
   }
 }
 
-extension ExperimentAnalysis {
-  fileprivate func swapFigure(_ examples: [SwapExample], of arm: ArmAnalysis) throws -> Figure? {
-    func kind(_ label: TrialExamples.SwapLabel) -> String {
-      guard let background = label.backgroundClass else { return "Test image" }
-      return background == label.trueClass ? "In its own class’s background" : "In another class’s background"
-    }
-
-    let panels = try examples.map { kind($0.label) }.uniqued().map { title in
-      let items = try examples.filter { kind($0.label) == title }.map { swap in
-        let label = swap.label
+extension Figure {
+  /// Creates the figure of some objects of the swap test, each beside its original; `nil` without any.
+  /// - Parameter model: a phrase for the model whose predictions the labels are.
+  init?(swaps: [TrialExamples.Example], format: ImageFormat, model: String, className: (Int) -> String) throws {
+    let labeled = swaps.compactMap { example in example.swap.map { (example: example, label: $0) } }
+    guard !labeled.isEmpty else { return nil }
+    let panels = try labeled.map(\.example.image).uniqued().map { image in
+      let versions = labeled.filter { $0.example.image == image }
+      let items = try versions.map { example, label in
         let outcome = label.predictedClass == label.trueClass ? "right" : "wrong"
-        let prediction = "\(outcome): \(source.className(at: label.predictedClass))"
+        let prediction = "\(outcome): \(className(label.predictedClass))"
+        let background = label.backgroundClass.map { "background of \(className($0))" } ?? "original"
         return try ImageGrid.Item(
-          swap.example.pixels, source.format, label: prediction,
-          description: "test image \(swap.example.image), \(source.className(at: label.trueClass)), \(prediction)")
+          example.pixels, format, label: prediction, description: "test image \(image), \(background), \(prediction)")
       }
-      return ImageGrid(title: title, format: source.format, items: items, imageWidth: 168).panel
+      let title = "\(className(versions[0].label.trueClass)): original, own class’s background, another’s"
+      return ImageGrid(title: title, format: format, items: items, columns: 3, imageWidth: 168).panel
     }
-    let classes = source.format.classes
-    let rows = examples.map { swap -> [String] in
-      let indices = [swap.label.trueClass, swap.label.backgroundClass, swap.label.predictedClass]
-      return ["\(swap.example.image)"] + indices.map { $0.map { classes[$0] } ?? "" }
+    let rows = labeled.map { example, label -> [String] in
+      let indices = [label.trueClass, label.backgroundClass, label.predictedClass]
+      return ["\(example.image)"] + indices.map { $0.map { format.classes[$0] } ?? "" }
     }
-    return figure(
-      "swap", title: "Swapped backgrounds",
+    self.init(
+      name: "swap", title: "Swapped backgrounds",
       caption: """
-        objects of the swap test, with the predictions of a model of \(arm.quotedName). They are the first on which \
-        the background misleads it, if there are any.
+        objects of the swap test, with the predictions of \(model). They are the first on which the background \
+        misleads it, if there are any.
         """,
       panels: panels, data: DataTable(columns: ["image", "class", "background", "predicted"], rows: rows))
   }

@@ -39,7 +39,7 @@ struct CellTable {
     let few = Metric.Quantity.minPatientsPerCell.counted(experiment.unitNoun)
     // The verdict beside the table may be about an external test set.
     let sentences = [
-      "Accuracy on the study’s own test images, by class and \(analysis.quotedName)\(folds).", worst ?? "",
+      "Accuracy on the internal test set, by class and \(analysis.quotedName)\(folds).", worst ?? "",
       isSearch ? " Each arm has the models of its best configuration." : "",
       hasOtherFolds ? " An arm that lacks the model of a fold was not tested on that fold’s images." : "",
       cells.count < analysis.cells.count ? selection : "",
@@ -88,7 +88,7 @@ struct CellTable {
     let selection =
       cells.count < analysis.cells.count ? " (\(cells.count) of \(analysis.cells.count), with the worst)" : ""
     return TerminalTable(
-      title: "Test accuracy by group\(selection):",
+      title: "Accuracy on the internal test set by group\(selection):",
       rows: [titles] + cells.map { labels(of: $0) + $0.accuracies.map(NumberText.percent) }, textColumns: 2)
   }
 }

@@ -77,8 +77,13 @@ extension ColumnAnalysis {
     case .differsByFold: return "\(untested): each site is tested by other models."
     case .tooFewPatients: return "\(untested): too few test \(experiment.unitNoun)s contradict it."
     case .tested(let effects):
-      let followers = effects.filter(\.isFollowed).map(\.arm.quotedName).enumeration
-      let start = followers.map { "Models of \($0) follow" } ?? "Models are not shown to follow"
+      let followers = effects.filter(\.isFollowed).map(\.arm.name).uniqued()
+      let start =
+        switch followers.count {
+        case 0: "No arm is shown to follow"
+        case 1: "\(ConclusionText.subject(followers[0])) follows"
+        default: "The arms \(followers.map(\.inQuotes).enumeration ?? "") follow"
+        }
       let clauses = effects.map(\.contrast.value).uniqued().map { value in
         clause(effects.filter { $0.contrast.value == value })
       }
@@ -99,7 +104,7 @@ extension ColumnAnalysis {
         + (isLost ? ", which may be chance, given the number of tests" : "")
     }
     return """
-      \(valueName(at: contrast.value)) changes how often they predict \(classes) by \
+      \(valueName(at: contrast.value)) changes how often models predict \(classes) by \
       \(changes.joined(separator: ", and by "))
       """
   }

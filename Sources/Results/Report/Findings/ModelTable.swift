@@ -59,7 +59,8 @@ struct ModelTable {
     rows = external + [own].compactMap(\.self)
     guard !rows.isEmpty else { return nil }
     let operatingPoints = members.compactMap { $0.result?.operatingPoint }
-    threshold = operatingPoints.isEmpty ? nil : OperatingPoint(meanOf: operatingPoints).threshold
+    let operatingPoint = operatingPoints.isEmpty ? nil : OperatingPoint(meanOf: operatingPoints)
+    threshold = operatingPoint?.threshold(ofClass: experiment.source.format.positiveClass)
     arm = chosen
     source = experiment.source
     self.members = members
@@ -71,7 +72,7 @@ struct ModelTable {
     var text = "`heatsweep predict` uses \(model) of \(arm.quotedName)."
     if let threshold {
       text += """
-         It predicts \(source.className(at: 1)) above a probability of \(NumberText.significant(threshold)), \
+         It predicts \(source.positiveClassName) above a probability of \(NumberText.significant(threshold)), \
         \(members[0].trial.experiment.origin(ofThresholdOf: arm.settings)), without the test images.
         """
     }
@@ -84,7 +85,7 @@ struct ModelTable {
   private var titles: [String] { ["test set", "size"] + quantities.map { Metric($0).title(in: source) } }
 
   private func name(of row: Row) -> String {
-    row.testSet ?? "the study’s own"
+    row.testSet ?? "internal"
   }
 
   var table: Table {
@@ -99,7 +100,7 @@ struct ModelTable {
   /// A row per metric, and a column per test set.
   var terminalTable: TerminalTable {
     let hasExternal = rows.contains { $0.testSet != nil }
-    let names = rows.map { "\($0.testSet ?? (hasExternal ? "internal" : "test set")) (\($0.size))" }
+    let names = rows.map { "\($0.testSet ?? "internal test set") (\($0.size))" }
     // The verdict is about the single models, and so has another value.
     let ensemble = "On external images, `heatsweep predict` averages \(members.count) models, with these results:"
     let cells = quantities.enumerated().map { index, quantity in

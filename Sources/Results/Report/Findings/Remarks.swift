@@ -42,7 +42,7 @@ extension StudyReport {
   /// The warnings about the images, except those that a caveat has in full.
   private var datasetNotes: [String] {
     let caveats = conclusions.flatMap(\.caveats)
-    return dataWarnings.filter { !caveats.contains(.leak(warning: $0.warning)) }
+    return dataWarnings.filter { !caveats.contains(.initialWeights(warning: $0.warning)) }
       .filter { $0.warning.testSetBias != nil || !caveats.contains(.dataset(warning: $0.warning)) }
       .map(study.text)
   }
@@ -152,7 +152,9 @@ extension StudyReport {
 
   /// The reason why the main experiment has no swap test although its images are in color.
   private var swapObstacle: String? {
-    main?.swapObstacle.map { obstacle in
+    main?.swapObstacle.flatMap { obstacle in
+      // A caveat has the other reasons.
+      guard obstacle == .body || main?.verdict.isExternal == true else { return nil }
       let remedy = obstacle == .body ? " To swap them, set `swap_test: always` in `evaluation`." : ""
       return "Backgrounds were not swapped: \(obstacle.text).\(remedy)"
     }

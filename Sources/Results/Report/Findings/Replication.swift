@@ -58,7 +58,7 @@ private struct Replication {
     let normality = [statistics.shapiroA, statistics.shapiroB].map { $0.map { NumberText.probability($0.p) } ?? "–" }
     let threshold = experiment.settings.requiredAccuracy.map { " Included are models with \($0)." } ?? ""
     return Table(
-      caption: "\(title): arm \(reference.arm) → arm \(treatment.arm).\(threshold)",
+      caption: "\(title), internal test set: arm \(reference.arm) → arm \(treatment.arm).\(threshold)",
       columns: [.text("statistic"), .number("published"), .number("this study")],
       rows: [
         row(

@@ -26,7 +26,7 @@ extension [DatasetRecord] {
     var all: [DataWarning] = []
     for dataset in self {
       let notices = [dataset.unusableFiles.summary, dataset.grouping].compactMap(\.self).map { DatasetWarning($0) }
-      for warning in notices + dataset.leaks + dataset.warnings {
+      for warning in dataset.weightWarnings + notices + dataset.warnings {
         if let index = all.firstIndex(where: { $0.warning == warning }) {
           all[index].experiments.append(dataset.experiment)
         } else {

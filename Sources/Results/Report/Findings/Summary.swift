@@ -69,7 +69,7 @@ struct Summary: Encodable {
       }
       self.means = means
       classes = experiment.source.format.classes
-      confusionMatrix = arm.confusion(classCount: classes.count)?.counts
+      confusionMatrix = arm.confusion()?.counts
     }
   }
 

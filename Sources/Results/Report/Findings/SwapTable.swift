@@ -8,7 +8,7 @@ struct SwapTable {
   /// The maximum number of arms in a terminal: the reference, the chosen arm, and then the best.
   private static let maxTerminalRowCount = 6
 
-  private static let titles = ["original images", "own class’s background", "another class’s"]
+  static let titles = ["original images", "own class’s background", "another class’s"]
 
   private let evidence: Evidence
 
@@ -27,7 +27,7 @@ struct SwapTable {
   var table: Table {
     Table(
       caption: """
-        Swap test: accuracy on the test images, and on \(objects) that are pasted into the backgrounds of other \
+        Swap test: accuracy on the internal test set, and on \(objects) that are pasted into the backgrounds of other \
         images. The background gap is the paired difference between the two kinds of backgrounds. None of these \
         figures estimates the accuracy on real images from other places.
         """,
@@ -46,7 +46,8 @@ struct SwapTable {
     let rows = tests.filter { names.contains($0.arm.name) }.map { [$0.name] + accuracies(of: $0, $1) }
     let selection = rows.count < tests.count ? "; \(rows.count) of \(tests.count) arms" : ""
     return TerminalTable(
-      title: "Accuracy in the swap test (\(objects)\(selection)):", rows: [["arm"] + Self.titles] + rows, textColumns: 4
+      title: "Swap test: accuracy on the internal test set (\(objects)\(selection)):",
+      rows: [["arm"] + Self.titles] + rows, textColumns: 4
     )
   }
 }

@@ -15,9 +15,7 @@ extension StudyReport {
     guard let main, let words = findings.experiments.first, !isInterim else { return Self.lines([finding]) }
     let steps = words.conclusion.nextSteps.enumerated().flatMap { index, step in
       let (purpose, command) = words.text(of: step, directory: directory, studyFile: studyFile)
-      let start = index == 0 ? "Next, \(purpose):" : "\(purpose.capitalizedStart):"
-      let line = "\(start) \(command)"
-      return line.count <= TerminalTable.width ? [line] : Self.lines([start]) + ["  \(command)"]
+      return Self.lines(ofStep: index == 0 ? "Next, \(purpose):" : "\(purpose.capitalizedStart):", command: command)
     }
     let sentences = findings.sentences + [main.swapSentence, words.model, chosenTestResults].compactMap(\.self)
     let start = [Self.lines(sentences), table(of: main).lines]
@@ -35,6 +33,12 @@ extension StudyReport {
   package static func lines(_ sentences: [String]) -> [String] {
     sentences.flatMap { $0.wrapped(toWidth: TerminalTable.width, indentation: "  ") }
       .map { $0.replacing("\u{A0}", with: " ") }
+  }
+
+  /// Returns a next step on one line, or with its command on a line of its own.
+  static func lines(ofStep start: String, command: String) -> [String] {
+    let line = "\(start) \(command)"
+    return line.count <= TerminalTable.width ? [line] : lines([start]) + ["  \(command)"]
   }
 
   /// Returns the table that shows the findings best.

@@ -54,7 +54,9 @@ extension StudyReport {
     }
     let experiment = verdict.experiment
     let figures = [experiment.rocCurves, try maps.errors(), modelFigure(verdict)]
-    let confusion = experiment.judgedArms.count == 1 ? experiment.confusionTables : []
+    let chosen = main.map { verdict.results(of: $0.chosenArm) }
+    let showsConfusion = experiment.judgedArms.count == 1 || verdict.isExternal
+    let confusion = [showsConfusion ? chosen.flatMap(experiment.confusionTable) : nil].compactMap(\.self)
     let blocks = figures.compactMap(\.self).map(Block.figure) + confusion.map(Block.table)
     return blocks.isEmpty ? nil : Section(id: "main-finding", title: "Main figures", style: .finding, blocks: blocks)
   }
@@ -72,7 +74,8 @@ extension StudyReport {
 
   var otherVerdictsSection: Section? {
     let blocks = zip(analysis.evidence, findings.experiments).dropFirst().flatMap { evidence, words -> [Block] in
-      let sentences = [words.shortcut, words.mainResult, words.externalResults].compactMap(\.self)
+      let sentences =
+        words.leadingCaveats + [words.shortcut, words.mainResult, words.externalResults].compactMap(\.self)
       var blocks: [Block] = [
         .heading("Experiment \(words.experiment.name)"), .paragraph(.strong(sentences.joined(separator: " "))),
       ]
@@ -121,7 +124,7 @@ extension ExperimentAnalysis {
       guard case .undetermined(let reason) = reliance.degree else { return nil }
       return " Unknown: \(reason.text)."
     }
-    let subject = "Experiment \(name): accuracy after changes to \(source.shortcut)"
+    let subject = "Experiment \(name), internal test set: accuracy after changes to \(source.shortcut)"
     return Table(
       caption: RichText("\(subject); means of the models.\(reasons.uniqued().joined())"),
       columns: [.text("arm"), .number(usual), .number("misleading")]
@@ -137,7 +140,8 @@ extension Evidence {
     let comparisons: [Table?] = ([verdict] + others).map { VerdictTable($0).table }
     var blocks = comparisons.compactMap(\.self).map(Block.table)
     if choice?.mitigation != nil, !verdict.isExternal, !blocks.isEmpty {
-      blocks.append(.note("The choice does not follow this table: original test images can reward the shortcut."))
+      blocks.append(
+        .note("The choice follows the test against the shortcut, since original test images can reward the shortcut."))
     }
     if let shortfall = choice?.shortfall, !verdict.isExternal, !blocks.isEmpty {
       blocks.append(.note("The choice follows from the exploratory finding that \(shortfall.arm.inQuotes) fails."))

@@ -55,8 +55,7 @@ struct VerdictTable {
     let metric = verdict.metric
     let experiment = verdict.experiment
     let isPooled = experiment.source.countsPatients(in: metric)
-    let external = verdict.testSet.name.map { " on the external test set \($0.inQuotes)" }
-    let start = "Means of each arm’s models\(external ?? "")"
+    let start = "Means of each arm’s models on the \(verdict.reference.testSetTitle)"
     let compared = verdict.rows.map(\.comparison).filter { $0.test != nil }
     guard let first = compared.first else {
       let count = isPooled ? verdict.reference.scores(of: metric).patientCount : 0
@@ -65,7 +64,7 @@ struct VerdictTable {
     let sizes = Set(compared.map(\.sampleSizes)).count == 1 ? first.sampleSizes : "different numbers of models"
     let sources =
       switch first.pooled {
-      case _ where compared.allSatisfy({ $0.pooled?.areStable == true }): "the test set, as the models are stable"
+      case _ where compared.allSatisfy({ $0.pooled?.areStable == true }): "the test set, as the models hardly vary"
       case let test? where test.patientCount > 0 && test.modelVariance != nil: "the test set and the models"
       case let test? where test.patientCount > 0: "the test set only"
       default: "the models"
@@ -120,7 +119,7 @@ struct VerdictTable {
     ]
     let suffix = details.compactMap(\.self).joined(separator: "; ")
     let worstGroup = metric.scope.contains(.external) ? "internal worst group" : "worst-group accuracy"
-    let location = verdict.testSet.name.map { " on \($0.inQuotes)" } ?? ""
+    let location = verdict.testSet.name.map { " on \($0.inQuotes)" } ?? " on the internal test set"
     let header = hasComparisons ? Array(titles[2...3]) : [titles[2], ""]
     return TerminalTable(
       title: "\(titles[1])\(location)\(suffix.isEmpty ? "" : " (\(suffix))"):",

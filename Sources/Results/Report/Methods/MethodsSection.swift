@@ -55,7 +55,7 @@ extension StudyReport {
     let thresholds = Self.descriptions(byArm: origins).joined(separator: "; ")
     return paragraph + " "
       + """
-      Probabilities were calibrated with a slope and intercepts. The calibration and the operating point \
+      Probabilities were calibrated by Platt scaling. The calibration and the operating point \
       (\(thresholds)) came from images that were held out of the training, and never from test images.
       """
   }
@@ -185,13 +185,13 @@ extension StudyReport {
     if pooled.contains(where: { $0.pooled?.areStable == true }) {
       folds += """
          Where both arms are linear probes that were fitted to convergence, and the metric needs no threshold, the \
-         models dded no variance (Bayle et al., 2020).
+        models added no variance (Bayle et al., 2020).
         """
     }
     let clusters = unit == "image" ? "" : " with all images of a \(unit) as one cluster"
     return """
       Arms were compared by the means of their models, paired by \(unit) and, if matched, by model. The variance of a \
-      difference is the sum of that from the \(unit)s, by linearization\(clusters), \
+      difference is the sum of that from the \(unit)s, by the delta method\(clusters), \
       and that from the models, as in the multi-bootstrap (Sellam et al., 2022).\(folds) Confidence intervals and \
       two-sided p-values are from the t distribution with Satterthwaite’s degrees of freedom, and p-values were \
       adjusted by Holm’s method (Holm, 1979). An arm is called better or worse if the adjusted p is below \

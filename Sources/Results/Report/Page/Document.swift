@@ -1,5 +1,6 @@
 import Conclusions
 import Documents
+import Files
 import Foundation
 import Statistics
 import Studies
@@ -14,6 +15,16 @@ struct Document {
   let overline: String
   let subtitle: String
   let sections: [Section]
+
+  /// Writes the figures into the folder `figures` of a directory, each as SVG and with its data as CSV.
+  func writeFigures(to directory: URL) throws {
+    let folder = directory.appending(path: "figures")
+    try folder.makeDirectory()
+    for figure in figures {
+      try DurableFile.write(Data(figure.svgFile.utf8), to: folder.appending(path: "\(figure.name).svg").path)
+      try DurableFile.write(Data(figure.data.csv.utf8), to: folder.appending(path: "\(figure.name).csv").path)
+    }
+  }
 
   var figures: [Figure] { sections.flatMap { Self.figures($0.blocks) } }
 
@@ -63,6 +74,15 @@ indirect enum Block {
 
   /// Monospaced text with its line breaks.
   case preformatted(String)
+
+  /// Whether the block would show nothing: an empty table, or collapsed content of such tables.
+  var isEmpty: Bool {
+    switch self {
+    case .table(let table): table.isEmpty
+    case .details(_, let blocks): blocks.allSatisfy(\.isEmpty)
+    default: false
+    }
+  }
 }
 
 struct RichText {
@@ -159,6 +179,9 @@ struct Table {
   var caption: RichText
   var columns: [Column]
   var rows: [[RichText]]
+
+  /// Whether no cell besides the headers of the rows has a value.
+  var isEmpty: Bool { rows.allSatisfy { $0.dropFirst().allSatisfy { ["", "–"].contains($0.plain) } } }
 
   /// Whether a page break may split the table.
   var isLong: Bool { rows.count > 12 }

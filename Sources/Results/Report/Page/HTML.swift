@@ -150,7 +150,8 @@ struct HTMLWriter {
   }
 
   private mutating func write(_ section: Section) -> Markup {
-    let blocks = section.blocks.map { write($0) }
+    let blocks = section.blocks.filter { !$0.isEmpty }.map { write($0) }
+    guard !blocks.isEmpty else { return .empty }
     switch section.style {
     case .finding: return element("section", ["id": section.id, "class": "finding"]) { blocks }
     case .plain, .warning:
@@ -176,7 +177,7 @@ struct HTMLWriter {
     case .table(let table): return write(table)
     case .figure(let figure): return write(figure)
     case .details(let summary, let blocks):
-      let inner = blocks.map { write($0) }
+      let inner = blocks.filter { !$0.isEmpty }.map { write($0) }
       return element("details") {
         element("summary") { summary }
         inner

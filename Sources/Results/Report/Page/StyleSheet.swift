@@ -29,6 +29,7 @@ enum FigureStyle {
       .interval.faint { stroke-width: 1.2; opacity: 0.45; }
       .pareto-front { fill: none; stroke: \(muted); stroke-width: 1.4; stroke-dasharray: 6 3; }
       .frame { fill: none; stroke: \(text); stroke-width: 2.5; }
+      .swatch { stroke: \(muted); stroke-width: 0.6; }
       .image { fill: none; stroke: \(muted); stroke-width: 1; }
       .outline { fill: none; stroke: #ffffff; stroke-width: 0.9; }
 
@@ -67,8 +68,7 @@ enum StyleSheet {
       color: var(--text); background: var(--background); -webkit-text-size-adjust: 100%; }
     body { max-width: 1160px; margin: 0 auto; padding: 16px 24px 80px; }
     .overline { margin: 0; color: var(--muted); font-size: 0.9rem; }
-    h1 { font-size: 1.85rem; line-height: 1.25; margin: 4px 0 8px; overflow-wrap: anywhere; text-wrap: pretty; }
-    h1:has(+ .lead) { font-size: 1.55rem; }
+    h1 { font-size: 1.55rem; line-height: 1.25; margin: 4px 0 8px; overflow-wrap: anywhere; text-wrap: pretty; }
     .lead { margin: 0 0 6px; font-size: 1.15rem; line-height: 1.3; font-weight: 600; max-width: none; }
     .subtitle { margin: 0; color: var(--muted); max-width: 120ch; }
     h2 { font-size: 1.35rem; line-height: 1.3; margin: 44px 0 10px; overflow-wrap: anywhere; }
@@ -147,8 +147,7 @@ enum StyleSheet {
   private static let phoneAndPrint = """
     @media screen and (max-width: 600px) {
       body { padding: 16px 14px 60px; }
-      h1 { font-size: 1.4rem; }
-      h1:has(+ .lead) { font-size: 1.2rem; }
+      h1 { font-size: 1.2rem; }
       .lead { font-size: 1.05rem; }
       .shade { min-width: 0; }
       h2 { margin-top: 34px; }

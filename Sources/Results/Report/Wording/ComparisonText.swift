@@ -153,3 +153,8 @@ extension [String] {
     return count == 1 ? last : "\(dropLast().joined(separator: ", ")) and \(last)"
   }
 }
+
+extension ArmAnalysis {
+  /// The test set of these results, as the captions of tables name it.
+  var testSetTitle: String { testSet.map { "external test set \($0.inQuotes)" } ?? "internal test set" }
+}

@@ -9,9 +9,9 @@ extension Metric {
   /// Returns the title of the metric, such as "HiResCAM heatmap in the heart", "Test accuracy" or "External AUROC per
   /// patient".
   package func title(in source: ImageSource) -> String {
-    let isOfSecondClass = quantity == .sensitivity && source.format.classes.count == 2
+    let isOfPositiveClass = quantity == .sensitivity && source.format.classes.count == 2
     var title = quantity.title.replacing("{target}", with: source.targetLocation)
-    if isOfSecondClass { title += " (\(source.className(at: 1)))" }
+    if isOfPositiveClass { title += " (\(source.positiveClassName))" }
     if let method { return "\(method.title.capitalizedStart) \(title)" }
     if !scope.isEmpty, quantity == .testAccuracy { title = "Accuracy" }
     if scope.contains(.external) { title = "External \(title.lowercasedStart)" }
@@ -68,6 +68,8 @@ extension ImageSource {
   func className(at index: Int) -> String {
     className(format.classes[index])
   }
+
+  var positiveClassName: String { className(at: format.positiveClass) }
 
   /// Returns the full name of a class, such as "Normal (NOR)".
   func classTitle(_ name: String) -> String {

@@ -106,7 +106,9 @@ extension ResultsColumn {
     ResultsColumn("validation_accuracy", number: { $0.result?.selectedEpoch?.validationAccuracy }),
     ResultsColumn("robust_validation_accuracy", number: { $0.result?.selectedEpoch?.robustAccuracy }),
     ResultsColumn("validation_loss", number: { $0.result?.selectedEpoch?.validationLoss }),
-    ResultsColumn("threshold", number: { $0.result?.operatingPoint?.threshold }),
+    ResultsColumn(
+      "threshold",
+      number: { $0.result?.operatingPoint?.threshold(ofClass: $0.trial.experiment.source.format.positiveClass) }),
   ]
 
   private static let test =

@@ -12,8 +12,8 @@ package struct DatasetRecord: Codable, Sendable, Equatable {
 
   package var warnings: [DatasetWarning]
 
-  /// The warnings about initial weights that were trained on test or validation images.
-  package var leaks: [DatasetWarning] = []
+  /// The warnings about initial weights that need other conventions, or were trained on test or validation images.
+  package var weightWarnings: [DatasetWarning] = []
 
   /// The files that `--skip-damaged` has left out.
   package var unusableFiles = UnusableFiles()
@@ -95,7 +95,8 @@ extension Study {
         folds: folds)
       record.unusableFiles = prepared.summary.unusableFiles
       record.screening = screening
-      record.leaks = try experiment.leaks(
+      record.weightWarnings = try experiment.conventionWarnings(on: setsByFold[0].training)
+      record.weightWarnings += try experiment.leaks(
         test: setsByFold.map { used($0.test) }, validation: setsByFold.map { used($0.validation) })
       return record
     }

@@ -87,16 +87,16 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   /// Adds the results of an experiment's models.
   /// - Parameter records: the trials that have logits in `stored`, and any others.
   package mutating func add(_ stored: Predictions, of experiment: Experiment, records: [TrialRecord]) {
-    let classes = experiment.source.format.classes
+    let format = experiment.source.format
     let evidence = stored.evidence
     for record in records {
       guard let logits = stored.logits[record.trial.id] else { continue }
       modelDigests[record.trial.id] = record.result?.modelDigest
       let all = logits.predictions(trueClasses: stored.trueClasses, record.result?.operatingPoint)
-      metrics[record.trial.id] = all?.subset(evidence).map { PredictionMetrics($0, classes: classes) }
+      metrics[record.trial.id] = all?.subset(evidence).map { PredictionMetrics($0, format: format) }
     }
     predictions[experiment.name] = stored
-    let countsByClass = Dictionary(grouping: evidence) { classes[stored.trueClasses[$0]] }.mapValues(\.count)
+    let countsByClass = Dictionary(grouping: evidence) { format.classes[stored.trueClasses[$0]] }.mapValues(\.count)
     imageCounts.merge(countsByClass, uniquingKeysWith: max)
   }
 

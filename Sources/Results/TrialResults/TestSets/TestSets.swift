@@ -38,8 +38,22 @@ package struct TestSets: Sendable {
     /// The patient of each prediction. Numbers are unique among all folds, or among all external test sets.
     package fileprivate(set) var patients: [Int]
 
+    /// The indices in `images` of the images that count; `nil` for all.
+    fileprivate var counted: [Int]?
+
+    /// The file of each prediction, unless these are per patient.
+    package var files: [String] { counted?.map { images.files[$0] } ?? images.files }
+
     /// The prediction for the patient of each image; `nil` unless the model has made such predictions.
     fileprivate(set) var patientPredictions: ClassifierPredictions?
+
+    fileprivate func withPositiveClass(of trial: Trial) -> Tested {
+      let positiveClass = trial.experiment.source.format.positiveClass
+      var tested = self
+      tested.predictions = predictions.withPositiveClass(positiveClass)
+      tested.patientPredictions = patientPredictions?.withPositiveClass(positiveClass)
+      return tested
+    }
 
     /// Returns the predictions for some of the images; `nil` if there are none.
     fileprivate func subset(_ indices: [Int]) -> Tested? {
@@ -47,6 +61,7 @@ package struct TestSets: Sendable {
       guard let counted = predictions.subset(indices) else { return nil }
       var subset = self
       subset.predictions = counted
+      subset.counted = indices.map { self.counted?[$0] ?? $0 }
       subset.patients = indices.map { patients[$0] }
       subset.patientPredictions = patientPredictions?.subset(indices)
       return subset
@@ -116,7 +131,8 @@ package struct TestSets: Sendable {
     let patients = images.patients.isEmpty ? Array(first..<first + images.files.count) : images.patients
     return Tested(
       name: nil, images: images, predictions: predictions, patients: patients,
-      patientPredictions: result.patientPredictions)
+      patientPredictions: result.patientPredictions
+    ).withPositiveClass(of: record.trial)
   }
 
   /// Returns the predictions for all images of an external test set, also those that are no evidence; `nil` unless all
@@ -136,7 +152,8 @@ package struct TestSets: Sendable {
       meanOf: records.map { stored.patientDecisions[$0.trial.id] }, trueClasses: stored.trueClasses)
     return Tested(
       name: test.name, images: stored.images, predictions: byImage, patients: patients,
-      patientPredictions: patientPredictions)
+      patientPredictions: patientPredictions
+    ).withPositiveClass(of: records[0].trial)
   }
 
   /// Returns the records with their `scopedMetrics`.
@@ -211,7 +228,8 @@ extension TestSets {
       let sample = metric.quantity.isOfSwapTest ? record.result?.swap?[metric.quantity]?.testedImages : nil
       Self.addPatients(of: sample.map { sample in sets.compactMap { $0.subset(sample) } } ?? sets, to: &classes)
     }
-    scores.describe(metric, patientsByClass: classes)
+    let positiveClass = records.first?.trial.experiment.source.format.positiveClass ?? 1
+    scores.describe(metric, patientsByClass: classes, positiveClass: positiveClass)
     guard metric.quantity == .worstGroupAccuracy else { return scores }
     // The models of a round have one value, which hides how their folds differ.
     for round in Dictionary(grouping: records, by: Round.init).values {
@@ -231,7 +249,8 @@ extension TestSets {
     scores.byReplicate[0] = bySet.count == sets.count ? LinearizedMetric.mean(bySet) : nil
     var classes: [Int: Set<Int>] = [:]
     Self.addPatients(of: sets, to: &classes)
-    scores.describe(metric, patientsByClass: classes)
+    scores.describe(
+      metric, patientsByClass: classes, positiveClass: records[0].trial.experiment.source.format.positiveClass)
     return scores
   }
 
@@ -309,7 +328,7 @@ extension Trial {
 
 extension ModelScores {
   /// Sets the range of a metric, and the numbers of patients that limit its precision.
-  mutating func describe(_ metric: Metric, patientsByClass: [Int: Set<Int>]) {
+  mutating func describe(_ metric: Metric, patientsByClass: [Int: Set<Int>], positiveClass: Int) {
     range = metric.quantity.range
     isExternal = metric.scope.contains(.external)
     patientCount = Set(patientsByClass.values.joined()).count
@@ -318,8 +337,8 @@ extension ModelScores {
     maxEffectiveCount =
       switch metric.quantity {
       case _ where metric.method != nil: nil
-      case .sensitivity: counts[1]
-      case .specificity: counts[0]
+      case .sensitivity: counts[positiveClass]
+      case .specificity: counts[1 - positiveClass]
       case .worstClassAccuracy, .worstGroupAccuracy: smallest
       case .testAccuracy, .calibrationError, .brierScore, .swapAccuracy, .swapControlAccuracy: nil
       // A mean over classes, or a ranking of one against the others, is as uncertain as the smallest class makes it.

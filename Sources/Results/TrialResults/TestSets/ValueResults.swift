@@ -14,6 +14,7 @@ package struct ValueResults: Sendable {
   }
 
   package let value: String
+  private let positiveClass: Int
 
   /// The folds of a cross-validation are joined, since each has only a few images with a value.
   private var rounds: [Int: Round] = [:]
@@ -23,7 +24,8 @@ package struct ValueResults: Sendable {
   package static func all(
     of records: [TrialRecord], by column: ScreenedColumn, in testSets: TestSets, scope: Metric.Scope
   ) -> [ValueResults] {
-    var results = column.values.map { ValueResults(value: $0) }
+    let positiveClass = records.first?.trial.experiment.source.format.positiveClass ?? 1
+    var results = column.values.map { ValueResults(value: $0, positiveClass: positiveClass) }
     for record in records {
       guard let tested = testSets.tested(record, scope: scope).first,
         let byImage = tested.images.column(column)?.indices
@@ -52,12 +54,13 @@ package struct ValueResults: Sendable {
     let metrics = rounds.compactMapValues { round in
       ClassifierPredictions(
         classCount: round.classCount, trueClasses: round.trueClasses, predictedClasses: round.predictedClasses,
-        logits: round.logits)?.linearized(quantity)?.clustered(by: round.patients)
+        logits: round.logits
+      )?.withPositiveClass(positiveClass).linearized(quantity)?.clustered(by: round.patients)
     }
     let observations = rounds.values.flatMap { zip($0.trueClasses, $0.patients) }
     let patientsByClass = Dictionary(grouping: observations, by: \.0).mapValues { Set($0.map(\.1)) }
     var scores = ModelScores(byReplicate: metrics, foldCount: nil, patientCount: 0)
-    scores.describe(Metric(quantity), patientsByClass: patientsByClass)
+    scores.describe(Metric(quantity), patientsByClass: patientsByClass, positiveClass: positiveClass)
     return scores.mean()
   }
 }

@@ -8,7 +8,7 @@ package struct ClassLogits: Sendable, Equatable {
   private static let maxCount = 1_000_000
 
   /// The logits, images x classes.
-  let values: [Float]
+  package let values: [Float]
 
   package let classCount: Int
 

@@ -1,9 +1,10 @@
+import Images
 import Statistics
 import Studies
 
 /// The metrics of a model's predictions for the test images, each with its 95 % confidence interval over the images.
 ///
-/// With two classes, the second one is positive. With more classes, AUROC and average precision are means over the
+/// With two classes, they refer to the positive one. With more classes, AUROC and average precision are means over the
 /// classes, each against all others. Means exclude classes without images.
 package struct PredictionMetrics: Codable, Sendable, Equatable {
   /// Estimates of the quantities in `Metric.Quantity.predictionQuantities`, except undefined ones.
@@ -24,12 +25,13 @@ package struct PredictionMetrics: Codable, Sendable, Equatable {
   }
 
   /// - Parameter groups: the subgroup of each prediction; empty if there are none.
-  package init(_ all: ClassifierPredictions, classes: [String], groups: [String] = []) {
+  package init(_ predictions: ClassifierPredictions, format: ImageFormat, groups: [String] = []) {
+    let all = predictions.withPositiveClass(format.positiveClass)
     let confusion = all.confusion
     let auroc = all.auroc
     let averagePrecision = all.averagePrecision
     self.init(overall: all.estimates(auroc: auroc.overall, averagePrecision: averagePrecision.overall))
-    for (index, name) in classes.enumerated() {
+    for (index, name) in format.classes.enumerated() {
       let estimates: [Metric.Quantity: Estimate?] = [
         .auroc: auroc.byClass[index], .averagePrecision: averagePrecision.byClass[index],
         .sensitivity: confusion.sensitivity(of: index), .specificity: confusion.specificity(of: index),
@@ -58,8 +60,8 @@ extension ClassifierPredictions {
     return switch quantity {
     case .testAccuracy: accuracy()
     case .balancedAccuracy: accuracy(strata: trueClasses)
-    case .sensitivity: classCount == 2 ? accuracy(ofClass: 1) : nil
-    case .specificity: classCount == 2 ? accuracy(ofClass: 0) : nil
+    case .sensitivity: classCount == 2 ? accuracy(ofClass: positiveClass) : nil
+    case .specificity: classCount == 2 ? accuracy(ofClass: 1 - positiveClass) : nil
     case .auroc: linearizedAUROC
     case .averagePrecision: linearizedAveragePrecision
     case .calibrationError: linearizedCalibrationError
@@ -74,8 +76,9 @@ extension ClassifierPredictions {
     let isBinary = confusion.counts.count == 2
     let estimates: [Metric.Quantity: Estimate?] = [
       .testAccuracy: confusion.accuracy, .auroc: auroc, .averagePrecision: averagePrecision,
-      .balancedAccuracy: confusion.balancedAccuracy, .sensitivity: isBinary ? confusion.sensitivity(of: 1) : nil,
-      .specificity: isBinary ? confusion.specificity(of: 1) : nil, .calibrationError: calibrationError,
+      .balancedAccuracy: confusion.balancedAccuracy,
+      .sensitivity: isBinary ? confusion.sensitivity(of: positiveClass) : nil,
+      .specificity: isBinary ? confusion.specificity(of: positiveClass) : nil, .calibrationError: calibrationError,
       .brierScore: brierScore,
     ]
     return estimates.compactMapValues(\.self)

@@ -12,6 +12,9 @@ package enum SwapResult: Codable, Sendable, Equatable {
     case noObjects
 
     case fewImages
+
+    /// The test is switched off, or has no way to find the objects. No trial stores this.
+    case notRun
   }
 
   /// The outcomes for the same objects, in backgrounds of their own class and of another one.

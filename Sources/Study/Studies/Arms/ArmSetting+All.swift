@@ -39,7 +39,8 @@ extension ArmSetting {
       """
       The normalization that the weights were trained with: `imagenet` (torchvision and most of timm), `inception` \
       (from -1 to 1), `unit` (from 0 to 1), `none` (from 0 to 255), or `{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}` \
-      for images from 0 to 1. By default, what the weights state or their first layers show, otherwise from -1 to 1.
+      for images from 0 to 1. By default, what the weights state or their first layers show, otherwise `imagenet` \
+      for the ONNX file of another program that takes color images, and else from -1 to 1.
       """,
       columns: [
         .list("preprocessing.mean") { ($0.inputNormalization ?? .inception).mean.map { "\($0)" } },
@@ -68,9 +69,9 @@ extension ArmSetting {
       "class_weights", \.classWeights,
       """
       The weights of the classes in the classification loss: `none`, `balanced` (inversely proportional to the number \
-      of training images), or a number per class, such as `[1, 3]`. The default is `balanced` with `lbfgs`, and \
-      otherwise `none`. As in PyTorch, the loss is the weighted mean over each batch. Validation \
-      and test losses are not weighted.
+      of training images), weights by name such as `{abnormal: 3}`, with 1 for the other classes, or a list in the \
+      order of the classes. The default is `balanced` with `lbfgs`, and otherwise `none`. As in PyTorch, the loss is \
+      the weighted mean over each batch. Validation and test losses are not weighted.
       """,
       columns: [.list("class_weights") { $0.classWeights.fieldValues }], parsedBy: { try ClassWeights($0) }),
     .number(

@@ -40,14 +40,19 @@ extension ClassWeights {
   }
 
   /// Reads the field `class_weights` of a study file.
-  init(_ field: StudyField) throws {
+  /// - Parameter classes: the classes that a mapping can name; empty if the images have not been read.
+  init(_ field: StudyField, classes: [String] = []) throws {
     switch field.node.text {
     case "none": self = .equal
     case "balanced": self = .balanced
+    case _ where field.node.fields != nil:
+      let names = classes.isEmpty ? try field.entries(expected: "classes").compactMap(\.name.node.text) : classes
+      let fields = try field.fields(known: names)
+      self = .values(try names.map { try fields[$0]?.number(in: Self.range) ?? 1 })
     default:
       guard field.node.list != nil else {
         throw field.error(
-          expected: "`balanced`, `none` or a list of one number per class",
+          expected: "`balanced`, `none` or a number per class, such as `{abnormal: 3}` or `[3, 1]`",
           suggestion: SpellingSuggestion.text(for: field.node.text ?? "", among: ["balanced", "none"]))
       }
       self = .values(try field.items(expected: "numbers").map { try $0.number(in: Self.range) })

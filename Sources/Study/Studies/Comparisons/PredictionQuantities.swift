@@ -73,11 +73,11 @@ extension Quantity {
 
   package static let sensitivity = Quantity(
     "sensitivity", title: "Sensitivity", axisTitle: "sensitivity",
-    definition: "sensitivity, the accuracy on the second class")
+    definition: "sensitivity, the accuracy on the positive class")
 
   package static let specificity = Quantity(
     "specificity", title: "Specificity", axisTitle: "specificity",
-    definition: "specificity, the accuracy on the first class")
+    definition: "specificity, the accuracy on the negative class")
 
   package static let calibrationError = Quantity(
     "ece", title: "Calibration error", axisTitle: "calibration error",
@@ -101,7 +101,7 @@ extension Quantity {
       """)
 
   package static let swapControlAccuracy = Quantity(
-    "swap_control_accuracy", title: "Accuracy in the control of the swap",
+    "swap_control_accuracy", title: "Accuracy in same-class backgrounds",
     definition: "accuracy on the objects of the swap test in the background of another test image of their own class")
 
   package static let accuracyRegionRemoved = Quantity(

@@ -28,6 +28,7 @@ extension Study {
       }
       guard !file.digest.isEmpty else { continue }
       let name = file.title
+      warnings.add(experiment.assumptionLine(for: arm))
       if arm.inputNormalization == nil {
         warnings.add(
           """

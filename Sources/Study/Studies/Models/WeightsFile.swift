@@ -18,6 +18,9 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   /// The number of `trainingImages()`; 0 unless heatsweep has trained the weights on images from files.
   package private(set) var imageHashCount = 0
 
+  /// The conventions that neither the study file nor the network of another program states.
+  package var assumptions: [Conventions.Kind] = []
+
   /// The name by which workers request the file from the coordinator.
   package var name: String { "weights \(digest)" }
 

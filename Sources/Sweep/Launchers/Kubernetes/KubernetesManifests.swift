@@ -17,14 +17,14 @@ package struct KubernetesManifests {
 
   package static let port = 5555
 
-  /// The silence of the coordinator after which workers exit, since they may occupy the room that it needs.
+  /// Workers exit after this long without a heartbeat, since they may hold the capacity that the coordinator needs.
   package static let coordinatorTimeout = Duration.seconds(60)
 
   static let separator = "\n---\n"
   static let instanceLabel = "app.kubernetes.io/instance"
   static let componentLabel = "app.kubernetes.io/component"
 
-  /// The annotation of the claim with the Job that reads and writes the volume. It is not kept in the output directory,
+  /// The annotation of the PVC that stores the manifest of the transfer Job. It is not kept in the output directory,
   /// which may come from someone else.
   static let transferAnnotation = "heatsweep/transfer"
 
@@ -88,8 +88,8 @@ package struct KubernetesManifests {
     return Rendered(resources: [claim] + rendered.resources.dropFirst(), jobs: rendered.jobs)
   }
 
-  /// Returns the Job of a claim's annotation; `nil` if it is any other object. Everybody in the namespace can change
-  /// the annotation, and must not get objects created with this user's rights.
+  /// Returns the Job of a claim's annotation; `nil` if it is any other object. Whoever may edit PVCs in the
+  /// namespace can change the annotation, and must not get other kinds of objects created with this user's rights.
   package static func transferJob(in annotation: String) -> String? {
     guard let object = try? JSONSerialization.jsonObject(with: Data(annotation.utf8)) as? [String: Any],
       object["apiVersion"] as? String == "batch/v1", object["kind"] as? String == "Job"
@@ -191,7 +191,7 @@ package struct KubernetesManifests {
   /// The Job is suspended until the coordinator runs. With indices, each worker has its own count of failures, and its
   /// own delay before it is replaced.
   ///
-  /// The affinity holds for all nodes, but only while the coordinator has one. So a pending worker cannot take the
+  /// The affinity matches any node, but only while the coordinator is scheduled. So a pending worker cannot take the
   /// place of a coordinator that is being replaced. A priority class would do that too, but needs cluster-wide rights.
   private var workers: String {
     let connection = ["worker", "--pod", "--connect", "tcp://\(name)-coordinator:\(Self.port)"]
@@ -209,7 +209,7 @@ package struct KubernetesManifests {
       affinity: "{podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [\(term)]}}")
   }
 
-  /// The pods pass the Pod Security Standard `restricted`. They share their process namespace, since a first process
+  /// The pods pass the Pod Security Standard `restricted`. They share their process namespace, since PID 1
   /// would ignore SIGTERM while it starts. After that signal, their exit code is 75 or 143.
   private func job(
     _ component: KubernetesObjects.Component, onError: String, spec: String, arguments: [String], cpus: Int,

@@ -3,7 +3,7 @@ import Coordination
 import Foundation
 
 /// The launcher of a coordinator that is a Slurm job. Slurm starts the workers and the batch scripts end them, so it
-/// only watches their jobs: it logs changes, and ends the study if none is left.
+/// only watches their jobs: it logs changes, and ends the study when no job remains.
 package final class SlurmLauncher: Launcher {
   private let jobs: SlurmJobs
   private var query: BatchCommand?

@@ -37,11 +37,9 @@ package struct SwapTest {
   private var swaps: [Swap] = []
   private var obstacle: SwapResult.Obstacle?
 
-  /// Returns the number of objects for a dataset. Each takes two passes of the network, and fewer would miss a
-  /// difference of 20 points too often.
-  package static func objectCount(forImages imageCount: Int) -> Int {
-    min(max(imageCount / 10, 75), 250)
-  }
+  /// The maximum number of objects of a dataset. Each takes two passes of the network, and this many find a gap of 10
+  /// points.
+  package static let maxObjectCount = 250
 
   /// Chooses the objects, equally many of each class and one per patient.
   /// - Parameter locate: finds the objects that have no mask, or only a box; `nil` to use the masks as they are.
@@ -104,9 +102,10 @@ package struct SwapTest {
     return Set(contrasts.filter { $0.value < Self.minRelativeContrast * median }.keys)
   }
 
-  /// Tests the mean of some models.
-  package func result(of pipeline: Pipeline) throws -> SwapResult {
-    try run(EditedImageClassifier(models: pipeline.models, isCancelled: { false })).result
+  /// Tests the mean of some models, and adds the result and examples.
+  /// - Parameter result: the predictions for the unchanged images.
+  package func run(_ pipeline: Pipeline, into result: inout TrialResult, _ examples: inout TrialExamples) throws {
+    try run(EditedImageClassifier(models: pipeline.models, isCancelled: { false }), into: &result, &examples)
   }
 
   /// Returns the result, and the predicted classes of each object in the control and in the other class's background.
@@ -161,16 +160,14 @@ package struct SwapTest {
 }
 
 extension Trial {
-  /// The number of objects in the swap test of this model; 0 if it has none.
+  /// The maximum number of objects in the swap test of this model; 0 if it has none.
   var swappedObjectCount: Int {
     let format = experiment.source.format
     guard experiment.evaluates(.swapAccuracy), !format.segments.isEmpty || arm.canLocate(with: backbone, in: format)
     else {
       return 0
     }
-    let counts = experiment.images
-    let total = SwapTest.objectCount(forImages: counts.training + counts.validation + counts.test)
     let foldCount = experiment.source.foldCount ?? 1
-    return max((total + foldCount - 1) / foldCount, 2)
+    return max(SwapTest.maxObjectCount / foldCount, 2)
   }
 }

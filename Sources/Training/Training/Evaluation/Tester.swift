@@ -87,7 +87,7 @@ package struct Tester {
     result.trueClasses = images.classIndices
     result.predictions = predictions.images.map(\.classIndex)
     result.predictionMetrics = ClassifierPredictions(predictions.images, trueClasses: images.classIndices).map {
-      PredictionMetrics($0, classes: images.format.classes, groups: images.groupNames)
+      PredictionMetrics($0, format: images.format, groups: images.groupNames)
     }
     result.logits = ClassLogits(of: predictions.images)
     result.operatingPoint = model.rule.operatingPoint

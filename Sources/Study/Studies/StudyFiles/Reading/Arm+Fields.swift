@@ -44,6 +44,9 @@ extension Arm {
     if let network = model.network, try usesLinearProbe(fields, in: experiment, backbone: network) {
       self = try linearProbe(fields, model: model)
     }
+    if let field = fields["class_weights"] {
+      classWeights = try ClassWeights(field, classes: experiment.source.format.classes)
+    }
     try check(fields, network: model.network, in: experiment)
     // Unlike that of other numbers, the lower bound of an integer is likely to be sampled.
     for range in ranges where !isLinearProbe {

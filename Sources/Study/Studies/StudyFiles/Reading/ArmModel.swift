@@ -1,5 +1,8 @@
+import DatasetSources
 import Documents
 import Foundation
+import ModelExchange
+import Models
 import Networks
 
 /// The settings of an arm that define its network and initial weights, resolved against the images and the files that
@@ -21,8 +24,12 @@ struct ArmModel {
     inputNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
     try readNetwork(fields, for: experiment, directory: directory)
     if let network { try check(network, fields, for: experiment) }
+    let modelWeights = weights
     weights = try WeightsFile.named(
-      by: fields["weights"], for: kind, network, directory: directory, modelWeights: weights)
+      by: fields["weights"], for: kind, network, directory: directory, modelWeights: modelWeights)
+    if let field = fields["model"], network != nil, weights == modelWeights {
+      try assumeConventions(field, statesLoss: fields["classification_loss"] != nil, for: experiment.source)
+    }
     if let network, inputNormalization == nil { inputNormalization = weights?.statedNormalization(for: network) }
   }
 
@@ -43,6 +50,33 @@ struct ArmModel {
       throw (field ?? fields.mapping).error(
         "the model does not fit images of \(format.height) x \(format.width) pixels: \(error)\(advice)")
     }
+  }
+
+  /// Sets the defaults for the network of another program, and notes which of them are guesses.
+  private mutating func assumeConventions(_ field: StudyField, statesLoss: Bool, for source: ImageSource) throws {
+    guard let foreign = try weights?.foreignNetwork(for: source.format, normalization: inputNormalization) else {
+      return
+    }
+    guard foreign.conventions.activation != .identity else {
+      throw field.error("the network computes probabilities, but training needs logits; export it without that step")
+    }
+    let settings = source.customDataset?.settings
+    let hasClasses = foreign.conventions.classes.count == source.format.classes.count
+    if hasClasses, let stated = foreign.statedClasses, stated != source.format.classes,
+      Set(stated) == Set(source.format.classes)
+    {
+      throw field.error("its outputs are in another order; set `\(foreign.conventions.field(of: .classes))` in `data`")
+    }
+    let stated = inputNormalization ?? network.flatMap { weights?.statedNormalization(for: $0) }
+    weights?.assumptions = Conventions.Kind.allCases.filter { kind in
+      switch kind {
+      case .classes: hasClasses && foreign.statedClasses == nil && settings?.classes == nil
+      case .size: foreign.statedSize != foreign.conventions.size && settings != nil && settings?.size == nil
+      case .preprocessing: stated == nil
+      case .activation: hasClasses && foreign.statedClasses == nil && !statesLoss
+      }
+    }
+    inputNormalization = stated ?? foreign.conventions.normalization
   }
 
   private func check(_ network: Network, _ fields: StudyFields, for experiment: Experiment) throws {
@@ -79,10 +113,8 @@ extension InputNormalization {
 
   init(_ field: StudyField) throws {
     guard field.node.fields != nil else {
-      let named: [String: Self] = [
-        "imagenet": .imagenet, "inception": .inception, "unit": .unitRange, "none": .pixelValues,
-      ]
-      self = try named[field.choice(among: named.keys.sorted())] ?? .inception
+      let name = try field.choice(among: Self.named.map(\.key))
+      self = Self.named.first { $0.key == name }?.value ?? .inception
       return
     }
     let fields = try field.fields(known: ["mean", "std"])

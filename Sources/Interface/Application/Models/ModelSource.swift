@@ -1,0 +1,55 @@
+import Files
+import Foundation
+import Logging
+import ModelExchange
+import Models
+import Networks
+import StudyRuns
+import Terminal
+
+/// The model that a user names in `predict` or `test`.
+package enum ModelSource {
+  /// A model in a file, with its `ForeignNetwork` unless `heatsweep export` has written it.
+  case file(Pipeline, ForeignNetwork?)
+
+  /// The trained models of a study.
+  case study(StudyDirectory)
+
+  /// Reads the model or the study, and says what is assumed about the network of another program.
+  /// - Parameter defaultClasses: the classes of such a network if neither its file nor the options name them.
+  package init(path: String, options: Conventions.Options, defaultClasses: () throws -> [String]?) throws {
+    let url = URL(filePath: path)
+    let fileExtension = url.pathExtension.lowercased()
+    if ["pth", "pt", "ckpt"].contains(fileExtension), !StudyDirectory.containsStudy(url) {
+      throw HeatsweepError(
+        """
+        \(path): this is a file of PyTorch; load the model there, run `torch.onnx.export(model.eval(), \
+        (torch.rand(1, 3, 224, 224),), "model.onnx")`, and use that file. See “Test your own model” in the manual
+        """)
+    }
+    do {
+      let onnx = fileExtension == "onnx" ? try ImportedNetwork.contents(of: url) : nil
+      if let onnx, !Pipeline.isExport(onnx: onnx) {
+        let network = try ForeignNetwork(onnx, name: path, options: options, defaultClasses: defaultClasses)
+        self = .file(try network.pipeline(), network)
+        if let line = network.assumptionLine { Logger.console.notice("\(line)") }
+        return
+      }
+      try Self.reject(options, for: path)
+      if let onnx {
+        self = .file(try Pipeline(onnx: onnx, name: path), nil)
+      } else if fileExtension == Pipeline.fileExtension {
+        self = .file(try Pipeline(contentsOf: url), nil)
+      } else {
+        self = .study(try StudyDirectory(ofStudy: path))
+      }
+    } catch let error as NetworkError {
+      throw HeatsweepError("\(error)")
+    }
+  }
+
+  private static func reject(_ options: Conventions.Options, for path: String) throws {
+    guard let kind = options.kinds.first else { return }
+    throw UsageError("--\(kind.rawValue): applies only to ONNX files of other programs, and not to \(path); remove it")
+  }
+}

@@ -1,0 +1,84 @@
+import Images
+import Models
+import Statistics
+import TrialResults
+
+/// The results of one model from a file on a test set, and what follows from them.
+package struct Audit: Sendable {
+  /// Something that the audit has found out about the model.
+  package enum Finding: Sendable, Equatable {
+    /// The model is clearly better under other conventions than the assumed ones.
+    case conventions(ConventionCheck.Finding)
+
+    /// The balanced accuracy is not clearly above chance.
+    case guessing(accuracy: Estimate, chance: Double)
+
+    case missedClasses([MissedClass])
+
+    /// The result of the swap test.
+    case background(BackgroundGap)
+
+    /// The accuracy of a model that is not shown to guess, and why the swap test has no result, if it has none.
+    case accuracy(Estimate, obstacle: SwapResult.Obstacle?)
+  }
+
+  package let format: ImageFormat
+
+  /// The name of each image.
+  package let files: [String]
+
+  /// The predictions for the images, and the swap test if it was tried.
+  package let result: TrialResult
+
+  package let byImage: ClassifierPredictions
+
+  /// The predictions for the patients; `nil` unless these have several images.
+  package let byPatient: ClassifierPredictions?
+
+  package let examples: TrialExamples
+  private let conventions: ConventionCheck.Finding?
+
+  package init(
+    format: ImageFormat, files: [String], result: TrialResult, byImage: ClassifierPredictions,
+    byPatient: ClassifierPredictions?,
+    examples: TrialExamples, conventions: ConventionCheck.Finding?
+  ) {
+    self.format = format
+    self.files = files
+    self.result = result
+    self.byImage = byImage
+    self.byPatient = byPatient
+    self.examples = examples
+    self.conventions = conventions
+  }
+
+  /// The predictions that the metrics are about.
+  package var counted: ClassifierPredictions { byPatient ?? byImage }
+
+  /// The number of classes that the test set has.
+  package var testedClassCount: Int { Set(counted.trueClasses).count }
+
+  /// The balanced accuracy or, if all images are of one class, the accuracy.
+  package var accuracy: Estimate {
+    // There is at least one prediction.
+    counted.confusion.balancedAccuracy ?? counted.confusion.accuracy ?? Estimate(value: .nan, interval: nil)
+  }
+
+  /// The findings, the most important first. There is at least one.
+  package var findings: [Finding] {
+    let accuracy = accuracy
+    let chance = 1 / Double(testedClassCount)
+    let start = [conventions.map(Finding.conventions)].compactMap(\.self)
+    let missed = MissedClass.all(in: counted.confusion, classes: format.classes)
+    let failures = missed.isEmpty ? [] : [Finding.missedClasses(missed)]
+    // The swap test says nothing about a model that cannot classify the original images.
+    guard testedClassCount == 1 || accuracy.interval?.lower ?? accuracy.value > chance else {
+      return start + [.guessing(accuracy: accuracy, chance: chance)] + failures
+    }
+    guard let gap = result.swap.flatMap(BackgroundGap.init) else {
+      return start + failures + [.accuracy(accuracy, obstacle: result.swap?.obstacle ?? .notRun)]
+    }
+    let both: [Finding] = [.background(gap), .accuracy(accuracy, obstacle: nil)]
+    return start + failures + (gap.finding == .notDetected ? both.reversed() : both)
+  }
+}

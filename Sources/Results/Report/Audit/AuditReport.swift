@@ -1,0 +1,154 @@
+import Conclusions
+import Documents
+import Files
+import Foundation
+import Images
+import Statistics
+import Studies
+import TrialResults
+
+/// The results of an `Audit` for a terminal, and as a page that has the parts of a study's report.
+package struct AuditReport {
+  private let audit: Audit
+  private let text: AuditText
+  private let notes: [String]
+
+  /// - Parameters:
+  ///   - model: the path of the model, as the user has written it; likewise `testSet`.
+  ///   - command: the command that has run the audit.
+  ///   - notes: sentences about assumptions, and about images that do not count.
+  package init(_ audit: Audit, model: String, testSet: String, command: String, notes: [String]) {
+    self.audit = audit
+    self.notes = notes
+    text = AuditText(audit: audit, model: model, testSet: testSet, command: command)
+  }
+
+  /// The findings, the metrics and the next command, as lines of a terminal.
+  /// - Parameter details: further lines below the metrics.
+  package func summary(details: [String]) -> [String] {
+    let rows = metrics.map { quantity, estimate -> [String] in
+      let interval = estimate.interval.map { "\(NumberText.fixed($0.lower, 3)) to \(NumberText.fixed($0.upper, 3))" }
+      return [Metric(quantity).name + positiveClass(of: quantity), NumberText.fixed(estimate.value, 3), interval ?? ""]
+    }
+    let table = TerminalTable(
+      title: "On \(testSetTitle):", rows: [["metric", "value", "95 % interval"]] + rows, textColumns: 1)
+    let (purpose, command) = text.nextStep
+    let blocks = [
+      StudyReport.lines(text.sentences), table.lines + details,
+      StudyReport.lines(ofStep: "Next, \(purpose):", command: command),
+    ]
+    return Array(blocks.joined(separator: [""]))
+  }
+
+  /// Writes `report.html` and its figures into a directory, which is created if necessary, and returns the page's path.
+  package func write(to directory: URL) throws -> URL {
+    let document = try document()
+    try directory.makeDirectory()
+    try document.writeFigures(to: directory)
+    let page = directory.appending(path: "report.html")
+    try DurableFile.write(Data(HTMLWriter.page(document).utf8), to: page.path)
+    return page
+  }
+
+  private func document() throws -> Document {
+    let maps = audit.examples.maps(
+      of: audit.result, format: audit.format, origin: ("", "", text.model), className: text.className(at:))
+    let confusion = audit.counted.confusion.table(
+      classes: audit.format.classes, caption: "Confusion matrix on \(testSetTitle). ")
+    let (purpose, command) = text.nextStep
+    let sections = [
+      Section(id: "confusion", title: "Confusion matrix", blocks: [.table(confusion), .table(metricTable)]),
+      Section(id: "errors", title: "Most confident errors", blocks: try errorBlocks(maps.filter { $0.error != nil })),
+      Section(id: "heatmaps", title: "Heatmaps", blocks: try heatmapBlocks(maps.filter { $0.error == nil })),
+      Section(id: "swap", title: "Background swap test", blocks: try swapBlocks()),
+      Section(id: "notes", title: "Notes", blocks: notes.isEmpty ? [] : [.list(notes)]),
+      Section(
+        id: "next", title: "Next step", blocks: [.paragraph(RichText("\(purpose.capitalizedStart): ") + .code(command))]
+      ),
+    ]
+    let sentences = Headline.page.fitting(text.sentences)
+    return Document(
+      title: sentences[0], lead: sentences.dropFirst().joined(separator: " "),
+      overline: "Audit of \(text.model) on \(text.testSet)", subtitle: "", sections: sections)
+  }
+
+  /// The test set with the numbers of its classes, such as "“new” (images: 20 of a, 20 of b)".
+  private var testSetTitle: String {
+    let classes = audit.format.classes
+    let trueClasses = audit.counted.trueClasses
+    let counts = classes.enumerated().map { index, name in "\(trueClasses.count { $0 == index }) of \(name)" }
+    let sizes = classes.count > 6 ? "\(trueClasses.count) of \(classes.count) classes" : counts.joined(separator: ", ")
+    return "\(text.testSet.inQuotes) (\(audit.byPatient == nil ? "images" : "patients"): \(sizes))"
+  }
+
+  private var metrics: [(quantity: Metric.Quantity, estimate: Estimate)] {
+    let all = PredictionMetrics(audit.counted, format: audit.format).overall
+    return Metric.Quantity.predictionQuantities.compactMap { quantity in all[quantity].map { (quantity, $0) } }
+  }
+
+  /// Returns the words after a metric that name its class; empty unless it is about the positive one of two.
+  private func positiveClass(of quantity: Metric.Quantity) -> String {
+    let format = audit.format
+    let isOfClass = format.classes.count == 2 && [.sensitivity, .auroc, .averagePrecision].contains(quantity)
+    return isOfClass ? " (\(format.classes[format.positiveClass]))" : ""
+  }
+
+  private var metricTable: Table {
+    Table(
+      caption: "Metrics on \(text.testSet.inQuotes).",
+      columns: [.text("metric"), .number("value"), .number("95\u{A0}% confidence interval")],
+      rows: metrics.map { quantity, estimate in
+        let unit = quantity.unit
+        return [
+          quantity.title + positiveClass(of: quantity), unit.text(estimate.value), unit.text(estimate.interval) ?? "",
+        ]
+        .map { RichText($0) }
+      })
+  }
+
+  private func errorBlocks(_ maps: [ExampleMap]) throws -> [Block] {
+    let errors = audit.files.enumerated().compactMap { Misclassification(image: $0, file: $1, in: [audit.byImage]) }
+    let table = errors.table(className: text.className(at:)) { shown in
+      "Test set \(text.testSet.inQuotes), \(shown). Check the labels of these files."
+    }
+    let figure = try Figure(errors: maps, className: text.className).map(introduced)
+    return [figure.map(Block.figure), table.map(Block.table)].compactMap(\.self)
+  }
+
+  private func heatmapBlocks(_ maps: [ExampleMap]) throws -> [Block] {
+    guard maps.contains(where: { $0.map.contains { $0 > 0 } }) else { return [] }
+    let panels = try maps.map { example in
+      let predicted = text.className(at: audit.result.predictions[example.image])
+      return try ImageGrid(heatmapOf: example, title: text.className(example.className), label: predicted).panel
+    }
+    let figure = Figure(
+      name: "maps", title: "Heatmaps",
+      caption: """
+        the first images of each class, each beside the HiResCAM heatmap of the predicted class. Yellow: the parts \
+        that the prediction depends on most.
+        """,
+      panels: panels,
+      data: DataTable(columns: ["file", "class"], rows: maps.map { [audit.files[$0.image], $0.className] }))
+    return [.figure(introduced(figure))]
+  }
+
+  private func swapBlocks() throws -> [Block] {
+    guard let gap = audit.result.swap.flatMap(BackgroundGap.init),
+      let figure = try Figure(
+        swaps: audit.examples.examples, format: audit.format, model: "the model", className: text.className(at:))
+    else { return [] }
+    let accuracies = [audit.accuracy.value, gap.controlAccuracy, gap.swapAccuracy]
+    let table = Table(
+      caption: """
+        Accuracy on \(text.testSet.inQuotes), and on \(gap.objectCount.counted("object")) of it that are pasted into \
+        the backgrounds of other images. On real images from other places, it may be far lower or higher.
+        """,
+      columns: [.text("model")] + (SwapTable.titles + ["background gap (95\u{A0}% CI)"]).map { .number($0) },
+      rows: [([text.model] + accuracies.map(NumberText.percent) + [gap.lossText]).map { RichText($0) }])
+    return [.figure(introduced(figure)), .table(table)]
+  }
+
+  private func introduced(_ figure: Figure) -> Figure {
+    figure.introduced(by: "Test set \(text.testSet.inQuotes)")
+  }
+}

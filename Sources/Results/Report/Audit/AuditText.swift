@@ -1,0 +1,83 @@
+import Conclusions
+import Documents
+import Files
+import Models
+import Statistics
+
+/// The words for the findings of an `Audit`.
+struct AuditText {
+  let audit: Audit
+
+  /// The paths of the model and of its test set, as the user has written them.
+  let model: String
+  let testSet: String
+
+  /// The command that has run the audit.
+  let command: String
+
+  /// A sentence or two for each finding.
+  var sentences: [String] { Headline.terminal.fitting(audit.findings.flatMap(sentences(about:))) }
+
+  /// The purpose of the next step as a phrase, and its command.
+  var nextStep: (purpose: String, command: String) {
+    switch audit.findings[0] {
+    case .conventions(let finding):
+      ("if the model was trained in that way, say so", "\(command) \(options(of: finding))")
+    case .guessing:
+      (
+        "check the labels, and look at what the model sees",
+        "heatsweep predict \(model.shellWord) IMAGES --heatmaps maps"
+      )
+    case .missedClasses:
+      (
+        "train with some images from this source, ten or more per class",
+        "heatsweep run FOLDER --counterexamples IMAGES"
+      )
+    case .background: ("train on the model’s training images, with a mitigation", "heatsweep run FOLDER")
+    case .accuracy:
+      ("test on images from another source", "heatsweep test \(model.shellWord) FOLDER")
+    }
+  }
+
+  /// Returns the name of a class in a sentence, where a number alone would say nothing.
+  func className(_ name: String) -> String {
+    name.isNumeral ? name.written(withColumn: "class") : name
+  }
+
+  func className(at index: Int) -> String {
+    className(audit.format.classes[index])
+  }
+
+  private func sentences(about finding: Audit.Finding) -> [String] {
+    switch finding {
+    case .conventions(let finding):
+      let (assumed, better) = MetricUnit.fraction.texts(finding.assumedAccuracy, finding.accuracy)
+      let claim = """
+        The model probably needs \(options(of: finding)): it then gets \(better) of \(finding.imageCount) images \
+        right, instead of \(assumed).
+        """
+      let doubt =
+        finding.changes.contains(.classes) ? "If the assumed order is right, a shortcut misleads the model. " : ""
+      return [claim, "\(doubt)All results below are under the assumption."]
+    case .guessing(let accuracy, let chance):
+      let degree = accuracy.interval?.upper ?? 1 < chance ? "worse" : "not clearly better"
+      let (value, limit) = MetricUnit.fraction.texts(accuracy.value, chance)
+      return ["The model is \(degree) than guessing: balanced accuracy is \(value), and chance is \(limit)."]
+    case .missedClasses(let classes):
+      return ["The model \(classes.clause(place: "in \(testSet.inQuotes)", className: className))."]
+    case .background(let gap): return [gap.sentence]
+    case .accuracy(let estimate, let obstacle):
+      let metric = audit.testedClassCount > 1 ? "balanced accuracy" : "which has a single class, accuracy"
+      let interval = MetricUnit.fraction.text(estimate.interval).map { " (95\u{A0}% CI \($0))" } ?? ""
+      let result = "On \(testSet.inQuotes), \(metric) is \(MetricUnit.fraction.text(estimate.value))\(interval)"
+      guard let obstacle else { return ["\(result)."] }
+      let remedy = obstacle == .body ? " To swap it anyway, add --swap-test always." : ""
+      return ["\(result), but the background was not tested.", "\(obstacle.text.capitalizedStart).\(remedy)"]
+    }
+  }
+
+  private func options(of finding: ConventionCheck.Finding) -> String {
+    finding.changes.map { "--\($0.rawValue) \(finding.conventions.optionValue(of: $0).shellWord)" }
+      .joined(separator: " ")
+  }
+}

@@ -1,0 +1,90 @@
+import DatasetSources
+import Documents
+import ModelExchange
+import Networks
+
+/// What one has to know about a network besides its layers and weights in order to classify images with it.
+package struct Conventions: Sendable, Equatable {
+  /// One of the conventions.
+  package enum Kind: String, Codable, CaseIterable, Sendable {
+    case classes, size, preprocessing, activation
+  }
+
+  /// The conventions that a user has stated.
+  package struct Options: Sendable, Equatable {
+    package var classes: [String]?
+    package var size: PixelSize?
+    package var normalization: InputNormalization?
+    package var activation: OutputActivation?
+
+    package init() {}
+
+    /// The conventions that are stated.
+    package var kinds: [Kind] {
+      Kind.allCases.filter { kind in
+        switch kind {
+        case .classes: classes != nil
+        case .size: size != nil
+        case .preprocessing: normalization != nil
+        case .activation: activation != nil
+        }
+      }
+    }
+  }
+
+  /// The classes in the order of the outputs.
+  package var classes: [String]
+
+  package var size: PixelSize
+  package var normalization: InputNormalization
+  package var activation: OutputActivation
+
+  package init(classes: [String], size: PixelSize, normalization: InputNormalization, activation: OutputActivation) {
+    self.classes = classes
+    self.size = size
+    self.normalization = normalization
+    self.activation = activation
+  }
+
+  /// The maximum number of classes that a sentence names.
+  private static let maxNamedClasses = 6
+
+  /// Returns the kinds in which other conventions differ from these.
+  package func differences(from other: Conventions) -> [Kind] {
+    Kind.allCases.filter { optionValue(of: $0) != other.optionValue(of: $0) }
+  }
+
+  /// Returns a convention as the value of its option, such as `224x224`.
+  package func optionValue(of kind: Kind) -> String {
+    switch kind {
+    case .classes: classes.joined(separator: ",")
+    case .size: "\(size.rows)x\(size.columns)"
+    case .preprocessing:
+      InputNormalization.named.first { $0.value == normalization }?.key
+        ?? "{mean: \(normalization.mean), std: \(normalization.standardDeviation)}"
+    case .activation: activation.rawValue
+    }
+  }
+
+  /// Returns a convention as a field of a study file, such as `size: [224, 224]`.
+  package func field(of kind: Kind) -> String {
+    switch kind {
+    case .classes: "classes: [\(classes.map(YAMLText.scalar).joined(separator: ", "))]"
+    case .size: "size: [\(size.rows), \(size.columns)]"
+    case .preprocessing: "preprocessing: \(optionValue(of: kind))"
+    case .activation: "classification_loss: \(activation == .sigmoid ? "sigmoid_cross_entropy" : "cross_entropy")"
+    }
+  }
+
+  /// Returns a convention as the object of "assuming".
+  package func phrase(of kind: Kind) -> String {
+    switch kind {
+    case .classes:
+      let names = classes.prefix(Self.maxNamedClasses) + (classes.count > Self.maxNamedClasses ? ["…"] : [])
+      return "outputs in the order \(names.joined(separator: ", "))"
+    case .size: return "whole images resized to \(size) pixels"
+    case .preprocessing: return normalization == .imagenet ? "ImageNet normalization" : "pixels from -1 to 1"
+    case .activation: return "logits for a \(activation.rawValue)"
+    }
+  }
+}

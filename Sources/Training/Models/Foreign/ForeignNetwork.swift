@@ -1,0 +1,152 @@
+import DatasetSources
+import Datasets
+import Foundation
+import Images
+import ModelExchange
+import Networks
+
+/// A classifier in an ONNX file that another program has written.
+///
+/// Each of its `Conventions` comes from the user, else from the file, else from what most users of PyTorch do.
+package struct ForeignNetwork {
+  package let conventions: Conventions
+
+  /// The conventions that neither the user nor the file states.
+  package let assumptions: [Conventions.Kind]
+
+  /// The size that the file was exported for; `nil` if it states none.
+  package let statedSize: PixelSize?
+
+  /// The order of the classes that the file states; `nil` for none.
+  package let statedClasses: [String]?
+
+  private let data: Data
+  private let name: String
+  private let imported: ImportedNetwork
+
+  private static let usualSize = PixelSize(rows: 224, columns: 224)
+
+  /// - Parameters:
+  ///   - name: the file, for messages.
+  ///   - defaultClasses: the classes if nothing states them; `nil` to number them.
+  /// - Throws: `NetworkError` if the file is damaged, or does not fit the options.
+  package init(
+    _ data: Data, name: String, options: Conventions.Options, defaultClasses: () throws -> [String]? = { nil }
+  ) throws {
+    self.data = data
+    self.name = name
+    let properties = ONNXMetadata(data).properties
+    statedClasses = Self.classes(in: properties)
+    let namedClasses = options.classes ?? statedClasses
+    let classes = try namedClasses ?? defaultClasses()
+    let metadataSize = Self.size(in: properties)
+    imported = try Self.network(in: data, name: name, size: options.size ?? metadataSize, classCount: classes?.count)
+    let network = imported.network
+    statedSize = metadataSize ?? imported.fileSize.map { PixelSize(rows: $0.rows, columns: $0.columns) }
+    let statedNormalization = InputNormalization(metadata: properties) ?? imported.inputNormalization
+    let normalization =
+      options.normalization ?? statedNormalization.flatMap { $0.isValid(channels: network.imageChannels) ? $0 : nil }
+    let activation = try Self.activation(of: imported, option: options.activation, name: name)
+    conventions = Conventions(
+      classes: classes ?? (0..<network.classCount).map(String.init),
+      size: PixelSize(rows: network.imageHeight, columns: network.imageWidth),
+      normalization: normalization ?? (network.imageChannels == 3 ? .imagenet : .inception),
+      activation: activation ?? (imported.hasSingleOutput ? .sigmoid : .softmax))
+    assumptions = Conventions.Kind.allCases.filter { [statedSize] kind in
+      switch kind {
+      case .classes: namedClasses == nil
+      case .size: options.size == nil && statedSize == nil
+      case .preprocessing: normalization == nil
+      case .activation: activation == nil
+      }
+    }
+    try checkConventions()
+  }
+
+  /// The line that says what is assumed, with the options that state it; `nil` if nothing is.
+  package var assumptionLine: String? {
+    let phrases = assumptions.map { "\(conventions.phrase(of: $0)) (--\($0.rawValue))" }
+    return phrases.isEmpty ? nil : "\(name): assuming \(phrases.joined(separator: "; "))"
+  }
+
+  package var imageChannels: Int { imported.network.imageChannels }
+
+  /// Returns the classifier under its own conventions, or under others.
+  /// - Throws: `NetworkError` if the network takes no images of their size.
+  package func pipeline(with other: Conventions? = nil) throws -> Pipeline {
+    let chosen = other ?? conventions
+    let source =
+      chosen.size == conventions.size
+      ? imported : try Self.network(in: data, name: name, size: chosen.size, classCount: chosen.classes.count)
+    var network = source.hasSingleOutput ? source.network : try chosen.activation.logits(of: source.network)
+    network.inputNormalization = chosen.normalization
+    var format = ImageFormat(
+      height: chosen.size.rows, width: chosen.size.columns, channels: network.imageChannels, bits: 16,
+      classes: chosen.classes, segments: [])
+    format.positiveClass = ClassFinder.positiveClass(among: chosen.classes)
+    if let reason = format.rejectionReason { throw NetworkError("\(name): its images: \(reason)") }
+    // A normalization layer of the file may have no shift, which is then zero.
+    let parameters = network.initialParameters(seed: 0, pretrained: PretrainedWeights(source.weights))
+    return Pipeline(preprocessing: Preprocessing(ofForeignNetwork: format), models: [TrainedModel(network, parameters)])
+  }
+
+  private func checkConventions() throws {
+    let network = imported.network
+    let classes = conventions.classes
+    guard classes.count == network.classCount else {
+      throw NetworkError(
+        """
+        \(name): the network distinguishes \(network.classCount) classes, and the images have \(classes.count): \
+        \(classes.prefix(20).joined(separator: ", "))
+        """)
+    }
+    guard conventions.normalization.isValid(channels: network.imageChannels) else {
+      throw NetworkError("--preprocessing: expected one mean and one standard deviation, or \(network.imageChannels)")
+    }
+  }
+
+  private static func network(in data: Data, name: String, size: PixelSize?, classCount: Int?) throws -> ImportedNetwork
+  {
+    let imported = try ImportedNetwork(
+      onnx: data, name: name, size: size.map { ($0.rows, $0.columns) },
+      defaultSize: (usualSize.rows, usualSize.columns), classCount: classCount)
+    if let reason = imported.network.rejectionReason { throw NetworkError("\(name): \(reason)") }
+    return imported
+  }
+
+  /// Returns the activation that the file has or the user states; `nil` if neither does.
+  private static func activation(of imported: ImportedNetwork, option: OutputActivation?, name: String) throws
+    -> OutputActivation?
+  {
+    let own = imported.finalActivation ?? (imported.outputsProbabilities ? .identity : nil)
+    if let own {
+      guard option == nil || option == own || option == .identity else {
+        throw NetworkError("\(name): its outputs are probabilities already; remove --activation")
+      }
+      return own
+    }
+    guard !imported.hasSingleOutput || option == nil || option == .sigmoid else {
+      throw NetworkError("\(name): its single output can only be the logit of a sigmoid; remove --activation")
+    }
+    return option
+  }
+
+  /// Returns the size in timm's `input_size`, such as `[3, 224, 224]`.
+  private static func size(in properties: [String: String]) -> PixelSize? {
+    let sizes = properties["input_size"].flatMap { try? JSONDecoder().decode([Int].self, from: Data($0.utf8)) } ?? []
+    return sizes.count == 3 && sizes.allSatisfy { $0 > 0 } ? PixelSize(rows: sizes[1], columns: sizes[2]) : nil
+  }
+
+  /// Returns the names of the classes: a list in JSON, or Ultralytics's dictionary such as `{0: 'ok', 1: 'defect'}`.
+  private static func classes(in properties: [String: String]) -> [String]? {
+    for text in ["classes", "names"].compactMap({ properties[$0] }) {
+      if let list = try? JSONDecoder().decode([String].self, from: Data(text.utf8)) { return list }
+      let entries = text.matches(of: /"?(\d+)"?\s*:\s*(?:'([^']*)'|"([^"]*)")/).map { match in
+        (index: Int(match.1) ?? -1, name: String(match.2 ?? match.3 ?? ""))
+      }
+      let sorted = entries.sorted { $0.index < $1.index }
+      if !sorted.isEmpty, sorted.map(\.index) == Array(sorted.indices) { return sorted.map(\.name) }
+    }
+    return nil
+  }
+}
