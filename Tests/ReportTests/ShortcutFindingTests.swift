@@ -131,8 +131,8 @@ import TrialResults
       study.records[index].result?.trueClasses = (0..<100).map { $0 < 95 ? 0 : 1 }
       study.records[index].result?.predictions = Array(repeating: 0, count: 100)
     }
-    #expect(
-      title(study).hasPrefix("The arm “plain” finds none of the 5 cases of “malignant” in the internal test set."))
+    let headline = study.report().findings.sentences.first?.replacing("\u{A0}", with: " ")
+    #expect(headline == "The arm “plain” finds none of the 5 cases of “malignant” in the internal test set.")
   }
 
   @Test func `models that have learned little get no conclusion about reliance`() throws {

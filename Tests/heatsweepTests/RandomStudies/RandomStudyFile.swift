@@ -64,6 +64,13 @@ struct RandomStudyFile {
     drawStudy()
   }
 
+  /// Returns whether a field makes the checkpoints of all trials hold another copy of the weights, and this copy is
+  /// larger than the margin of their size limit.
+  func hasLargeCheckpoints(with field: String) -> Bool {
+    let hasCopy = arms.allSatisfy { ["best", "0.5", "0.99"].contains($0[field]) }
+    return hasCopy && text.contains("dense 64") && !text.contains(/trainable_layers|sgd|learning_rate: 10/)
+  }
+
   private mutating func drawImages(seed: UInt64) {
     if draw.chance(0.88) {
       let dataset = RandomDataset(&draw, seed: seed)
