@@ -1,3 +1,4 @@
+import Conclusions
 import DatasetSources
 import Foundation
 import Images
@@ -68,6 +69,28 @@ import TrialResults
     try #require(errors.count > 20)
     let named = try study.report().html().matches(of: /\d+-\d+\.png/).map { String($0.output) }
     #expect(named == errors.sorted { $0 > $1 }.prefix(20).map(\.file))
+  }
+
+  /// The first image has the larger margin over its label, but its prediction is close to a third class.
+  @Test func `errors among three classes are ordered by the probability beside them`() throws {
+    let format = ImageFormat(height: 4, width: 4, classes: ["a", "b", "c"], segments: [])
+    let logits: [Float] = [-5, 1, 0.9, 0, 3, -5, 0, 2, 0, 0, 0, 2]
+    var result = SyntheticStudy.result(inside: 0.5)
+    result.trueClasses = [0, 0, 1, 2]
+    result.predictions = [1, 1, 1, 2]
+    result.logits = ClassLogits(logits, classCount: 3)
+    let predictions = try #require(
+      ClassifierPredictions(
+        classCount: 3, trueClasses: result.trueClasses, predictedClasses: result.predictions, logits: logits))
+    let audit = Audit(
+      format: format, files: (0..<4).map { "image\($0).png" }, result: result, byImage: predictions, byPatient: nil,
+      examples: try TrialExamples(encoded: Data("[]".utf8), name: "", format: format, imageCount: 4), conventions: nil)
+    let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
+    defer { try? FileManager.default.removeItem(at: directory) }
+    let page = try AuditReport(audit, model: "mine.onnx", testSet: "photos", command: "", notes: []).write(
+      to: directory)
+    let named = try String(contentsOf: page, encoding: .utf8).matches(of: /image\d\.png/).map(\.output)
+    #expect(named == ["image1.png", "image0.png"])
   }
 
   @Test func `results without predictions have no section`() throws {

@@ -25,8 +25,8 @@ struct Misclassification {
     self.logits = logits
   }
 
-  /// The log-odds of the predicted class against the label.
-  var margin: Float { logits[predictedClass] - logits[trueClass] }
+  /// The log-odds of the predicted class.
+  var confidence: Double { logOdds(logits: logits)[predictedClass] }
 }
 
 extension [Misclassification] {
@@ -36,7 +36,7 @@ extension [Misclassification] {
   /// - Parameter caption: returns the caption, given a phrase for the errors that are shown.
   func table(className: (Int) -> String, caption: (String) -> RichText) -> Table? {
     guard !isEmpty else { return nil }
-    let named = sorted { ($1.margin, $0.file) < ($0.margin, $1.file) }.prefix(Self.maxNamedCount)
+    let named = sorted { ($1.confidence, $0.file) < ($0.confidence, $1.file) }.prefix(Self.maxNamedCount)
     let rows = named.map { error -> [RichText] in
       let probability = Double(probabilities(logits: error.logits)[error.predictedClass])
       let classes = [error.trueClass, error.predictedClass].map(className)
