@@ -1,7 +1,7 @@
 """Exports the ONNX project's tests of single operators: node_tests.py DIRECTORY OPERATOR...
 
 Writes a model and its data for each test. The model takes one list of numbers, from which it cuts the operator's inputs, and returns the operator's first
-output as a list. Weights, shapes and settings are constants. Prints a description of each test as JSON.
+output as a list, negated. Weights, shapes and settings are constants. Prints a description of each test as JSON.
 """
 
 import json
@@ -47,12 +47,14 @@ for case in collect_testcases(None):
         steps.append(helper.make_node("Reshape", [f"{name}/flat", f"{name}/shape"], [name]))
         start += array.size
     constants.append(numpy_helper.from_array(numpy.array([1, math.prod(outputs[0].shape)], numpy.int64), "flat"))
-    steps += [node, helper.make_node("Reshape", [node.output[0], "flat"], ["flat output"])]
+    steps += [node, helper.make_node("Reshape", [node.output[0], "flat"], ["list"])]
+    # The import removes a softmax or sigmoid that is the last computation.
+    steps.append(helper.make_node("Neg", ["list"], ["flat output"]))
     variables = inputs if node.op_type in COMBINING else inputs[:1]
     x = numpy.concatenate([array.reshape(-1) for array in variables])[None]
     graph = helper.make_graph(
         steps, case.name, [helper.make_tensor_value_info("all inputs", TensorProto.FLOAT, x.shape)],
         [helper.make_tensor_value_info("flat output", TensorProto.FLOAT, [1, outputs[0].size])], constants)
     onnx.save(helper.make_model(graph, opset_imports=case.model.opset_import), f"{directory}/{case.name}.onnx")
-    save_file({"x": x, "y": numpy.ascontiguousarray(outputs[0].reshape(1, -1))}, f"{directory}/{case.name}.safetensors")
+    save_file({"x": x, "y": -numpy.ascontiguousarray(outputs[0].reshape(1, -1))}, f"{directory}/{case.name}.safetensors")
 print(json.dumps(cases))
