@@ -109,8 +109,9 @@ extension StudyReport {
     }
 
     return Table(
-      caption:
-        "Worst-rank analysis on the same test sets: all finished trials, with excluded and undefined ones ranked worst.",
+      caption: """
+        Worst-rank analysis on the same test sets: all finished trials, with excluded and undefined ones ranked worst.
+        """,
       columns: [
         .text("metric and arms"), .number("excluded, arm", "with Wilson’s 95 % interval of the rate"),
         .number("excluded, reference"), .number("CLES", "over all finished trials"),
