@@ -206,7 +206,7 @@ package struct SweepRun {
   /// The busy time plus the time to generate images and to compute the features of frozen layers. The rest of the
   /// active time is spent on storing checkpoints and weights, and on messages to the coordinator.
   var computeSeconds: Double {
-    records.compactMap(\.result).reduce(busySeconds) { $0 + ($1.imageSeconds ?? 0) + ($1.featureSeconds ?? 0) }
+    records.compactMap(\.result).reduce(busySeconds) { $0 + ($1.loadingSeconds ?? 0) + ($1.featureSeconds ?? 0) }
   }
 }
 

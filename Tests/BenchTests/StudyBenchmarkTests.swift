@@ -57,7 +57,7 @@ import heatsweep_bench
   /// 16 seconds of training and evaluation and 2 seconds for images and features, in 18.75 and 20 active seconds.
   @Test func `compute time includes images and features`() throws {
     var noted = records
-    noted[0].result?.imageSeconds = 1.5
+    noted[0].result?.loadingSeconds = 1.5
     noted[1].result?.featureSeconds = 0.5
     let runs = [run(workers: 1, noted, activeSeconds: 18.75), run(workers: 2, noted)]
     #expect(try StudyBenchmark(runs).computeFraction == 0.929)

@@ -93,8 +93,8 @@ import Testing
         try folder.writeMask(first, to: "masks/image\(number).npy")
       }
       #expect(
-        folder.message("masks: masks\nignore: {box: [0, 0, 30, 30]}")
-          == "images.csv: the boxes of `ignore` cover everything that the masks mark")
+        folder.message("masks: masks\nirrelevant_boxes: [0, 0, 30, 30]")
+          == "images.csv: the boxes of `irrelevant_boxes` cover everything that the masks mark")
     }
   }
 

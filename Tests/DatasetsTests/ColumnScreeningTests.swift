@@ -254,7 +254,7 @@ import Testing
 
   @Test(arguments: [
     ("group: Mark", "`group`: no column or field `Mark`; the dataset has `Marks`, `uid`"),
-    ("dismiss: [uid, sex]", "`dismiss`: no column or field `sex`"),
+    ("not_shortcuts: [uid, sex]", "`not_shortcuts`: no column or field `sex`"),
     ("group: uid", "`group`: `uid` has a single value, or too many rare ones"),
   ])
   func `settings must name usable columns`(yaml: String, message: String) throws {

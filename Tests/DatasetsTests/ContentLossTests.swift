@@ -38,7 +38,7 @@ import Testing
   }
 
   @Test(arguments: [8, 24]) func `resolution is a caveat if it is below half of the size`(side: Int) throws {
-    let all = try warnings("size: [32, 32]\nresolution: \(side)") { $2 }
+    let all = try warnings("size: [32, 32]\nmax_resolution: \(side)") { $2 }
     let found = all.filter { $0.text.hasPrefix("20 images are reduced to \(side) pixels") }
     #expect(found.map(\.canOverturnConclusion) == [side == 8])
   }

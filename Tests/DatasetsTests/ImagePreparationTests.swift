@@ -238,7 +238,7 @@ import Testing
     try inTemporaryDirectory { url in
       let folder = try ImageFolder(url, ["a", "b"].flatMap { name in (0..<4).map { "\(name)/\($0).png" } })
       try folder.write((0..<32 * 32).map { $0 % 2 == 0 ? 0 : 200 }, to: "a/stripes.png")
-      let data = try settings("folder: .\nsize: [32, 32]\nresolution: 16", in: url)
+      let data = try settings("folder: .\nsize: [32, 32]\nmax_resolution: 16", in: url)
       let prepared = try data.prepare(seed: 1)
       let stripes = try #require(prepared.byName["a/stripes.png"]?.intensities.bytes(in: 0..<32 * 32))
       // The filter has no pixels beyond the edge.

@@ -152,11 +152,11 @@ import Testing
   private let object = PixelBox(left: 4, top: 4, right: 24, bottom: 24)
 
   @Test(arguments: [
-    "{box: [0, 0, 10, 6]}", "{box: [[0, 0, 10, 6]]}", "[{box: [0, 0, 10, 3]}, {box: [0, 3, 10, 6]}]",
+    "[0, 0, 10, 6]", "[[0, 0, 10, 6]]", "[[0, 0, 10, 3], [0, 3, 10, 6]]",
   ])
-  func `without masks, everything outside the box is relevant`(ignore: String) throws {
+  func `without masks, everything outside the box is relevant`(boxes: String) throws {
     try inTemporaryDirectory { url in
-      let prepared = try AnnotatedFolder(url).prepare("ignore: \(ignore)")
+      let prepared = try AnnotatedFolder(url).prepare("irrelevant_boxes: \(boxes)")
       #expect(prepared.training.format.masksMarkIrrelevantRegion)
       #expect(prepared.regions == ["background": .inside, "ignored box": .marker])
       for image in prepared.byName.values {
@@ -171,7 +171,7 @@ import Testing
       try folder.writeMask(object, to: "masks/image2.npy")
       // The value of the box in a file becomes the nearest one with the same meaning.
       try folder.writeMask(object, to: "masks/image4.npy", value: 254)
-      let prepared = try folder.prepare("masks: masks\nignore: {box: [0, 0, 10, 6]}")
+      let prepared = try folder.prepare("masks: masks\nirrelevant_boxes: [0, 0, 10, 6]")
       for (name, value) in [("image2", UInt8(1)), ("image4", 253)] {
         #expect(prepared.mask(name) == AnnotatedFolder.mask([(object, value), (ignored, 254)]), "\(name)")
       }
@@ -185,7 +185,7 @@ import Testing
     try inTemporaryDirectory { url in
       let folder = try AnnotatedFolder(url)
       try folder.writeMask(object, to: "masks/image2.npy")
-      let prepared = try folder.prepare("masks: masks\nirrelevant: [1]\nignore: {box: [0, 0, 10, 6]}")
+      let prepared = try folder.prepare("masks: masks\nirrelevant: [1]\nirrelevant_boxes: [0, 0, 10, 6]")
       #expect(prepared.mask("image2") == AnnotatedFolder.mask([(object, 1), (ignored, 254)]))
       #expect(prepared.mask("image3") == AnnotatedFolder.mask([(ignored, 254)]))
       #expect(prepared.regions == ["background": .inside, "value 1": .marker, "ignored box": .marker])
@@ -195,21 +195,21 @@ import Testing
   @Test func `box outside of images is reported`() throws {
     try inTemporaryDirectory { url in
       let folder = try AnnotatedFolder(url)
-      let prepared = try folder.prepare("ignore: {box: [[0, 0, 10, 6], [100, 0, 110, 6]]}")
-      #expect(prepared.hasWarning("The box [100, 0, 110, 6] of `ignore` is outside of 12 images."))
+      let prepared = try folder.prepare("irrelevant_boxes: [[0, 0, 10, 6], [100, 0, 110, 6]]")
+      #expect(prepared.hasWarning("The box [100, 0, 110, 6] of `irrelevant_boxes` is outside of 12 images."))
       try folder.write(NumPyWriter.npy(shape: [50, 60], uint8: speckles(3000)), to: "image0.npy")
-      let resized = try folder.prepare("size: [40, 48]\nignore: {box: [0, 0, 10, 6]}")
+      let resized = try folder.prepare("size: [40, 48]\nirrelevant_boxes: [0, 0, 10, 6]")
       #expect(resized.hasWarning("Images differ in size"))
     }
   }
 
   @Test(arguments: [
     (
-      "ignore: [0, 0, 10]",
-      "study.yaml:3: data.ignore: expected left, top, right and bottom in pixels, such as [0, 0, 60, 20], found a list"
+      "irrelevant_boxes: [0, 0, 10]",
+      "3: data.irrelevant_boxes: expected left, top, right and bottom in pixels, such as [0, 0, 60, 20], found a list"
     ),
-    ("ignore: {box: [0, 0, 0, 20]}", "with left < right and top < bottom, found [0, 0, 0, 20]"),
-    ("ignore: {boxes: [0, 0, 9, 9]}", "study.yaml:3: data.ignore.boxes: unknown field"),
+    ("irrelevant_boxes: [0, 0, 0, 20]", "with left < right and top < bottom, found [0, 0, 0, 20]"),
+    ("irrelevant_boxes: {box: [0, 0, 9, 9]}", "study.yaml:3: data.irrelevant_boxes: expected a list of pixels"),
     ("masks: missing", "study.yaml:3: data.masks: file not found"),
     (
       "masks: table\nannotations: table",

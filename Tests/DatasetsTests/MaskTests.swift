@@ -123,7 +123,7 @@ private struct MaskedFolder {
     }
   }
 
-  @Test(arguments: ["", "soft_masks: true", "ignore: {box: [0, 0, 2, 2]}"])
+  @Test(arguments: ["", "soft_masks: true", "irrelevant_boxes: [0, 0, 2, 2]"])
   func `masks that fade are weights, relative to their maximum`(yaml: String) throws {
     try inTemporaryDirectory { url in
       let prepared = try MaskedFolder(url, mask: gaze).prepare(yaml)

@@ -69,8 +69,8 @@ import Testing
       try writeViews(to: "new/C/V-kN.png", in: set)
       let external = ExternalDataset(path: set.url.path + "/new")
       let unnamed = message { _ = try read(["new"], in: set, model) } ?? ""
-      #expect(unnamed.contains("`benign/a-k100.png` has no patient") && unnamed.contains("--pattern"), "\(unnamed)")
-      #expect(message { _ = try ImageList(external, for: model) }?.contains("--pattern") == true)
+      #expect(unnamed.contains("`benign/a-k100.png` has no patient") && unnamed.contains("--patients"), "\(unnamed)")
+      #expect(message { _ = try ImageList(external, for: model) }?.contains("--patients") == true)
       let noViews = message { _ = try read(["new"], in: set, model, PatientRule("*-{patient}.*")) }
       #expect(noViews?.contains("the model needs the views `a` and `b`") == true, "\(noViews ?? "")")
 

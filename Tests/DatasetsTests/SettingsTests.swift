@@ -17,7 +17,7 @@ import Testing
       spacing: 1.5
       crop: {size: [128, 120], center: mask}
       size: [64, 60]
-      resolution: 64
+      max_resolution: 64
       intensities: {percentiles: [1, 99]}
       color: rgb
       split: {training: 0.6, validation: 0.2, test: 0.2}
@@ -33,7 +33,7 @@ import Testing
     expected.spacing = 1.5
     expected.crop = Crop(size: PixelSize(rows: 128, columns: 120), center: .mask)
     expected.size = PixelSize(rows: 64, columns: 60)
-    expected.resolution = 64
+    expected.maxResolution = 64
     expected.intensities = .percentiles(low: 1, high: 99)
     expected.color = .rgb
     expected.splitFractions = SplitFractions(training: 0.6, validation: 0.2, test: 0.2)
@@ -130,10 +130,10 @@ import Testing
     ("TABLE\nspacing: 0", "study.yaml:3: data.spacing: expected a number from 0.01 to 100.0, found `0`"),
     ("TABLE\nsize: [32]", "study.yaml:3: data.size: expected rows and columns, such as [128, 128], found a list"),
     ("TABLE\nsize: [27, 32]", "study.yaml:3: data.size[0]: expected an integer from 28 to 512, found `27`"),
-    ("TABLE\nresolution: 32", "study.yaml:3: data.resolution: not allowed without `size`"),
+    ("TABLE\nmax_resolution: 32", "study.yaml:3: data.max_resolution: not allowed without `size`"),
     (
-      "TABLE\nsize: [32, 40]\nresolution: 41",
-      "study.yaml:4: data.resolution: expected an integer from 8 to 40, the longer side of `size`, found `41`"
+      "TABLE\nsize: [32, 40]\nmax_resolution: 41",
+      "study.yaml:4: data.max_resolution: expected an integer from 8 to 40, the longer side of `size`, found `41`"
     ),
     ("TABLE\ncrop: {center: mask}", "study.yaml:3: data.crop: missing field `size`"),
     (

@@ -53,7 +53,7 @@ import TrialResults
     let page = try #require(ReportTests.Reader.read(report.html()))
     #expect(page.text.contains(caption))
     let summary = try #require(JSONSerialization.jsonObject(with: report.summaryJSON()) as? [String: Any])
-    let arm = try #require((summary["groups"] as? [[String: Any]])?.first)
+    let arm = try #require((summary["arms"] as? [[String: Any]])?.first)
     let included = try #require((arm["trials"] as? [String: Int])?["included"])
     let matrix = try #require(arm["confusion_matrix"] as? [[Int]])
     #expect(matrix.count == classes && matrix.joined().reduce(0, +) == 40 * included)

@@ -9,29 +9,29 @@ import TrialResults
 /// An arm has one value of a metric, and two arms have one difference, wherever they are shown.
 @Suite struct SameFigureTests {
   private struct SummaryFile: Decodable {
-    struct Group: Decodable {
+    struct Arm: Decodable {
       let means: [String: [String: Double]]
     }
 
-    let groups: [Group]
+    let arms: [Arm]
     let comparisons: [Entry]
   }
 
   /// An item of `comparisons`.
   private struct Entry: Decodable, Equatable {
     let metric: String
-    let meanA: Double
-    let meanB: Double
-    let shift: Double
-    let shiftLower: Double?
+    let referenceMean: Double
+    let armMean: Double
+    let difference: Double
+    let differenceLower: Double?
     let p: Double
     let pHolm: Double
 
     enum CodingKeys: String, CodingKey {
-      case metric, shift, p
-      case meanA = "mean_a"
-      case meanB = "mean_b"
-      case shiftLower = "shift_lower"
+      case metric, difference, p
+      case referenceMean = "reference_mean"
+      case armMean = "arm_mean"
+      case differenceLower = "difference_lower"
       case pHolm = "p_holm"
     }
   }
@@ -68,7 +68,7 @@ import TrialResults
     #expect(page.contains("20 models, mean 21.0 %"))
     // Only single models and quartiles have the value of the median.
     #expect(page.replacing("[6.0 %", with: "").replacing(/-\d+: 6\.0 %/, with: "").contains(/[^\d]6\.0 %/) == false)
-    let mean = try #require(try summary(report).groups[1].means["robust_accuracy"]?["mean"])
+    let mean = try #require(try summary(report).arms[1].means["robust_accuracy"]?["mean"])
     #expect(abs(mean - 0.21) < 1e-12)
   }
 
@@ -79,10 +79,10 @@ import TrialResults
     // The mean of the models that have a partner is 20.5 %.
     #expect(report.title.hasSuffix("from 27 % to 95 %."), "\(report.title)")
     let file = try summary(report)
-    let mean = file.comparisons[0].meanA
+    let mean = file.comparisons[0].referenceMean
     #expect(abs(mean - 0.2745) < 1e-12)
     #expect(try report.mainVerdict().referenceValue == mean)
-    #expect(file.groups[0].means["hirescam_inside"]?["mean"] == mean)
+    #expect(file.arms[0].means["hirescam_inside"]?["mean"] == mean)
     #expect(try report.html().contains("Differences use only the replicates that both arms have."))
   }
 
@@ -95,9 +95,9 @@ import TrialResults
     let report = study.report()
     let file = try summary(report)
     let comparison = try #require(file.comparisons.first { $0.metric == "auroc" })
-    #expect(abs(comparison.meanA - expected) < 1e-12)
-    #expect(abs(comparison.meanB - comparison.meanA - comparison.shift) < 1e-12)
-    #expect(file.groups[0].means["auroc"]?["mean"] == comparison.meanA)
+    #expect(abs(comparison.referenceMean - expected) < 1e-12)
+    #expect(abs(comparison.armMean - comparison.referenceMean - comparison.difference) < 1e-12)
+    #expect(file.arms[0].means["auroc"]?["mean"] == comparison.referenceMean)
   }
 
   @Test func `comparisons by a metric are those of the report, with its correction`() throws {
@@ -118,7 +118,7 @@ import TrialResults
     #expect(!result.isPlanned && result.adjustedP == min(4 * p, 1))
     study.study.comparisons = [PlannedComparison(metric: .gradcamInside, reference: "cce", arm: "heatmap")]
     let planned = try summary(study.report()).comparisons[0]
-    #expect(planned.p == p && planned.shift == result.difference?.value)
+    #expect(planned.p == p && planned.difference == result.difference?.value)
   }
 
   @Test func `experiment without the metric is named`() {

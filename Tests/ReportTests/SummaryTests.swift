@@ -20,12 +20,12 @@ import Testing
     let outcomes = ["done", "diverged", "failed", "pending"].compactMap { trials[$0] }
     #expect(outcomes.reduce(0, +) == 110)
     #expect(try #require(trials["included"]) < #require(trials["done"]))
-    let groups = try #require(summary["groups"] as? [[String: Any]])
+    let arms = try #require(summary["arms"] as? [[String: Any]])
     #expect(
-      groups.map { "\($0["experiment"] ?? "") \($0["arm"] ?? "")" } == [
+      arms.map { "\($0["experiment"] ?? "") \($0["arm"] ?? "")" } == [
         "size cce", "size heatmap", "marker cce", "marker heatmap",
       ])
-    let included = groups.compactMap { ($0["trials"] as? [String: Int])?["included"] }
+    let included = arms.compactMap { ($0["trials"] as? [String: Int])?["included"] }
     #expect(included.reduce(0, +) == trials["included"])
   }
 
@@ -36,21 +36,21 @@ import Testing
         == ["size", "marker"].flatMap { experiment in
           [Metric.robustAccuracy, .testAccuracy, .hirescamInside].map { "\(experiment) \($0.name)" }
         })
-    let common = [
-      "experiment", "metric", "a", "b", "test", "mean_a", "mean_b", "shift", "shift_lower", "shift_upper", "p",
-    ]
+    let common = ["experiment", "metric", "test", "p"]
     let fields = [
-      "undefined_a", "undefined_b", "empty_a", "empty_b", "is_primary", "is_exploratory", "is_significant", "p_holm",
+      "reference", "arm", "reference_mean", "arm_mean", "difference", "difference_lower", "difference_upper",
+      "reference_undefined_count", "arm_undefined_count", "reference_empty_fraction", "arm_empty_fraction",
+      "is_primary", "is_exploratory", "is_significant", "p_holm",
       "excluding_empty_maps", "worst_rank", "worst_rank_p_holm", "rank_test", "is_planned",
     ]
     let rankFields = [
       "n_a", "n_b", "median_a", "median_b", "q1_a", "q3_a", "q1_b", "q3_b", "u", "rank_biserial", "cles", "cohen_d",
-      "shapiro_a", "shapiro_b", "pairs",
+      "shapiro_a", "shapiro_b", "pairs", "a", "b", "mean_a", "mean_b", "shift", "shift_lower", "shift_upper",
     ]
     for comparison in comparisons {
       #expect(Set(common + fields) == Set(comparison.keys))
       #expect(Set(common + rankFields) == Set(try #require(comparison["rank_test"] as? [String: Any]).keys))
-      #expect(comparison["a"] as? String == "cce" && comparison["b"] as? String == "heatmap")
+      #expect(comparison["reference"] as? String == "cce" && comparison["arm"] as? String == "heatmap")
     }
     let rankTest = try #require(comparisons[0]["rank_test"] as? [String: Any])
     let shapiro = try #require(rankTest["shapiro_a"] as? [String: Double])
@@ -72,7 +72,7 @@ import Testing
   @Test func `all arms are compared with the first by default`() throws {
     let study = SyntheticStudy(trials: [4], armNames: ["x", "y", "z"])
     let comparisons = try #require(try object(study)["comparisons"] as? [[String: Any]])
-    #expect(comparisons.map { "\($0["a"] ?? "")\($0["b"] ?? "")" } == ["xy", "xy", "xy", "xz", "xz", "xz"])
+    #expect(comparisons.map { "\($0["reference"] ?? "")\($0["arm"] ?? "")" } == ["xy", "xy", "xy", "xz", "xz", "xz"])
   }
 
   @Test func `only planned comparisons are made`() throws {
@@ -82,7 +82,8 @@ import Testing
       PlannedComparison(experiment: "elsewhere", metric: .gradcamInside, reference: "z", arm: "x"),
     ]
     let comparisons = try #require(try object(study)["comparisons"] as? [[String: Any]])
-    #expect(comparisons.map { "\($0["a"] ?? "")\($0["b"] ?? "") \($0["metric"] ?? "")" } == ["zy gradcam_inside"])
+    #expect(
+      comparisons.map { "\($0["reference"] ?? "")\($0["arm"] ?? "") \($0["metric"] ?? "")" } == ["zy gradcam_inside"])
   }
 
   @Test func `excluded models and undefined values are not compared`() throws {
@@ -95,8 +96,8 @@ import Testing
     let comparisons = try #require(try object(study)["comparisons"] as? [[String: Any]])
     #expect(comparisons[2]["metric"] as? String == "hirescam_inside")
     #expect((comparisons[2]["rank_test"] as? [String: Any])?["n_a"] as? Int == included.count - 2)
-    #expect(comparisons[2]["undefined_a"] as? Int == 1)
+    #expect(comparisons[2]["reference_undefined_count"] as? Int == 1)
     #expect((comparisons[1]["rank_test"] as? [String: Any])?["n_a"] as? Int == included.count - 1)
-    #expect(comparisons[1]["undefined_a"] as? Int == 0)
+    #expect(comparisons[1]["reference_undefined_count"] as? Int == 0)
   }
 }

@@ -232,7 +232,7 @@ struct SyntheticStudy {
     return MapMetrics(
       [
         .inside: heart, .onRegion("fat"): (1 - heart) * 0.3, .onMarker: profile.isMarker ? marker : nil,
-        .outside: (1 - heart) * 0.6, .lift: heart * 9, .iou: heart * 0.8, .pointing: min(heart + 0.1, 1),
+        .elsewhere: (1 - heart) * 0.6, .lift: heart * 9, .iou: heart * 0.8, .pointing: min(heart + 0.1, 1),
         .deletion: 0.4 - 0.1 * heart, .insertion: 0.5 + 0.2 * heart,
       ], excludingEmpty: [.inside: heart, .onMarker: profile.isMarker ? marker : nil],
       imageCount: images, emptyCount: method == .gradcam && profile.isGuided ? 1 : 0)

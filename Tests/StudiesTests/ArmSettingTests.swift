@@ -14,9 +14,9 @@ import Testing
     "last_layer_init": ("", "uniform"), "batch_norm": ("", "frozen"),
     "optimizer": ("weight_decay: 0", "sgd"), "weight_decay": ("", "0.5"),
     "learning_rate": ("optimizer: adamw\nlr_schedule: constant", "0.5"), "lr_multipliers": ("", "{head: 2}"),
-    "lr_schedule": ("", "constant"), "max_grad_norm": ("", "1"), "ema": ("", "0.9"), "epochs": ("", "7"),
+    "lr_schedule": ("", "constant"), "max_grad_norm": ("", "1"), "ema_decay": ("", "0.9"), "epochs": ("", "7"),
     "patience": ("", "2"), "keep": ("", "best"), "batch_size": ("", "3"),
-    "pruner": ("ema: {low: 0.5, high: 0.9}", "asha"),
+    "pruner": ("ema_decay: {low: 0.5, high: 0.9}", "asha"),
   ]
 
   private static func trials(_ fields: String) throws -> [Trial] {
@@ -47,7 +47,7 @@ import Testing
       after.arm.refit = true
     } else if name == "sampler" {
       // Another sampler gives other values, which are not the point here.
-      before = try Self.trials("ema: {low: 0.5, high: 0.9}")[0]
+      before = try Self.trials("ema_decay: {low: 0.5, high: 0.9}")[0]
       after = before
       after.arm.sampler = .bayesian
     } else {
@@ -65,7 +65,7 @@ import Testing
   @Test(arguments: NumericSetting.all.map(\.name))
   func `number is sampled from a Sobol sequence, and shown in its column`(field: String) throws {
     let path = field.split(separator: ".")
-    let isInteger = ["epochs", "patience", "batch_size", "start_epoch"].contains(path[path.count - 1])
+    let isInteger = ["epochs", "patience", "batch_size", "delay_epochs"].contains(path[path.count - 1])
     let range = isInteger ? "{low: 1, high: 9}" : "{low: 0.1, high: 0.4}"
     let siblings = ["mitigation": "type: energy, ", "lr_schedule": "decay: linear, "][String(path[0]), default: ""]
     let value = path.count == 1 ? range : "{\(siblings)\(path[1]): \(range)}"

@@ -304,8 +304,9 @@ import TrialResults
     #expect(try term("{type: right_reasons, scale: none}")?.scalesWeight == false)
     #expect(try term("{type: energy}")?.scalesWeight == false)
     let all = try #require(
-      try term("{type: background_exchange, fill: noise, weight: 0.5, mask: half, mask_fraction: 0.1, start_epoch: 1}"))
-    #expect(all.fill == .noise && all.mask == .half && all.maskFraction == 0.1 && all.startEpoch == 1)
+      try term("{type: background_exchange, fill: noise, weight: 0.5, mask: half, mask_fraction: 0.1, delay_epochs: 1}")
+    )
+    #expect(all.fill == .noise && all.mask == .half && all.maskFraction == 0.1 && all.delayEpochs == 1)
     let again = try JSONDecoder().decode(MitigationSettings.self, from: JSONEncoder().encode(all))
     #expect(again == all)
   }

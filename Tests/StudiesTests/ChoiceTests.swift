@@ -102,16 +102,20 @@ struct ChoiceTests {
     ("optimizer: {choice: [adam, lion]}", "s.yaml:4: optimizer.choice[1]: expected `adam`, "),
     ("optimizer: {choice: []}", "optimizer.choice: expected a list of values, found an empty list"),
     ("optimizer: {choice: adam}", "optimizer.choice: expected a list of values, found `adam`"),
-    ("ema: {choice: [0.5, 5e-1]}", "ema.choice[1]: duplicate value `5e-1`, which equals `0.5`"),
-    ("ema: {choice: [0, {low: 0.5, high: 0.9}]}", "ema.choice[1]: a choice cannot be a range or another choice"),
-    ("ema: {choice: [0.5], low: 0.1}", "ema.low: unknown field"),
+    ("ema_decay: {choice: [0.5, 5e-1]}", "ema_decay.choice[1]: duplicate value `5e-1`, which equals `0.5`"),
+    (
+      "ema_decay: {choice: [0, {low: 0.5, high: 0.9}]}",
+      "ema_decay.choice[1]: a choice cannot be a range or another choice"
+    ),
+    ("ema_decay: {choice: [0.5], low: 0.1}", "ema_decay.low: unknown field"),
     ("batch_size: {choice: [8, 64]}", "batch_size 64 is larger than the 32 training images"),
-    ("epochs: {low: 1, high: 5}\nmitigation: {type: energy, start_epoch: 2}", "would never start"),
+    ("epochs: {low: 1, high: 5}\nmitigation: {type: energy, delay_epochs: 2}", "would never start"),
     ("sampler: {choice: [random, sobol]}", "sampler: applies to all trials of an arm, and cannot be sampled"),
     ("sampler: grid", "sampler: expected `random`, `sobol` or `bayesian`, found `grid`"),
     ("learning_rate: {values: [0.1, 0.2]}", "learning_rate: write the values as a list, for an arm each, or as"),
     (
-      "ema: {sampler: sobol, low: 0.5, high: 0.9}", "ema: `sampler` is a setting of arms; write `sampler: sobol` beside"
+      "ema_decay: {sampler: sobol, low: 0.5, high: 0.9}",
+      "ema_decay: `sampler` is a setting of arms; write `sampler: sobol` beside"
     ),
     ("pruner: asha", "s.yaml:4: pruner: the trials of arm `a` are replicates"),
     (
@@ -125,7 +129,7 @@ struct ChoiceTests {
   }
 
   @Test func `pruner is refused beside a baseline, and in shards`() throws {
-    let search = "{name: b, pruner: asha, ema: {low: 0.5, high: 0.9}}"
+    let search = "{name: b, pruner: asha, ema_decay: {low: 0.5, high: 0.9}}"
     #expect(throws: StudyFileError.self) { try study("", arms: "[{name: a}, \(search)]") }
     #expect(Shard.indivisibility(of: try study("", arms: "[\(search)]").trials())?.contains("has a pruner") == true)
   }

@@ -46,7 +46,7 @@ import TrialResults
 
   @Test(arguments: [
     "learning_rate: {choice: [0.1, 0.2]}\nsampler: sobol", "learning_rate: {low: 1e-4, high: 1e-2}",
-    "learning_rate: {low: 1e-4, high: 1e-2}\nsampler: sobol", "ema: {low: 0.5, high: 0.9}",
+    "learning_rate: {low: 1e-4, high: 1e-2}\nsampler: sobol", "ema_decay: {low: 0.5, high: 0.9}",
   ])
   func `each configuration is trained on all folds, and more trials keep the others`(setting: String) throws {
     let count = 12

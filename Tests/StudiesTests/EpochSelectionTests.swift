@@ -8,11 +8,11 @@ import TrialResults
 
 /// The end of training by `patience`, and the epoch that is tested.
 @Suite struct EpochSelectionTests {
-  private func arm(patience: Int? = nil, keep: KeptEpoch = .last, startEpoch: Int? = nil) -> Arm {
-    var arm = TrainingSamples.arm(hasHeatmap: startEpoch != nil, epochs: 6)
+  private func arm(patience: Int? = nil, keep: KeptEpoch = .last, delayEpochs: Int? = nil) -> Arm {
+    var arm = TrainingSamples.arm(hasHeatmap: delayEpochs != nil, epochs: 6)
     arm.patience = patience
     arm.keep = keep
-    arm.mitigation?.startEpoch = startEpoch ?? 0
+    arm.mitigation?.delayEpochs = delayEpochs ?? 0
     return arm
   }
 
@@ -54,7 +54,7 @@ import TrialResults
   }
 
   @Test func `epochs before the mitigation begins are not compared`() {
-    let arm = arm(patience: 1, keep: .best, startEpoch: 2)
+    let arm = arm(patience: 1, keep: .best, delayEpochs: 2)
     #expect(!arm.isComplete(after: epochs([0.9, 0.5, 0.6])))
     #expect(arm.isComplete(after: epochs([0.9, 0.5, 0.6, 0.6])))
     #expect(arm.keptEpoch(of: epochs([0.9, 0.5, 0.6, 0.6])) == 2)

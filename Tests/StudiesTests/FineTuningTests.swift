@@ -35,7 +35,7 @@ import Training
       optimizer: adamw
       weight_decay: 0.05
       label_smoothing: 0.1
-      ema: 0.9
+      ema_decay: 0.9
       max_grad_norm: 0.5
       lr_multipliers: {head: 1, all: 0.1}
       """)[0]
@@ -85,7 +85,7 @@ import Training
       "label_smoothing: 0.1\nclassification_loss: mse",
       "`label_smoothing` applies to `classification_loss: cross_entropy`"
     ),
-    ("ema: 1.5", "ema: expected a number from 0.0 to 1.0, found `1.5`"),
+    ("ema_decay: 1.5", "ema_decay: expected a number from 0.0 to 1.0, found `1.5`"),
   ])
   func `invalid settings are rejected`(settings: String, expected: String) {
     let message = StudySamples.failure(settings + "\n" + StudySamples.valid) ?? ""

@@ -49,8 +49,10 @@ import Training
   @Test func `only the adjusted arm depends on the group, and none on dismissed columns`() throws {
     let folder = try NoiseFolder()
     let first = try folder.study(data: "group: marks").trials()
-    #expect(try folder.study(data: "group: marks, dismiss: [dx]").trials().map(\.identity) == first.map(\.identity))
-    #expect(try folder.study(data: "dismiss: marks", mitigation: "none").trials()[0].identity == first[0].identity)
+    #expect(
+      try folder.study(data: "group: marks, not_shortcuts: [dx]").trials().map(\.identity) == first.map(\.identity))
+    #expect(
+      try folder.study(data: "not_shortcuts: marks", mitigation: "none").trials()[0].identity == first[0].identity)
     let other = try folder.study(data: "group: side").trials()
     #expect(other[0].identity == first[0].identity && other[1].trainingChanges(since: first[1]) == ["group"])
   }

@@ -28,7 +28,7 @@ import Training
       batch_size: 4
       trials_per_arm: 1
       evaluation: {methods: [hirescam], robustness: false}
-      experiments: [{name: one, scenario: size, arms: [{name: a, mitigation: energy, keep: best, ema: 0.9}]}]
+      experiments: [{name: one, scenario: size, arms: [{name: a, mitigation: energy, keep: best, ema_decay: 0.9}]}]
 
       """
     trial = try StudyFile.parse(text: text, name: "study.yaml").trials()[0]

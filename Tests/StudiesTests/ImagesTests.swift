@@ -217,18 +217,18 @@ import Training
 
   @Test func `shuffled uses the mask of each other image once`() {
     let own = hearts()
-    let shuffled = masks(.shuffled)
+    let shuffled = masks(.otherImage)
     #expect(shuffled != own)
     #expect(zip(shuffled, own).allSatisfy { $0 != $1 })
     #expect(Set(shuffled) == Set(own))
   }
 
   @Test func `random has the cells of the image's own mask in another order`() {
-    for (random, own) in zip(masks(.random), hearts()) {
+    for (random, own) in zip(masks(.permuted), hearts()) {
       #expect(random != own)
       #expect(random.sorted() == own.sorted())
     }
-    #expect(Set(masks(.random)).count == 12)
+    #expect(Set(masks(.permuted)).count == 12)
   }
 
   @Test func `shifted moves the mask cyclically`() {
@@ -254,7 +254,7 @@ import Training
   }
 
   @Test func `seed determines the result`() {
-    for kind in [MaskKind.random, .shuffled] {
+    for kind in [MaskKind.permuted, .otherImage] {
       #expect(masks(kind) == masks(kind))
       #expect(masks(kind) != masks(kind, seed: 2))
     }

@@ -108,7 +108,7 @@ struct LeaderboardTests {
       ResultsTable.byEpoch([record(trials[0], accuracy: nil), finished]).csv.split(whereSeparator: \.isNewline) == [
         """
         trial,trial_id,experiment,arm,replicate,epoch,training_loss,training_accuracy,validation_loss,\
-        validation_accuracy,balanced_validation_accuracy
+        validation_accuracy,validation_balanced_accuracy
         """, "1,e-a-01,e,a,1,1,2.0,1.0,1.0,0.5,0.5", "1,e-a-01,e,a,1,2,2.0,1.0,0.5,0.75,0.75",
       ])
   }

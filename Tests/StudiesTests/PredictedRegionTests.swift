@@ -87,7 +87,7 @@ import TrialResults
       name: "arm", mitigations: types.map(MitigationSettings.init), trainableLayers: .head, optimizer: .adamw,
       learningRate: 3e-2, epochs: 30, batchSize: 8)
     // The loss waits until the head has learned the classes.
-    if types.first?.usesActivationMaps == true { arm.mitigations[0].startEpoch = 5 }
+    if types.first?.usesActivationMaps == true { arm.mitigations[0].delayEpochs = 5 }
     if types.contains(.camVariance) {
       arm.optimizer = .lbfgs
       arm.epochs = 1

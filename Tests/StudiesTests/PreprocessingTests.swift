@@ -40,14 +40,14 @@ import Testing
     let trial = try study("model: resnet18\npreprocessing: imagenet").trials()[0]
     #expect(trial.arm.inputNormalization == .imagenet && trial.backbone.inputNormalization == .imagenet)
     #expect(try study("preprocessing: inception").experiments[0].arms[0].inputNormalization == .inception)
-    #expect(try study("preprocessing: none").experiments[0].arms[0].inputNormalization == .pixelValues)
+    #expect(try study("preprocessing: raw").experiments[0].arms[0].inputNormalization == .pixelValues)
     #expect(try study("preprocessing: {mean: 0.25, std: [0.125]}").experiments[0].arms[0].inputNormalization == gray)
     #expect(try study("").experiments[0].arms[0].inputNormalization == nil)
   }
 
   @Test(arguments: [
     ("imagenet", "one mean and one standard deviation, or one for each of the 1 channels of compact"),
-    ("image_net", "expected `imagenet`, `inception`, `none` or `unit`, found `image_net`; did you mean `imagenet`?"),
+    ("image_net", "expected `imagenet`, `inception`, `raw` or `unit`, found `image_net`; did you mean `imagenet`?"),
     ("{mean: 0.5}", "missing field `std`"),
     ("{mean: 123.7, std: 58.4}", "expected a number from 0.0 to 1.0, found `123.7`"),
   ])

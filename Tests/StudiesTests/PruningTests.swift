@@ -23,8 +23,8 @@ import Testing
   }
 
   @Test(arguments: [
-    ("lr_schedule: {warmup_ratio: 0.3, decay: none}", 3), ("mitigation: {type: energy, start_epoch: 3}", 4),
-    ("mitigation: {type: energy, start_epoch: 4}", 9),
+    ("lr_schedule: {warmup_ratio: 0.3, decay: none}", 3), ("mitigation: {type: energy, delay_epochs: 3}", 4),
+    ("mitigation: {type: energy, delay_epochs: 4}", 9),
   ])
   func `no trial is pruned before its warm-up has ended and its mitigation has begun`(field: String, epochs: Int) throws
   {
@@ -34,11 +34,11 @@ import Testing
   }
 
   @Test func `trial is not compared with one whose mitigation has not begun`() throws {
-    let mitigation = "mitigation: {type: energy, start_epoch: {choice: [0, 3]}}"
+    let mitigation = "mitigation: {type: energy, delay_epochs: {choice: [0, 3]}}"
     let sweep = try SimulatedSweep("\(Self.search)\nsampler: sobol\n\(mitigation)")
     let service = try sweep.service()
-    let late = try #require(sweep.trials.first { $0.arm.mitigations[0].startEpoch == 3 })
-    let early = try #require(sweep.trials.first { $0.arm.mitigations[0].startEpoch == 0 })
+    let late = try #require(sweep.trials.first { $0.arm.mitigations[0].delayEpochs == 3 })
+    let early = try #require(sweep.trials.first { $0.arm.mitigations[0].delayEpochs == 0 })
     try sweep.run(late.number, service) { _, _ in 0.9 }
     #expect(try sweep.run(early.number, service) { _, _ in 0.1 }.state == .done)
   }

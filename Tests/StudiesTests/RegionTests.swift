@@ -218,7 +218,7 @@ import TrialResults
 
   @Test(arguments: [
     ("second_pass", "`second_pass` finds the region with a pretrained network; set `weights`"),
-    ("{type: region_pooling, mask: shuffled}", "mask: does not apply to `region_pooling`"),
+    ("{type: region_pooling, mask: other_image}", "mask: does not apply to `region_pooling`"),
     ("{type: second_pass, weight: 2}", "weight: does not apply to `second_pass`, which adds no loss"),
     ("[recommended, background_exchange]", "`recommended` means `background_exchange`"),
     ("[region_pooling, cdep]", "with the head that pools by regions, `cdep` does not support"),

@@ -47,7 +47,7 @@ struct ResultLimitTests {
       accuracyByGroup: ["NOR with marker": 0.5])
     result.slowMethodSeconds = 1
     result.featureSeconds = 1
-    result.imageSeconds = 1
+    result.loadingSeconds = 1
     result.machine = MachineInfo(cpu: "A CPU", instructionSet: "avx2", threads: 2)
     return result
   }()

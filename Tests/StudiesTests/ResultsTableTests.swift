@@ -17,7 +17,7 @@ import TrialResults
 
   private static let changing = [
     "worker", "attempts", "training_seconds", "evaluation_seconds", "slow_method_seconds", "feature_seconds",
-    "image_seconds", "worker_device", "worker_cpu", "worker_instruction_set", "worker_build", "worker_threads",
+    "loading_seconds", "worker_device", "worker_cpu", "worker_instruction_set", "worker_build", "worker_threads",
   ]
 
   @Test func `column names are unique and show which columns depend on the run`() {
@@ -36,7 +36,7 @@ import TrialResults
     slower.result?.evaluationSeconds = 98
     slower.result?.slowMethodSeconds = 95
     slower.result?.featureSeconds = 97
-    slower.result?.imageSeconds = 96
+    slower.result?.loadingSeconds = 96
     slower.result?.machine = MachineInfo(cpu: "a CPU, slow", instructionSet: "avx2", threads: 3)
     slower.result?.machine?.gpu = "a GPU"
     slower.result?.machine?.build = "0123456789ab"
@@ -64,7 +64,7 @@ import TrialResults
     #expect(fields["test_loss"] == "0.30000000000000004")
     #expect(fields["hirescam_inside"] == "0.75")
     #expect(fields["hirescam_on_fat"] == "0.125")
-    #expect(fields["gradcam_empty"] == "2")
+    #expect(fields["gradcam_empty_count"] == "2")
     #expect(fields["image_digest"] == "abc")
   }
 
@@ -186,7 +186,7 @@ import TrialResults
     record.result?.imageMetrics = [
       .gradcam: ImageMetrics(
         [
-          .inside: [0.5, nil], .onRegion("fat"): [0.125, nil], .onMarker: [nil, nil], .outside: [0.375, nil],
+          .inside: [0.5, nil], .onRegion("fat"): [0.125, nil], .onMarker: [nil, nil], .elsewhere: [0.375, nil],
           .lift: [2, nil],
           .iou: [0.25, nil], .pointing: [1, nil], .deletion: [0.75, nil], .insertion: [1, nil],
         ])
@@ -198,7 +198,7 @@ import TrialResults
       csv(table) == """
         trial,trial_id,test_set,image,file,patient,group,class,predicted,\
         probability_NOR,probability_DCM,probability_HCM,probability_ARV,\
-        gradcam_inside,gradcam_on_fat,gradcam_outside,gradcam_lift,gradcam_iou,gradcam_pointing,\
+        gradcam_inside,gradcam_on_fat,gradcam_elsewhere,gradcam_lift,gradcam_iou,gradcam_pointing,\
         gradcam_deletion,gradcam_insertion
         2,size-heatmap-02,internal,0,"a,b.png",,,NOR,NOR,0.5,0.5,0.0,0.0,0.5,0.125,0.375,2.0,0.25,true,0.75,1.0
         2,size-heatmap-02,internal,1,c.png,,,DCM,HCM,0.0,0.0,1.0,0.0,,,,,,,,

@@ -49,7 +49,7 @@ import Testing
 
       // As the comments say, a box is enough to exchange backgrounds in the other arm.
       let uncommented = draft.text.replacing("# - {name: recommended", with: "- {name: recommended")
-      let withBox = uncommented.replacing("# ignore: {", with: "ignore: {")
+      let withBox = uncommented.replacing("# irrelevant_boxes: [", with: "irrelevant_boxes: [")
       let mitigated = try StudyFile.parse(text: withBox, name: "photos.yaml", directory: directory).experiments[0]
       #expect(mitigated.arms.map { $0.mitigation != nil } == [false, true])
       #expect(mitigated.source.mayHaveIrrelevantRegions)
@@ -134,7 +134,7 @@ import Testing
       let draft = try StudyDraft(folder: folder, directory: directory)
       #expect(draft.notes.contains { $0.hasPrefix("one class has images of only \(side) pixels") })
       let source = try StudyFile.parse(text: draft.text, name: "photos.yaml").experiments[0].source
-      #expect(source.customDataset?.settings.resolution == (side == 100 ? 100 : nil))
+      #expect(source.customDataset?.settings.maxResolution == (side == 100 ? 100 : nil))
     }
   }
 
@@ -376,7 +376,7 @@ import Testing
       }
 
       let advice =
-        " needs masks, and no image has one. Add `masks` (`auto` or a folder), `annotations` or `ignore` to "
+        " needs masks, and no image has one. Add `masks` (`auto` or a folder), `annotations` or `irrelevant_boxes` to "
         + "`data`, or remove "
       #expect(message("") == nil)
       #expect(

@@ -66,7 +66,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     (
       "type: energy", "type: energy, mask: insde",
       """
-      14: experiments[0].arms[1].mitigation.mask: expected `inside`, `object`, `random`, `shuffled`, `whole`, \
+      14: experiments[0].arms[1].mitigation.mask: expected `inside`, `object`, `permuted`, `other_image`, `whole`, \
       `shifted` or `half`, found `insde`; did you mean `inside`?
       """
     ),
@@ -151,14 +151,14 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     (
       "seed: 7", "seed: 7\nweights: {a: b}",
       """
-      3: weights: expected `none`, `random`, the path of a safetensors file, or weights such as timm/resnet18.a1_in1k, \
+      3: weights: expected `auto`, `none`, the path of a safetensors file, or weights such as timm/resnet18.a1_in1k, \
       found a mapping
       """
     ),
     (
       "seed: 7", "seed: 7\nweights:",
       """
-      3: weights: expected `none`, `random`, the path of a safetensors file, or weights such as timm/resnet18.a1_in1k, \
+      3: weights: expected `auto`, `none`, the path of a safetensors file, or weights such as timm/resnet18.a1_in1k, \
       found nothing
       """
     ),

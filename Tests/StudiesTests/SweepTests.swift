@@ -99,10 +99,10 @@ struct SweepTests {
   }
 
   @Test func `arms with different ranges of a setting are not matched`() throws {
-    let arms = "[{name: a, ema: {low: 0.5, high: 0.9}}, {name: b, ema: {low: 0.6, high: 0.9}}]"
+    let arms = "[{name: a, ema_decay: {low: 0.5, high: 0.9}}, {name: b, ema_decay: {low: 0.6, high: 0.9}}]"
     let experiment = try study("", arms: arms).experiments[0]
     #expect(!experiment.areMatched(experiment.arms[0], experiment.arms[1]))
-    #expect(experiment.arms[0].differingSettings(from: experiment.arms[1]) == ["ema"])
+    #expect(experiment.arms[0].differingSettings(from: experiment.arms[1]) == ["ema_decay"])
   }
 
   @Test func `ranges within fields are sampled, on a linear scale if they begin at 0`() throws {
@@ -137,7 +137,7 @@ struct SweepTests {
   }
 
   @Test func `arms are paired whatever the spelling of their values`() throws {
-    let arms = "[{name: a, ema: [0.5, 0.9]}, {name: b, optimizer: sgd, ema: [5e-1, 0.90]}]"
+    let arms = "[{name: a, ema_decay: [0.5, 0.9]}, {name: b, optimizer: sgd, ema_decay: [5e-1, 0.90]}]"
     let compared = try study("", arms: arms).plannedComparisons.filter { $0.metric == .testAccuracy }
     #expect(compared.map { "\($0.reference) \($0.arm)" } == ["a-ema_0.5 b-ema_5e-1", "a-ema_0.9 b-ema_0.90"])
   }
@@ -162,7 +162,7 @@ struct SweepTests {
     ("batch_size: [8, 8]", "s.yaml:4: batch_size[1]: duplicate value `8`; remove it"),
     ("weight_decay: [1e-3, 0.001]", "s.yaml:4: weight_decay[1]: duplicate value `0.001`, which equals `1e-3`; remove"),
     ("epochs: {grid: [2, 3, 02]}", "epochs.grid[2]: duplicate value `02`, which equals `2`"),
-    ("ema: [0, -0.0]", "ema[1]: duplicate value `-0.0`"),
+    ("ema_decay: [0, -0.0]", "ema_decay[1]: duplicate value `-0.0`"),
     ("mitigation: {type: energy, weight: [1, 1.0]}", "mitigation.weight[1]: duplicate value `1.0`"),
     ("mitigation: {grid: [energy, {type: energy}]}", "two arms would be named `a-energy` after their values; remove"),
     ("mitigation: {grid: [dice, {type: dice, mask: inside}]}", "grid[1]: `{type: dice, mask: inside}` gives the same"),
@@ -170,12 +170,12 @@ struct SweepTests {
     ("augmentation: {flip: {grid: [[horizontal, vertical], [vertical, horizontal]]}}", "gives the same arm"),
     ("lr_schedule: [constant, {decay: none}]", "gives the same arm as `constant`"),
     ("class_weights: {grid: [[1, 2, 1, 1], [2, 4, 2, 2]]}", "gives the same arm"),
-    ("weights: [none, random]", "`random` gives the same arm as `none`"),
-    ("ema: [{low: 0.5, high: 0.9}, {high: 0.90, low: 0.5}]", "gives the same arm"),
+    ("weights: [auto, none]", "`none` gives the same arm as `auto`"),
+    ("ema_decay: [{low: 0.5, high: 0.9}, {high: 0.90, low: 0.5}]", "gives the same arm"),
     ("batch_size: [8, 64]", "batch_size 64 is larger than the 32 training images"),
     ("epochs: {low: 1.5, high: 3}", "s.yaml:4: epochs.low: expected an integer"),
-    ("ema: {low: 0.9, high: 0.5}", "s.yaml:4: ema.high: expected a number of at least `low`"),
-    ("ema: {low: 0.9}", "s.yaml:4: ema: missing field `high`"),
+    ("ema_decay: {low: 0.9, high: 0.5}", "s.yaml:4: ema_decay.high: expected a number of at least `low`"),
+    ("ema_decay: {low: 0.9}", "s.yaml:4: ema_decay: missing field `high`"),
     ("epochs: {grid: []}", "s.yaml:4: epochs.grid: expected a list of values, found an empty list"),
     ("epochs: \(Array(1...40))\nbatch_size: \(Array(1...30))", "more than 1000 combinations"),
     ("max_time: {trial: 90}", "s.yaml:4: max_time.trial: expected a time of at least a second with its unit"),

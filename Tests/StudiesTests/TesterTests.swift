@@ -235,7 +235,7 @@ import TrialResults
     #expect(isNear(found[.inside], 0.75))
     #expect(isNear(found[.onRegion("fat")], 0.25))
     #expect(found[.onMarker] == nil)
-    #expect(isNear(found[.outside], 0))
+    #expect(isNear(found[.elsewhere], 0))
     #expect(isNear(found[.lift], 1.5))
     // Only the heart reaches half of the maximum.
     #expect(found[.iou] == 1)
@@ -245,14 +245,14 @@ import TrialResults
     #expect(metrics([3, 1], plain, threshold: nil)[.iou] == nil)
     let empty = ImageMasks(inside: [false, false], namedRegions: ["fat": [false, false]])
     let elsewhere = metrics([3, 1], empty)
-    #expect(elsewhere[.outside] == 1)
+    #expect(elsewhere[.elsewhere] == 1)
     #expect(elsewhere[.lift] == nil)
   }
 
   @Test func `image without a mask has no mask metrics`() throws {
     let found = metrics([3, 1], ImageMasks(inside: nil))
     #expect(
-      found[.inside] == nil && found[.outside] == nil && found[.onRegion("fat")] == nil && found[.onMarker] == nil)
+      found[.inside] == nil && found[.elsewhere] == nil && found[.onRegion("fat")] == nil && found[.onMarker] == nil)
     #expect(found[.lift] == nil && found[.iou] == nil && found[.pointing] == nil)
     let both = evaluation([([3, 1], plain), ([3, 1], ImageMasks(inside: nil))])
     #expect(isNear(both?.inside, 0.75))
@@ -276,7 +276,7 @@ import TrialResults
     #expect(isNear(found?.meansExcludingEmpty[.inside], 0.25))
     #expect(isNear(found?.meansExcludingEmpty[.onMarker], 0.75))
     #expect(
-      found?.value(of: .onRegion("fat")) == 0 && found?.value(of: .outside) == 0 && found?.value(of: .pointing) == 0)
+      found?.value(of: .onRegion("fat")) == 0 && found?.value(of: .elsewhere) == 0 && found?.value(of: .pointing) == 0)
     #expect(found?.imageCount == 4 && found?.emptyCount == 3)
     // Without the mean value of the maps, `wrongReasons` is undefined.
     let defined = Metric.Quantity.mapQuantities(regions: ["fat", "marker"])

@@ -38,12 +38,12 @@ import Testing
 
   /// The defaults as the reference of the fields states them.
   @Test(arguments: [
-    "model: compact", "precision: auto", "weights: none", "augmentation: none",
+    "model: compact", "precision: auto", "weights: auto", "augmentation: none",
     "evaluation: {methods: [hirescam, gradcam]}", "evaluation: {robustness: true}",
     "evaluation: {slow_method_images: 0}",
     "classification_loss: cross_entropy", "class_weights: none", "label_smoothing: 0", "mitigation: none",
     "trainable_layers: all", "batch_norm: batch", "optimizer: adam", "lr_schedule: constant",
-    "max_grad_norm: 0", "ema: 0", "patience: none", "keep: last", "instruction_set: native", "device: auto",
+    "max_grad_norm: 0", "ema_decay: 0", "patience: none", "keep: last", "instruction_set: native", "device: auto",
     "sampler: random", "pruner: none",
   ])
   func `field with its documented default changes no trial`(field: String) throws {

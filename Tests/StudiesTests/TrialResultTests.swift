@@ -116,8 +116,8 @@ struct TrialResultTests {
   @Test func `metrics are stored by name`() throws {
     let means = #"{"emptyCount":1,"imageCount":8,"inside":0.5,"onFat":0.25}"#
     let images =
-      #"{"deletion":[null],"insertion":[null],"inside":[0.5],"iou":[null],"lift":[2],"onFat":[null],"onMarker":[null],"#
-      + #""outside":[0.25],"pointing":[true]}"#
+      #"{"deletion":[null],"elsewhere":[0.25],"insertion":[null],"inside":[0.5],"iou":[null],"lift":[2],"#
+      + #""onFat":[null],"onMarker":[null],"pointing":[true]}"#
     let encoder = JSONEncoder()
     encoder.outputFormatting = .sortedKeys
     let metrics = try JSONDecoder().decode(MapMetrics.self, from: Data(means.utf8))

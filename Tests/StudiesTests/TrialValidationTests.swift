@@ -49,7 +49,7 @@ struct TrialValidationTests {
     ("preprocessing", { $0.arm.inputNormalization = .imagenet }),
     ("preprocessing", { $0.arm.inputNormalization = .init(mean: [], standardDeviation: [1]) }),
     ("preprocessing", { $0.arm.inputNormalization = .init(mean: [0], standardDeviation: [0]) }),
-    ("ema", { $0.arm.averageDecay = .nan }),
+    ("ema_decay", { $0.arm.averageDecay = .nan }),
     ("max_grad_norm", { $0.arm.maxGradientNorm = -1 }),
     (
       "weight_decay",
@@ -61,7 +61,7 @@ struct TrialValidationTests {
     ("label_smoothing", { $0.arm.labelSmoothing = 2 }),
     ("slow_method_images", { $0.experiment.evaluation.slowMethodImages = .max }),
     ("mask_fraction", { $0.arm.mitigation?.maskFraction = .nan }),
-    ("start_epoch", { $0.arm.mitigation?.startEpoch = -1 }),
+    ("delay_epochs", { $0.arm.mitigation?.delayEpochs = -1 }),
     ("fill", { $0.arm.mitigation?.type = .backgroundExchange }),
     ("class_weights", { $0.arm.classWeights = .values([1, 2]) }),
     ("class_weights", { $0.arm.classWeights = .values([1, 2, .nan, 4]) }),

@@ -94,7 +94,7 @@ import TrialResults
 
   @Test func `arms can have other weights than the experiment`() throws {
     let file = WeightsFile(path: self.file.path, digest: try digest())
-    let arms = "    arms: [{name: a, weights: random}, {name: b}, {name: c, weights: \(directory.path)}]\n"
+    let arms = "    arms: [{name: a, weights: none}, {name: b}, {name: c, weights: \(directory.path)}]\n"
     // The last experiment gets these arms.
     let study = text("trained.safetensors").replacing(
       "scenario: marker\n    arms:\n      - name: a\n", with: "scenario: marker\n" + arms)

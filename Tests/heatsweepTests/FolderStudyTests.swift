@@ -85,11 +85,13 @@ extension EndToEndTests {
       try sandbox.write(table, to: "scans/images.csv")
       let check = try sandbox.succeed("check", "scans", "--model", "compact")
       #expect(check.errors.contains("the column `ruler` is associated with the class"), "\(check.errors)")
-      #expect(check.output.contains("Plan: 2 arms") && check.output.contains("`dismiss: [sex]`"), "\(check.output)")
+      #expect(
+        check.output.contains("Plan: 2 arms") && check.output.contains("`not_shortcuts: [sex]`"), "\(check.output)")
       let study = try text("scans.yaml")
       #expect(study.contains("group: ruler ") && study.contains("{name: adjusted, mitigation: group_adjustment}"))
 
-      try sandbox.write(study.replacing("group: ruler", with: "dismiss: [ruler]\n      group: ruler"), to: "scans.yaml")
+      try sandbox.write(
+        study.replacing("group: ruler", with: "not_shortcuts: [ruler]\n      group: ruler"), to: "scans.yaml")
       let dismissed = try sandbox.succeed("check", "scans.yaml")
       #expect(dismissed.output.contains("Dismissed: `ruler`"), "\(dismissed.output)")
     }

@@ -211,10 +211,10 @@ extension EndToEndTests {
       let trained = regions.trial.experiment.source.preprocessing
       var settings = DatasetSettings(source: .files(.table("images.csv", columns: ["label": "label"])))
       settings.crop = Crop(size: PixelSize(rows: 60, columns: 56))
-      settings.resolution = 48
+      settings.maxResolution = 48
       settings.spacing = 1.5
       settings.intensities = .percentiles(low: 0.5, high: 99.5)
-      settings.ignoredBoxes = [PixelBox(left: 1, top: 2, right: 10, bottom: 12)]
+      settings.irrelevantBoxes = [PixelBox(left: 1, top: 2, right: 10, bottom: 12)]
       settings.maskValues.relevant = [255]
       settings.maskValues.ignoredValue = 254
       var format = trained.format

@@ -8,11 +8,11 @@ extension EndToEndTests {
     /// `JSONDecoder` reads exactly the number that was written. `JSONSerialization` can miss the last bit.
     private struct Summary: Decodable {
       struct Entry: Decodable {
-        let shift: Double
+        let difference: Double
         let adjustedP: Double
 
         enum CodingKeys: String, CodingKey {
-          case shift
+          case difference
           case adjustedP = "p_holm"
         }
       }
@@ -117,7 +117,7 @@ extension EndToEndTests {
       #expect(read.output.contains("size-loss-00 size loss 0 included true \(fraction)\n"), "\(read.output)")
       let summary = try JSONDecoder().decode(Summary.self, from: Data(contentsOf: sandbox.file("summary.json")))
       let comparison = try #require(summary.comparisons.first)
-      let numbers = [comparison.shift, comparison.adjustedP]
+      let numbers = [comparison.difference, comparison.adjustedP]
       #expect(read.output.contains("size hirescam_fraction loss plain \(numbers)\n"), "\(read.output)")
     }
 

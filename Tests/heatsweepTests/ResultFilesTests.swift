@@ -51,7 +51,7 @@ extension EndToEndTests {
       for comparison in comparisons {
         let rankTest = try #require(comparison["rank_test"] as? [String: Any])
         #expect(fields.allSatisfy { rankTest[$0] != nil }, "\(comparison)")
-        #expect(comparison["a"] as? String == "cce" && comparison["b"] as? String == "heatmap")
+        #expect(comparison["reference"] as? String == "cce" && comparison["arm"] as? String == "heatmap")
       }
     }
 
@@ -131,7 +131,7 @@ extension EndToEndTests {
       #expect(try csv.waitForExit() == 0, "\(csv.errors)")
       let table = try CSVTable(parsing: Data(csv.output.utf8), file: "output")
       try #require(table.rows.count == 2)
-      for name in ["mean_a", "mean_b", "shift", "p", "p_holm"] {
+      for name in ["reference_mean", "arm_mean", "difference", "p", "p_holm"] {
         let column = try table.index(ofColumn: name)
         for (row, entry) in zip(table.rows, planned) {
           let shown = try #require(Double(row.cells[column]))

@@ -29,7 +29,7 @@ experiments:
       - {name: rbr, mitigation: {type: better_reasons}}
       - {name: cdep, mitigation: {type: cdep}}
       - {name: hint, mitigation: {type: hint, mask: object}}
-      - {name: worst-case, mitigation: {type: worst_case}}
+      - {name: adversarial, mitigation: {type: adversarial}}
       - {name: energy, mitigation: {type: energy}}
   # The same images without decoys: the upper bound.
   - {name: ceiling, scenario: clean, arms: [{name: cce}]}

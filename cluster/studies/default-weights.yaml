@@ -1,4 +1,4 @@
-# Chooses the default weight of each loss by `robust_validation_accuracy` in results.csv, as the mean over five seeds and
+# Chooses the default weight of each loss by `validation_robust_accuracy` in results.csv, as the mean over five seeds and
 # three kinds of shortcuts. Test images play no part, so there are only a few. For the result, see ../evidence.md.
 name: default-weights
 question: Which weight of each loss gives the highest accuracy if the shortcut misleads?
@@ -42,9 +42,9 @@ arms:
   - {name: activation-difference-0_1, mitigation: {type: activation_difference, weight: 0.1}}
   - {name: activation-difference-1, mitigation: {type: activation_difference, weight: 1}}
   - {name: activation-difference-10, mitigation: {type: activation_difference, weight: 10}}
-  - {name: worst-case-0_3, mitigation: {type: worst_case, weight: 0.3}}
-  - {name: worst-case-1, mitigation: {type: worst_case, weight: 1}}
-  - {name: worst-case-3, mitigation: {type: worst_case, weight: 3}}
+  - {name: adversarial-0_3, mitigation: {type: adversarial, weight: 0.3}}
+  - {name: adversarial-1, mitigation: {type: adversarial, weight: 1}}
+  - {name: adversarial-3, mitigation: {type: adversarial, weight: 3}}
   - {name: better-reasons-0_1, mitigation: {type: better_reasons, weight: 0.1}}
   - {name: better-reasons-1, mitigation: {type: better_reasons, weight: 1}}
   - {name: better-reasons-10, mitigation: {type: better_reasons, weight: 10}}

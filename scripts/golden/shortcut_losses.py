@@ -113,7 +113,7 @@ def case(name, loss):
     }
 
 
-def worst_case():
+def adversarial():
     """Adversarial training as in robust_mlx (github.com/vihari/robust_mlx, src/module/PGD_trainer.py): two steps of epsilon / 2."""
 
     def loss(model, x, y, *_):
@@ -126,7 +126,7 @@ def worst_case():
             changed = torch.clamp(moved, min=x - region * epsilon, max=x + region * epsilon).detach()
         return F.cross_entropy(model(changed), y)
 
-    return case("worst_case", loss)
+    return case("adversarial", loss)
 
 
 def map_case(name, seed, loss):
@@ -164,7 +164,7 @@ write(
         case("right_reasons", xil_loss.RRRLoss(1, 1)),
         case("better_reasons", xil_loss.RBRLoss(1, 1)),
         case("cdep", xil_loss.CDEPLoss(1, 1)),
-        worst_case(),
+        adversarial(),
     ],
 )
 write(

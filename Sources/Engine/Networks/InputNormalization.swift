@@ -32,7 +32,7 @@ package struct InputNormalization: Codable, Sendable, Equatable {
 
   /// The usual normalizations, by their names in study files and options.
   package static let named: KeyValuePairs<String, InputNormalization> = [
-    "imagenet": .imagenet, "inception": .inception, "none": .pixelValues, "unit": .unitRange,
+    "imagenet": .imagenet, "inception": .inception, "raw": .pixelValues, "unit": .unitRange,
   ]
 
   package func isValid(channels: Int) -> Bool {

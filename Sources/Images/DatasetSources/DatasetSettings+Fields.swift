@@ -38,9 +38,9 @@ extension DatasetSettings {
     FieldDefinition(
       "annotations", "A file or a folder of [annotated objects](masks.md#annotations), from which masks are drawn."),
     FieldDefinition(
-      "ignore",
+      "irrelevant_boxes",
       """
-      `{box: [left, top, right, bottom]}` in pixels of the files, or a list of boxes: irrelevant in every image, such \
+      `[left, top, right, bottom]` in pixels of the files, or a list of boxes: irrelevant in every image, such \
       as a timestamp. If no image has a mask, the rest of each image is relevant. If some have masks of objects, the \
       others remain without a mask.
       """),
@@ -77,7 +77,7 @@ extension DatasetSettings {
       size. Heatmaps are coarse for images smaller than about 96 pixels.
       """),
     FieldDefinition(
-      "resolution",
+      "max_resolution",
       """
       Pixels, such as `64`, to which the longer side of all images is reduced before they get their `size`, also for \
       predictions. Use it if the images of one class have less detail, which would reveal the class. `heatsweep run \
@@ -112,7 +112,7 @@ extension DatasetSettings {
       `group_adjustment` and `worst_group_accuracy`. By default the column or field `group`, if there is one.
       """),
     FieldDefinition(
-      "dismiss",
+      "not_shortcuts",
       """
       The names of [columns](shortcuts-in-columns.md#dismissing-a-column) that are associated with the class, but are \
       no shortcuts, such as `[lesion_size]`. Reports then leave them out.

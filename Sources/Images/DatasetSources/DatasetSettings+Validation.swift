@@ -8,14 +8,14 @@ extension DatasetSettings {
     let sides = 1...PixelSize.maxSourceSide
     var errors = [
       spacing.flatMap { Self.allowedSpacings.error(for: $0, of: "spacing") },
-      resolution.flatMap { sides.error(for: $0, of: "resolution") },
+      maxResolution.flatMap { sides.error(for: $0, of: "max_resolution") },
       intensities?.rejectionReason, ctWindow?.rejectionReason,
     ]
     for (field, size) in [("size", size), ("crop", crop?.size)] {
       guard let size else { continue }
       errors += [size.rows, size.columns].map { sides.error(for: $0, of: field) }
     }
-    return (errors + ignoredBoxes.map(\.rejectionReason)).firstError
+    return (errors + irrelevantBoxes.map(\.rejectionReason)).firstError
   }
 }
 
@@ -37,6 +37,6 @@ extension PixelBox {
   fileprivate var rejectionReason: String? {
     let sides = [left, top, right, bottom]
     let isValid = sides.allSatisfy((0...PixelSize.maxFileSide).contains) && left < right && top < bottom
-    return isValid ? nil : "ignore: invalid box \(sides)"
+    return isValid ? nil : "irrelevant_boxes: invalid box \(sides)"
   }
 }

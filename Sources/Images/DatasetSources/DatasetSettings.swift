@@ -33,8 +33,8 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// A file or folder of annotated objects, from which masks are drawn; `nil` for none.
   package var annotations: String?
 
-  /// Boxes that are irrelevant in every image, whatever masks mark: the field `ignore`.
-  package var ignoredBoxes: [PixelBox] = []
+  /// Boxes that are irrelevant in every image, whatever masks mark: the field `irrelevant_boxes`.
+  package var irrelevantBoxes: [PixelBox] = []
 
   /// Millimeters per pixel to which volumes are resampled; `nil` to keep their spacing.
   package var spacing: Double?
@@ -45,7 +45,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   package var size: PixelSize?
 
   /// The longer side to which images are reduced before they get their `size`, without masks; `nil` to keep all detail.
-  package var resolution: Int?
+  package var maxResolution: Int?
 
   /// The mapping from intensities to gray levels. If it is `nil`, the window that a DICOM file states is used, else
   /// `full` for files of 8 bits, else percentiles 0.5 and 99.5.
@@ -70,7 +70,8 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The name of the column whose values are the groups of the images; `nil` for the field `group`, if there is one.
   package var group: String?
 
-  /// The names of the columns that are no shortcuts, even if they are associated with the class: the field `dismiss`.
+  /// The names of the columns that are no shortcuts, even if they are associated with the class: the field
+  /// `not_shortcuts`.
   package var dismissedColumns: [String] = []
 
   /// Whether `UnusableFiles` are left out: the option `--skip-damaged`.
@@ -109,7 +110,7 @@ extension DatasetSettings {
     try readMasks(fields, directory: directory)
     counterexampleFolder = try fields["counterexamples"]?.path(directory, expected: "a folder", kind: .directory)
     annotations = try fields["annotations"]?.path(directory, expected: "annotations", kind: .fileOrDirectory)
-    ignoredBoxes = try fields["ignore"].map(PixelBox.list) ?? []
+    irrelevantBoxes = try fields["irrelevant_boxes"].map(PixelBox.list) ?? []
     spacing = try fields["spacing"]?.number(in: Self.allowedSpacings)
     crop = try fields["crop"].map(Crop.init)
     size = try fields["size"].map { try PixelSize($0, in: PixelSize.allowedSides) }
@@ -117,13 +118,13 @@ extension DatasetSettings {
       throw field.error(
         "missing field `size`: the crop does not have \(PixelSize.allowedSidesDescription) rows and columns")
     }
-    resolution = try fields["resolution"].map(checkedResolution)
+    maxResolution = try fields["max_resolution"].map(checkedResolution)
     stampedClass = try fields["stamp"]?.text(expected: "the name of a class") { !$0.isEmpty }
     intensities = try fields["intensities"].map(IntensityScaling.init)
     color = try fields["color"]?.choice(ColorMode.self)
     patients = try PatientRule(fields["patients"])
     group = try fields["group"].map(Self.columnName)
-    dismissedColumns = try fields["dismiss"]?.itemOrItems(expected: "names of columns").map(Self.columnName) ?? []
+    dismissedColumns = try fields["not_shortcuts"]?.itemOrItems(expected: "names of columns").map(Self.columnName) ?? []
     if let split = fields["split"] { try readSplit(split) }
     balance = try fields["balance"]?.choice(ClassBalance.self) ?? .none
     if folds != nil, balance != .none {

@@ -3,7 +3,7 @@ import Images
 
 extension Region {
   /// The region of the artifacts that a model should ignore, such as rulers or timestamps. The fields `irrelevant` and
-  /// `ignore` of a study file give their masks this name.
+  /// `irrelevant_boxes` of a study file give their masks this name.
   package static let marker = Region.named("marker")
 }
 
@@ -27,7 +27,7 @@ package struct MaskValues: Codable, Sendable, Equatable {
   /// The color of each name in RGB masks, such as `#ff0000`; `nil` until the masks of images are known.
   package var colors: [String: String]?
 
-  /// The value of `DatasetSettings.ignoredBoxes`, in the region `marker`; `nil` until the masks of images are known.
+  /// The value of `DatasetSettings.irrelevantBoxes`, in the region `marker`; `nil` until the masks of images are known.
   package var ignoredValue: UInt8?
 
   /// Whether mask values are weights, as in eye-gaze maps: the field `soft_masks`. `nil` to tell by the masks.

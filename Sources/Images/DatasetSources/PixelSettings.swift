@@ -154,11 +154,10 @@ package struct PixelBox: Codable, Sendable, Equatable {
     }
   }
 
-  /// Parses the field `ignore`: a mapping such as `{box: [0, 0, 60, 20]}`, also with several boxes, or a list of these.
+  /// Parses the field `irrelevant_boxes`: a box such as `[0, 0, 60, 20]`, or a list of boxes.
   package static func list(_ field: DocumentField) throws -> [PixelBox] {
-    if field.node.fields != nil { return try list(field.fields(known: ["box"]).required("box")) }
-    let items = try field.items(expected: "boxes, such as {box: [0, 0, 60, 20]}")
+    let items = try field.items(expected: "pixels, such as [0, 0, 60, 20], or of such boxes")
     // A list of numbers is a single box.
-    return items[0].node.text == nil ? try items.flatMap(list) : [try PixelBox(field)]
+    return items[0].node.text == nil ? try items.map { try PixelBox($0) } : [try PixelBox(field)]
   }
 }

@@ -15,8 +15,8 @@ struct CompareCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "compare", abstract: "Compare the arms of a study, or groups of rows in a CSV file.",
     discussion: """
-      For the output directory of a study, prints the report's figures for a metric: the means of the reference A and \
-      of the arm B, the shift from A to B with its 95 % confidence interval, and the p-value before and after the \
+      For the output directory of a study, prints the report's figures for a metric: the means of the reference and \
+      of the arm, their difference with its 95 % confidence interval, and the p-value before and after the \
       correction. Arms that the report does not compare by this metric get the same test, with Bonferroni's \
       correction for all comparisons.
 
@@ -95,8 +95,8 @@ struct CompareCommand: ParsableCommand {
       return
     }
     let header = [
-      "experiment", "a", "b", "mean_a", "mean_b", "shift", "shift_lower", "shift_upper", "p", "p_holm", "is_planned",
-      "sample",
+      "experiment", "reference", "arm", "reference_mean", "arm_mean", "difference", "difference_lower",
+      "difference_upper", "p", "p_holm", "is_planned", "sample",
     ]
     printTable(header, results.map { cells(of: $0) }, metrics: results.map(\.metric), testSets: results.map(\.testSet))
   }
@@ -104,9 +104,9 @@ struct CompareCommand: ParsableCommand {
   // Foundation has a type of the same name.
   private func cells(of result: Report.ComparisonResult) -> [String] {
     let names = [result.experiment, result.reference, result.arm]
-    let shift = result.difference
+    let interval = result.difference?.interval
     let numbers: [Double?] = [
-      result.referenceMean, result.armMean, shift?.value, shift?.interval?.lower, shift?.interval?.upper, result.p,
+      result.referenceMean, result.armMean, result.difference?.value, interval?.lower, interval?.upper, result.p,
       result.adjustedP,
     ]
     let design = ["\(result.isPlanned)", result.sampleSizes]

@@ -59,7 +59,7 @@ struct ConventionOptions: ParsableArguments {
     help: .value(
       "name",
       """
-      How it takes pixels: imagenet (the default), inception (from -1 to 1), unit (from 0 to 1), none (from 0 to \
+      How it takes pixels: imagenet (the default), inception (from -1 to 1), unit (from 0 to 1), raw (from 0 to \
       255), or '{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}'.
       """))
   var preprocessing: String?

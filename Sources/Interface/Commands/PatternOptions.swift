@@ -38,7 +38,7 @@ struct PatientOption: ParsableArguments {
       (default: as for the training images).
       """),
     transform: { try PatientRule($0) })
-  private var pattern: PatientRule?
+  private var patients: PatientRule?
 
-  var rule: PatientRule { pattern ?? .unstated }
+  var rule: PatientRule { patients ?? .unstated }
 }

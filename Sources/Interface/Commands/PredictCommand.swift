@@ -21,7 +21,7 @@ struct PredictCommand: ParsableCommand {
       'out_of_distribution' marks images that are unlike the training images, and by chance about one in a hundred \
       others.
       The slices of a volume are classified together, and so are the images of a patient who is known from a table's \
-      column `patient`, from paths like those of the training images, or from --pattern. If the model needs patients \
+      column `patient`, from paths like those of the training images, or from --patients. If the model needs patients \
       or views and cannot get them, that is an error. \
       Models that look for a region also print its area, and --heatmaps draws it.
       Examples: heatsweep predict photos new/ --output predictions.csv

@@ -22,7 +22,7 @@ extension Arm {
 
   /// Epochs since the start of the last mitigation, since earlier models were trained without it.
   private func comparedEpochs(_ results: [EpochResult]) -> Range<Int> {
-    let lastStart = mitigations.map(\.startEpoch).max() ?? 0
+    let lastStart = mitigations.map(\.delayEpochs).max() ?? 0
     return min(lastStart, results.count)..<results.count
   }
 }

@@ -48,7 +48,7 @@ package struct StudyTrialRunner: TrialRunner {
     if let reason = trial.rejectionReason { throw HeatsweepError("invalid trial: \(reason)") }
     let pretrainedWeights: PretrainedWeights?
     let images: TrialImages
-    let imageSeconds: Double
+    let loadingSeconds: Double
     do {
       if let set = trial.instructionSet { try InstructionSet.pin(set) }
       if trial.experiment.usesBFloat16, !BFloat16Product.isFast {
@@ -60,7 +60,7 @@ package struct StudyTrialRunner: TrialRunner {
         if session.isCancelled { throw CancellationError() }
         session.report(fraction: 0, description: line, setupFraction: 0)
       }
-      imageSeconds = (ContinuousClock.now - start) / .seconds(1)
+      loadingSeconds = (ContinuousClock.now - start) / .seconds(1)
     } catch let error where error is InstructionSetError || error is WeightsError || error is ImageError {
       // Another machine may have the required CPU or files, so this is not a failure of the trial.
       throw WorkerFault("\(error)")
@@ -93,7 +93,7 @@ package struct StudyTrialRunner: TrialRunner {
     // A study for CPUs may have workers that could use a GPU.
     let device = trial.requiredDevice == .cpu ? .cpu : device
     var result = try device.run(trainer.run)
-    result.imageSeconds = imageSeconds
+    result.loadingSeconds = loadingSeconds
     result.machine = .current
     result.machine?.gpu = device.gpu
     result.machine?.build = MachineInfo.shortened(build: build)

@@ -7,7 +7,7 @@ import Networks
 /// A training method against shortcuts, as hooks that the trainer calls. All hooks do nothing by default.
 ///
 /// If an arm has several mitigations, each hook is called for all of them, in the order of the study file. The trainer
-/// selects the masks, and skips the hooks of batches before `MitigationSettings.startEpoch`. Hooks have no state, and
+/// selects the masks, and skips the hooks of batches before `MitigationSettings.delayEpochs`. Hooks have no state, and
 /// derive random numbers from the seeds that they get, so that a resumed training gives the same model.
 package protocol Mitigation: Sendable {
   /// The input that the hooks need in a training step.

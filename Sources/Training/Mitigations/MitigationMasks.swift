@@ -24,7 +24,7 @@ package struct MitigationMasks: Sendable {
   /// The seed for the random choices of this kind of mask.
   private let seed: UInt64
 
-  /// The image whose mask each image gets with `MaskKind.shuffled`.
+  /// The image whose mask each image gets with `MaskKind.otherImage`.
   private let shuffledSources: [Int]
 
   /// The predicted map of each image, or `nil` if it has none; empty if no image has one.
@@ -131,13 +131,13 @@ package struct MitigationMasks: Sendable {
     return sources
   }
 
-  /// The training images whose masks the images of a batch get: their own, unless masks are shuffled.
+  /// The training images whose masks the images of a batch get: their own, unless the kind is `otherImage`.
   package func sources(of batch: [Int]) -> [Int] {
     batch.map(source)
   }
 
   private func source(of image: Int) -> Int {
-    kind == .shuffled ? shuffledSources[image] : image
+    kind == .otherImage ? shuffledSources[image] : image
   }
 
   /// - Parameter augmented: the images whose masks are used (see `sources`), augmented.
@@ -237,7 +237,7 @@ package struct MitigationMasks: Sendable {
   ) -> [Float] {
     var cells = fractionsOutside(maskOf: source, in: dataset)
     if geometry != dataset.format.pixelGeometry { cells = AreaDownsampling(geometry).downsample(cells) }
-    guard kind == .random else { return cells }
+    guard kind == .permuted else { return cells }
     let size = "\(geometry.rows.cellCount) x \(geometry.columns.cellCount)"
     var generator = RandomGenerator(seed: RandomGenerator.derive(seed, size, "\(image)"))
     return generator.permutation(of: cells.count).map { cells[$0] }
@@ -247,12 +247,12 @@ package struct MitigationMasks: Sendable {
     penalties(maskOf: source, in: dataset, for: image, dataset.format.pixelGeometry)
   }
 
-  /// Returns, for each pixel, 1 minus its weight in the mask. `MaskKind.random` is applied later, since it reorders
+  /// Returns, for each pixel, 1 minus its weight in the mask. `MaskKind.permuted` is applied later, since it reorders
   /// cells.
   private func fractionsOutside(maskOf source: Int, in dataset: ImageDataset) -> [Float] {
     var outside = dataset.maskWeights(of: source).map { 1 - $0 }
     switch kind {
-    case .inside, .shuffled, .random: return outside
+    case .inside, .otherImage, .permuted: return outside
     // The object excludes the background, which has mask value 0 and is `inside` if masks mark an artifact.
     case .object: return zip(outside, dataset.mask(of: source)).map { $1 == 0 ? 1 : $0 }
     case .whole: return outside.map { _ in 0 }

@@ -26,7 +26,7 @@ package struct MitigationSettings: Codable, Sendable, Equatable {
   package var maskFraction = 1.0
 
   /// The number of epochs without the mitigation at first, in which a model can learn the shortcut.
-  package var startEpoch = 0
+  package var delayEpochs = 0
 
   package init(
     type: MitigationKind, method: AttributionMethodKind, targetClass: TargetClass, mask: MaskKind = .inside,
@@ -83,10 +83,10 @@ package enum MaskKind: String, Codable, Sendable, CaseIterable {
   case object
 
   /// The map cells of the image's own mask, in random order.
-  case random
+  case permuted
 
   /// The mask of another training image.
-  case shuffled
+  case otherImage = "other_image"
 
   /// A mask of the whole image, so that nothing is irrelevant.
   case whole

@@ -45,7 +45,7 @@ package struct Checkpoints {
     var state = TrainingState(of: branch)
     guard !branch.arm.refit else { return try save(state, of: branch) }
     state.parameters = try trial.parameters(contentsOf: weights)
-    // The stored weights of an arm with `ema` are its average, which is what the next evaluation takes.
+    // The stored weights of an arm with `ema_decay` are its average, which is what the next evaluation takes.
     for name in state.average?.values.keys.sorted() ?? [] {
       state.average?.values[name] = state.parameters[name]
     }

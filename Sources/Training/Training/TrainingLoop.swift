@@ -141,7 +141,7 @@ struct TrainingLoop {
 
   /// Trains for one epoch, or the rest of an interrupted one, and validates the model.
   private func trainEpoch(_ state: inout TrainingState, _ step: TrainingStep, validation: ModelInput) throws {
-    var epoch = startEpoch(&state)
+    var epoch = delayEpochs(&state)
     let previouslyCompleted = epoch.progress.completedBatches
     try trainBatches(&epoch, &state, step)
     try checkWeights(state)
@@ -162,7 +162,7 @@ struct TrainingLoop {
     state.evaluationSeconds += (ContinuousClock.now - validationStart) / .seconds(1)
   }
 
-  private func startEpoch(_ state: inout TrainingState) -> RunningEpoch {
+  private func delayEpochs(_ state: inout TrainingState) -> RunningEpoch {
     let scheduler = CheckpointScheduler(minInterval: checkpointInterval)
     let progress = state.currentEpoch ?? EpochProgress(random: state.random)
     // In an interrupted epoch, this restores the order of the images.

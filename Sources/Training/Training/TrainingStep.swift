@@ -120,7 +120,7 @@ struct TrainingStep {
   }
 
   private func mitigations(in epoch: Int) -> [AppliedMitigation] {
-    mitigations.filter { epoch >= $0.startEpoch }
+    mitigations.filter { epoch >= $0.delayEpochs }
   }
 
   private struct ForwardPass {
@@ -181,7 +181,7 @@ struct TrainingStep {
   private func masks(of batch: [Int], _ masks: MitigationMasks, augmented images: ImageDataset?, epoch: Int)
     -> BatchMasks
   {
-    // With `MaskKind.shuffled`, these are other images. Their masks need the transforms of the images that get them.
+    // With `MaskKind.otherImage`, these are other images. Their masks need the transforms of the images that get them.
     let sources = masks.sources(of: batch)
     if let images, sources == batch, !masks.hasPredictedRegions { return masks.masks(of: batch, augmented: images) }
     let augmented = augmentation?.applyToMasks(
@@ -295,7 +295,7 @@ extension TrainingStep {
 private struct AppliedMitigation {
   let mitigation: any Mitigation
   let masks: MitigationMasks
-  let startEpoch: Int
+  let delayEpochs: Int
 
   /// The term of the mitigation in the loss; `nil` if there is none or its weight is 0.
   let lossTerm: Objective.WeightedLoss?
@@ -304,7 +304,7 @@ private struct AppliedMitigation {
   init(_ settings: MitigationSettings, to images: TrialImages, _ network: Network, seed: UInt64) {
     mitigation = settings.implementation
     masks = MitigationMasks(settings.mask, of: images, fraction: settings.maskFraction, seed: seed)
-    startEpoch = settings.startEpoch
+    delayEpochs = settings.delayEpochs
     let term = mitigation.lossTerm(for: network, masks: masks)
     lossTerm = term?.weight == 0 ? nil : term
   }

@@ -48,7 +48,7 @@ import Testing
 
   @Test func `values and gradients agree with the published code`() throws {
     let cases = try Golden<Case>.load("shortcuts", from: .module)
-    #expect(cases.map(\.loss) == ["right_reasons", "better_reasons", "cdep", "worst_case"])
+    #expect(cases.map(\.loss) == ["right_reasons", "better_reasons", "cdep", "adversarial"])
     for example in cases {
       let variables = example.network.weights.names.map { example.network.weights[$0].asVariable }
       let value = try example.function()(variables)

@@ -64,7 +64,7 @@ extension EndToEndTests {
       let models = try sandbox.results().values.filter { $0["experiment"] == "size" && $0["arm"] == arm }
 
       func rank(_ model: [String: String]) -> (Double, Double) {
-        let accuracy = ["robust_validation_accuracy", "validation_accuracy"].lazy.compactMap {
+        let accuracy = ["validation_robust_accuracy", "validation_accuracy"].lazy.compactMap {
           model[$0].flatMap(Double.init)
         }
         return (accuracy.first ?? 0, -(model["validation_loss"].flatMap(Double.init) ?? 0))

@@ -62,7 +62,7 @@ struct RandomDataset {
   /// The channels of the images that networks get.
   var preparedChannels: Int { data["color"].map { $0 == "rgb" ? 3 : 1 } ?? channels }
 
-  var hasMasks: Bool { masks != .none || data["ignore"] != nil }
+  var hasMasks: Bool { masks != .none || data["irrelevant_boxes"] != nil }
 
   var hasFolds: Bool { data["split"]?.contains("folds") == true }
 
@@ -134,7 +134,7 @@ struct RandomDataset {
     data["table"] = "data/columns.csv"
     masks = draw.one(of: [.none, .binary, .binary, .codes, .partial, .soft, .marker])
     draw.some(of: ["group": ["scanner"]], 0.6, into: &data)
-    draw.some(of: ["dismiss": ["[age]"]], 0.2, into: &data)
+    draw.some(of: ["not_shortcuts": ["[age]"]], 0.2, into: &data)
     if classCount == 2 { labels = draw.one(of: [.names, .names, .numbers, .lists]) }
     if labels == .numbers { data["label_threshold"] = "0.5" }
     if labels == .lists { data["single_label"] = "Effusion" }
@@ -169,7 +169,7 @@ struct RandomDataset {
     case .binary: draw.some(of: ["soft_masks": ["false"]], 0.1, into: &data)
     case .none, .partial, .boxes, .presence: break
     }
-    if masks != .soft { draw.some(of: ["ignore": ["{box: [0, 0, 6, 6]}"]], 0.12, into: &data) }
+    if masks != .soft { draw.some(of: ["irrelevant_boxes": ["[0, 0, 6, 6]"]], 0.12, into: &data) }
   }
 
   private mutating func drawPreparation(_ draw: inout Draw) {
@@ -181,7 +181,7 @@ struct RandomDataset {
       "color": ["gray", "rgb"],
     ]
     draw.some(of: values, 0.15, into: &data)
-    if data["size"] != nil { draw.some(of: ["resolution": ["28"]], 0.4, into: &data) }
+    if data["size"] != nil { draw.some(of: ["max_resolution": ["28"]], 0.4, into: &data) }
   }
 
   private mutating func drawClasses(_ draw: inout Draw) {

@@ -109,7 +109,7 @@ struct RandomStudyFile {
     let isFrozen = start != .random && draw.chance(0.6)
     let isProbe = isFrozen && layers[layers.count - 2] == "global average" && draw.chance(0.6)
     let values: KeyValuePairs = [
-      "preprocessing": ["unit", "none", "inception", "{mean: [0.4], std: [0.3]}"],
+      "preprocessing": ["unit", "raw", "inception", "{mean: [0.4], std: [0.3]}"],
       "target_layers": start == .onnx ? ["conv2"] : ["conv1", "[conv1, conv2]"],
       "class_weights": ["none", "balanced", yamlList(Array(1...format.classCount))],
     ]
@@ -137,7 +137,7 @@ struct RandomStudyFile {
   private mutating func drawGradientDescent(into arm: inout YAMLFields) {
     arm["epochs"] = draw.one(of: ["2", "3", "3", "4"])
     arm["batch_size"] = draw.one(of: format.classCount > 10 ? ["32"] : ["2", "7", "8", "12"])
-    draw.some(of: ["keep": ["best", "best", "last"], "ema": ["0.5", "0.99"]], 0.25, into: &arm)
+    draw.some(of: ["keep": ["best", "best", "last"], "ema_decay": ["0.5", "0.99"]], 0.25, into: &arm)
     let values: KeyValuePairs = [
       "classification_loss": ["cross_entropy", "sigmoid_cross_entropy", "mse"],
       "trainable_layers": ["all", "head", "conv2"],
@@ -175,7 +175,8 @@ struct RandomStudyFile {
       into: &arm)
     let values: KeyValuePairs = [
       "epochs": ["{low: 2, high: 6}", "{choice: [2, 6]}"], "batch_size": ["{low: 4, high: 12}"],
-      "ema": ["{low: 0, high: 0.9}", "{choice: [0, 0.5]}"], "patience": ["{low: 1, high: 3}", "{choice: [none, 1]}"],
+      "ema_decay": ["{low: 0, high: 0.9}", "{choice: [0, 0.5]}"],
+      "patience": ["{low: 1, high: 3}", "{choice: [none, 1]}"],
       "max_grad_norm": ["{low: 0.1, high: 2}"], "keep": ["{choice: [best, last]}"],
       "augmentation": ["{shift: {low: 0, high: 0.2}}", "{choice: [none, {flip: horizontal}]}"],
       "lr_schedule": ["{decay: cosine, warmup_ratio: {low: 0, high: 0.5}}", "{choice: [constant, {decay: linear}]}"],
@@ -218,7 +219,7 @@ struct RandomStudyFile {
     if kind.penalizesInputGradients { values.append(["scale": ["automatic", "none"]]) }
     if kind.weightMeaning != .unused { values.append(["weight": ["0", "0.5", "1", "{low: 0.1, high: 1}"]]) }
     if !kind.predictsRegions { values.append(["mask": MaskKind.names]) }
-    if !kind.predictsRegions, !isProbe { values.append(["start_epoch": ["1"]]) }
+    if !kind.predictsRegions, !isProbe { values.append(["delay_epochs": ["1"]]) }
     for table in values {
       draw.some(of: table, 0.22, into: &fields)
     }

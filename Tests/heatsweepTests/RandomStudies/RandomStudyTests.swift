@@ -24,7 +24,7 @@ import Testing
   private static var sampleSeeds: [Int] {
     let texts = ["sampler: bayesian", "{choice: ", "pruner: asha", "folds: ", "trainable_layers: head", "{patient}"]
     var features: [(RandomStudyFile) -> Bool] = texts.map { text in { $0.text.contains(text) } }
-    features += ["keep", "ema"].map { field in { $0.hasLargeCheckpoints(with: field) } }
+    features += ["keep", "ema_decay"].map { field in { $0.hasLargeCheckpoints(with: field) } }
     features += [{ $0.dataset?.sliceCount != nil }, { $0.dataset?.classCount ?? 0 > 4 }, { $0.dataset == nil }]
     let files = thoroughSeeds.lazy.map { RandomStudyFile(seed: RandomStudyRun.fileSeed(of: $0, attempt: 0)) }
     return features.compactMap { files.firstIndex(where: $0) }.uniqued()

@@ -64,5 +64,5 @@ package let namedLosses: [any NamedLoss.Type] = [
   BetterReasonsLoss.self,
   CDEPLoss.self,
   ActivationDifferenceLoss.self,
-  WorstCaseLoss.self,
+  AdversarialLoss.self,
 ]

@@ -17,8 +17,8 @@ extension Quantity {
     rawValue.hasPrefix("on_") && !Self.mapQuantities.contains(self) ? String(rawValue.dropFirst(3)) : nil
   }
 
-  package static let outside = Quantity(
-    "outside", title: "heatmap elsewhere", axisTitle: "fraction of the heatmap",
+  package static let elsewhere = Quantity(
+    "elsewhere", title: "heatmap elsewhere", axisTitle: "fraction of the heatmap",
     definition: "the fraction of the heatmap outside all regions", higherIsBetter: false
   ) { heatmap in
     let fractions = heatmap.fractions

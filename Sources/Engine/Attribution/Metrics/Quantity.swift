@@ -77,7 +77,7 @@ package struct Quantity: Sendable, Hashable {
 
   private static let builtIn: [Quantity] = [
     .inside,
-    .outside,
+    .elsewhere,
     .lift,
     .iou,
     .pointing,

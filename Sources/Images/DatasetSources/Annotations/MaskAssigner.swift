@@ -12,7 +12,7 @@ package struct MaskAssigner {
   }
 
   /// Assigns masks from `maskFolder` or `annotations` to the images, and adds the mask values of these masks and of
-  /// `ignoredBoxes`.
+  /// `irrelevantBoxes`.
   package mutating func assignMasks(in manifest: inout DatasetManifest) throws {
     if settings.maskSearch == .disabled { manifest.entries.set(\.mask, to: nil) }
     if settings.maskSearch == .automatic, manifest.entries.allSatisfy({ $0.mask == nil }) {
@@ -36,7 +36,7 @@ package struct MaskAssigner {
       try addObjects(of: annotations, to: &manifest)
     }
 
-    guard !settings.ignoredBoxes.isEmpty else { return }
+    guard !settings.irrelevantBoxes.isEmpty else { return }
     // Without other masks, everything outside the boxes is relevant.
     if settings.maskValues.assignedValues.isEmpty, !manifest.entries.contains(where: { $0.mask != nil }) {
       settings.maskValues.marksIrrelevantRegion = true

@@ -1,7 +1,7 @@
 import Documents
 
 /// What is stated about the patients of images whose layout names none: the field `patients`, or the option
-/// `--pattern`.
+/// `--patients`.
 package enum PatientRule: Codable, Sendable, Equatable {
   case unstated
 

@@ -17,13 +17,13 @@ extension DatasetChecks {
   }
 
   func checkResolution() {
-    guard let resolution = settings.resolution else { return }
+    guard let resolution = settings.maxResolution else { return }
     let sides = images.files.map { file in
       min((settings.crop?.size ?? file.stack.fullSize).longerSide, images.format.size.longerSide)
     }
     warn(
       isSerious: areMany(sides.count { $0 / 2 > resolution }), sides.count { $0 > resolution }, "image is",
-      "images are", "reduced to \(resolution) pixels by `resolution`: models see no finer details.",
+      "images are", "reduced to \(resolution) pixels by `max_resolution`: models see no finer details.",
       details: "If these distinguish the classes, remove the field.")
   }
 

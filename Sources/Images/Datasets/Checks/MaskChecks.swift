@@ -112,7 +112,7 @@ extension DatasetChecks {
 
   /// Looks for boxes outside of images or, if there are none, images that differ in size.
   func checkIgnoredBoxes() {
-    let boxes = settings.ignoredBoxes
+    let boxes = settings.irrelevantBoxes
     guard !boxes.isEmpty else { return }
     let sizes = summary.sourceSizes
     let outsideCounts = boxes.map { box in
@@ -121,13 +121,13 @@ extension DatasetChecks {
     for (box, count) in zip(boxes, outsideCounts) where count > 0 {
       warn(
         isSerious: true,
-        "The box [\(box.left), \(box.top), \(box.right), \(box.bottom)] of `ignore` is outside of "
+        "The box [\(box.left), \(box.top), \(box.right), \(box.bottom)] of `irrelevant_boxes` is outside of "
           + "\(count.counted("image"))."
       )
     }
     guard outsideCounts.allSatisfy({ $0 == 0 }), Set(sizes.map { [$0.rows, $0.columns] }).count > 1 else { return }
     warn(
-      "Images differ in size. Check in the figures of the report that the boxes of `ignore` are at the right place.")
+      "Images differ in size. Check in the figures of the report that `irrelevant_boxes` are at the right place.")
   }
 }
 

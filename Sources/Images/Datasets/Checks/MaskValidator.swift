@@ -31,8 +31,8 @@ struct MaskValidator {
     }
     try rejectMissingValues(images.masks)
     guard !marksAnything else { return }
-    if !settings.ignoredBoxes.isEmpty, images.masks.presentValues.contains(where: { $0 != 0 }) {
-      throw DatasetError(settings.source.path, "the boxes of `ignore` cover everything that the masks mark")
+    if !settings.irrelevantBoxes.isEmpty, images.masks.presentValues.contains(where: { $0 != 0 }) {
+      throw DatasetError(settings.source.path, "the boxes of `irrelevant_boxes` cover everything that the masks mark")
     }
     let values = settings.maskValues.assignedValues.map(String.init).joined(separator: ", ")
     throw DatasetError(

@@ -62,7 +62,7 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
   package static func disclaimer(example name: String) -> String {
     """
     heatsweep cannot know whether a column is a shortcut: it may be the class in other words, a true sign, or \
-    invisible in the images. To dismiss one, set `dismiss: [\(YAMLText.scalar(name))]` in `data`.
+    invisible in the images. To dismiss one, set `not_shortcuts: [\(YAMLText.scalar(name))]` in `data`.
     """
   }
 
@@ -84,7 +84,7 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
 
     var screening = self
     screening.group = try settings.group.map { try name($0, in: "group") } ?? columns.first { $0.kind == .group }?.name
-    let dismissed = try settings.dismissedColumns.map { try name($0, in: "dismiss") }
+    let dismissed = try settings.dismissedColumns.map { try name($0, in: "not_shortcuts") }
     for index in columns.indices {
       screening.columns[index].isDismissed = dismissed.contains(columns[index].name)
     }

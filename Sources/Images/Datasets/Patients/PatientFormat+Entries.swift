@@ -27,8 +27,8 @@ extension PatientFormat {
     let fields = views.isEmpty ? ["patient"] : ["patient", "view"]
     let pattern = fields.map { "{\($0)}" }.joined(separator: "_") + (views.isEmpty ? "_*" : ".*")
     let advice = """
-      Describe the ends of the paths with --pattern, such as '\(pattern)', or pass a table with the columns \
-      \((["image"] + fields).map(quoted).list("and")). To classify each file on its own, add --pattern none
+      Describe the ends of the paths with --patients, such as '\(pattern)', or pass a table with the columns \
+      \((["image"] + fields).map(quoted).list("and")). To classify each file on its own, add --patients none
       """
     let expected = patterns.last.map { " It expects paths that end like \(quoted($0))." } ?? ""
     guard entries.contains(where: \.patient.isNamed) else {

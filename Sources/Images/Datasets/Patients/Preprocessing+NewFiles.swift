@@ -21,8 +21,8 @@ extension Preprocessing {
       return """
         by the model's pattern, \(count) files such as \(quoted(files[0].path)) are one patient, \(quoted(name)), \
         which is unlikely: training patients have at most \(format.patients.maxFileCount.counted("file")). Describe \
-        the ends of the paths with --pattern, such as '\(format.patients.patterns.last ?? "")' if that is right, or \
-        add --pattern none
+        the ends of the paths with --patients, such as '\(format.patients.patterns.last ?? "")' if that is right, or \
+        add --patients none
         """
     }
     return nil

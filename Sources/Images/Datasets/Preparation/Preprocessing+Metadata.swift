@@ -29,7 +29,7 @@ extension Preprocessing {
   }
 
   package var sizeDescription: String {
-    let reduction = settings.resolution.map { "reduced to a longer side of at most \($0) pixels, then " } ?? ""
+    let reduction = settings.maxResolution.map { "reduced to a longer side of at most \($0) pixels, then " } ?? ""
     let size = "\(format.height) x \(format.width) pixels"
     let steps = [
       settings.spacing.map { "volumes resampled to \($0) mm per pixel" },

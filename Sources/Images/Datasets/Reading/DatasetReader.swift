@@ -153,7 +153,7 @@ extension DatasetReader {
     masks.add(stack)
     stack.masks = self.masks(of: stack)
     stack.lostMaskValues = Set(converted([Array(stack.lostMaskValues)])[0])
-    let file = SourceFile(first.pixels, stack, hash: hash, keepsDetail: settings.resolution == nil)
+    let file = SourceFile(first.pixels, stack, hash: hash, keepsDetail: settings.maxResolution == nil)
     let conversion = try target?.conversion(of: file, location: first.location) ?? FileConversion(settings)
     let preparation = try ImagePreparation(
       conversion.settings.resolving(assumptions.maskEncoding), stack, location: first.location)

@@ -108,7 +108,7 @@ extension TargetFormat {
     let marksIrrelevantRegion = format.masksMarkIrrelevantRegion
     // If masks consist only of ignored boxes, `MaskAssigner` makes them mark the irrelevant region.
     let hasOnlyBoxes =
-      !settings.ignoredBoxes.isEmpty && marksIrrelevantRegion && !settings.maskValues.marksIrrelevantRegion
+      !settings.irrelevantBoxes.isEmpty && marksIrrelevantRegion && !settings.maskValues.marksIrrelevantRegion
     let region = marksIrrelevantRegion ? Region.marker : .inside
     let unnamed = /background|ignored box|value \d+|#[0-9a-f]{6}/
     let hasNames = settings.maskFolder != nil && format.segments.contains { $0.name.wholeMatch(of: unnamed) == nil }

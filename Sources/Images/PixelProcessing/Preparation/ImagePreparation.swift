@@ -46,7 +46,7 @@ package struct ImagePreparation {
     resampledSize = resampled
     masks = stack.masks.map { $0.map { NearestResize.resize($0, from: stack.size, to: resampled) } }
     cropWindow = Self.cropWindow(settings.crop, masks, isInside: isInside, in: resampled)
-    reducedSize = settings.resolution.map(cropWindow.size.reduced) ?? cropWindow.size
+    reducedSize = settings.maxResolution.map(cropWindow.size.reduced) ?? cropWindow.size
     preparedSize = settings.size ?? cropWindow.size
     convertsToGray = settings.color == .gray && stack.channels == 3
     let fitsIn8Bits = (settings.intensities ?? .full) == .full && stack.bitDepth == .uint8
@@ -215,7 +215,7 @@ extension ImagePreparation {
     guard varies(original, channels: stack.channels, by: 5 * Self.minContrast) else { return nil }
     let steps = [
       ("`color: gray`", convertsToGray), ("`spacing`", resampledSize != stack.size), ("`crop`", settings.crop != nil),
-      ("`resolution`", reducedSize != cropWindow.size), ("`size`", preparedSize != cropWindow.size),
+      ("`max_resolution`", reducedSize != cropWindow.size), ("`size`", preparedSize != cropWindow.size),
     ]
     return FileRemark(.lostContent, "is blank after \(steps.filter(\.1).map(\.0).list("and")), though its file is not")
   }

@@ -85,13 +85,13 @@ private struct Canvas {
   }
 }
 
-/// Draws the `ignoredBoxes` of a dataset over the contents of masks.
+/// Draws the `irrelevantBoxes` of a dataset over the contents of masks.
 /// Their coordinates refer to the size of the image in its file.
 package func markingIgnoredBoxes(
   of settings: DatasetSettings, in masks: [[UInt8]], _ size: PixelSize, imageSize: PixelSize
 ) -> [[UInt8]] {
-  guard !settings.ignoredBoxes.isEmpty, let ignoredValue = settings.maskValues.ignoredValue else { return masks }
-  let shapes = settings.ignoredBoxes.map { box in
+  guard !settings.irrelevantBoxes.isEmpty, let ignoredValue = settings.maskValues.ignoredValue else { return masks }
+  let shapes = settings.irrelevantBoxes.map { box in
     MaskShape(
       value: ignoredValue,
       outline: .box(

@@ -102,7 +102,7 @@ package struct MaskSession {
       var settings = dataset.settings
       if sides != [format.height, format.width] {
         settings.size = PixelSize(rows: sides[0], columns: sides[1])
-        settings.resolution = nil
+        settings.maxResolution = nil
       }
       return try datasets.dataset(settings, seed: dataset.seed, progress: datasets.report).sets
     }

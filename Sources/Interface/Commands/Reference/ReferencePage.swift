@@ -101,8 +101,8 @@ enum ReferencePage: String, CaseIterable {
     page.addParagraph(
       """
       Each further region that the field [`regions`](reference-data.md) names has a fraction of its own, such as \
-      `on_hair`, over the images that have the region. What `irrelevant` and `ignore` mark is the region `marker`, \
-      with the metric `on_marker`. The synthetic hearts have the regions `fat` and `marker`.
+      `on_hair`, over the images that have the region. What `irrelevant` and `irrelevant_boxes` mark is the region \
+      `marker`, with the metric `on_marker`. The synthetic hearts have the regions `fat` and `marker`.
       """)
     page.addHeading("Attribution methods")
     page.addList(

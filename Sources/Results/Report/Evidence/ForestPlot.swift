@@ -29,7 +29,8 @@ extension ExperimentAnalysis {
         """,
       panels: metrics.map { metric in panel(metric, compared.filter { $0.metric == metric }) },
       data: DataTable(
-        columns: ["metric", "arm", "reference", "shift", "lower", "upper", "p", "p_holm", "n", "test_set"], rows: rows))
+        columns: ["metric", "arm", "reference", "difference", "lower", "upper", "p", "p_holm", "n", "test_set"],
+        rows: rows))
   }
 
   private func panel(_ metric: Metric, _ comparisons: [ArmComparison]) -> Panel {

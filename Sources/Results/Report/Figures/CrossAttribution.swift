@@ -31,8 +31,8 @@ extension ExperimentAnalysis {
       panels: [panel(rows)],
       data: DataTable(
         columns: [
-          "arm", "optimized_method", "reference", "metric", "mean", "mean_lower", "mean_upper", "shift",
-          "shift_lower", "shift_upper",
+          "arm", "optimized_method", "reference", "metric", "mean", "mean_lower", "mean_upper", "difference",
+          "difference_lower", "difference_upper",
         ],
         rows: rows.joined().map { cell in
           let names = [cell.arm.settings.optimizedMethodTitle, reference(for: cell.arm)?.name]

@@ -171,7 +171,7 @@ extension StudyReport {
     let text = "Whether models rely on \(shortcut) cannot be determined: no image has a mask."
     guard case .custom = source else { return text }
     return "\(text) To find out, set `masks`, `annotations` or, for a region that is irrelevant in every image, "
-      + "`ignore: {box: [left, top, right, bottom]}` in `data`."
+      + "`irrelevant_boxes: [left, top, right, bottom]` in `data`."
   }
 
   /// Merges identical texts of several experiments.

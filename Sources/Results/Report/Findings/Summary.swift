@@ -30,10 +30,10 @@ struct Summary: Encodable {
   let subset: [String: Int]?
 
   let trials: TrialCounts
-  let groups: [ArmSummary]
+  let arms: [ArmSummary]
   let comparisons: [ComparisonSummary]
 
-  /// Planned comparisons without a result. As in `comparisons`, `a` is the reference and `b` the arm.
+  /// Planned comparisons without a result.
   let notCompared: [[String: String]]
 
   let versions: SoftwareVersions
@@ -94,13 +94,14 @@ struct Summary: Encodable {
       ]
       return values.compactMapValues(\.self)
     }
-    groups = analysis.experiments.flatMap { experiment in experiment.arms.map { ArmSummary(experiment, $0) } }
+    arms = analysis.experiments.flatMap { experiment in experiment.arms.map { ArmSummary(experiment, $0) } }
     comparisons = analysis.comparisons.filter { $0.test != nil }.map { ComparisonSummary(comparison: $0) }
     notCompared = analysis.comparisons.compactMap { comparison -> [String: String]? in
       guard let reason = comparison.skipReason else { return nil }
       return [
-        "experiment": comparison.experiment.name, "metric": comparison.metric.name, "a": comparison.reference.name,
-        "b": comparison.arm.name, "reason": reason,
+        "experiment": comparison.experiment.name, "metric": comparison.metric.name,
+        "reference": comparison.reference.name,
+        "arm": comparison.arm.name, "reason": reason,
       ]
     }
     versions = report.versions
@@ -113,8 +114,8 @@ struct Summary: Encodable {
   }
 }
 
-/// The summary of a comparison. `a` is the reference and `b` the arm. Undefined statistics are null. A test over the
-/// models alone has a field `rank_test` with what `heatsweep compare` writes for `results.csv`.
+/// The summary of a comparison. Its difference is the arm minus the reference. Undefined statistics are null. A test
+/// over the models alone has a field `rank_test` with what `heatsweep compare` writes for `results.csv`.
 struct ComparisonSummary: Encodable {
   let comparison: ArmComparison
 
@@ -145,15 +146,15 @@ struct ComparisonSummary: Encodable {
     try add("experiment", comparison.experiment.name)
     try add("metric", metric.name)
     if let testSet = comparison.testSet { try add("test_set", testSet) }
-    try add("a", reference.name)
-    try add("b", arm.name)
+    try add("reference", reference.name)
+    try add("arm", arm.name)
     if let effect = comparison.effect {
       try add("test", comparison.pooled == nil ? "models" : "patients_and_models")
-      try add("mean_a", comparison.referenceMean)
-      try add("mean_b", comparison.armMean)
-      try add("shift", effect.difference.value)
-      try add("shift_lower", effect.difference.interval?.lower)
-      try add("shift_upper", effect.difference.interval?.upper)
+      try add("reference_mean", comparison.referenceMean)
+      try add("arm_mean", comparison.armMean)
+      try add("difference", effect.difference.value)
+      try add("difference_lower", effect.difference.interval?.lower)
+      try add("difference_upper", effect.difference.interval?.upper)
       try add("p", effect.p)
     }
     if let statistics = comparison.statistics {
@@ -164,7 +165,7 @@ struct ComparisonSummary: Encodable {
     }
     if let pooled = comparison.pooled {
       try add("patients", pooled.patientCount)
-      try add("units", pooled.unitCount)
+      try add("sampling_units", pooled.unitCount)
       try add("patient_variance", pooled.patientVariance)
       try add("model_variance", pooled.modelVariance)
     }
@@ -174,10 +175,10 @@ struct ComparisonSummary: Encodable {
     try add("is_significant", comparison.isSignificant)
     try add("p_holm", comparison.adjustedP)
     // These fields count the included models without a value, and give the fraction of empty maps.
-    try add("undefined_a", reference.undefinedCount(of: metric))
-    try add("undefined_b", arm.undefinedCount(of: metric))
-    try add("empty_a", metric.method.flatMap(reference.emptyMapFraction))
-    try add("empty_b", metric.method.flatMap(arm.emptyMapFraction))
+    try add("reference_undefined_count", reference.undefinedCount(of: metric))
+    try add("arm_undefined_count", arm.undefinedCount(of: metric))
+    try add("reference_empty_fraction", metric.method.flatMap(reference.emptyMapFraction))
+    try add("arm_empty_fraction", metric.method.flatMap(arm.emptyMapFraction))
     try add("excluding_empty_maps", comparison.excludingEmptyMaps?.ranks)
     try add("worst_rank", comparison.worstRank)
     try add("worst_rank_p_holm", comparison.adjustedWorstRankP)

@@ -26,7 +26,7 @@ enum ArmLabel {
     if let fill = term.fill, Set(sameType.map(\.fill)).count > 1 { details.append(fill.title) }
     if term.mask != .inside { details.append(term.mask.title) }
     if term.maskFraction < 1 { details.append("\(NumberText.shortPercent(term.maskFraction)) of the masks") }
-    if term.startEpoch > 0 { details.append("from epoch \(term.startEpoch + 1)") }
+    if term.delayEpochs > 0 { details.append("from epoch \(term.delayEpochs + 1)") }
     let sameExceptWeight = sameType.filter { other in
       var other = other
       other.weight = term.weight
@@ -79,8 +79,8 @@ extension MaskKind {
     case .inside: "the image’s mask"
     case .object: "the object’s mask"
     case .half: "half of the mask"
-    case .random: "random masks"
-    case .shuffled: "masks of other images"
+    case .permuted: "permuted masks"
+    case .otherImage: "masks of other images"
     case .whole: "whole-image masks"
     case .shifted: "shifted masks"
     }

@@ -54,8 +54,8 @@ struct SettingRow: Sendable {
     SettingRow("target class", fields: ["target_class"]) { $0.targetClassTitle },
     SettingRow("replacement", fields: ["fill"]) { $0.fill?.title },
     SettingRow("masks", fields: ["mask", "mask_fraction"]) { $0.maskTitle },
-    // `startEpoch` is the number of epochs before the loss is added; the report counts epochs from 1.
-    SettingRow("first epoch with mitigation", fields: ["start_epoch"]) { "\($0.startEpoch + 1)" },
+    // `delayEpochs` is the number of epochs before the loss is added; the report counts epochs from 1.
+    SettingRow("first epoch with mitigation", fields: ["delay_epochs"]) { "\($0.delayEpochs + 1)" },
     SettingRow("mitigation weight", fields: ["weight"]) { $0.weightTitle },
   ]
 }

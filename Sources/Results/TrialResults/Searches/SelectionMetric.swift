@@ -2,8 +2,8 @@ import Studies
 
 /// The metric on validation images by which some models are ranked.
 package enum SelectionMetric: String, Codable, Sendable {
-  case robustAccuracy = "robust_validation_accuracy"
-  case balancedAccuracy = "balanced_validation_accuracy"
+  case robustAccuracy = "validation_robust_accuracy"
+  case balancedAccuracy = "validation_balanced_accuracy"
   case accuracy = "validation_accuracy"
 
   /// Chooses the robust accuracy if the masks allow a reliable estimate of it for all models.

@@ -104,7 +104,7 @@ extension ResultsColumn {
     ResultsColumn("epochs") { $0.result.map { "\($0.epochs.count)" } },
     ResultsColumn("tested_epoch") { $0.result?.testedEpoch.map { "\($0)" } },
     ResultsColumn("validation_accuracy", number: { $0.result?.selectedEpoch?.validationAccuracy }),
-    ResultsColumn("robust_validation_accuracy", number: { $0.result?.selectedEpoch?.robustAccuracy }),
+    ResultsColumn("validation_robust_accuracy", number: { $0.result?.selectedEpoch?.robustAccuracy }),
     ResultsColumn("validation_loss", number: { $0.result?.selectedEpoch?.validationLoss }),
     ResultsColumn(
       "threshold",
@@ -173,7 +173,9 @@ extension ResultsColumn {
       let means = maps.quantities.map { quantity in
         ResultsColumn(Metric(method, quantity).name, number: { evaluation($0)?[method]?.value(of: quantity) })
       }
-      let emptyCount = ResultsColumn("\(method.rawValue)_empty") { evaluation($0)?[method].map { "\($0.emptyCount)" } }
+      let emptyCount = ResultsColumn("\(method.rawValue)_empty_count") {
+        evaluation($0)?[method].map { "\($0.emptyCount)" }
+      }
       return means + [emptyCount]
     }
   }
@@ -186,7 +188,7 @@ extension ResultsColumn {
     ResultsColumn("evaluation_seconds", number: { $0.result?.evaluationSeconds }),
     ResultsColumn("slow_method_seconds", number: { $0.result?.slowMethodSeconds }),
     ResultsColumn("feature_seconds", number: { $0.result?.featureSeconds }),
-    ResultsColumn("image_seconds", number: { $0.result?.imageSeconds }),
+    ResultsColumn("loading_seconds", number: { $0.result?.loadingSeconds }),
     ResultsColumn("worker_device") { $0.result?.machine.map { $0.gpu ?? "CPU" } },
     ResultsColumn("worker_cpu") { $0.result?.machine?.cpu },
     ResultsColumn("worker_instruction_set") { $0.result?.machine?.instructionSet },

@@ -80,7 +80,7 @@ package struct TrialResult: Codable, Sendable, Equatable {
   package var featureSeconds: Double?
 
   /// The time until the images were available in the last attempt.
-  package var imageSeconds: Double?
+  package var loadingSeconds: Double?
 
   package var machine: MachineInfo?
 
@@ -118,7 +118,7 @@ package struct TrialResult: Codable, Sendable, Equatable {
     result.evaluationSeconds = 0
     result.slowMethodSeconds = nil
     result.featureSeconds = nil
-    result.imageSeconds = nil
+    result.loadingSeconds = nil
     result.machine = nil
     return result
   }

@@ -26,7 +26,7 @@ extension TrialResult {
     let expectedFiles = isComplete ? TrialResult.fileNames : []
     guard files == expectedFiles else { return "files: expected \(expectedFiles), found \(files)" }
     let seconds =
-      [trainingSeconds, evaluationSeconds] + [slowMethodSeconds, featureSeconds, imageSeconds].compactMap(\.self)
+      [trainingSeconds, evaluationSeconds] + [slowMethodSeconds, featureSeconds, loadingSeconds].compactMap(\.self)
     guard seconds.allSatisfy({ $0 >= 0 }) else { return "negative duration" }
     guard seconds.allSatisfy({ $0 <= Self.maxSeconds }) else { return "expected a duration below \(Self.maxSeconds) s" }
     guard (0...Limits.threads).contains(machine?.threads ?? 0) else {

@@ -29,8 +29,8 @@ extension ArmSetting {
       "weights", \.weights,
       """
       [Pretrained weights](pretrained.md) from the Hugging Face Hub, such as `timm/resnet18.a1_in1k`, a safetensors \
-      file, or a folder with `model.safetensors`. `none` (default) means random weights, or those of the model's ONNX \
-      file; `random` always means random weights. The dense layers at the end are initialized randomly.
+      file, or a folder with `model.safetensors`. `none` means random weights. `auto` (default) is the weights of the \
+      model's ONNX file, if it is one, and otherwise `none`. The dense layers at the end are initialized randomly.
       """,
       columns: [.text("weights") { $0.weights?.title ?? "random" }], checkedBy: { try $0.weightsName() }
     ).titled("initial weights").identified { $0.weights?.digest },
@@ -38,7 +38,7 @@ extension ArmSetting {
       "preprocessing", \.inputNormalization,
       """
       The normalization that the weights were trained with: `imagenet` (torchvision and most of timm), `inception` \
-      (from -1 to 1), `unit` (from 0 to 1), `none` (from 0 to 255), or `{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}` \
+      (from -1 to 1), `unit` (from 0 to 1), `raw` (from 0 to 255), or `{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}` \
       for images from 0 to 1. By default, what the weights state or their first layers show, otherwise `imagenet` \
       for the ONNX file of another program that takes color images, and else from -1 to 1.
       """,
@@ -165,7 +165,7 @@ extension ArmSetting {
       "Larger gradients are scaled to this norm; 0 (default) for no limit."
     ).titled("maximum gradient norm").requiringSteps(),
     .number(
-      "ema", \.averageDecay, in: StudyLimits.fraction,
+      "ema_decay", \.averageDecay, in: StudyLimits.fraction,
       """
       The decay of an exponential moving average of the weights, such as `0.999`; 0 (default) for none. The averaged \
       weights are evaluated and saved.

@@ -14,7 +14,7 @@ extension MitigationSettings {
     column("scale") { $0.type.penalizesInputGradients ? ($0.scalesWeight ? "automatic" : "none") : nil },
     column("fill") { $0.fill?.rawValue },
     .number("mitigation.mask_fraction") { $0.mitigations.map(\.maskFraction).min() },
-    .number("mitigation.start_epoch") { $0.mitigations.map { Double($0.startEpoch) }.max() },
+    .number("mitigation.delay_epochs") { $0.mitigations.map { Double($0.delayEpochs) }.max() },
   ]
 
   /// Returns the numbers of the mitigation at an index of an arm's list.
@@ -22,8 +22,8 @@ extension MitigationSettings {
     [
       NumericSetting("mitigation.weight", in: StudyLimits.mitigationWeight) { $0.mitigations[index].weight = $1 },
       NumericSetting("mitigation.mask_fraction", in: StudyLimits.fraction) { $0.mitigations[index].maskFraction = $1 },
-      NumericSetting("mitigation.start_epoch", integersIn: 0...StudyLimits.epochs.upperBound) {
-        $0.mitigations[index].startEpoch = $1
+      NumericSetting("mitigation.delay_epochs", integersIn: 0...StudyLimits.epochs.upperBound) {
+        $0.mitigations[index].delayEpochs = $1
       },
     ]
   }

@@ -55,7 +55,7 @@ extension Quantity {
   package static let minPatientsPerCell = 3
 
   private static let classNote =
-    "for the second of two classes or, with more classes, the mean over all classes, each against the others"
+    "for the positive class or, with more classes, the mean over all classes, each against the others"
 
   package static let testAccuracy = Quantity("test_accuracy", title: "Test accuracy", definition: "test accuracy")
 

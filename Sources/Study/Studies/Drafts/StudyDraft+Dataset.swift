@@ -16,7 +16,7 @@ extension StudyDraft {
   package var dataset: DatasetSettings {
     var settings = pseudoMasks?.replacingMasks(of: survey.settings) ?? survey.settings
     settings.size = size
-    settings.resolution = resolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
+    settings.maxResolution = resolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
     settings.folds = foldCount.map(Folds.random)
     settings.counterexampleFolder = options.counterexamples.map {
       ($0.hasPrefix("/") ? URL(filePath: $0) : directory.appending(path: $0)).standardizedFileURL.path
@@ -80,8 +80,8 @@ extension StudyDraft {
     guard let resolution else { return nil }
     let consequence =
       keepsEnoughDetail(resolution)
-      ? "so that blur cannot reveal it, `resolution` reduces all images to this size"
-      : "models may recognize it by its blur. `resolution: \(resolution)` would prevent that, but remove most details"
+      ? "so that blur cannot reveal it, `max_resolution` reduces all images to this size"
+      : "models may recognize it by its blur. `max_resolution: \(resolution)` would prevent that, but remove most details"
     return "one class has images of only \(resolution) pixels; \(consequence)"
   }
 

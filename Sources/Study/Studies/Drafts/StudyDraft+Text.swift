@@ -58,8 +58,8 @@ extension StudyDraft {
     }
     if let resolution {
       let reason = "blurs all images alike, since one class has smaller images"
-      let field = YAMLEntry.field("resolution", .number(resolution), comment: reason)
-      fields.append(dataset.resolution == nil ? .disabled(field) : field)
+      let field = YAMLEntry.field("max_resolution", .number(resolution), comment: reason)
+      fields.append(dataset.maxResolution == nil ? .disabled(field) : field)
     }
     if let foldCount {
       let reason = "cross-validation: each model is tested on other images"
@@ -179,7 +179,7 @@ extension StudyDraft {
 
   private var maskExamples: [YAMLEntry] {
     let examples: [YAMLEntry] = [
-      .field("ignore", ["box": [0, 0, 60, 20]], comment: "irrelevant in every image: left, top, right and bottom"),
+      .field("irrelevant_boxes", [0, 0, 60, 20], comment: "irrelevant in every image: left, top, right and bottom"),
       .field("masks", "masks", comment: "a folder with a mask per image, such as masks/cat/1.png for cat/1.jpg"),
       .field("annotations", "annotations.json", comment: "objects in a file or folder of \(AnnotationFiles.formats)"),
     ]

@@ -120,8 +120,8 @@ extension ImageSource {
     guard !mayHaveMasks else { return }
     throw field.error(
       """
-      `\(name)` needs masks, and no image has one. Add `masks` (`auto` or a folder), `annotations` or `ignore` to \
-      `data`, or remove `\(name)`
+      `\(name)` needs masks, and no image has one. Add `masks` (`auto` or a folder), `annotations` or \
+      `irrelevant_boxes` to `data`, or remove `\(name)`
       """
     )
   }

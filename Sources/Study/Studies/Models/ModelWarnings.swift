@@ -33,7 +33,7 @@ extension Study {
         warnings.add(
           """
           \(name) does not state the preprocessing of its images, which range from -1 to 1; set `preprocessing: \
-          imagenet` for weights of torchvision and most of timm, `none` for pixels from 0 to 255, or `inception` to \
+          imagenet` for weights of torchvision and most of timm, `raw` for pixels from 0 to 255, or `inception` to \
           keep this range
           """)
       }

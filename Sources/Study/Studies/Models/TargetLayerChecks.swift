@@ -81,8 +81,8 @@ extension Arm {
   }
 
   private func error(ofIneffective mitigation: MitigationSettings, in network: Network) -> String? {
-    if mitigation.startEpoch >= epochs {
-      return "would never start, since `start_epoch` is \(mitigation.startEpoch) and `epochs` is \(epochs); lower it"
+    if mitigation.delayEpochs >= epochs {
+      return "would never start, since `delay_epochs` is \(mitigation.delayEpochs) and `epochs` is \(epochs); lower it"
     }
     let problem = "`\(mitigation.type.rawValue)` would have no effect"
     let advice = "set `target_layers` to another layer (`heatsweep layers \(network.name.shellWord)`)"

@@ -17,7 +17,7 @@ extension Arm {
     }
     // The product may be rounded to just above an integer.
     let warmupEpochs = Int((learningRateSchedule.warmupRatio * Double(epochs) - 1e-9).rounded(.up))
-    return max(warmupEpochs, (mitigations.map(\.startEpoch).max() ?? 0) + 1)
+    return max(warmupEpochs, (mitigations.map(\.delayEpochs).max() ?? 0) + 1)
   }
 
   /// The epochs after which a trial of this arm can be pruned, counted from 1.

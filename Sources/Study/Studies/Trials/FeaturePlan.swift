@@ -49,7 +49,7 @@ extension Arm {
   var mitigationInput: MitigationInput {
     let inputs = Set(mitigations.map(\.implementation.input)).subtracting([.nothing])
     guard let input = inputs.first else { return .nothing }
-    let startsLater = mitigations.contains { $0.startEpoch != 0 }
+    let startsLater = mitigations.contains { $0.delayEpochs != 0 }
     return inputs.count > 1 || (input == .changedImages && startsLater) ? .allLayers : input
   }
 

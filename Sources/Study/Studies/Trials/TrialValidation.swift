@@ -89,7 +89,7 @@ extension MitigationSettings {
     let weights = type.weightMeaning == .fractionOfImages ? StudyLimits.fraction : StudyLimits.mitigationWeight
     return weights.error(for: weight, of: "weight")
       ?? StudyLimits.fraction.error(for: maskFraction, of: "mask_fraction")
-      ?? (0...StudyLimits.epochs.upperBound).error(for: startEpoch, of: "start_epoch")
+      ?? (0...StudyLimits.epochs.upperBound).error(for: delayEpochs, of: "delay_epochs")
   }
 }
 

@@ -48,7 +48,7 @@ struct ListedValue {
     }
 
     let text = words(node).joined(separator: "_").replacing(/[^A-Za-z0-9._-]/, with: "_")
-    let speaksForItself = text.first?.isLetter == true && !["none", "random", "all", "true"].contains(text)
+    let speaksForItself = text.first?.isLetter == true && !["none", "auto", "random", "all", "true"].contains(text)
     return speaksForItself ? text : "\(setting.split(separator: ".").last ?? "")_\(text)"
   }
 }

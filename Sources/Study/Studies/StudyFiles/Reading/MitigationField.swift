@@ -41,8 +41,8 @@ extension MitigationSettings {
       Field.mask.rawValue,
       """
       `inside` (default) is the image's own mask, and `object` the same without the background, for masks that mark an \
-      artifact. Controls are `random` (the mask's cells in random order), `shuffled` (another image's mask), `whole` \
-      (the whole image), `shifted` (by half the image) and `half` (covers half of the irrelevant region).
+      artifact. Controls are `permuted` (the mask's cells in random order), `other_image` (another image's mask), \
+      `whole` (the whole image), `shifted` (by half the image) and `half` (covers half of the irrelevant region).
       """
     ) { $0.mask = try $1.choice(MaskKind.self) },
     Setting(Field.weight.rawValue, "The factor of the loss or, for `background_exchange`, the fraction of the images.")
@@ -71,8 +71,8 @@ extension MitigationSettings {
       others get [predicted regions](how-mitigations-work.md#the-localizer).
       """
     ) { $0.maskFraction = try $1.number(in: StudyLimits.fraction) },
-    Setting(Field.startEpoch.rawValue, "Epochs to train before the mitigation is enabled; 0 by default.") {
-      $0.startEpoch = try $1.integer(in: 0...StudyLimits.epochs.upperBound)
+    Setting(Field.delayEpochs.rawValue, "Epochs to train before the mitigation is enabled; 0 by default.") {
+      $0.delayEpochs = try $1.integer(in: 0...StudyLimits.epochs.upperBound)
     },
   ]
 
@@ -92,7 +92,7 @@ extension MitigationSettings {
     case targetClass = "target_class"
     case fill, mask, weight
     case maskFraction = "mask_fraction"
-    case startEpoch = "start_epoch"
+    case delayEpochs = "delay_epochs"
     case scale
 
     /// Returns a clause such as `changes no images` if the field has no effect on a kind of mitigation, else `nil`.
@@ -112,7 +112,7 @@ extension MitigationSettings {
         kind.penalizesInputGradients ? nil : "penalizes no input gradients"
       case (_, .headCorrection):
         "uses no masks and adds no term to the loss"
-      case (.mask, _), (.startEpoch, _):
+      case (.mask, _), (.delayEpochs, _):
         kind.predictsRegions ? "learns each image's own mask before the first epoch" : nil
       case (.weight, _):
         kind.weightMeaning == .unused ? "adds no loss" : nil

@@ -2,11 +2,11 @@ import Foundation
 import Networks
 
 extension StudyField {
-  /// The value of the field `weights`: `none`, `random`, a path, or a name on the Hugging Face Hub.
+  /// The value of the field `weights`: `auto`, `none`, a path, or a name on the Hugging Face Hub.
   func weightsName() throws -> String {
     guard let text = node.text, !text.isEmpty, !text.utf8.contains(0) else {
       throw error(
-        expected: "`none`, `random`, the path of a safetensors file, or weights such as timm/resnet18.a1_in1k")
+        expected: "`auto`, `none`, the path of a safetensors file, or weights such as timm/resnet18.a1_in1k")
     }
     return text
   }
@@ -15,19 +15,19 @@ extension StudyField {
 extension WeightsFile {
   /// The file that the field `weights` names, with its digest; `nil` for random weights.
   /// - Parameters:
-  ///   - field: the field that names the weights. `nil` or `none` selects `modelWeights`, the weights in the model's
+  ///   - field: the field that names the weights. `nil` or `auto` selects `modelWeights`, the weights in the model's
   ///     ONNX file.
   ///   - directory: the base of relative paths; `nil` to read no files.
   static func named(
     by field: StudyField?, for model: ModelKind, _ network: Network?, directory: URL?, modelWeights: WeightsFile?
   ) throws -> WeightsFile? {
-    let name = try field?.weightsName() ?? "none"
-    guard let field, name != "none" else { return modelWeights }
-    guard name != "random" else {
+    let name = try field?.weightsName() ?? "auto"
+    guard let field, name != "auto" else { return modelWeights }
+    guard name != "none" else {
       if let constant = network?.parameterDeclarations.first(where: { $0.role == .constant }) {
         throw field.error(
           """
-          \(model.name) has constants in its ONNX file, such as \(constant.name); instead of `random`, name the ONNX \
+          \(model.name) has constants in its ONNX file, such as \(constant.name); instead of `none`, name the ONNX \
           file of a model with random weights
           """
         )

@@ -4,8 +4,8 @@ import Networks
 
 /// Adversarial training on the irrelevant region (PGD-Ex; Heo et al., 2023): the classification loss after the pixels
 /// outside the mask were changed to increase this loss, by projected gradient descent (Madry et al., 2018).
-package struct WorstCaseLoss: ExplanationLoss, NamedLoss {
-  package static let name = "worst_case"
+package struct AdversarialLoss: ExplanationLoss, NamedLoss {
+  package static let name = "adversarial"
   package static let title = "worst-case loss"
 
   package static let reference: String? =
