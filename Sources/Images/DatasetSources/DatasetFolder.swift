@@ -64,7 +64,7 @@ struct DatasetFolder {
 
   /// Returns the pixels of a DICOM file; `nil` for other files, and for folders.
   private func slice(_ path: String, location: String) throws -> PixelSource? {
-    guard Self.kind(of: url(of: path).path) != .directory else { return nil }
+    guard PathKind(of: url(of: path).path) != .directory else { return nil }
     let found = try file(path, location: location)
     guard FileManager.default.isReadableFile(atPath: found.path) else {
       throw DatasetError(location, "no permission to read \(quoted(path))").caused(by: .damagedFile)
@@ -117,13 +117,6 @@ struct DatasetFolder {
 
   private static func prefix(_ folder: String) -> String {
     folder.hasSuffix("/") ? folder : folder + "/"
-  }
-
-  /// Returns whether a path leads to a file or to a directory; `nil` if it does not exist.
-  static func kind(of path: String) -> PathKind? {
-    var isDirectory: ObjCBool = false
-    guard FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) else { return nil }
-    return isDirectory.boolValue ? .directory : .file
   }
 
   /// The path with links resolved, or `nil` if it does not exist.

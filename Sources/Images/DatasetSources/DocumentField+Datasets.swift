@@ -2,11 +2,6 @@ import Documents
 import Files
 import Foundation
 
-/// What a path in a study file has to lead to.
-package enum PathKind: Sendable {
-  case file, directory, fileOrDirectory
-}
-
 extension DocumentField {
   /// A path. If `directory` is set, the path is resolved against it and must exist.
   package func path(_ directory: URL?, expected: String, kind: PathKind = .file) throws -> String {
@@ -16,7 +11,7 @@ extension DocumentField {
     let absolute = expanded.hasPrefix("/") ? URL(fileURLWithPath: expanded) : directory.appendingPathComponent(path)
     let url = absolute.standardizedFileURL
     let shown = Self.sanitized(url.path.unicodeScalars)
-    guard let found = DatasetFolder.kind(of: url.path) else { throw error("file not found: \(shown)") }
+    guard let found = PathKind(of: url.path) else { throw error("file not found: \(shown)") }
     guard kind == .fileOrDirectory || kind == found else {
       throw error(expected: expected, found: "a \(found == .directory ? "directory" : "file") at \(shown)")
     }

@@ -46,7 +46,7 @@ package struct FileTree {
       let url = folder.appendingPathComponent(name)
       // To save time, a name with an image's extension is taken for a file. U+FFFD replaces bytes that are not UTF-8.
       let isImage = ImageFileName(name).fileExtension != nil && !name.unicodeScalars.contains("\u{FFFD}")
-      let kind = isImage ? .file : DatasetFolder.kind(of: url.path)
+      let kind = isImage ? .file : PathKind(of: url.path)
       if kind == nil, !skipsUnreadable { try rejectUnreadable(name, in: folder) }
       if kind != .directory {
         files.append(filePath)

@@ -77,12 +77,9 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   /// Lists the images in the first layout that has the classes of a model: the stated one, that of the training images,
   /// which a person has checked, a proposed one, or a folder per class.
   func manifest(for model: Preprocessing) throws -> DatasetManifest {
-    var isFolder: ObjCBool = false
-    guard FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) else {
-      throw DatasetError(path, "no such folder")
-    }
+    guard let kind = PathKind(of: path) else { throw DatasetError(path, "no such folder") }
     if let layout { return try manifest(layout, for: model) }
-    guard isFolder.boolValue else { return try manifest(model.layout(ofTable: path), for: model) }
+    guard kind == .directory else { return try manifest(model.layout(ofTable: path), for: model) }
     if var trained = model.settings.source.layout, !trained.isFolder {
       trained.images = trained.images.map(\.withAnyExtension)
       for layout in [trained, trained.withoutMasks].map({ $0.moved(to: path) }) {

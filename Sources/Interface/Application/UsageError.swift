@@ -6,7 +6,6 @@ package struct UsageError: Error, CustomStringConvertible {
     self.description = description
   }
 
-  /// Throws unless the value of an option is in its range.
   package static func require(_ option: String, _ value: Int, in range: ClosedRange<Int>) throws {
     guard !range.contains(value) else { return }
     throw UsageError("\(option): expected a number from \(range.lowerBound) to \(range.upperBound), found \(value)")

@@ -1,12 +1,11 @@
 import Application
 import ArgumentParser
-import Cluster
+import DatasetSources
 import Documents
 import Files
 import Foundation
 import Logging
 import Report
-import Statistics
 import Studies
 import StudyRuns
 import Terminal
@@ -30,10 +29,6 @@ struct CompareCommand: ParsableCommand {
                 heatsweep compare table.csv --value weight --group diet
       """)
 
-  enum Format: String, CaseIterable, ExpressibleByArgument {
-    case text, csv
-  }
-
   @Argument(help: .value("file", "Output directory of a study, or CSV file with a header row.")) var file: String
 
   @Option(
@@ -49,7 +44,8 @@ struct CompareCommand: ParsableCommand {
   @Option(name: .customLong("where"), help: .value("column=value", "Use only rows with this value; repeatable."))
   var conditions: [RowCondition] = []
 
-  @Option(help: .value("format", "text (rounded numbers in aligned columns) or csv.")) var format = Format.text
+  @Option(help: .value("format", "text (rounded numbers in aligned columns) or csv.")) var format = ComparisonTable
+    .Format.text
 
   @Flag(help: "Print JSON, which also contains quartiles and effect sizes.") var json = false
 
@@ -58,15 +54,12 @@ struct CompareCommand: ParsableCommand {
   }
 
   func run() throws {
-    var isDirectory: ObjCBool = false
-    if FileManager.default.fileExists(atPath: file, isDirectory: &isDirectory), isDirectory.boolValue {
+    if PathKind(of: file) == .directory {
       try compareArms()
     } else {
       try compareRows()
     }
   }
-
-  // MARK: The arms of a study
 
   private func compareArms() throws {
     let url = URL(filePath: file)
@@ -90,79 +83,13 @@ struct CompareCommand: ParsableCommand {
     if let value = values.first(where: { !results.map(\.metric).contains($0) }) {
       throw HeatsweepError("\(file): no arms can be compared by \(value)")
     }
-    if json {
-      try printJSON(comparisons, keys: .convertToSnakeCase)
-      return
-    }
-    let header = [
-      "experiment", "reference", "arm", "reference_mean", "arm_mean", "difference", "difference_lower",
-      "difference_upper", "p", "p_holm", "is_planned", "sample",
-    ]
-    printTable(header, results.map { cells(of: $0) }, metrics: results.map(\.metric), testSets: results.map(\.testSet))
+    try json ? printJSON(comparisons, keys: .convertToSnakeCase) : ComparisonTable(results, format: format).show()
   }
-
-  // Foundation has a type of the same name.
-  private func cells(of result: Report.ComparisonResult) -> [String] {
-    let names = [result.experiment, result.reference, result.arm]
-    let interval = result.difference?.interval
-    let numbers: [Double?] = [
-      result.referenceMean, result.armMean, result.difference?.value, interval?.lower, interval?.upper, result.p,
-      result.adjustedP,
-    ]
-    let design = ["\(result.isPlanned)", result.sampleSizes]
-    return names + texts(of: numbers) + design
-  }
-
-  // MARK: The rows of a CSV file
 
   private func compareRows() throws {
-    let corrected = try TableComparison(file: file, group: group, pair: pair, conditions: conditions).comparisons(
-      by: values)
-    if json {
-      try printJSON(corrected)
-      return
-    }
-    let header = [
-      "experiment", "a", "b", "n_a", "n_b", "pairs", "median_a", "median_b", "shift", "shift_lower", "shift_upper", "p",
-      "p_holm",
-    ]
-    let rows = corrected.map { cells(of: $0.comparison, adjustedP: $0.adjustedP) }
-    printTable(header, rows, metrics: corrected.map(\.comparison.metric))
-  }
-
-  private func cells(of comparison: Comparison, adjustedP: Double?) -> [String] {
-    let statistics = comparison.statistics
-    let names = [comparison.experiment ?? "", comparison.a, comparison.b]
-    let counts: [Int?] = [statistics.countA, statistics.countB, statistics.pairs]
-    let numbers: [Double?] = [
-      statistics.medianA, statistics.medianB, statistics.shift, statistics.lowerShift, statistics.upperShift,
-      statistics.p, adjustedP,
-    ]
-    let countTexts = counts.map { count in count.map { "\($0)" } ?? "" }
-    return names + countTexts + texts(of: numbers)
-  }
-
-  // MARK: Output
-
-  private func texts(of numbers: [Double?]) -> [String] {
-    numbers.map { number -> String in
-      guard let number else { return "" }
-      return format == .text ? String(format: "%.4g", number) : "\(number)"
-    }
-  }
-
-  /// The metric and the test set of each row get a column if there are several.
-  private func printTable(_ titles: [String], _ cells: [[String]], metrics: [String], testSets: [String?] = []) {
-    let keys = [("metric", metrics), ("test_set", testSets.map { $0 ?? "internal" })].filter { Set($0.1).count > 1 }
-    let header = keys.map(\.0) + titles
-    let rows = cells.enumerated().map { index, row in keys.map { $0.1[index] } + row }
-    switch format {
-    case .text:
-      // Without its title, an empty column is omitted.
-      let titles = header.indices.map { column in rows.contains { !$0[column].isEmpty } ? header[column] : "" }
-      print(TextTable([titles] + rows, textColumns: keys.count + 3))
-    case .csv: print(([header] + rows).map(CSVWriter.line).joined(), terminator: "")
-    }
+    let comparison = TableComparison(file: file, group: group, pair: pair, conditions: conditions)
+    let results = try comparison.comparisons(by: values)
+    try json ? printJSON(results) : ComparisonTable(results, format: format).show()
   }
 }
 

@@ -23,7 +23,7 @@ struct ResumptionOptions: ParsableArguments {
 
   @Flag(help: "Train on this machine, instead of on the stored hosts or cluster.") var local = false
 
-  @Option(help: .value("option", "Switch off a stored option; repeatable. 'sbatch' is what followed --."))
+  @Option(help: .value("option", "Switch off a stored option; repeatable. 'sbatch' stands for the options after --."))
   var without: [LaunchSettings.Name] = []
 
   /// The stored options that the command line switches off.

@@ -2,44 +2,6 @@ import Documents
 import Foundation
 import Images
 
-/// A format of annotation files. Everything about it stands beside its decoder. To add one, write a new file, and add
-/// the type to `annotationFormats`.
-protocol AnnotationFormat: Sendable {
-  /// The name of the format in errors and study files, such as `COCO`.
-  static var name: String { get }
-
-  /// The extension of the files in lower case, with its period.
-  static var fileExtension: String { get }
-
-  /// The meaning of the coordinates, which other tools may write differently in files that look the same.
-  static var convention: String { get }
-
-  /// - Returns: `nil` if the contents have another format.
-  init?(_ contents: AnnotationContents) throws
-
-  /// - Parameter path: the path of the file in the folder of annotations; `location` is its whole path.
-  func addImages(to annotations: inout AnnotationFiles, path: String, location: String) throws
-}
-
-/// All formats of annotations, in the order in which they are listed.
-private let annotationFormats: [any AnnotationFormat.Type] = [
-  COCOFile.self, PascalVOCFile.self, YOLOFile.self, LabelMeFile.self, CVATFile.self, LabelStudioFile.self,
-]
-
-/// The contents of a file, by which its format is recognized.
-enum AnnotationContents {
-  case json(any Decoder, fields: Set<String>)
-  case xml(XMLTree)
-  case text(String)
-
-  fileprivate func parsed() throws -> (any AnnotationFormat)? {
-    for format in annotationFormats {
-      if let annotations = try format.init(self) { return annotations }
-    }
-    return nil
-  }
-}
-
 /// The annotations of a file or a folder.
 package struct AnnotationFiles {
   package static let formats = annotationFormats.map { $0.name }.list("or")
@@ -73,7 +35,7 @@ package struct AnnotationFiles {
 
   init(path: String) throws {
     let url = URL(filePath: path)
-    guard let kind = DatasetFolder.kind(of: path) else { throw DatasetError(path, "file not found") }
+    guard let kind = PathKind(of: path) else { throw DatasetError(path, "file not found") }
     if kind == .directory {
       folder = url
       paths = try FileTree(below: url).visibleFiles
@@ -154,84 +116,4 @@ private struct JSONAnnotations: Decodable {
     let object = (try? [String: AnyValue](from: decoder)) ?? (try? [[String: AnyValue]](from: decoder))?.first ?? [:]
     annotations = try AnnotationContents.json(decoder, fields: Set(object.keys)).parsed()
   }
-}
-
-extension DatasetError {
-  /// Returns a description of the position at which JSON is invalid, which `JSONDecoder` does not state; `nil` for
-  /// valid JSON.
-  private static func syntaxProblem(in data: Data) -> String? {
-    do {
-      _ = try JSONSerialization.jsonObject(with: data)
-      return nil
-    } catch {
-      let details = (error as NSError).userInfo[NSDebugDescriptionErrorKey] as? String
-      return "the JSON is invalid" + (details.map { ": \($0)" } ?? "")
-    }
-  }
-
-  fileprivate init(_ location: String, decoding error: any Error, in data: Data) {
-    let codingPath: [any CodingKey]
-    let problem: String
-    switch error {
-    case DecodingError.keyNotFound(let key, let context):
-      codingPath = context.codingPath
-      problem = "missing field `\(key.stringValue)`"
-    case DecodingError.typeMismatch(let type, let context), DecodingError.valueNotFound(let type, let context):
-      // Ends, for example, with `found a string instead.` or `found null value instead`.
-      let found = context.debugDescription.firstMatch(of: /found (.+?)( value)? instead/).map { String($0.1) }
-      let expected =
-        if type == String.self {
-          "text"
-        } else if type == Double.self || type == Int.self {
-          "a number"
-        } else {
-          "other contents"
-        }
-      codingPath = context.codingPath
-      problem = "expected \(expected)" + (found.map { ", found \($0)" } ?? "")
-    case DecodingError.dataCorrupted(let context):
-      codingPath = context.codingPath
-      problem = Self.syntaxProblem(in: data) ?? context.debugDescription
-    default:
-      self.init(location, reading: error)
-      return
-    }
-    var path = ""
-    for key in codingPath {
-      if let index = key.intValue {
-        path += "[\(index)]"
-      } else {
-        path += path.isEmpty ? key.stringValue : ".\(key.stringValue)"
-      }
-    }
-    self.init(path.isEmpty ? location : "\(location): \(path)", problem)
-  }
-}
-
-/// An image with the objects that annotations mark in it.
-struct AnnotatedImage {
-  /// Possible paths of the image, the most likely first.
-  var paths: [String]
-
-  /// The size to which the coordinates refer; `nil` if the annotations state none.
-  var size: PixelSize?
-
-  var objects: [AnnotatedObject]
-
-  /// The paths, also without the prefix that Label Studio gives to uploaded files, such as `3f2a1b9c-cat.jpg`.
-  var imagePaths: [ImagePath] {
-    let imagePaths = paths.map(ImagePath.init)
-    let withoutPrefixes = imagePaths.compactMap { path -> ImagePath? in
-      guard let match = path.name.wholeMatch(of: /[0-9a-f]{8}-(.+)/) else { return nil }
-      return ImagePath(String(match.1))
-    }
-    return imagePaths + withoutPrefixes
-  }
-}
-
-struct AnnotatedObject {
-  /// The name of the object's class in the annotations, such as `ruler`. Not related to the classes of the dataset.
-  var category: String
-
-  var outline: Outline
 }

@@ -4,7 +4,6 @@ import Foundation
 
 /// Reads and writes the fields of a study file that describe a layout.
 extension DatasetLayout {
-  /// The fields that describe a table.
   package static let tableFields =
     [
       FieldDefinition(

@@ -62,7 +62,6 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   /// The fields of the paths that describe an image. Those of masks with a table only find their rows.
   var recordFields: [String] { maskTable == nil ? pathFields : imageFields }
 
-  /// The layout without the patterns and tables of masks.
   package var withoutMasks: DatasetLayout {
     var layout = self
     layout.masks = nil
@@ -99,7 +98,6 @@ extension DatasetLayout {
     return layout
   }
 
-  /// The files of the ACDC challenge.
   package static func acdc(_ path: String) -> DatasetLayout {
     var layout = DatasetLayout(root: path, images: [ACDC.pattern(ending: "")], masks: ACDC.pattern(ending: "_gt"))
     layout.followsLinks = false

@@ -30,7 +30,6 @@ package struct ImageLister {
   var absentFiles: [UnusableFile] = []
   var unusableFiles: [UnusableFile] = []
 
-  /// Finds the files that the table names.
   var finder: TableFileFinder
 
   /// The patterns that have patients and views at the ends of the paths, for images that lack these fields.

@@ -19,7 +19,20 @@ struct FileAppearance {
   /// The maximum number of pixels that are examined. Of a larger image, only some rows are read.
   private static let maxPixels = 30_000
 
+  private static let minRows = 32
+
+  /// A mask of labels has few values, and most of its pixels equal their neighbors.
   private static let maxLabels = 32
+  private static let maxEdgePercent = 30
+
+  /// Resizing and compression move few pixels of a binary mask into this range.
+  private static let gray: ClosedRange<Float> = 0.125...0.75
+
+  /// A row of a gaze map crosses few fixations on average, and a row of a photograph many details.
+  private static let maxPeaksPerRow = 3
+
+  /// Resizing rounds the sides, which changes their ratio a little.
+  private static let aspectRatioTolerance = 0.05
 
   /// Values up to this fraction of the maximum are background, and smaller changes are noise.
   private static let noise: Float = 0.02
@@ -45,7 +58,7 @@ struct FileAppearance {
   }
 
   func hasShape(of other: FileAppearance) -> Bool {
-    abs(aspectRatio / other.aspectRatio - 1) < 0.05
+    abs(aspectRatio / other.aspectRatio - 1) < Self.aspectRatioTolerance
   }
 
   /// Whether there are few values, each in areas of its own, as in a mask of labels.
@@ -57,13 +70,13 @@ struct FileAppearance {
       labels.insert(value)
       if labels.count > maxLabels { return false }
     }
-    return 10 * edgeCount < 3 * values.count
+    return 100 * edgeCount < maxEdgePercent * values.count
   }
 
   /// Whether nearly all pixels are dark or bright, as in a binary mask that was resized or compressed.
   private static func isBlackAndWhite(_ values: [Float]) -> Bool {
-    let darkCount = values.count { $0 < 0.125 }
-    let brightCount = values.count { $0 > 0.75 }
+    let darkCount = values.count { $0 < gray.lowerBound }
+    let brightCount = values.count { $0 > gray.upperBound }
     let grayCount = values.count - darkCount - brightCount
     // A small organ on black has more gray pixels than bright ones, and a scanned page has few dark ones.
     let tenth = values.count / 10
@@ -76,21 +89,20 @@ struct FileAppearance {
     guard backgroundCount > values.count / 10 else { return false }
     let rows = stride(from: 0, to: values.count, by: width).map { values[$0..<$0 + width] }
     let peakCounts = rows.map(peakCount).filter { $0 > 0 }
-    return peakCounts.reduce(0, +) <= 3 * peakCounts.count
+    return peakCounts.reduce(0, +) <= maxPeaksPerRow * peakCounts.count
   }
 
-  /// The number of times that values rise by more than noise after they have fallen by as much.
+  /// Returns how often the values begin to rise, from 0 or after a fall. Changes within the noise do not count.
   private static func peakCount(in row: ArraySlice<Float>) -> Int {
     var count = 0
     var isRising = false
     var extreme: Float = 0
     for value in row {
       let progress = isRising ? value - extreme : extreme - value
-      guard progress > 0 || progress < -noise else { continue }
-      extreme = value
-      guard progress < 0 else { continue }
-      isRising.toggle()
-      if isRising { count += 1 }
+      let reverses = progress < -noise
+      if progress > 0 || reverses { extreme = value }
+      if reverses { isRising.toggle() }
+      if reverses, isRising { count += 1 }
     }
     return count
   }
@@ -124,14 +136,6 @@ struct FileAppearance {
 
   private static func someRows<Value>(of slices: [[Value]], length: Int) -> [Value] {
     let rows = slices.flatMap { slice in stride(from: 0, to: slice.count, by: length).map { slice[$0..<$0 + length] } }
-    return rows.evenSample(of: max(maxPixels / length, 32)).reduce(into: []) { $0 += $1 }
-  }
-}
-
-extension Array {
-  /// Returns at most `maxCount` elements at equal distances, beginning with the first.
-  package func evenSample(of maxCount: Int) -> [Element] {
-    guard count > maxCount else { return self }
-    return (0..<maxCount).map { self[$0 * count / maxCount] }
+    return rows.evenSample(of: max(maxPixels / length, minRows)).reduce(into: []) { $0 += $1 }
   }
 }

@@ -1,5 +1,3 @@
-import Images
-
 /// The common structure of some paths of the same depth, and the fields in which they differ.
 struct PathTemplate {
   /// A part of the paths that differs between them.

@@ -1,6 +1,5 @@
 /// The words that announce the number of a patient or of a series of images, as in `patient07` and `video_3`.
 package enum PatientWords {
-  /// The words for people.
   static let people: Set = [
     "patient", "pat", "pt", "subject", "subj", "sub", "person", "participant", "donor", "volunteer", "case",
   ]

@@ -1,6 +1,5 @@
 import Documents
 import Foundation
-import Images
 
 /// A column of a table whose cells occur at the same position in the paths of images.
 struct TableKey {

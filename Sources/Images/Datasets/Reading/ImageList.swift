@@ -79,13 +79,13 @@ package struct ImageList {
     var rest = paths[...]
     while let path = rest.first {
       // Neighboring files are listed together, since they may be the slices of a volume.
-      let files = Array(rest.prefix { !Self.isFolder($0) && !TableSuggestion.isTable($0) })
+      let files = Array(rest.prefix { PathKind(of: $0) != .directory && !TableSuggestion.isTable($0) })
       rest = rest.dropFirst(max(files.count, 1))
       if !files.isEmpty {
         add(
           try ImageLister(DatasetLayout(root: "", images: []), files: files, patients: patterns, option: patients)
             .manifest())
-      } else if Self.isFolder(path) {
+      } else if PathKind(of: path) == .directory {
         add(try Self.manifest(ofFolder: path, patients, preprocessing), in: path)
       } else {
         var layout = preprocessing.layout(ofTable: path)
@@ -138,11 +138,6 @@ package struct ImageList {
     for index in entries.indices {
       entries[index].mask = nil
     }
-  }
-
-  private static func isFolder(_ path: String) -> Bool {
-    var isFolder: ObjCBool = false
-    return FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) && isFolder.boolValue
   }
 
   /// Lists all images below a folder or, if only a table has the patients that the model needs, those of that table.

@@ -9,7 +9,6 @@ import Terminal
 /// Downloads pretrained weights from the Hugging Face Hub, or from the mirror that the environment variable
 /// `HF_ENDPOINT` names. Files in Hugging Face's cache are copied instead.
 package enum WeightsDownload {
-  /// Downloads the weights that a study names, if they are missing.
   static func fetchMissing(for file: StudyFile) throws {
     let directory = file.directory
     let names = file.unresolved.experiments.flatMap { experiment in

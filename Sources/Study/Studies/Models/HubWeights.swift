@@ -45,7 +45,7 @@ package struct HubWeights: Sendable {
 
     try downloadToDraft("config.json")
     // Repositories of the library transformers state the preprocessing in a file of its own.
-    if TimmConfiguration.read(besides: weights) == nil { try? downloadToDraft(ImageProcessorConfiguration.fileName) }
+    if TimmConfiguration.read(beside: weights) == nil { try? downloadToDraft(ImageProcessorConfiguration.fileName) }
     try downloadToDraft(Self.weightsFileName)
     let name = "\(repository)/\(Self.weightsFileName)"
     // Throws an error if the file is invalid.
@@ -62,8 +62,8 @@ struct ImageProcessorConfiguration: Decodable {
   private let imageMean: [Double]
   private let imageStd: [Double]
 
-  static func read(besides weights: URL) -> Self? {
-    configuration(fileName, besides: weights)
+  static func read(beside weights: URL) -> Self? {
+    configuration(fileName, beside: weights)
   }
 
   var normalization: InputNormalization { InputNormalization(mean: imageMean, standardDeviation: imageStd) }
@@ -81,8 +81,8 @@ struct TimmConfiguration: Decodable {
 
   private let pretrainedCfg: Pretraining
 
-  static func read(besides weights: URL) -> Self? {
-    configuration("config.json", besides: weights)
+  static func read(beside weights: URL) -> Self? {
+    configuration("config.json", beside: weights)
   }
 
   var normalization: InputNormalization {
@@ -91,7 +91,7 @@ struct TimmConfiguration: Decodable {
 }
 
 /// The contents of a JSON file in the folder of some weights; `nil` if there is none.
-private func configuration<Contents: Decodable>(_ name: String, besides weights: URL) -> Contents? {
+private func configuration<Contents: Decodable>(_ name: String, beside weights: URL) -> Contents? {
   let file = weights.deletingLastPathComponent().appending(path: name)
   let decoder = JSONDecoder()
   decoder.keyDecodingStrategy = .convertFromSnakeCase

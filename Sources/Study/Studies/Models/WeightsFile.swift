@@ -150,8 +150,8 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     let metadata = try? Self.metadata(of: Safetensors.contents(of: url), path: path)
     var normalization: InputNormalization? =
       metadata.flatMap { InputNormalization(metadata: $0) }
-      ?? TimmConfiguration.read(besides: url)?.normalization
-      ?? ImageProcessorConfiguration.read(besides: url)?.normalization
+      ?? TimmConfiguration.read(beside: url)?.normalization
+      ?? ImageProcessorConfiguration.read(beside: url)?.normalization
     if normalization == nil {
       let model = try? ImportedNetwork(onnx: Self.contents(of: path), name: path, inputShape: network.inputShape)
       normalization = model?.inputNormalization

@@ -7,7 +7,8 @@ import Processes
 
 /// The user's `kubectl`, tied to a context and a namespace, so that a study is found after they have chosen others.
 ///
-/// Each call has a time limit. Those that need the cluster throw `KubernetesError`.
+/// A call ends at a time limit, and a copy if the pod stops answering. Those that need the cluster throw
+/// `KubernetesError`.
 package struct Kubectl: Codable, CustomStringConvertible {
   private enum CodingKeys: CodingKey {
     case context, namespace
@@ -25,7 +26,7 @@ package struct Kubectl: Codable, CustomStringConvertible {
 
   package let namespace: String
 
-  /// Called while a call lasts, which its errors end.
+  /// Is called repeatedly while `kubectl` runs. If it throws an error, the call ends with that error.
   package var checkInterruption: () throws -> Void = {}
 
   var timeout = KubernetesTiming.maxCallTime
@@ -140,31 +141,41 @@ package struct Kubectl: Codable, CustomStringConvertible {
     try run(["exec"] + Self.target(pod) + arguments)
   }
 
-  /// Runs heatsweep in a pod, and lets `body` exchange files with it, for as long as the pod answers.
+  /// Runs heatsweep in a pod, and lets `body` exchange files with it, for as long as the pod answers. From then on,
+  /// this process ignores SIGPIPE.
   func execute(_ arguments: [String], in pod: String, _ body: (FileStream) throws -> Void) throws {
     // A broken connection has to be an error, and not the end of this process.
     signal(SIGPIPE, SIG_IGN)
-    let input = try makePipe(isBlocking: true)
-    let output = try makePipe(isBlocking: true)
-    let errors = try makePipe()
-    let errorFile = FileHandle(fileDescriptor: errors.readEnd, closeOnDealloc: true)
+    let input = try Self.pipe(isBlocking: true)
+    let output = try Self.pipe(isBlocking: true)
+    let errors = try Self.pipe(isBlocking: false)
     let process = try ChildProcess.spawn(
       command: ["kubectl"] + options + ["exec", "--stdin"] + Self.target(pod) + arguments,
-      streams: (input: input.readEnd, output: output.writeEnd, errors: errors.writeEnd))
-    for end in [input.readEnd, output.writeEnd, errors.writeEnd] {
-      close(end)
+      streams: (input.reader.fileDescriptor, output.writer.fileDescriptor, errors.writer.fileDescriptor))
+    for end in [input.reader, output.writer, errors.writer] {
+      try? end.close()
     }
-    let stream = FileStream(input: output.readEnd, output: input.writeEnd, checkInterruption: checkInterruption)
+    let stream = FileStream(
+      input: output.reader.fileDescriptor, output: input.writer.fileDescriptor, checkInterruption: checkInterruption)
     let result = Result { try body(stream) }
-    close(input.writeEnd)
-    close(output.readEnd)
+    try? input.writer.close()
+    try? output.reader.close()
     // The stream confirms each transfer, so that `kubectl` has nothing more to say unless it has exited.
     kill(-process, SIGKILL)
     let status = ChildProcess.wait(for: process)
     guard case .failure(let failure as FileStream.Failure) = result else { return try result.get() }
-    let messages = String(decoding: (try? errorFile.readToEnd()) ?? Data(), as: UTF8.self)
+    let messages = String(decoding: (try? errors.reader.readToEnd()) ?? Data(), as: UTF8.self)
     let reason = failure == .closed ? "\(BatchCommand.error(of: "kubectl", status, messages: messages))" : "\(failure)"
     throw KubernetesError("the copy was interrupted: \(reason)")
+  }
+
+  /// Returns a pipe whose ends close themselves, also if an error is thrown.
+  private static func pipe(isBlocking: Bool) throws -> (reader: FileHandle, writer: FileHandle) {
+    let (readEnd, writeEnd) = try makePipe(isBlocking: isBlocking)
+    return (
+      FileHandle(fileDescriptor: readEnd, closeOnDealloc: true),
+      FileHandle(fileDescriptor: writeEnd, closeOnDealloc: true)
+    )
   }
 
   private static func target(_ pod: String) -> [String] {

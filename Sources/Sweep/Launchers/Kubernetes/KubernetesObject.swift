@@ -88,7 +88,7 @@ package struct KubernetesObject: Decodable {
     guard status?.phase == "Failed" else { return nil }
     guard let end = container(in: "terminated"), let code = end.exitCode else { return status?.message }
     if end.reason == "OOMKilled" { return "out of memory; raise the limit with --patch" }
-    guard ![0, 75, 143].contains(code) else { return nil }
+    guard code != 0, !JobManifest.interruptionCodes.contains(code) else { return nil }
     let lines = (end.message ?? "").split(separator: "\n")
     let line = lines.last { $0.hasPrefix("Error: ") }?.trimmingPrefix("Error: ") ?? lines.last
     let lacksProgram = end.reason == "StartError" || code == 64

@@ -6,11 +6,19 @@ import Report
 
 /// Shows a study in the dashboard: as an observer of its coordinator, or by following its directory.
 package final class DashboardObserver: StudyObserver {
+  /// The seconds for which the end waits for the last results, and for the last heatmaps. Only those of a complete
+  /// study are worth a longer wait.
+  private static let resultWait = 15.0
+  private static let heatmapWait = 2.0
+  private static let finalHeatmapWait = 10.0
+
   private let page: PageServer
   private let directory: URL
   private let heatmapProvider: HeatmapRenderer.HeatmapProvider?
   private var trialWatcher: StudyWatcher?
   private var heatmapWatcher: StudyWatcher?
+
+  /// The status that the coordinator has published last.
   private var status: StudyStatus?
 
   /// The number of coordinators that the study had when it was read. The next one may run an edited study.
@@ -36,8 +44,8 @@ package final class DashboardObserver: StudyObserver {
     let link = try page.announce()
     let study = DashboardStudy(results.study, directory: directory.relativePath)
     generation = results.stored.generation
-    trialWatcher?.finish(within: 15)
-    heatmapWatcher?.finish(within: 2)
+    trialWatcher?.finish(within: Self.resultWait)
+    heatmapWatcher?.finish(within: Self.heatmapWait)
     server.open(study, token: link.token, reportStyle: StudyReport.style, logs: StudyLogs(of: directory))
     trialWatcher = StudyWatcher(directory) { [server] in
       var feed = TrialFeed(results, study)
@@ -54,23 +62,24 @@ package final class DashboardObserver: StudyObserver {
   /// Shows the status of a study that this process does not run, through its ends and restarts. Call `open` first.
   /// - Throws: `HeatsweepError` if the study can no longer be read.
   package func follow() throws -> Never {
+    var shown: StudyStatus?
     var shownReportDate: Date?
     while true {
       let current = try StudyDirectory.status(of: directory)
       if current.generation != generation {
         try open()
-        status = nil
+        shown = nil
       }
       // `heatsweep report` and `heatsweep test` write the report of a study that has ended.
       let report = directory.appending(path: StudyDirectory.reportFileName)
       let reportDate = try? FileManager.default.attributesOfItem(atPath: report.path)[.modificationDate] as? Date
-      let hasChanged = current.state != status?.state || current.trials != status?.trials
+      let hasChanged = current.state != shown?.state || current.trials != shown?.trials
       if current.isRunning || hasChanged || reportDate != shownReportDate {
         let conclusion = try current.hasVerdict ? StudyDirectory(directory).dashboardConclusion() : nil
         server.publish(.conclusion(conclusion))
         server.publish(.status(current, current.state))
       }
-      status = current
+      shown = current
       shownReportDate = reportDate
       // Another server of this page may have ended.
       _ = try page.announce()
@@ -92,14 +101,16 @@ package final class DashboardObserver: StudyObserver {
     server.publish(.status(status, .running))
   }
 
-  /// Shows the last results and how the sweep ended. Takes up to 25 seconds. The server keeps running.
+  /// Shows the last results and how the sweep ended, and stops watching the store. The server runs until `close`.
   package func finish(_ runState: StudyState, _ conclusion: DashboardConclusion? = nil) {
     if let conclusion { server.publish(.conclusion(conclusion)) }
-    trialWatcher?.finish(within: 15)
-    heatmapWatcher?.finish(within: conclusion != nil || runState == .complete ? 10 : 2)
+    trialWatcher?.finish(within: Self.resultWait)
+    let isComplete = conclusion != nil || runState == .complete
+    heatmapWatcher?.finish(within: isComplete ? Self.finalHeatmapWait : Self.heatmapWait)
     if let status { server.publish(.status(status, runState)) }
   }
 
+  /// Stops the server. Call `finish` first, unless the process is about to end.
   package func close() {
     page.close()
   }

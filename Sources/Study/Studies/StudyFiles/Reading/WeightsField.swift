@@ -59,7 +59,7 @@ extension WeightsFile {
   private static func architecture(of file: URL) -> String? {
     let name = file.deletingPathExtension().lastPathComponent
     // Those converted from TensorFlow have other paddings, and are the only ones that timm's file names distinguish.
-    return TimmConfiguration.read(besides: file)?.architecture ?? (name.hasPrefix("tf_") ? name : nil)
+    return TimmConfiguration.read(beside: file)?.architecture ?? (name.hasPrefix("tf_") ? name : nil)
   }
 
   /// The URL of a file, of the file `model.safetensors` in a folder, or of downloaded weights.

@@ -2,35 +2,8 @@ import ArgumentParser
 import Cluster
 import Documents
 import Foundation
-import Launchers
 import Logging
 import Terminal
-
-/// `heatsweep bundle`: lists the shared libraries to ship with the program, for `scripts/package`.
-struct BundleCommand: ParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "bundle",
-    abstract: "Print the minimum glibc version, and the shared libraries to ship with the program.",
-    shouldDisplay: false)
-
-  func run() throws {
-    let bundle = try ProgramBundle.current(with: ["heatsweep-dicom"])
-    print("glibc \(bundle.requiredGlibcVersion)")
-    for (path, file) in bundle.files.sorted(by: { $0.key < $1.key }) where path.hasPrefix("lib/") {
-      print("\(path) \(file.path)")
-    }
-  }
-}
-
-/// `heatsweep agent`: the process that `run --hosts` runs on a remote host; not for manual use.
-struct HostAgentCommand: ParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "agent", abstract: "Manage the workers of a host for 'heatsweep run --hosts'.", shouldDisplay: false)
-
-  func run() throws {
-    try HostAgent(directory: URL(filePath: FileManager.default.currentDirectoryPath))?.run()
-  }
-}
 
 struct KeysCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -79,9 +52,7 @@ struct KeysListCommand: ParsableCommand {
   func run() throws {
     let keys = try options.directory.list()
     if json {
-      let encoder = JSONEncoder.pretty
-      encoder.keyEncodingStrategy = .convertToSnakeCase
-      print(String(decoding: try encoder.encode(keys), as: UTF8.self))
+      try printJSON(keys, keys: .convertToSnakeCase)
     } else if keys.isEmpty {
       Logger.console.info("no keys in \(options.directory.url.path); create one with 'heatsweep keys make NAME'")
     } else {

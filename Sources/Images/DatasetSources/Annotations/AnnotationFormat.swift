@@ -1,0 +1,36 @@
+/// A format of annotation files. To add one, write a type that conforms, and list it in `annotationFormats`.
+protocol AnnotationFormat: Sendable {
+  /// The name of the format in errors and study files, such as `COCO`.
+  static var name: String { get }
+
+  /// The extension of the files in lower case, with its period.
+  static var fileExtension: String { get }
+
+  /// The meaning of the coordinates, which other tools may write differently in files that look the same.
+  static var convention: String { get }
+
+  /// - Returns: `nil` if the contents have another format.
+  init?(_ contents: AnnotationContents) throws
+
+  /// - Parameter path: the path of the file in the folder of annotations; `location` is its whole path.
+  func addImages(to annotations: inout AnnotationFiles, path: String, location: String) throws
+}
+
+/// All formats of annotations, in the order in which they are listed.
+let annotationFormats: [any AnnotationFormat.Type] = [
+  COCOFile.self, PascalVOCFile.self, YOLOFile.self, LabelMeFile.self, CVATFile.self, LabelStudioFile.self,
+]
+
+/// The contents of a file, by which its format is recognized.
+enum AnnotationContents {
+  case json(any Decoder, fields: Set<String>)
+  case xml(XMLTree)
+  case text(String)
+
+  func parsed() throws -> (any AnnotationFormat)? {
+    for format in annotationFormats {
+      if let annotations = try format.init(self) { return annotations }
+    }
+    return nil
+  }
+}

@@ -1,0 +1,51 @@
+import Images
+
+/// An image of a dataset, or a volume whose slices are images.
+package struct ManifestEntry {
+  package var pixels: PixelSource
+  package var mask: MaskSource?
+
+  /// The slice of a volume; `nil` to select slices by the settings.
+  package var slice: Int?
+
+  package var label: String
+
+  /// The patient whom the image shows. All images of a patient are in the same split.
+  package var patient: Patient
+
+  /// The split of the image; `nil` to assign it randomly.
+  package var split: DatasetSplit?
+
+  package var group: String?
+
+  /// The view or phase in which the image shows its patient; `nil` if it is unknown.
+  package var view: String?
+
+  /// The hospital or other source of the image; `nil` if it is unknown.
+  package var site: String?
+
+  /// The text for each of `ColumnNames.others`, which may have spaces around it; empty if the image has none.
+  package var cells: [String] = []
+
+  /// The label as a table has it; `nil` if it is not from a table.
+  var labelSpelling: String?
+
+  /// The file, line or entry that lists the image, for errors.
+  package var location: String
+
+  package var name: String
+
+  /// The path of the file, or of the first file of a series, from the root of the dataset.
+  package var path: String
+}
+
+extension [ManifestEntry] {
+  /// Sets a property of the entries that meet a condition.
+  mutating func set<Value>(
+    _ property: WritableKeyPath<Element, Value>, to value: Value, where condition: (Element) -> Bool = { _ in true }
+  ) {
+    for index in indices where condition(self[index]) {
+      self[index][keyPath: property] = value
+    }
+  }
+}

@@ -1,0 +1,27 @@
+/// The patient whom an image shows.
+package enum Patient: Hashable {
+  case named(String)
+
+  /// A group of copies, or of DICOM files with one identifier of a patient (see `RelatedImages`).
+  case related(String)
+
+  /// The unknown patient of a file, or of an entry of an array. All slices of a file belong to one patient.
+  case unknown(file: String)
+
+  package var isNamed: Bool { name != nil }
+
+  /// The name of the patient; `nil` for an unknown patient.
+  package var name: String? {
+    switch self {
+    case .named(let name), .related(let name): name
+    case .unknown: nil
+    }
+  }
+
+  package var description: String {
+    switch self {
+    case .named(let name), .related(let name): "patient \(quoted(name))"
+    case .unknown(let file): "file \(quoted(file))"
+    }
+  }
+}

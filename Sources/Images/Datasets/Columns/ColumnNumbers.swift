@@ -1,0 +1,88 @@
+import DatasetSources
+import Documents
+import Images
+
+/// The cells of a column of numbers or dates, which it reduces to categories or to two halves.
+struct ColumnNumbers {
+  /// The percentage of images whose cells must be numbers. It leaves room for a few cells such as `>90`.
+  private static let minNumberPercentage = 90
+
+  /// At most this many different numbers are categories, such as the codes of scanners.
+  private static let maxCodeCount = 12
+
+  /// Serial numbers have few gaps, so that their range is less than this multiple of their count.
+  private static let maxSerialSpread = 1.5
+
+  private let texts: ColumnTexts
+  private let cells: [(entry: ColumnTexts.Entry, number: CellNumber)]
+  private let distinct: Set<Double>
+
+  /// Returns `nil` if too few cells are numbers.
+  init?(_ texts: ColumnTexts) {
+    let known = texts.known
+    self.texts = texts
+    cells = zip(known, CellNumber.all(in: known.compactMap(\.content))).compactMap { entry, number in
+      number.map { (entry: entry, number: $0) }
+    }
+    distinct = Set(cells.map(\.number.value))
+    guard !cells.isEmpty, 100 * imageCount >= Self.minNumberPercentage * known.imageCount else { return nil }
+  }
+
+  /// Returns categories for few numbers, and otherwise halves. The values are `nil` if they tell no groups apart.
+  func values(of meaning: ColumnMeaning) -> (kind: ImageColumn.Kind, values: ColumnValues?) {
+    if distinct.count <= Self.maxCodeCount || areDiagnoses {
+      let categories = categories()
+      guard distinct.count > 2 else { return (.category, categories) }
+      if let categories { return (areCodes && meaning != .counter ? .category : .number, categories) }
+    }
+    let countsRows = meaning == .counter || (meaning != .demographic && areSerialNumbers)
+    return (.number, countsRows ? nil : halves())
+  }
+
+  private var imageCount: Int { cells.map(\.entry).imageCount }
+  private var areWhole: Bool { distinct.allSatisfy { $0 == $0.rounded() } }
+
+  /// Whether the cells are bare numbers, without units, dates or times.
+  private var arePlain: Bool { cells.allSatisfy { decimalNumber($0.number.text) != nil } }
+
+  /// Whether the numbers may be names. Fractions and units show a measurement, however few its values are.
+  private var areCodes: Bool { arePlain ? areWhole : cells[0].number.isTime }
+
+  /// Whether each number occurs in only one class, as codes of diagnoses do.
+  private var areDiagnoses: Bool {
+    texts.known.count <= ColumnTexts.maxCategoryCount
+      && texts.known.allSatisfy { entry in Set(entry.images.map { texts.classes[$0] }).count == 1 }
+  }
+
+  /// Whether the numbers count the rows or the patients. They would reveal the class in a table that is sorted by it.
+  private var areSerialNumbers: Bool {
+    guard arePlain, areWhole, let minimum = distinct.min(), let maximum = distinct.max() else { return false }
+    return distinct.count >= Set(texts.patients).count
+      && maximum - minimum < Self.maxSerialSpread * Double(distinct.count)
+  }
+
+  private func categories() -> ColumnValues? {
+    guard !arePlain else { return texts.categories() }
+    return texts.respelled(as: Dictionary(uniqueKeysWithValues: cells.map { ($0.entry.text, $0.number) })).categories()
+  }
+
+  /// Divides at least two different numbers at the median of the images.
+  private func halves() -> ColumnValues {
+    let sorted = cells.sorted { $0.number.value < $1.number.value }
+    let total = imageCount
+    var median = sorted[0].number
+    var count = 0
+    // The upper half must not be empty, even if most images have the largest number.
+    for cell in sorted where 2 * count < total && cell.number.value < sorted[sorted.count - 1].number.value {
+      median = cell.number
+      count += cell.entry.images.count
+    }
+    let lower = "up to \(DocumentField.truncated(median.text))"
+    let upper = "above \(DocumentField.truncated(median.text))"
+    var names = texts.unknownNames
+    for cell in sorted {
+      names[cell.entry.text] = cell.number.value <= median.value ? lower : upper
+    }
+    return ColumnValues(names, order: [lower, upper])
+  }
+}

@@ -1,0 +1,82 @@
+import DatasetSources
+import Foundation
+import Images
+import PixelProcessing
+import Randomness
+
+/// Turns the files that a manifest lists into a stored dataset.
+struct DatasetWriter {
+  private let classes: [String]
+  private let excludedCount: Int
+  private let seed: UInt64
+  private var settings: DatasetSettings
+  private var manifest: DatasetManifest
+
+  /// Chooses the classes, leaves out the images of others, and gives all CT files one window.
+  init(_ listed: DatasetManifest, settings: DatasetSettings, seed: UInt64) throws {
+    let labeled = try MaskClassReader(settings: settings).addingClasses(to: listed)
+    manifest = labeled
+    do {
+      let chosen = try ClassFinder(settings: settings).classNames(labeled)
+      manifest.entries.removeAll { !chosen.contains($0.label) }
+      try manifest.completeSplits(classes: chosen, location: settings.source.path)
+      classes = chosen
+    } catch let error as DatasetError {
+      // The images of a class may be lacking because they are unusable.
+      let unusable = UnusableFiles(labeled.unusableFiles, usableCount: labeled.entries.count)
+      try unusable.check(skipping: settings.skipsDamagedFiles)
+      throw error.adding(details: [unusable.summary].compactMap(\.self))
+    }
+    manifest.groupAugmentedCopies()
+    excludedCount = labeled.entries.count - manifest.entries.count
+    let windows = CTWindows(settings.intensities == nil ? manifest.entries : [])
+    if let note = windows.note { manifest.notes.append(ManifestNote(note)) }
+    self.settings = settings
+    self.settings.ctWindow = windows.common
+    self.seed = RandomGenerator.derive(seed, "dataset")
+  }
+
+  func write(to draft: DatasetDraft, progress: (String) throws -> Void) throws {
+    var images = try ImageDecoder.withReusedMemory {
+      try DatasetReader(
+        settings: settings, classes: classes, entries: manifest.entries, unusable: manifest.unusableFiles, draft: draft
+      ).read(progress: progress)
+    }
+    try progress("Looking for related images among \(images.samples.count)")
+    try MaskValidator(settings: settings).validate(images)
+    try checkRange(images)
+    let pixels = StoredPixels(file: try draft.data(), format: images.format)
+    let related = try assignSplits(to: &images, pixels: pixels)
+    let maskValues = settings.resolving(images.maskEncoding).maskValues
+    let builder = DatasetBuilder(
+      settings: settings, classes: classes, manifest: manifest, excludedCount: excludedCount, images: images,
+      related: related, properties: PropertyTest(samples: images.samples, pixels: pixels, maskValues: maskValues))
+    try draft.finish(builder.metadata(of: draft, seed: seed))
+  }
+
+  /// Assigns the images that have no split yet, so that related ones stay together.
+  private func assignSplits(to images: inout StoredImages, pixels: StoredPixels) throws -> RelatedImages {
+    var related = RelatedImages(images.samples, usesHeaders: settings.patients == .unstated, pixels: pixels)
+    related.group(&images.samples, splitCount: manifest.randomSplits.count, classes: classes)
+    do {
+      try SplitAssigner(settings: settings, classes: classes)
+        .assign(&images.samples, randomSplits: manifest.randomSplits, seed: seed)
+    } catch let error as DatasetError {
+      // The cause may be a wrong pattern, the files that were left out, or names that were taken for one patient.
+      let causes = [manifest.layout, images.unusableFiles.summary].compactMap(\.self) + manifest.spellingNotes
+      throw error.adding(details: causes.flatMap { $0.components(separatedBy: "\n") })
+    }
+    related.describe(images.samples, isRandom: !manifest.randomSplits.isEmpty)
+    return related
+  }
+
+  /// Rejects a range of intensities in which all images would be black or white.
+  private func checkRange(_ images: StoredImages) throws {
+    guard case .range(let low, let high)? = settings.intensities,
+      Double(images.maxIntensity) <= low || Double(images.minIntensity) >= high
+    else { return }
+    throw DatasetError(
+      settings.source.path, expected: "intensities within the `range` \(low) to \(high) of the study file",
+      found: "\(images.minIntensity) to \(images.maxIntensity)")
+  }
+}

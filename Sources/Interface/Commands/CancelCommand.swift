@@ -1,0 +1,28 @@
+import Application
+import ArgumentParser
+
+struct CancelCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "cancel", abstract: "Cancel unfinished trials of a study.",
+    discussion: """
+      The other trials go on. The report names the cancelled ones, and leaves out their pairs. They stay cancelled \
+      when the study is resumed; 'heatsweep run DIRECTORY --retry ID' continues them.
+
+      Examples: heatsweep cancel results size-heatmap-07
+                heatsweep cancel results --arm heatmap
+      """)
+
+  @OptionGroup var results: ResultsArgument
+
+  @Argument(help: .value("trial", "IDs or numbers of trials, as in results.csv.")) var trials: [String] = []
+
+  @Option(help: .value("name", "Cancel all unfinished trials of this arm.")) var arm: String?
+
+  func validate() throws {
+    guard trials.isEmpty != (arm == nil) else { throw ValidationError("expected either trials or --arm") }
+  }
+
+  func run() throws {
+    try StudyController(directory: results.url).cancel(trials, orArm: arm)
+  }
+}

@@ -1,0 +1,82 @@
+import Application
+import ArgumentParser
+import Documents
+import Foundation
+import Report
+import Statistics
+
+/// The table that `heatsweep compare` prints, with a row per comparison.
+struct ComparisonTable {
+  enum Format: String, CaseIterable, ExpressibleByArgument {
+    case text, csv
+
+    fileprivate func cell(_ number: Double?) -> String {
+      guard let number else { return "" }
+      return self == .text ? String(format: "%.4g", number) : "\(number)"
+    }
+  }
+
+  private let format: Format
+  private var header: [String]
+  private var rows: [[String]]
+
+  /// The number of leading columns that contain names, not numbers.
+  private var nameColumnCount = 3
+
+  /// Lists comparisons of the arms of a study.
+  init(_ results: [Report.ComparisonResult], format: Format) {
+    self.format = format
+    header = [
+      "experiment", "reference", "arm", "reference_mean", "arm_mean", "difference", "difference_lower",
+      "difference_upper", "p", "p_holm", "is_planned", "sample",
+    ]
+    rows = results.map { result in
+      let interval = result.difference?.interval
+      let numbers: [Double?] = [
+        result.referenceMean, result.armMean, result.difference?.value, interval?.lower, interval?.upper, result.p,
+        result.adjustedP,
+      ]
+      let design = ["\(result.isPlanned)", result.sampleSizes]
+      return [result.experiment, result.reference, result.arm] + numbers.map(format.cell) + design
+    }
+    prependColumn("test_set", ifVarying: results.map { $0.testSet ?? "internal" })
+    prependColumn("metric", ifVarying: results.map(\.metric))
+  }
+
+  /// Lists comparisons of groups of rows in a CSV file.
+  init(_ results: [CorrectedComparison], format: Format) {
+    self.format = format
+    header = [
+      "experiment", "a", "b", "n_a", "n_b", "pairs", "median_a", "median_b", "shift", "shift_lower", "shift_upper", "p",
+      "p_holm",
+    ]
+    rows = results.map { result in
+      let statistics = result.comparison.statistics
+      let names = [result.comparison.experiment ?? "", result.comparison.a, result.comparison.b]
+      let counts = [statistics.countA, statistics.countB, statistics.pairs].map { $0?.description ?? "" }
+      let numbers: [Double?] = [
+        statistics.medianA, statistics.medianB, statistics.shift, statistics.lowerShift, statistics.upperShift,
+        statistics.p, result.adjustedP,
+      ]
+      return names + counts + numbers.map(format.cell)
+    }
+    prependColumn("metric", ifVarying: results.map(\.comparison.metric))
+  }
+
+  func show() {
+    switch format {
+    case .text:
+      // Without its title, an empty column is omitted.
+      let titles = header.indices.map { column in rows.contains { !$0[column].isEmpty } ? header[column] : "" }
+      print(TextTable([titles] + rows, textColumns: nameColumnCount))
+    case .csv: print(([header] + rows).map(CSVWriter.line).joined(), terminator: "")
+    }
+  }
+
+  private mutating func prependColumn(_ title: String, ifVarying names: [String]) {
+    guard Set(names).count > 1 else { return }
+    header.insert(title, at: 0)
+    rows = zip(names, rows).map { name, row in [name] + row }
+    nameColumnCount += 1
+  }
+}

@@ -1,0 +1,22 @@
+import Application
+import ArgumentParser
+
+struct LogsCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "logs", abstract: "Print the log of a study, or of one of its trials.",
+    discussion: """
+      The log of a trial has all its attempts, on whichever host they ran.
+
+      Example: heatsweep logs results size-heatmap-07 --follow
+      """)
+
+  @OptionGroup var results: ResultsArgument
+
+  @Argument(help: .value("trial", "ID or number of a trial, as in results.csv.")) var trial: String?
+
+  @Flag(help: "Keep printing new lines until the trial or the study ends.") var follow = false
+
+  func run() throws {
+    try StudyController(directory: results.url).printLog(ofTrial: trial, follows: follow)
+  }
+}

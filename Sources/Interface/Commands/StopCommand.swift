@@ -1,0 +1,22 @@
+import Application
+import ArgumentParser
+
+struct StopCommand: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "stop", abstract: "Stop a running study, so that it can be resumed.",
+    discussion: """
+      Workers save checkpoints and exit, also on other hosts, and the jobs of a cluster end. From Kubernetes, the \
+      results so far are fetched. 'heatsweep run DIRECTORY' resumes the study. If the coordinator has died, the \
+      workers that it has launched on hosts are stopped through ssh.
+
+      Example: heatsweep stop results --after-running
+      """)
+
+  @OptionGroup var results: ResultsArgument
+
+  @Flag(help: "Let the running trials finish first, and return at once.") var afterRunning = false
+
+  func run() throws {
+    try StudyController(directory: results.url).stop(afterRunningTrials: afterRunning)
+  }
+}

@@ -1,0 +1,65 @@
+import Foundation
+import Processes
+
+/// Detects whether this machine is in use: by input in a terminal during the last 15 minutes, or by a desktop session
+/// that is not idle.
+package struct UserActivity {
+  private static let terminalTimeoutSeconds = 15 * 60
+  private static let checkInterval = Duration.seconds(10)
+
+  private var nextCheck: Duration = .zero
+  private var activeUser: String?
+
+  package init() {}
+
+  /// The name of an active user, or `nil`. Up to 10 seconds old, because the check starts other programs.
+  package mutating func activeUser(at now: Duration) -> String? {
+    guard now >= nextCheck else { return activeUser }
+    nextCheck = now + Self.checkInterval
+    activeUser = Self.terminalUser(at: time(nil)) ?? Self.desktopUser(in: Self.desktopSessions())
+    return activeUser
+  }
+
+  /// The owner of a terminal with recent input. `now`: seconds since 1970.
+  package static func terminalUser(at now: Int) -> String? {
+    let consoles = ((try? FileManager.default.contentsOfDirectory(atPath: "/dev")) ?? [])
+      .filter { $0.wholeMatch(of: /tty\d+/) != nil }
+    let terminals = ((try? FileManager.default.contentsOfDirectory(atPath: "/dev/pts")) ?? [])
+      .filter { $0 != "ptmx" }.map { "pts/\($0)" }
+    for name in consoles + terminals {
+      var status = stat()
+      guard stat("/dev/\(name)", &status) == 0 else { continue }
+      // The kernel sets the access time when a program reads input. Consoles exist even if they were never used.
+      let lastInput = status.st_atim.tv_sec
+      let wasUsed = name.hasPrefix("pts/") || lastInput > status.st_ctim.tv_sec
+      guard wasUsed, now - lastInput < terminalTimeoutSeconds else { continue }
+      return getpwuid(status.st_uid).map { String(cString: $0.pointee.pw_name) } ?? "user \(status.st_uid)"
+    }
+    return nil
+  }
+
+  /// The properties of all sessions according to systemd-logind; empty without it.
+  private static func desktopSessions() -> String {
+    let script = """
+      loginctl list-sessions --no-legend | while read -r id rest; do
+      loginctl show-session "$id" -p Name -p Type -p Class -p Active -p IdleHint; echo; done
+      """
+    let process = try? PipedProcess(["timeout", "5", "/bin/sh", "-c", script])
+    process?.wait()
+    return process?.outputText ?? ""
+  }
+
+  /// The user of a desktop session that is in the foreground and not idle. `sessions`: a line `NAME=VALUE` per
+  /// property, and an empty line after each.
+  package static func desktopUser(in sessions: String) -> String? {
+    for session in sessions.components(separatedBy: "\n\n") {
+      let lines = session.split(separator: "\n")
+      let isDesktop = ["Type=x11", "Type=wayland"].contains(where: lines.contains)
+      // Login screens have the class `greeter`.
+      let isLoggedIn = lines.contains { $0.hasPrefix("Class=user") }
+      guard isDesktop, isLoggedIn, lines.contains("Active=yes"), lines.contains("IdleHint=no") else { continue }
+      return lines.first { $0.hasPrefix("Name=") }.map { String($0.dropFirst("Name=".count)) }
+    }
+    return nil
+  }
+}
