@@ -51,6 +51,17 @@ package final class Database {
     try self.init(name: "\(address)?immutable=1", flags: SQLITE_OPEN_READONLY | SQLITE_OPEN_URI)
   }
 
+  /// Creates a database in memory with the contents of another one.
+  package convenience init(copying source: Database) throws {
+    try self.init()
+    guard let backup = sqlite3_backup_init(handle, "main", source.handle, "main") else {
+      throw Failure(sqlite3_errcode(handle))
+    }
+    let code = sqlite3_backup_step(backup, -1)
+    sqlite3_backup_finish(backup)
+    guard code == SQLITE_DONE else { throw Failure(code) }
+  }
+
   private init(name: String, flags: Int32) throws {
     var handle: OpaquePointer?
     let code = sqlite3_open_v2(name, &handle, flags, nil)
@@ -117,16 +128,14 @@ package final class Database {
     for (index, value) in values.enumerated() {
       try bind(value?.stored ?? .null, to: Int32(index + 1), of: statement)
     }
+    // If the schema has changed, the first step prepares the statement again, perhaps with other columns.
+    var code = sqlite3_step(statement)
     let names = (0..<sqlite3_column_count(statement)).map { String(cString: sqlite3_column_name(statement, $0)) }
-    while true {
-      let code = sqlite3_step(statement)
-      if code == SQLITE_DONE { return }
-      guard code == SQLITE_ROW else {
-        try check(code)
-        return
-      }
+    while code == SQLITE_ROW {
       try body(Row(names: names, values: names.indices.map { Self.value(statement, Int32($0)) }))
+      code = sqlite3_step(statement)
     }
+    if code != SQLITE_DONE { try check(code) }
   }
 
   private func check(_ code: Int32) throws {
