@@ -1,4 +1,5 @@
 import Foundation
+import Processes
 import TestKit
 import Testing
 
@@ -50,6 +51,22 @@ struct SetupScriptTests {
     #expect(
       output == "clean\n\nThe tests have left behind:\nprocess N: sleep 1001 \ntemporary file folder\nremoved\nspared\n"
     )
+  }
+
+  @Test func `release has checksums and notes, and needs packages of its version`() throws {
+    let version = CurrentExecutable.version
+    let output = try run(
+      """
+      packages=$(mktemp -d)
+      trap 'rm -r "$packages"' EXIT
+      touch "$packages"/{heatsweep_$1_amd64.deb,heatsweep-$1-amd64.tar.gz,heatsweep-$1-py3-none-any.whl}
+      scripts/lib/prepare-release.sh 0.0.1 "$packages" IMAGE || echo refused
+      scripts/lib/prepare-release.sh "$1" "$packages" IMAGE
+      cd "$packages" && sha256sum --check SHA256SUMS
+      """, version)
+    #expect(output.contains("set CurrentExecutable.version to that of the tag\nrefused\n"), "\(output)")
+    #expect(output.contains("--image IMAGE") && !output.contains("# Changelog"), "\(output)")
+    #expect(output.matches(of: /: OK\n/).count == 3, "\(output)")
   }
 
   @Test func `each suite is of one kind, except those on all devices`() throws {

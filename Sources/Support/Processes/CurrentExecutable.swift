@@ -4,7 +4,7 @@ import Glibc
 
 /// The running program.
 package enum CurrentExecutable {
-  package static let version = "0.8.0"
+  package static let version = "1.0.0"
 
   package static let path: String = {
     let link = try? FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
