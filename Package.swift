@@ -360,10 +360,10 @@ let tests: [Target] = [
     name: "heatsweepTests",
     dependencies: [
       "Application", "Attribution", "Autodiff", "Cluster", "Commands", "Conclusions", "Coordination", "Dashboard",
-      "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Mitigations", "ModelExchange", "Models",
-      "Networks", "PixelProcessing", "Processes", "PyTorch", "Randomness", "Report", "SQLite", "Search", "Statistics",
-      "Studies", "StudyRuns", "StudyTestKit", "TensorBoard", "TestKit", "Training", "TrialResults", "ZeroMQ", logging,
-      protobuf,
+      "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Launchers", "Mitigations",
+      "ModelExchange", "Models", "Networks", "PixelProcessing", "Processes", "PyTorch", "Randomness", "Report",
+      "SQLite", "Search", "Statistics", "Studies", "StudyRuns", "StudyTestKit", "TensorBoard", "TestKit", "Training",
+      "TrialResults", "ZeroMQ", logging, protobuf,
       // The programs that the tests run.
       "heatsweep", "heatsweep-dicom", "heatsweep-example", "library-fixture", "pausing-worker",
     ],

@@ -92,14 +92,16 @@ final class StoreTests {
     #expect(error?.description.contains("another study") == true)
   }
 
-  @Test(arguments: [StudyStore.formatVersion - 1, StudyStore.formatVersion + 1])
-  func `store of another format version is rejected`(version: Int) throws {
+  @Test(arguments: [
+    (13, "is not from heatsweep 1.0 or later"), (StoreFormat.current.version + 1, "is from a newer heatsweep"),
+  ])
+  func `store of an unknown version is rejected`(version: Int, reason: String) throws {
     do {
       _ = try StudyStore(directory: directory, sweep: sweep())
     }
     try Database(path: file.path).execute("PRAGMA user_version = \(version)")
     let error = #expect(throws: HeatsweepError.self) { try StoredStudy(directory: self.directory) }
-    #expect(error?.description.hasPrefix("\(file.path): the study has format version \(version), ") == true)
+    #expect(error?.description.hasPrefix("\(file.path): \(reason)") == true)
   }
 
   @Test(arguments: [0, 1, 99, 100, 2000, 4095, 4096, 10_000])

@@ -194,7 +194,7 @@ struct RandomStudy {
   }
 
   private func assigned(_ trial: Trial, in directory: URL) throws -> Trial {
-    let service = try SearchService(study, directory: directory) { [records] in records }
+    let service = try SearchService(study, trials: study.trials(), directory: directory) { [records] in records }
     let answer = try service?.answer(to: SearchQuery.trial.text(trialID: trial.id), for: trial.id)
     return try answer.map { try JSONDecoder().decode(Trial.self, from: $0) } ?? trial
   }

@@ -37,7 +37,8 @@ final class SimulatedSweep: Sendable {
 
   /// Returns the service of a coordinator that has just started.
   func service() throws -> SearchService {
-    try #require(try SearchService(study, directory: directory) { self.records.withLock { $0 } })
+    try #require(
+      try SearchService(study, trials: study.trials(), directory: directory) { self.records.withLock { $0 } })
   }
 
   /// Returns a trial as its worker trains it.

@@ -183,12 +183,13 @@ extension EndToEndTests {
       ["report", "output"], ["status", "output"], ["run", "output"], ["run", "output", "--retry", "0"],
       ["run", "tiny.yaml", "--output", "output"], ["export", "output", "--trial", "0", "--output", "model.onnx"],
     ])
-    func `directory of another format version is refused`(arguments: [String]) throws {
+    func `directory of a newer version is refused`(arguments: [String]) throws {
       let sandbox = try FinishedStudy.reference.get().sandbox()
-      try Database(path: sandbox.file(StudyStore.fileName).path).execute("PRAGMA user_version = 2")
+      let version = StoreFormat.current.version + 1
+      try Database(path: sandbox.file(StudyStore.fileName).path).execute("PRAGMA user_version = \(version)")
       try expectSingleLineError(
         try sandbox.start(arguments),
-        ["output/study.sqlite: the study has format version 2", "reads only version \(StudyStore.formatVersion)"])
+        ["output/study.sqlite: is from a newer heatsweep (storage version \(version))", "upgrade heatsweep"])
       try expectResultsUntouched(sandbox)
     }
 

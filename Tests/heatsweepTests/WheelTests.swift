@@ -172,6 +172,18 @@ extension EndToEndTests {
       return run.output
     }
 
+    @Test func `study of version 1_0 is read`() throws {
+      let fixture = try Fixture.masks.sandbox()
+      let output = try runWithProgram(
+        """
+        study = heatsweep.load("\(fixture.output.path)")
+        study.best.export("best.heatsweep")
+        print(study.state, len(study.best.trials), len(study.results), sorted(set(study.images.test_set)))
+        """)
+      #expect(output == "complete 3 6 ['external/images.csv', 'internal']\n")
+      withExtendedLifetime(fixture) {}
+    }
+
     @Test func `study is started, stopped, resumed and waited for`() throws {
       let long = TinyStudy.text.replacing("trials_per_arm: 2", with: "trials_per_arm: 200")
       try sandbox.write(long, to: "long.yaml")

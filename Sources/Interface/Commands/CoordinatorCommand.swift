@@ -33,6 +33,8 @@ struct CoordinatorCommand: ParsableCommand {
 
   @OptionGroup var unattended: UnattendedOptions
 
+  @OptionGroup var versions: TrainingVersionOption
+
   func validate() throws {
     try requireOption("--workers", workers, in: 0...1024)
   }
@@ -49,7 +51,9 @@ struct CoordinatorCommand: ParsableCommand {
     let launch = try launchOptions.launch()
     let studyRun = try study.load(
       subset, draft: draft.options, output: output, datasets: options.cache.settings.makeDatasetStore())
-    try SweepSession(studyRun: studyRun, launch: launch, movesOldResults: study.source.isFolderOfImages).start(
-      retrying: nil)
+    let session = SweepSession(
+      studyRun: studyRun, launch: launch, movesOldResults: study.source.isFolderOfImages,
+      mixesTrainingVersions: versions.mixTrainingVersions)
+    try session.start(retrying: nil)
   }
 }

@@ -51,6 +51,8 @@ struct RunCommand: ParsableCommand {
 
   @OptionGroup var options: LaunchOptions
 
+  @OptionGroup var versions: TrainingVersionOption
+
   func validate() throws {
     guard study.source.isOutputDirectory else {
       try validating { try LaunchSettings(options).requireConsistent(in: options.mode) }
@@ -86,8 +88,10 @@ struct RunCommand: ParsableCommand {
         resuming: URL(filePath: study.study), with: given, without: resumption.removedOptions, mode: options.mode)
       : try options.launch()
     let studyRun = try loadStudy(launch.settings.cache)
-    try SweepSession(studyRun: studyRun, launch: launch, movesOldResults: study.source.isFolderOfImages)
-      .start(retrying: resumption.trialRetry)
+    let session = SweepSession(
+      studyRun: studyRun, launch: launch, movesOldResults: study.source.isFolderOfImages,
+      mixesTrainingVersions: versions.mixTrainingVersions)
+    try session.start(retrying: resumption.trialRetry)
   }
 
   private func loadStudy(_ cache: CacheSettings) throws -> StudyRun {

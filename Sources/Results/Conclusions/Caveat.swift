@@ -92,6 +92,9 @@ package enum Caveat: Codable, Sendable, Equatable {
   /// The two models of some pairs were trained on CPUs with different instruction sets.
   case mixedInstructionSets(pairs: MixedPairs)
 
+  /// The models were trained by these values of `TrainingVersion`, in ascending order.
+  case mixedTrainingVersions(versions: [Int])
+
   /// The two models of some pairs were trained by different builds of the program.
   case mixedBuilds(pairs: MixedPairs)
 

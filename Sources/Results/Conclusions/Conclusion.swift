@@ -81,8 +81,9 @@ extension Conclusion {
     let worse = differences.filter { $0.outcome == .worse && $0.metric.method == nil }
     let doubts = (leadingCaveats + caveats).filter { caveat in
       switch caveat {
-      case .harm, .dataset, .emptyMaps, .mixedDevices, .betterModelsExcluded: true
-      case .externalLoss, .missedClasses, .initialWeights, .shortfall, .mixedInstructionSets, .mixedBuilds: true
+      case .harm, .dataset, .emptyMaps, .betterModelsExcluded, .externalLoss, .missedClasses: true
+      case .initialWeights, .shortfall: true
+      case .mixedDevices, .mixedInstructionSets, .mixedBuilds, .mixedTrainingVersions: true
       default: false
       }
     }

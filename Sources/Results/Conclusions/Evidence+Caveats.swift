@@ -10,6 +10,7 @@ extension Evidence {
     let source = experiment.source
     let lists: [[Caveat?]] = [
       dataset?.weightWarnings.map(Caveat.initialWeights) ?? [],
+      [mixedTrainingVersions],
       [source.stampedClass.map(Caveat.plantedLetter), source.preprocessing.needsMasks ? .needsMasks : nil],
       [choice?.shortfall.map(Caveat.exploratoryChoice), remainingShortfall.map(Caveat.shortfall)],
       [worseThanGuessing(despite: mainResult), missingFolds(for: mainResult)], omissions, harms(besides: mainResult),
@@ -21,7 +22,7 @@ extension Evidence {
       verdict.metric.method == nil ? [] : [pooledHeatmaps, emptyMaps], [mixedDevices, betterModelsExcluded],
       // The instruction set does not affect a model that a GPU has trained.
       [mixedPairs { $0.gpu == nil ? $0.instructionSet : nil }.map(Caveat.mixedInstructionSets)],
-      [mixedPairs { $0.build }.map(Caveat.mixedBuilds)],
+      [mixedTrainingVersions == nil ? mixedPairs { $0.build }.map(Caveat.mixedBuilds) : nil],
     ]
     return lists.joined().compactMap(\.self)
   }
@@ -194,6 +195,11 @@ extension Evidence {
       return all.filter { $0.fraction > ArmAnalysis.maxEmptyMapFraction }.max { $0.fraction < $1.fraction }
     }
     return arms.isEmpty ? nil : .emptyMaps(arms: arms)
+  }
+
+  private var mixedTrainingVersions: Caveat? {
+    let versions = Set(records.compactMap { $0.result?.trainingVersion }).sorted()
+    return versions.count > 1 ? .mixedTrainingVersions(versions: versions) : nil
   }
 
   private var mixedDevices: Caveat? {

@@ -18,17 +18,18 @@ package struct StudyDirectory: Sendable {
   let stored: StoredStudy
   let analysisPlan: AnalysisPlan
 
-  /// - Throws: `HeatsweepError` if the directory contains no study, a damaged one, or one of another format version.
+  /// - Throws: `HeatsweepError` if the directory contains no study, a damaged one, or one of a newer version.
   package init(_ url: URL) throws {
     self.url = url
     stored = try StoredStudy(directory: url)
-    study = FileRelocation(near: url).relocated(try Self.study(of: stored.header, in: url))
+    let storedStudy = try Self.study(of: stored.header, in: url)
+    let relocation = FileRelocation(near: url)
+    study = relocation.relocated(storedStudy)
     analysisPlan = try Self.decode(AnalysisPlan.self, from: stored.sweep.analysisPlan, in: url)
-    let trials = study.trials()
+    // The trials are not derived from the study, since the sampler may have changed after they were planned.
+    let planned = try stored.sweep.decodedTrials()
+    let trials = study == storedStudy ? planned : mapTrials(planned.count) { relocation.relocated(planned[$0]) }
     let storedTrials = stored.trials
-    guard trials.count == storedTrials.count else {
-      throw HeatsweepError("\(url.path): contains \(storedTrials.count) trials, but its study has \(trials.count)")
-    }
     // Results have the values of their trials, so that a damaged file only hides those of the other trials.
     let search = try? SearchState(in: url)
     records = mapTrials(trials.count) { [study] in TrialRecord(trials[$0], storedTrials[$0], in: study, search: search)
@@ -65,7 +66,7 @@ package struct StudyDirectory: Sendable {
     }
   }
 
-  /// The database has checksums and a format version, so that the study is neither damaged nor of another version.
+  /// The database has checksums and a version, so that the study is neither damaged nor of a newer version.
   private static func unreadableStudy(in directory: URL, reason: String) -> HeatsweepError {
     let path = directory.appending(path: StudyStore.fileName).path
     return HeatsweepError("\(path): cannot read the study (\(reason)); use the program that began it")

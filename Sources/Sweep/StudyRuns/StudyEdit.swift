@@ -52,7 +52,7 @@ extension StudyRun {
 
 extension Trial {
   /// Returns whether the same model would get the same metrics, of which some are by group, as in another trial.
-  fileprivate func isEvaluated(like other: Trial) -> Bool {
+  func isEvaluated(like other: Trial) -> Bool {
     experiment.evaluation == other.experiment.evaluation
       && experiment.source.customDataset?.group?.digest == other.experiment.source.customDataset?.group?.digest
   }
@@ -117,6 +117,7 @@ package struct StudyEdit {
   }
 
   /// The error for arms with results whose settings have changed; `nil` if there are none.
+  /// - Throws: `HeatsweepError` if the cause is an upgrade instead of an edit.
   private func conflict() throws -> Conflict? {
     let files = [stored.sweep, edited.sweep].map { try? StudyFile(text: $0.studyText, name: $0.name) }
     var wording = ChangeWording(datasets: edited.datasets)
@@ -134,6 +135,17 @@ package struct StudyEdit {
     }
     guard let first = arms.first else { return nil }
     let subject = arms.count == 1 ? "arm \(first) has" : "arm \(first) and \(arms.count - 1) more have"
+    let problem = "\(subject) results with other settings: \(changes.joined(separator: ", "))"
+    let origins = matching.conflicts.compactMap { TrialOrigin(result: $0.stored.result) }
+    let isEdited = stored.sweep.studyText != edited.sweep.studyText || changes.contains { $0.hasPrefix("data (") }
+    guard isEdited || origins.allSatisfy({ $0.trainingVersion == TrainingVersion.current }) else {
+      throw HeatsweepError(
+        """
+        \(edited.directory.path): \(problem). They are from a version of heatsweep with other defaults; \
+        choose another directory with --output, or resume the stored study: heatsweep run \
+        \(edited.directory.relativePath.shellWord)
+        """)
+    }
     let choice: String
     if changes.contains(where: { $0.hasPrefix("seed") }) {
       choice = "restore the \(changes.count == 1 ? "seed" : "settings"), or choose another directory with --output"
@@ -143,8 +155,7 @@ package struct StudyEdit {
       let renaming = arms.count == 1 ? "give the arm a new name" : "give the arms new names"
       choice = "restore the settings, or \(renaming) to train them beside the old results"
     }
-    let message = "\(subject) results with other settings: \(changes.joined(separator: ", ")); \(choice)"
-    return Conflict(changes: changes, message: message)
+    return Conflict(changes: changes, message: "\(problem); \(choice)")
   }
 
   fileprivate var summary: String {
@@ -163,7 +174,7 @@ package struct StudyEdit {
     // Before the store contains the edited study. Otherwise, results would lack the new metrics if this process was
     // killed in between.
     let checkpoints = try makeCheckpoints()
-    if !checkpoints.isEmpty { try store.retry(Array(checkpoints.keys), checkpoints: checkpoints) }
+    if !evaluations.isEmpty { try store.retry(evaluations.map(\.storedNumber), checkpoints: checkpoints) }
     let plan = try JSONEncoder.stable.encode(updatedPlan())
     let sweep = try Sweep(
       name: edited.study.name, studyText: edited.sweep.studyText, resolvedStudy: edited.sweep.resolvedStudy,
@@ -171,10 +182,11 @@ package struct StudyEdit {
     try store.update(to: sweep, matching)
   }
 
-  /// Checkpoints from which finished models are evaluated again, by the numbers of the stored trials.
+  /// Checkpoints from which finished models are evaluated again, by the numbers of the stored trials. Models
+  /// of another training version get none, and are trained again.
   private func makeCheckpoints() throws -> [Int: TrialFile] {
     var checkpoints: [Int: TrialFile] = [:]
-    for evaluation in evaluations {
+    for evaluation in evaluations where evaluation.result.trainingVersion == TrainingVersion.current {
       let storedID = stored.allTrials[evaluation.storedNumber].id
       let trialDirectory = edited.directory.appending(path: "models").appending(path: storedID)
       do {

@@ -31,7 +31,7 @@ package struct StudyRun: Sendable {
   var generatedImages: URL?
 
   /// The numbers of the trials that other shards train; `nil` for the same ones as in the previous run.
-  private let otherShards: Set<Int>?
+  let otherShards: Set<Int>?
 
   /// - Parameters:
   ///   - text: the contents of the study file.
@@ -39,26 +39,28 @@ package struct StudyRun: Sendable {
   package init(
     _ study: Study, text: String, directory: URL, shard: Shard? = nil, datasets: DatasetStore = DatasetStore()
   ) throws {
-    let earlier = try? StudyDirectory.study(of: StoreHeader(directory: directory), in: directory)
+    let header = try? StoreHeader(directory: directory)
+    let earlier = header.flatMap { try? StudyDirectory.study(of: $0, in: directory) }
     let study = earlier.map(study.keepingPrecision) ?? study
+    var trials = study.trials()
+    var sweep = try Sweep(study, text: text, trials: trials)
+    // The stored trials take seconds to read, and matter only if they differ.
+    if let earlier, header?.fingerprint != sweep.fingerprint, let stored = try? StoredStudy(directory: directory) {
+      trials = study.trials(keepingValuesOf: try stored.sweep.decodedTrials(), of: earlier)
+      sweep = try Sweep(study, text: text, trials: trials)
+    }
     self.datasets = datasets
     self.study = study
     self.directory = directory
-    trials = study.trials()
+    self.trials = trials
+    self.sweep = sweep
     otherShards = try shard?.otherTrials(among: trials) ?? []
-    let planned = try mapTrials(trials.count) { [trials] index in
-      let trial = trials[index]
-      return PlannedTrial(id: trial.id, payload: try trial.payload(), identity: trial.identity)
-    }
-    sweep = try Sweep(
-      name: study.name, studyText: text, resolvedStudy: try JSONEncoder.stable.encode(study),
-      analysisPlan: try JSONEncoder.stable.encode(AnalysisPlan(study)), trials: planned)
   }
 
   /// The study of an output directory, to be resumed.
   /// - Parameter movedFiles: the new location of the study's images and weights; `nil` to look beside the directory if
   ///   they are missing.
-  /// - Throws: `HeatsweepError` if the directory contains no study, or one of another format version; `WeightsError` if
+  /// - Throws: `HeatsweepError` if the directory contains no study, or one of a newer version; `WeightsError` if
   ///   pretrained weights are missing or have changed.
   package init(resuming directory: URL, movedFiles: URL? = nil, datasets: DatasetStore = DatasetStore()) throws {
     self.datasets = datasets
@@ -68,7 +70,7 @@ package struct StudyRun: Sendable {
     otherShards = nil
     let stored = snapshot.sweep
     study = relocation.relocated(try StudyDirectory.study(of: snapshot.header, in: directory))
-    let storedTrials = try mapTrials(stored.trials.count) { try Trial(payload: stored.trials[$0].payload) }
+    let storedTrials = try stored.decodedTrials()
     trials = storedTrials.map(relocation.relocated)
     hasMovedFiles = trials != storedTrials
     sweep = hasMovedFiles ? try stored.moved(to: study, trials: trials) : stored
@@ -88,7 +90,7 @@ package struct StudyRun: Sendable {
     let stored = try StoredStudy(directory: directory)
     sweep = stored.sweep
     study = try StudyDirectory.study(of: stored.header, in: directory)
-    trials = try sweep.trials.map { try Trial(payload: $0.payload) }
+    trials = try sweep.decodedTrials()
   }
 
   /// Stores what reports say about the user's own images in the output directory, which must exist, and returns it.
@@ -152,10 +154,10 @@ package struct StudyRun: Sendable {
       return nil
     }
     let current = MachineInfo.shortened(build: build)
-    let others = storedMachines.compactMap { $0.machine.build }.filter { $0 != current }
+    let others = TrialOrigin.all(in: directory).compactMap { $0.value.machine?.build }.filter { $0 != current }
     guard !others.isEmpty else { return nil }
     return """
-      another build of heatsweep (\(others.uniqued().joined(separator: ", "))) has trained \
+      another build of heatsweep (\(Set(others).sorted().joined(separator: ", "))) has trained \
       \(others.count.counted("trial")); this one is \(current), and its results may differ. See the column \
       worker_build of results.csv
       """
@@ -173,23 +175,11 @@ package struct StudyRun: Sendable {
       }
     }
     var matching = DeviceMatching(matches: { [matches] in matches[$0] })
-    for (number, machine) in storedMachines {
+    for (number, origin) in TrialOrigin.all(in: directory) {
+      guard let machine = origin.machine else { continue }
       matching.usedDevices[number] = machine.gpu == nil ? .cpu : .gpu
     }
     return matching
-  }
-
-  /// The machine of each stored result; empty for a new study. Whole results would take far longer to decode.
-  private var storedMachines: [(number: Int, machine: MachineInfo)] {
-    struct Origin: Decodable {
-      let machine: MachineInfo
-    }
-
-    let stored = (try? StudyReader(directory: directory).changedTrials()) ?? []
-    let origins = mapTrials(stored.count) { index in
-      stored[index].result.flatMap { try? JSONDecoder().decode(Origin.self, from: $0) }
-    }
-    return zip(stored, origins).compactMap { trial, origin in origin.map { (trial.number, $0.machine) } }
   }
 }
 
@@ -197,17 +187,5 @@ extension WeightsFile {
   /// The data that workers request (see `Workload.data(named:)`); `nil` if the file is missing or has changed.
   var dataForWorkers: (bytes: Data, path: String?)? {
     (try? contents()).map { (bytes: $0, path: nil) }
-  }
-}
-
-extension Sweep {
-  /// Returns the sweep with a study and trials that differ only in the paths of their files.
-  fileprivate func moved(to study: Study, trials moved: [Trial]) throws -> Sweep {
-    let planned = try zip(trials, moved).map {
-      PlannedTrial(id: $0.id, payload: try $1.payload(), identity: $0.identity)
-    }
-    return try Sweep(
-      name: name, studyText: studyText, resolvedStudy: try JSONEncoder.stable.encode(study), analysisPlan: analysisPlan,
-      trials: planned)
   }
 }

@@ -20,7 +20,7 @@ struct StudyWorkload: Workload {
   init(_ run: StudyRun) throws {
     self.run = run
     let records = StoredRecords(of: run)
-    search = try SearchService(run.study, directory: run.directory) { try records.current() }
+    search = try SearchService(run.study, trials: run.trials, directory: run.directory) { try records.current() }
     progress = SearchProgress(of: run, records: records)
     let sources = run.trials.map { ImageSets.Source(of: $0) }
     images = Dictionary(sources.map { ($0.name, $0) }) { first, _ in first }

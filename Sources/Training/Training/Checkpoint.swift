@@ -16,6 +16,7 @@ package struct Checkpoint {
     /// See `Trial.identity`. A checkpoint that was saved with other settings is never resumed.
     let identity: String
 
+    let trainingVersion: Int
     let optimizerSteps: Int
     let random: RandomGenerator
     let epochs: [EpochResult]
@@ -57,7 +58,8 @@ package struct Checkpoint {
 
   package func save(_ state: TrainingState, of trial: Trial) throws {
     let metadata = Metadata(
-      trialID: trial.id, identity: trial.identity, optimizerSteps: state.optimizer.state.steps, random: state.random,
+      trialID: trial.id, identity: trial.identity, trainingVersion: TrainingVersion.current,
+      optimizerSteps: state.optimizer.state.steps, random: state.random,
       epochs: state.epochs, currentEpoch: state.currentEpoch, trainingSeconds: state.trainingSeconds,
       evaluationSeconds: state.evaluationSeconds)
     let text = String(decoding: try JSONEncoder.stable.encode(metadata), as: UTF8.self)
@@ -85,6 +87,10 @@ package struct Checkpoint {
     let metadata = try metadata(text)
     guard metadata.identity == trial.identity else { throw error("it belongs to another trial, \(metadata.trialID)") }
     if let reason = (0...trial.arm.epochs).error(for: metadata.epochs.count, of: "epochs") { throw error(reason) }
+    // A model that two versions have trained would be comparable with no other.
+    guard metadata.trainingVersion == TrainingVersion.current else {
+      throw error("it has training version \(metadata.trainingVersion), and this program \(TrainingVersion.current)")
+    }
     var state = TrainingState(of: trial, pretrained: weights)
     let initial = state.parameters
     let names = trial.arm.updatedParameterNames(of: trial.network)
@@ -140,9 +146,18 @@ package struct Checkpoint {
     return metadata
   }
 
-  /// The completed epochs, for live displays. Reads only the file's header, and does not verify its digest.
+  /// The completed epochs, for live displays.
   package func epochs() throws -> [EpochResult] {
+    try headerMetadata().epochs
+  }
+
+  package func trainingVersion() throws -> Int {
+    try headerMetadata().trainingVersion
+  }
+
+  /// Reads only the file's header, and does not verify its digest.
+  private func headerMetadata() throws -> Metadata {
     let header = try Safetensors(data: Safetensors.contents(of: url), name: url.path) { _ in false }
-    return try metadata(header.metadata["progress", default: ""]).epochs
+    return try metadata(header.metadata["progress", default: ""])
   }
 }

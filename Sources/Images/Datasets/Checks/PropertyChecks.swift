@@ -53,7 +53,7 @@ extension DatasetChecks {
   private func warn(_ result: PropertyAccuracy, finding: String, bias: String, isBlurred: Bool) {
     let name = result.property
     let blurring =
-      "To blur all images to the same sharpness, set `max_resolution`, for example to half of the longer side of `size`. "
+      "To blur all images to the same sharpness, set `max_resolution`, such as half of the longer side of `size`. "
     var warning = DatasetWarning(
       """
       \(name.prefix(1).uppercased() + name.dropFirst()) alone \(finding). Unless \(name) is what distinguishes the \

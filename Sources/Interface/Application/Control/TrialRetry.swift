@@ -19,7 +19,7 @@ package enum TrialRetry {
     try study.retry(selectedTrials(of: study))
   }
 
-  private func selectedTrials(of study: StudyDirectory) throws -> [StoredTrial] {
+  func selectedTrials(of study: StudyDirectory) throws -> [StoredTrial] {
     let name = study.url.relativePath
     switch self {
     case .failed:

@@ -53,6 +53,8 @@ package struct Launch {
   package init(
     resuming directory: URL, with new: LaunchSettings, without removed: [LaunchSettings.Name], mode: Mode
   ) throws {
+    // A newer version may have stored unknown options, and only the store says that it is newer.
+    _ = try StoreHeader(directory: directory)
     guard let stored = try StoredLaunch.read(in: directory) else {
       try self.init(new, mode: mode)
       isResumed = true

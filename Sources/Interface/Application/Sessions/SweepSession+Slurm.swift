@@ -38,6 +38,7 @@ extension SweepSession {
   private func coordinatorJob(in directory: URL) -> SlurmJob {
     var command = [CurrentExecutable.path, "slurm-coordinator", directory.path]
     if let hook = settings[.onFinish] { command += ["--hook-directory", hook.directory] }
+    if mixesTrainingVersions { command.append("--mix-training-versions") }
     return SlurmJob(
       .coordinator, options: settings.values(.coordinatorOption), prologue: prologue,
       command: command + settings.words)

@@ -25,7 +25,11 @@ package struct SweepSession {
   /// suits the study of a folder, to which users add images.
   private let movesOldResults: Bool
 
-  package init(studyRun: StudyRun, launch: Launch, movesOldResults: Bool = false) {
+  /// Whether the user accepts a `TrainingChange`.
+  let mixesTrainingVersions: Bool
+
+  package init(studyRun: StudyRun, launch: Launch, movesOldResults: Bool = false, mixesTrainingVersions: Bool = false) {
+    self.mixesTrainingVersions = mixesTrainingVersions
     self.studyRun = studyRun
     self.launch = launch
     self.movesOldResults = movesOldResults
@@ -374,6 +378,7 @@ extension SweepSession {
       if retry == nil, try kubernetes.isRunning() { return try kubernetes.run() }
     }
     try BatchSystem.submittedJobs(of: directory)?.requireEnded()
+    try checkTrainingVersion(retrying: retry)
     try retry?.requeue(in: directory)
     if launch.isResumed { Logger.console.info("\(launch.resumptionLine)") }
     if let kubernetes {
@@ -383,5 +388,20 @@ extension SweepSession {
     } else {
       try run()
     }
+  }
+
+  /// Throws `HeatsweepError` for a `TrainingChange` that the user has not accepted. Call it before anything is written,
+  /// so that the heatsweep that began the study can still finish it.
+  package func checkTrainingVersion(retrying retry: TrialRetry?) throws {
+    let retried = try retry?.selectedTrials(of: StudyDirectory(directory)).map(\.number) ?? []
+    guard let change = TrainingChange(in: studyRun, retried: Set(retried)) else { return }
+    guard mixesTrainingVersions else {
+      throw HeatsweepError(
+        """
+        \(directory.path): \(change). Finish the study with that heatsweep, run its study file with another --output, \
+        or add --mix-training-versions to go on all the same
+        """)
+    }
+    Logger.console.warning("\(change)")
   }
 }

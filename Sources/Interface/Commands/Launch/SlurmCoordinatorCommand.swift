@@ -16,20 +16,25 @@ struct SlurmCoordinatorCommand: ParsableCommand {
 
   @OptionGroup var options: LaunchOptions
 
+  @OptionGroup var versions: TrainingVersionOption
+
   func run() throws {
     guard SlurmJobs(directory: results.url).isSubmitted else {
       throw HeatsweepError("\(results.directory): was launched in another way since this job was submitted")
     }
     var launch = try options.launch()
     launch.hookDirectory = hookDirectory
-    let studyRun: StudyRun
+    let session: SweepSession
     do {
-      studyRun = try StudyRun(resuming: results.url, datasets: launch.settings.cache.makeDatasetStore())
+      let studyRun = try StudyRun(resuming: results.url, datasets: launch.settings.cache.makeDatasetStore())
+      session = SweepSession(studyRun: studyRun, launch: launch, mixesTrainingVersions: versions.mixTrainingVersions)
+      // The program may have been upgraded while the job was queued.
+      try session.checkTrainingVersion(retrying: nil)
     } catch {
       // A job starts unattended, and its node may lack files that the login node has.
       launch.announceFailure(error, of: results.url)
       throw error
     }
-    try SweepSession(studyRun: studyRun, launch: launch).run()
+    try session.run()
   }
 }

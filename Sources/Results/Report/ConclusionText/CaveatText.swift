@@ -113,6 +113,13 @@ extension ConclusionText {
       return CaveatText(
         "The models of \(pairs.text) were trained with different instruction sets, \(pairs.valueText).",
         "Differences between arms may be due to rounding. With `instruction_set: avx2`, all CPUs round alike.")
+    case .mixedTrainingVersions(let versions):
+      return CaveatText(
+        "The models are not comparable: they have training versions \(versions.map(String.init).enumeration ?? "").",
+        """
+        Differences between arms may be due to changes in heatsweep; see the column `training_version` of results.csv. \
+        To rule that out, run the study again in another directory.
+        """)
     case .mixedBuilds(let pairs):
       return CaveatText(
         "The models of \(pairs.text) were trained by different builds of heatsweep, \(pairs.valueText).",

@@ -16,13 +16,16 @@ package final class SearchService: Sendable {
 
   /// Creates the service of a study; `nil` if no trial depends on others.
   /// - Parameters:
+  ///   - trials: the study's trials as they are stored.
   ///   - directory: the study's output directory, from which earlier decisions are read.
   ///   - records: returns the current records of all trials.
   /// - Throws: `HeatsweepError` if the file of these decisions is damaged.
-  package init?(_ study: Study, directory: URL, records: @escaping @Sendable () throws -> [TrialRecord]) throws {
+  package init?(
+    _ study: Study, trials: [Trial], directory: URL, records: @escaping @Sendable () throws -> [TrialRecord]
+  ) throws {
     guard study.experiments.flatMap(\.arms).contains(where: { $0.isAdaptive || $0.pruner != .none }) else { return nil }
     self.study = study
-    trials = Dictionary(uniqueKeysWithValues: study.trials().map { ($0.id, $0) })
+    self.trials = Dictionary(uniqueKeysWithValues: trials.map { ($0.id, $0) })
     self.directory = directory
     self.records = records
     state = Mutex(try SearchState(in: directory))

@@ -182,6 +182,7 @@ extension ResultsColumn {
 
   private static let run = [
     ResultsColumn("image_digest") { $0.result?.imageDigest },
+    ResultsColumn("training_version") { $0.result.map { "\($0.trainingVersion)" } },
     ResultsColumn("worker") { $0.worker },
     ResultsColumn("attempts") { "\($0.attempts)" },
     ResultsColumn("training_seconds", number: { $0.result?.trainingSeconds }),

@@ -2,6 +2,7 @@ import Attribution
 import Kernels
 import Search
 import Statistics
+import Studies
 
 /// The result of a trial. Diverged and pruned trials have one too, but without an evaluation on the test images.
 package struct TrialResult: Codable, Sendable, Equatable {
@@ -64,6 +65,9 @@ package struct TrialResult: Codable, Sendable, Equatable {
 
   /// The accuracies with changed regions and by subgroup; `nil` if the images have neither masks nor subgroups.
   package var robustness: Robustness?
+
+  /// The `TrainingVersion` by which the model was trained and evaluated.
+  package var trainingVersion = TrainingVersion.current
 
   /// SHA-256 of the training, validation and test images and labels.
   package var imageDigest: String

@@ -81,7 +81,9 @@ extension StudyDraft {
     let consequence =
       keepsEnoughDetail(resolution)
       ? "so that blur cannot reveal it, `max_resolution` reduces all images to this size"
-      : "models may recognize it by its blur. `max_resolution: \(resolution)` would prevent that, but remove most details"
+      : """
+      models may recognize it by its blur. `max_resolution: \(resolution)` would prevent that, but remove most details
+      """
     return "one class has images of only \(resolution) pixels; \(consequence)"
   }
 

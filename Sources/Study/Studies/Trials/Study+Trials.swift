@@ -25,6 +25,21 @@ extension Study {
     return trials
   }
 
+  /// Returns all trials, with the values that they were given when the study began, perhaps by an earlier sampler.
+  /// - Parameters:
+  ///   - stored: the trials of the output directory.
+  ///   - begun: the study of the output directory, which may have been edited since.
+  package func trials(keepingValuesOf stored: [Trial], of begun: Study) -> [Trial] {
+    let storedValues = Dictionary(uniqueKeysWithValues: stored.map { ($0.id, $0.sampledValues) })
+    // A trial that was not edited has the identity that this program would give it in the stored study.
+    var valuesByIdentity: [String: SettingValues] = [:]
+    for trial in begun.trials() where storedValues[trial.id] != trial.sampledValues {
+      valuesByIdentity[trial.identity] = storedValues[trial.id]
+    }
+    guard !valuesByIdentity.isEmpty else { return trials() }
+    return trials().map { trial in valuesByIdentity[trial.identity].flatMap { applying($0, to: trial) } ?? trial }
+  }
+
   /// Returns one of the trials with the values that an adaptive sampler has chosen for it; `nil` unless they are those
   /// of a point in the search space of its arm.
   package func applying(_ values: SettingValues, to trial: Trial) -> Trial? {

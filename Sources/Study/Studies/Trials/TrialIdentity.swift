@@ -26,6 +26,8 @@ extension Trial {
   }
 
   /// Everything that determines the trained model. All trials have the same inputs, in the same order.
+  ///
+  /// Stores and checkpoints contain identities, so that a new setting must leave those of earlier trials unchanged.
   private var trainingInputs: [TrainingInput] {
     let images = experiment.images
     let counts = [("training", images.training), ("validation", images.validation), ("test", images.test)]

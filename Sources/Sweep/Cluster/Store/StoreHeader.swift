@@ -40,11 +40,13 @@ package struct StoreHeader: Sendable {
 
   /// Throws `HeatsweepError` if the directory contains no study, or if what is read of it is damaged.
   package init(directory: URL) throws {
-    self = try Self.read(directory) { header, _ in header }
+    self = try Self.read(directory, in: .current) { header, _ in header }
   }
 
   /// Reads the header, and whatever `body` needs, in one transaction.
-  static func read<Value>(_ directory: URL, _ body: (StoreHeader, Database) throws -> Value) throws -> Value {
+  static func read<Value>(_ directory: URL, in format: StoreFormat, _ body: (StoreHeader, Database) throws -> Value)
+    throws -> Value
+  {
     let path = directory.appending(path: StudyStore.fileName).path
     var isDirectory: ObjCBool = false
     guard FileManager.default.fileExists(atPath: directory.path, isDirectory: &isDirectory) else {
@@ -63,10 +65,8 @@ package struct StoreHeader: Sendable {
     defer { withExtendedLifetime(copy) {} }
     return try withReadableErrors(path: path) {
       guard StoreSchema.hasValidHeaderAndLength(copy?.path ?? path) else { throw Database.Failure.corrupted }
-      let database = try Database(reading: copy?.path ?? path)
-      return try database.transaction {
-        try StoreSchema.checkHeader(of: database, path: path)
-        return try body(StoreHeader(database, isRunning: isRunning), database)
+      return try format.read(Database(reading: copy?.path ?? path), at: path) { database in
+        try body(StoreHeader(database, isRunning: isRunning), database)
       }
     }
   }

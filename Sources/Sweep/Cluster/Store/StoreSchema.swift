@@ -4,9 +4,10 @@ import SQLite
 
 /// SQLite does not detect changed bits within values, so the rows that matter contain a checksum.
 enum StoreSchema {
+  /// The tables of heatsweep 1.0, which only the migrations of `StoreFormat` change.
+  ///
   /// Trials from number `study.trials` on were left out of the edited study. Outdated results are shown until replaced.
   static let tables = """
-    PRAGMA user_version = \(StudyStore.formatVersion);
     CREATE TABLE study (
       id INTEGER PRIMARY KEY CHECK (id = 1), name TEXT NOT NULL, fingerprint TEXT NOT NULL, text TEXT NOT NULL,
       resolved BLOB NOT NULL, plan BLOB NOT NULL, trials INTEGER NOT NULL, generation INTEGER NOT NULL,
@@ -35,39 +36,38 @@ enum StoreSchema {
     CREATE TABLE status (id INTEGER PRIMARY KEY CHECK (id = 1), json BLOB NOT NULL) STRICT;
     """
 
-  /// The other tables contain statistics, the current status, and shared files, whose digests workers check.
-  private static let checksummedTables = ["study", "trial", "result", "result_mismatch", "file"]
-
-  /// The schema in the form in which SQLite returns it, to be compared with the schema of a file.
-  private static let expectedSchema = try? {
-    let database = try Database()
-    try database.execute(tables)
-    return try description(of: database)
-  }()
+  /// Returns the tables with a checksum. The others contain statistics, the current status, and shared files, whose
+  /// digests workers check.
+  private static func checksummedTables(of database: Database) throws -> [String] {
+    try database.rows(
+      """
+      SELECT object.name FROM sqlite_schema AS object, pragma_table_info(object.name) AS field
+      WHERE field.name = 'checksum'
+      """
+    ).map { try $0["name"] }
+  }
 
   private static func description(of database: Database) throws -> [[StoredValue]] {
     try database.rows("SELECT type, name, tbl_name, sql FROM sqlite_schema").map(\.values)
   }
 
-  /// Throws `Database.Failure` for a damaged file, `HeatsweepError` for a file of another format version.
-  static func checkHeader(of database: Database, path: String) throws {
-    let found: Int = try database.value("PRAGMA user_version") ?? 0
-    guard found == StudyStore.formatVersion else {
-      throw HeatsweepError(
-        """
-        \(path): the study has format version \(found), and this heatsweep reads only version \
-        \(StudyStore.formatVersion); use the heatsweep that began it, or choose another directory with --output
-        """)
-    }
+  /// Throws `Database.Failure` unless a store has all tables of an empty one, and an intact study.
+  static func checkHeader(of database: Database, against model: Database) throws {
     let schema = try description(of: database)
-    guard let expectedSchema, expectedSchema.allSatisfy(schema.contains) else { throw Database.Failure.corrupted }
+    guard try description(of: model).allSatisfy(schema.contains) else { throw Database.Failure.corrupted }
     try verifyChecksums(of: ["study"], in: database)
   }
 
   /// Reads the whole file. Throws `Database.Failure` if it is damaged.
   static func checkContents(of database: Database) throws {
     guard try database.value("PRAGMA integrity_check") == "ok" else { throw Database.Failure.corrupted }
-    try verifyChecksums(of: checksummedTables, in: database)
+    try verifyChecksums(of: checksummedTables(of: database), in: database)
+  }
+
+  static func updateChecksums(in database: Database) throws {
+    for table in try checksummedTables(of: database) {
+      try database.writeRows(of: table, "UPDATE \(table) SET checksum = NULL")
+    }
   }
 
   private static func verifyChecksums(of tables: [String], in database: Database) throws {

@@ -5,6 +5,7 @@ import SQLite
 /// A read-only snapshot of a study's output directory. It can be taken while a coordinator is running.
 package struct StoredStudy: Sendable {
   let directory: URL
+  let format: StoreFormat
   package let header: StoreHeader
   package let sweep: Sweep
 
@@ -19,13 +20,14 @@ package struct StoredStudy: Sendable {
   package var isRunning: Bool { header.isRunning }
 
   /// Throws `HeatsweepError` if the directory contains no study, or the study is damaged.
-  package init(directory: URL) throws {
-    self = try StoreHeader.read(directory) { header, database in try StoredStudy(directory, header, database) }
+  package init(directory: URL, format: StoreFormat = .current) throws {
+    self = try StoreHeader.read(directory, in: format) { try StoredStudy(directory, format, $0, $1) }
   }
 
-  private init(_ directory: URL, _ header: StoreHeader, _ database: Database) throws {
+  private init(_ directory: URL, _ format: StoreFormat, _ header: StoreHeader, _ database: Database) throws {
     try StoreSchema.checkContents(of: database)
     self.directory = directory
+    self.format = format
     self.header = header
     allTrials = try database.trials(where: "TRUE")
     trials = Array(allTrials.prefix(header.trialCount))
@@ -112,7 +114,7 @@ package final class StudyReader {
     return try withReadableErrors(path: path) {
       let database = try connection ?? Database(reading: copy?.path ?? path)
       if copy == nil { connection = database }
-      return try database.transaction {
+      return try StoreFormat.current.read(database, at: path) { database in
         var checksums = lastChecksums
         let trials = try database.rows(
           "SELECT number, checksum FROM trial WHERE number < (SELECT trials FROM study) ORDER BY number"

@@ -12,20 +12,14 @@ package final class StudyStore {
   /// The file beside the store that exists as long as workers may be running on hosts.
   package static let launchedHostsFileName = "launch-hosts.yaml"
 
-  /// The format version of a study's output directory. Directories with any other version are refused.
-  ///
-  /// Raise it if the tables, a stored type or the format of model files change, or if a study would get other results.
-  /// `FormatVersionTests` notices most such changes.
-  package static let formatVersion = 13
-
   let database: Database
   let path: String
 
   /// Throws `HeatsweepError` if the store is damaged or belongs to another study. `maxPages` is for tests.
-  package convenience init(directory: URL, sweep: Sweep, maxPages: Int? = nil) throws {
+  package convenience init(directory: URL, sweep: Sweep, format: StoreFormat = .current, maxPages: Int? = nil) throws {
     let path = directory.appending(path: Self.fileName).path
-    if !FileManager.default.fileExists(atPath: path) { try Self.create(sweep, at: path) }
-    let stored = try StoredStudy(directory: directory)
+    if !FileManager.default.fileExists(atPath: path) { try Self.create(sweep, at: path, in: format) }
+    let stored = try StoredStudy(directory: directory, format: format)
     guard stored.sweep.fingerprint == sweep.fingerprint else {
       throw HeatsweepError(
         "\(directory.path): contains the results of another study; choose another directory with --output")
@@ -34,6 +28,7 @@ package final class StudyStore {
   }
 
   /// Opens the store of a study that was read, and thus verified: opening a damaged file for writing may change it.
+  /// A store of an earlier version is migrated.
   package init(_ stored: StoredStudy, maxPages: Int? = nil) throws {
     path = stored.directory.appending(path: Self.fileName).path
     database = try withReadableErrors(path: path) { [path] in
@@ -43,12 +38,13 @@ package final class StudyStore {
       // An edit may rewrite all rows. With a cache of 64 MiB, each page is written to the log only once.
       try database.execute("PRAGMA cache_size = -65536")
       if let maxPages { try database.execute("PRAGMA max_page_count = \(maxPages)") }
+      try stored.format.migrate(database, at: path)
       return database
     }
     try finishRenamingDirectories()
   }
 
-  private static func create(_ sweep: Sweep, at path: String) throws {
+  private static func create(_ sweep: Sweep, at path: String, in format: StoreFormat) throws {
     for log in ["\(path)-wal", "\(path)-shm"] where FileManager.default.fileExists(atPath: log) {
       throw HeatsweepError("\(log): belongs to a missing \(fileName); restore that file, or remove this one")
     }
@@ -59,7 +55,7 @@ package final class StudyStore {
       }
       let database = try Database(path: temporaryPath)
       try database.transaction(isWriting: true) {
-        try database.execute(StoreSchema.tables)
+        try format.create(in: database)
         try database.writeRows(
           of: "study",
           """

@@ -23,22 +23,28 @@ package struct Sweep: Sendable {
     name: String, studyText: String, resolvedStudy: Data = Data(), analysisPlan: Data = Data(), trials: [PlannedTrial]
   ) throws {
     var ids = Set<String>()
-    var hash = SHA256()
     for trial in trials {
       guard trial.id.isSafeFileName else {
         throw HeatsweepError("trial ID '\(trial.id)': expected letters, digits, '.', '_' and '-' only")
       }
       guard ids.insert(trial.id).inserted else { throw HeatsweepError("duplicate trial ID '\(trial.id)'") }
-      hash.update("\(trial.id) \(trial.payload.count)\n")
-      hash.update(trial.payload)
     }
     self.name = name
     self.studyText = studyText
     self.resolvedStudy = resolvedStudy
     self.analysisPlan = analysisPlan
-    fingerprint = hash.hexDigest
+    fingerprint = Self.fingerprint(of: trials)
     self.trials = trials.enumerated().map { number, trial in
       PlannedTrial(number: number, id: trial.id, payload: trial.payload, identity: trial.identity)
     }
+  }
+
+  static func fingerprint(of trials: [PlannedTrial]) -> String {
+    var hash = SHA256()
+    for trial in trials {
+      hash.update("\(trial.id) \(trial.payload.count)\n")
+      hash.update(trial.payload)
+    }
+    return hash.hexDigest
   }
 }

@@ -31,7 +31,7 @@ extension Pipeline {
     }
 
     var metadata = metadata.merging(trainingImages.metadata) { $1 }
-    metadata[ModelFormat.key] = ModelFormat.version
+    metadata[ModelFormat.key] = "\(ModelFormat.version)"
     metadata["positive"] = threshold?.className
     metadata["threshold"] = threshold.map { "\($0.probability)" }
     metadata[Key.preprocessing] = try json(preprocessing.withoutPaths)

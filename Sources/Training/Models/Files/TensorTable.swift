@@ -45,7 +45,7 @@ package final class TensorTable: Sendable {
     }
     return Safetensors(
       tensors: values.map { ($0, Tensor($1.shape, $1.buffer)) },
-      metadata: [descriptionKey: description, ModelFormat.key: ModelFormat.version])
+      metadata: [descriptionKey: description, ModelFormat.key: "\(ModelFormat.version)"])
   }
 
   /// Reads the result of `file(of:omitting:)`.

@@ -3,16 +3,17 @@ import Documents
 import Foundation
 import Models
 import Networks
+import Studies
 import TestKit
 import Testing
 
 extension EndToEndTests {
-  /// Notices changes that need a new `StudyStore.formatVersion` or `ModelFormat.version`.
+  /// Notices changes that need a new `TrainingVersion`, or a migration in `StoreFormat`.
   ///
   /// The names of the stored files contain the versions. After a version is raised, its files are missing: these tests
   /// then write them, and fail once. Commit them, and delete those of the old version.
-  @Suite struct FormatVersionTests {
-    private static let golden = repositoryRoot.appending(path: "Tests/heatsweepTests/Golden/formats")
+  @Suite struct VersionTests {
+    private static let golden = repositoryRoot.appending(path: "Tests/heatsweepTests/Golden/versions")
     private static let layers = [
       "conv 3x3x8", "pool", "conv 3x3x8", "pool", "conv 3x3x16", "pool", "global average", "dense 2",
     ]
@@ -53,7 +54,6 @@ extension EndToEndTests {
 
     init() throws {
       sandbox = try StudySandbox()
-      try GeneratedScans(hasViews: true).write(100..<104, to: sandbox.root.appending(path: "new"))
     }
 
     private func runStudy() throws {
@@ -65,13 +65,17 @@ extension EndToEndTests {
       try sandbox.succeed("run", "formats.yaml", "--output", "output")
     }
 
-    @Test func `study gives the results and stores the keys of its format version`() throws {
+    @Test func `study gives the results of its training version, and stores the keys of its storage version`() throws {
       try runStudy()
-      let advice = "raise StudyStore.formatVersion, if this change is intended"
       // Unlike accuracies, these numbers change only a little with the rounding.
       let columns = ["learning_rate", "validation_loss", "test_loss", "hirescam_inside", "region_dice"]
       let results = try numbers(in: "output/results.csv", key: "trial_id", columns: columns)
-      try expect(results, near: "study-\(StudyStore.formatVersion).json", tolerance: 0.01, advice)
+      let expected = try storedValue("training-\(TrainingVersion.current).json", orWriting: results)
+      #expect(Set(results.keys) == Set(expected.keys))
+      for (name, value) in expected {
+        let difference = abs((results[name] ?? .nan) - value)
+        #expect(difference <= 0.01 * max(abs(value), 0.1), "\(name): raise TrainingVersion, if this is intended")
+      }
 
       let stored = try StoredStudy(directory: sandbox.output)
       let trials = try stored.trials.flatMap { [$0.plan.payload, try #require($0.result)] }
@@ -79,27 +83,12 @@ extension EndToEndTests {
         Self.keys(in: try JSONSerialization.jsonObject(with: data))
       }
       let sortedKeys = Set(keys).sorted()
-      let expectedKeys = try storedValue("study-\(StudyStore.formatVersion)-keys.json", orWriting: sortedKeys)
-      #expect(Set(keys).symmetricDifference(expectedKeys) == [], "\(advice)")
-    }
-
-    @Test func `stored model gives the predictions of its format version`() throws {
-      let model = Self.golden.appending(path: "model-\(ModelFormat.version).heatsweep")
-      if !FileManager.default.fileExists(atPath: model.path) {
-        try runStudy()
-        try sandbox.succeed("export", "output", "--experiment", "scans", "--arm", "recommended", "--output", model.path)
-      }
-      try sandbox.succeed("predict", model.path, "new/images.csv", "--output", "predictions.csv")
-      let columns = ["probability", "patient_probability", "region_area"]
-      let predictions = try numbers(in: "predictions.csv", key: "file", columns: columns)
-      #expect(predictions.count == 8 * columns.count)
-      try expect(
-        predictions, near: "model-\(ModelFormat.version).json", tolerance: 0.001,
-        "raise ModelFormat.version and StudyStore.formatVersion, if this change is intended")
+      let expectedKeys = try storedValue("storage-\(StoreFormat.current.version).json", orWriting: sortedKeys)
+      #expect(Set(keys).symmetricDifference(expectedKeys) == [], "add a migration, if this is intended")
     }
 
     @Test(arguments: ["heatsweep", "onnx"])
-    func `model of another format version is refused`(fileExtension: String) throws {
+    func `model of a newer format is refused`(fileExtension: String) throws {
       let sandbox = try FinishedStudy.reference.get().sandbox()
       let name = "model.\(fileExtension)"
       try sandbox.succeed("export", "output", "--trial", "0", "--output", name)
@@ -107,12 +96,12 @@ extension EndToEndTests {
       // In both kinds of file, the version is the first text after its key.
       var bytes = try Data(contentsOf: file)
       let key = try #require(bytes.firstRange(of: Data(ModelFormat.key.utf8)))
-      let version = try #require(bytes[key.upperBound...].firstRange(of: Data(ModelFormat.version.utf8)))
-      bytes.replaceSubrange(version, with: String(repeating: "0", count: version.count).utf8)
+      let version = try #require(bytes[key.upperBound...].firstRange(of: Data("\(ModelFormat.version)".utf8)))
+      bytes.replaceSubrange(version, with: String(repeating: "9", count: version.count).utf8)
       try bytes.write(to: file)
       try expectSingleLineError(
-        try sandbox.start(["predict", name, self.sandbox.root.appending(path: "new").path]),
-        ["\(name): the model has format version 0, and this heatsweep reads only version \(ModelFormat.version)"])
+        try sandbox.start(["predict", name, "."]),
+        ["\(name): is from a newer heatsweep (model format 999)", "upgrade heatsweep"])
     }
 
     /// Returns the numbers in some columns of a table, by the key of their row and their column.
@@ -124,16 +113,6 @@ extension EndToEndTests {
         }
       }
       return numbers
-    }
-
-    /// - Parameter tolerance: the largest difference, relative to the stored number or to 0.1.
-    private func expect(_ numbers: [String: Double], near file: String, tolerance: Double, _ advice: String) throws {
-      let stored = try storedValue(file, orWriting: numbers)
-      #expect(Set(numbers.keys) == Set(stored.keys), "\(advice)")
-      for (name, expected) in stored {
-        let found = numbers[name] ?? .nan
-        #expect(abs(found - expected) <= tolerance * max(abs(expected), 0.1), "\(name): \(advice)")
-      }
     }
 
     /// Returns the value in a stored file. If the file is missing, writes it and records an issue.

@@ -1,0 +1,98 @@
+import Coordination
+import Files
+import Foundation
+import Processes
+import SQLite
+
+/// The versions of a study's store, and the migrations between them.
+///
+/// A reader migrates a copy in memory. It therefore needs no permission to write, and never locks out the program that
+/// began the study. Only a writer migrates the file, in one transaction. The version says nothing about how models are
+/// trained; see `TrainingVersion`.
+package struct StoreFormat: Sendable {
+  /// Changes the tables, or the JSON in them, from one version to the next. It need not update checksums or the
+  /// fingerprint, and must also accept empty tables, since a new store goes through all migrations.
+  package typealias Migration = @Sendable (Database) throws -> Void
+
+  /// The format that this program writes. To change a table or a stored type, append a migration.
+  package static let current = StoreFormat(firstVersion: 100, migrations: [])
+
+  /// The version of heatsweep 1.0, whose tables are `StoreSchema.tables`. Lower ones are those of 0.x.
+  package let firstVersion: Int
+
+  package let migrations: [Migration]
+
+  package init(firstVersion: Int, migrations: [Migration]) {
+    self.firstVersion = firstVersion
+    self.migrations = migrations
+  }
+
+  package var version: Int { firstVersion + migrations.count }
+
+  /// Creates the tables in an empty database.
+  func create(in database: Database) throws {
+    try createTables(ofVersion: version, in: database)
+    try database.execute("PRAGMA user_version = \(version)")
+  }
+
+  /// Calls `body` with a consistent snapshot of a store in this format, without changing the store.
+  /// - Parameter path: the file, for messages.
+  /// - Throws: `Database.Failure` if the store is damaged, `HeatsweepError` if its version is unknown.
+  func read<Value>(_ database: Database, at path: String, _ body: (Database) throws -> Value) throws -> Value {
+    try database.transaction {
+      guard try checkedVersion(of: database, at: path) < version else { return try body(database) }
+      let copy = try Database(copying: database)
+      try migrate(copy, at: path)
+      return try body(copy)
+    }
+  }
+
+  /// Brings a store to this format. If a migration fails or the process is killed, the store stays as it was.
+  func migrate(_ database: Database, at path: String) throws {
+    guard try database.value("PRAGMA user_version") != version else { return }
+    try database.transaction(isWriting: true) {
+      let found = try checkedVersion(of: database, at: path)
+      // New checksums would hide any damage.
+      try StoreSchema.checkContents(of: database)
+      for migration in migrations.dropFirst(found - firstVersion) {
+        try migration(database)
+      }
+      try updateFingerprint(in: database)
+      try StoreSchema.updateChecksums(in: database)
+      try database.execute("PRAGMA user_version = \(version)")
+    }
+  }
+
+  private func createTables(ofVersion version: Int, in database: Database) throws {
+    try database.execute(StoreSchema.tables)
+    for migration in migrations.prefix(version - firstVersion) {
+      try migration(database)
+    }
+  }
+
+  /// Returns the version of a store, after checking that it has the tables of that version and an intact study.
+  private func checkedVersion(of database: Database, at path: String) throws -> Int {
+    let found: Int = try database.value("PRAGMA user_version") ?? 0
+    guard found >= firstVersion else {
+      throw HeatsweepError(
+        "\(path): is not from heatsweep 1.0 or later; use the heatsweep that began the study, or another directory")
+    }
+    guard found <= version else {
+      throw HeatsweepError(
+        """
+        \(path): is from a newer heatsweep (storage version \(found)), and heatsweep \(CurrentExecutable.version) \
+        reads up to version \(version); upgrade heatsweep
+        """)
+    }
+    let model = try Database()
+    try createTables(ofVersion: found, in: model)
+    try StoreSchema.checkHeader(of: database, against: model)
+    return found
+  }
+
+  private func updateFingerprint(in database: Database) throws {
+    let rows = try database.rows("SELECT * FROM trial WHERE number < (SELECT trials FROM study) ORDER BY number")
+    let trials = try rows.map { try PlannedTrial(id: $0["id"], payload: $0["payload"]) }
+    try database.execute("UPDATE study SET fingerprint = ?", [Sweep.fingerprint(of: trials)])
+  }
+}

@@ -1,0 +1,32 @@
+import Cluster
+import Coordination
+import Files
+import Foundation
+import Studies
+
+/// The conversion between the trials of a study and the opaque ones of the cluster.
+extension Sweep {
+  init(_ study: Study, text: String, trials: [Trial]) throws {
+    let planned = try mapTrials(trials.count) { index in
+      let trial = trials[index]
+      return PlannedTrial(id: trial.id, payload: try trial.payload(), identity: trial.identity)
+    }
+    try self.init(
+      name: study.name, studyText: text, resolvedStudy: try JSONEncoder.stable.encode(study),
+      analysisPlan: try JSONEncoder.stable.encode(AnalysisPlan(study)), trials: planned)
+  }
+
+  func decodedTrials() throws -> [Trial] {
+    try mapTrials(trials.count) { try Trial(payload: trials[$0].payload) }
+  }
+
+  /// Returns the sweep with a study and trials that differ only in the paths of their files.
+  func moved(to study: Study, trials moved: [Trial]) throws -> Sweep {
+    let planned = try zip(trials, moved).map {
+      PlannedTrial(id: $0.id, payload: try $1.payload(), identity: $0.identity)
+    }
+    return try Sweep(
+      name: name, studyText: studyText, resolvedStudy: try JSONEncoder.stable.encode(study), analysisPlan: analysisPlan,
+      trials: planned)
+  }
+}

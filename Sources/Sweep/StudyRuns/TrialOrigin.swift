@@ -1,0 +1,24 @@
+import Cluster
+import Foundation
+import TrialResults
+
+/// The part of a `TrialResult` that says how it was made. Whole results would take far longer to decode.
+struct TrialOrigin: Decodable {
+  let trainingVersion: Int
+  let machine: MachineInfo?
+
+  /// Returns the origins of the results in an output directory, by trial number; empty for a new study.
+  static func all(in directory: URL) -> [Int: TrialOrigin] {
+    let stored = (try? StudyReader(directory: directory).changedTrials()) ?? []
+    let origins = mapTrials(stored.count) { TrialOrigin(result: stored[$0].result) }
+    return Dictionary(uniqueKeysWithValues: zip(stored.map(\.number), origins)).compactMapValues(\.self)
+  }
+}
+
+extension TrialOrigin {
+  /// Fails if there is no result, or if it cannot be decoded.
+  init?(result: Data?) {
+    guard let result, let origin = try? JSONDecoder().decode(Self.self, from: result) else { return nil }
+    self = origin
+  }
+}

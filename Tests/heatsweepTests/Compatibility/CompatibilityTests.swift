@@ -1,0 +1,190 @@
+import Cluster
+import Documents
+import Files
+import Foundation
+import Launchers
+import Models
+import SQLite
+import Studies
+import StudyRuns
+import TestKit
+import Testing
+import TrialResults
+
+extension EndToEndTests {
+  /// The promise that every 1.x reads, accepts and resumes what 1.0 has written. If a test fails, change the program.
+  @Suite struct CompatibilityTests {
+    private static let tables = ["results.csv", "classes.csv", "curves.csv", "images.csv", "summary.json"]
+
+    @Test func `fixtures are those that the release has written`() throws {
+      let digests = try Fixture.allCases.map { String(sha256(try Data(contentsOf: $0.archive)).prefix(12)) }
+      #expect(digests == ["2b0eee3833a9", "9b51050580ad", "47705bdc64d6", "81f54d938640", "d4a0dc588aa7"])
+    }
+
+    // MARK: Output directories and models are read
+
+    /// Writes the tables of an output directory again, and expects all that 1.0 has written into them.
+    private func expectSameTables(in sandbox: StudySandbox, of directory: String = "output") throws {
+      let files = Self.tables.map { sandbox.root.appending(path: "\(directory)/\($0)") }
+      let promised = try files.map { try PromisedOutput($0) }
+      for file in files {
+        try FileManager.default.removeItem(at: file)
+      }
+      try sandbox.succeed("report", directory, "--format", "json")
+      for (file, old) in zip(files, promised) {
+        #expect(try old.brokenPromises(in: PromisedOutput(file)) == [], "\(directory)/\(file.lastPathComponent)")
+      }
+    }
+
+    private func expect(_ later: PromisedOutput, toKeep name: String, in sandbox: StudySandbox) throws {
+      let promised = try PromisedOutput(sandbox.root.appending(path: "expected/\(name)"))
+      // Networks round differently on other CPUs.
+      #expect(promised.brokenPromises(in: later, tolerance: 1e-3) == [], "\(name)")
+    }
+
+    @Test(arguments: [Fixture.comparison, .search, .masks])
+    func `status and report show what they showed, and change no store`(fixture: Fixture) throws {
+      let sandbox = try fixture.sandbox()
+      let store = try Data(contentsOf: sandbox.file(StudyStore.fileName))
+      let status = try sandbox.run("status", "output", "--json")
+      try expect(PromisedOutput(json: Data(status.output.utf8)), toKeep: "status.json", in: sandbox)
+      try expectSameTables(in: sandbox)
+      let report = try sandbox.succeed("report", "output")
+      #expect(!report.errors.contains("warning"), "\(report.errors)")
+      #expect(try Data(contentsOf: sandbox.file(StudyStore.fileName)) == store)
+    }
+
+    @Test(arguments: [("output", "arms.json"), ("output/results.csv", "rows.json")])
+    func `compare prints what it printed`(path: String, name: String) throws {
+      let sandbox = try Fixture.comparison.sandbox()
+      let run = try sandbox.succeed("compare", path, "--value", "hirescam_inside", "--json")
+      try expect(PromisedOutput(json: Data(run.output.utf8)), toKeep: name, in: sandbox)
+    }
+
+    @Test(arguments: [("heatsweep", "recommended"), ("onnx", "baseline")])
+    func `study and its old and new exports predict what they predicted`(format: String, arm: String) throws {
+      let sandbox = try Fixture.masks.sandbox()
+      try sandbox.succeed("export", "output", "--arm", arm, "--output", "new.\(format)")
+      let models = [
+        (["output", "--arm", arm], "\(arm).csv"), (["\(arm).\(format)"], "\(format).csv"),
+        (["new.\(format)"], "\(format).csv"),
+      ]
+      for (model, name) in models {
+        let run = try sandbox.start(["predict"] + model + ["external/images.csv", "--output", "predicted.csv"])
+        try #require(try run.waitForExit() == 0, "\(run.errors)")
+        try expect(PromisedOutput(sandbox.root.appending(path: "predicted.csv")), toKeep: name, in: sandbox)
+      }
+    }
+
+    @Test func `external test gives the results that it gave`() throws {
+      let sandbox = try Fixture.masks.sandbox()
+      let promised = try PromisedOutput(sandbox.file("images.csv"))
+      try FileManager.default.removeItem(at: sandbox.file("images.csv"))
+      try FileManager.default.removeItem(at: sandbox.file("external.json"))
+      try sandbox.succeed("test", "output", "external/images.csv")
+      #expect(try promised.brokenPromises(in: PromisedOutput(sandbox.file("images.csv")), tolerance: 1e-3) == [])
+    }
+
+    @Test func `random studies are read, and their trials keep their identities`() throws {
+      let sandbox = try Fixture.random.sandbox()
+      let names = try FileManager.default.contentsOfDirectory(atPath: sandbox.root.appending(path: "random").path)
+      try #require(names.count > 10)
+      for name in names {
+        let folder = sandbox.root.appending(path: "random/\(name)")
+        _ = try StudyFile(path: folder.appending(path: "study.yaml").path).unresolved
+        _ = try Pipeline(contentsOf: folder.appending(path: "exported.heatsweep"))
+        // Otherwise, a study file would conflict with its own results, and checkpoints would be refused.
+        for stored in try StoredStudy(directory: folder.appending(path: "output")).trials {
+          #expect(try Trial(payload: stored.plan.payload).identity == stored.plan.identity, "\(name): \(stored.id)")
+        }
+        try expectSameTables(in: sandbox, of: "random/\(name)/output")
+      }
+    }
+
+    // MARK: Study files, host files and commands are accepted
+
+    @Test func `fields, metrics, commands and options keep their names`() throws {
+      let sandbox = try Fixture.interface.sandbox()
+      let folder = sandbox.root.appending(path: "reference")
+      let manual = repositoryRoot.appending(path: "Sources/Interface/HeatsweepKit/Manual.docc")
+      var count = 0
+      for page in try FileManager.default.contentsOfDirectory(atPath: folder.path) {
+        let promised = try names(in: folder.appending(path: page))
+        #expect(try promised.subtracting(names(in: manual.appending(path: page))) == [], "\(page)")
+        count += promised.count
+      }
+      #expect(count > 300)
+    }
+
+    /// Returns the names that a page of the reference defines. An option has its command in front.
+    private func names(in page: URL) throws -> Set<String> {
+      var names: Set<String> = []
+      var command: Substring = ""
+      for line in try String(contentsOf: page, encoding: .utf8).split(separator: "\n") {
+        if let match = line.wholeMatch(of: /## (heatsweep .*)/) {
+          command = match.1
+          names.insert("\(command)")
+        } else if let match = line.prefixMatch(of: /\s{2}(?:-\w, )?(--[\w-]+)/) {
+          names.insert("\(command) \(match.1)")
+        } else if let match = line.prefixMatch(of: /- `([^`]+)`:/) {
+          names.insert("\(match.1)")
+        }
+      }
+      return names
+    }
+
+    @Test func `study files and host files are accepted`() throws {
+      let sandbox = try Fixture.interface.sandbox()
+      let studies = sandbox.root.appending(path: "studies")
+      let names = try FileManager.default.contentsOfDirectory(atPath: studies.path)
+      try #require(names.count > 10)
+      for name in names {
+        _ = try StudyFile(path: studies.appending(path: name).path).unresolved
+      }
+      #expect(try HostFile.parse(text: sandbox.text("hosts.yaml"), name: "hosts.yaml").count == 6)
+    }
+
+    // MARK: Unfinished studies are resumed
+
+    private func expectResumption(in sandbox: StudySandbox, by arguments: [String]) throws {
+      let before = try StudyDirectory(sandbox.output).records
+      try #require(Set(before.map(\.state)) == [.done, .pruned, .pending])
+      let interrupted = try #require(before.first { !sandbox.checkpoints($0.trial.id).isEmpty }).trial.id
+      let run = try sandbox.start(["run"] + arguments + ["--workers", "1", "--mix-training-versions"])
+      try #require(try run.waitForExit() == 0, "\(run.errors)")
+      for (old, new) in zip(before, try StudyDirectory(sandbox.output).records) {
+        #expect(old.state == .pending ? new.isValidated : new == old, "\(old.trial.id)")
+        #expect(old.trial.awaitsSampler || new.trial == old.trial, "\(old.trial.id)")
+      }
+      let log = sandbox.text("output/logs/trials/\(interrupted).log")
+      #expect(log.contains("continuing from checkpoint") == (TrainingVersion.current == 1), "\(log)")
+    }
+
+    @Test(arguments: [["output"], ["study.yaml", "--output", "output"]])
+    func `interrupted search is resumed, and keeps its results`(arguments: [String]) throws {
+      try expectResumption(in: Fixture.search.sandbox(), by: arguments)
+    }
+
+    /// Makes up a version before 1.0, whose stored types had another key.
+    @Test func `migrated directory is reported and resumed like the original`() throws {
+      func renaming(_ old: String, to new: String) -> String {
+        [("study", "resolved"), ("trial", "payload"), ("result", "payload")].map { table, column in
+          replacement(of: "\"\(old)\":", by: "\"\(new)\":", in: table, column)
+        }.joined()
+      }
+
+      let sandbox = try Fixture.search.sandbox()
+      try sandbox.rewriteStore(renaming("epochs", to: "passes"))
+      #expect(throws: HeatsweepError.self) { try StudyDirectory(sandbox.output) }
+      let earlier = StoreFormat.current.firstVersion - 1
+      try Database(path: sandbox.file(StudyStore.fileName).path).execute("PRAGMA user_version = \(earlier)")
+
+      let statements = renaming("passes", to: "epochs")
+      let migration: StoreFormat.Migration = { try $0.execute(statements) }
+      let format = StoreFormat(firstVersion: earlier, migrations: [migration] + StoreFormat.current.migrations)
+      _ = try StudyStore(StoredStudy(directory: sandbox.output, format: format))
+      try expectSameTables(in: sandbox)
+      try expectResumption(in: sandbox, by: ["output"])
+    }
+  }
+}

@@ -1,0 +1,54 @@
+import Cluster
+import Documents
+import Foundation
+import SQLite
+import TestKit
+import Testing
+
+/// An archive of files that heatsweep 1.0.0 has written, which stands for those of users. It is never written again.
+///
+/// A study's archive has `study.yaml`, its images, the directory `output`, and in `expected` what commands printed.
+enum Fixture: String, CaseIterable {
+  /// A finished comparison of two arms on synthetic images.
+  case comparison
+
+  /// A Bayesian search with pruning that was stopped, with finished, pruned, interrupted and pending trials.
+  case search
+
+  /// A cross-validation on scans with masks and patients, with an external test and exported models.
+  case masks
+
+  /// A folder for each of some random studies, without images. Together, they have all keys that 499 studies stored.
+  case random
+
+  /// The reference of the manual, the shipped study files and a host file.
+  case interface
+
+  var archive: URL { repositoryRoot.appending(path: "Tests/heatsweepTests/Golden/1.0/\(rawValue).tar.gz") }
+
+  /// Returns a sandbox with the files.
+  func sandbox() throws -> StudySandbox {
+    let sandbox = try StudySandbox()
+    let tar = try ProgramRun(["tar", "xzf", archive.path], in: sandbox.root, program: URL(filePath: "/usr/bin/env"))
+    try #require(try tar.waitForExit() == 0, "\(tar.errors)")
+    return sandbox
+  }
+}
+
+extension StudySandbox {
+  /// Changes the store of `output` by SQL statements, as if a program had written it that way.
+  func rewriteStore(_ sql: String) throws {
+    let path = file(StudyStore.fileName).path
+    let version: Int = try #require(try Database(reading: path).value("PRAGMA user_version"))
+    let first = StoreFormat.current.firstVersion
+    let applied = Array(StoreFormat.current.migrations.prefix(version - first))
+    let format = StoreFormat(firstVersion: first, migrations: applied + [{ try $0.execute(sql) }])
+    _ = try StudyStore(StoredStudy(directory: output, format: format))
+    try Database(path: path).execute("PRAGMA user_version = \(version)")
+  }
+}
+
+/// Returns the SQL statement that replaces a text in a column with JSON.
+func replacement(of old: String, by new: String, in table: String, _ column: String) -> String {
+  "UPDATE \(table) SET \(column) = CAST(replace(CAST(\(column) AS TEXT), '\(old)', '\(new)') AS BLOB);"
+}

@@ -1,0 +1,56 @@
+import Documents
+import Foundation
+
+/// The values of a table or a JSON document, by their paths. A later version may add values and reword sentences.
+struct PromisedOutput {
+  /// These describe the program that prints them, the moment or the location.
+  private static let changingKeys: Set = ["versions", "results_digest", "time", "report"]
+
+  private var values: [String: String] = [:]
+
+  init(csv file: URL) throws {
+    let table = try CSVTable(path: file.path)
+    for (index, row) in table.rows.enumerated() {
+      for (column, cell) in zip(table.columns, row.cells) {
+        values["\(column)[\(index)]"] = cell
+      }
+    }
+  }
+
+  init(json data: Data) throws {
+    add(try JSONSerialization.jsonObject(with: data), at: "")
+  }
+
+  init(_ file: URL) throws {
+    self = try file.pathExtension == "csv" ? Self(csv: file) : Self(json: Data(contentsOf: file))
+  }
+
+  private mutating func add(_ json: Any, at path: String) {
+    if let object = json as? [String: Any] {
+      // An empty object is a case of an enum.
+      if object.isEmpty { values[path] = "{}" }
+      for (key, value) in object where !Self.changingKeys.contains(key) {
+        add(value, at: "\(path).\(key)")
+      }
+    } else if let list = json as? [Any] {
+      for (index, item) in list.enumerated() {
+        add(item, at: "\(path)[\(index)]")
+      }
+    } else {
+      values[path] = "\(json)"
+    }
+  }
+
+  /// Returns a line for each value that a later output lacks or has changed.
+  /// - Parameter tolerance: the largest difference of numbers, relative to their size or to 1.
+  func brokenPromises(in later: PromisedOutput, tolerance: Double = 1e-6) -> [String] {
+    guard !values.isEmpty else { return ["the earlier output is empty"] }
+    let lines = values.compactMap { path, old -> String? in
+      guard let new = later.values[path] else { return "\(path) is missing" }
+      if let a = Double(old), let b = Double(new), abs(a - b) <= tolerance * max(abs(a), 1) { return nil }
+      let isSentence = old.contains(" ") && new.contains(" ")
+      return old == new || isSentence ? nil : "\(path) was \(old), and is \(new)"
+    }
+    return lines.sorted()
+  }
+}
