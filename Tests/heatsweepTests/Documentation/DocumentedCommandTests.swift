@@ -1,5 +1,7 @@
 import Foundation
 import Images
+import ModelExchange
+import Networks
 import TestKit
 import Testing
 
@@ -41,7 +43,7 @@ extension EndToEndTests {
     /// A new block would need a test. The scripts cannot have one here, since they build the program.
     @Test func `README has only the commands that are tested`() throws {
       let blocks = try DocumentationPage.readme().code(in: "sh").filter { !$0.text.hasPrefix("scripts/") }
-      #expect(blocks.count == 2)
+      #expect(blocks.count == 3)
     }
 
     @Test func `tutorial ends with a report`() throws {
@@ -76,6 +78,21 @@ extension EndToEndTests {
       let outputs = try readmeCommands(containing: "scans/").map { try run($0) }
       #expect(exists("heatsweep-output-scans/report.html") && exists("maps"))
       #expect(outputs.last?.contains("12.png") == true, "\(outputs)")
+    }
+
+    @Test func `README tests an own model`() throws {
+      try GeneratedScans().write(0..<8, to: sandbox.root.appending(path: "held-out"), hasMasks: false)
+      try FileManager.default.removeItem(at: sandbox.root.appending(path: "held-out/images.csv"))
+      let side = GeneratedScans.side
+      let layers = ["conv 3x3x4", "pool", "pool", "global average", "dense 2"]
+      let network = try Network.sequential("mine", inputShape: [side, side, 1], layers: layers)
+      let model = ONNXModel(
+        network, network.initialParameters(seed: 1), classNames: ["benign", "malignant"], preprocessing: "")
+      try model.encoded().write(to: sandbox.root.appending(path: "mine.onnx"))
+      for line in try readmeCommands(containing: "mine.onnx") {
+        try run(line)
+      }
+      #expect(exists("heatsweep-audit-mine-held-out/report.html"))
     }
 
     @Test func `README resumes a study on three hosts after a worker was killed`() throws {
