@@ -142,6 +142,15 @@ package struct StudyRun: Sendable {
     options.otherShards = otherShards
   }
 
+  /// Removes the checkpoints of finished trials, which remain if a process is killed just after a result is stored.
+  package func removeLeftoverCheckpoints(of trials: [StoredTrial]) {
+    for trial in trials where trial.state == .done {
+      for checkpoint in Checkpoints(directory: directory.appending(path: "models/\(trial.id)")).all {
+        try? FileManager.default.removeItem(at: checkpoint.url)
+      }
+    }
+  }
+
   /// Lets hosts share the features of frozen pretrained layers.
   package func featureSharing(maxBytes: Int) -> FileSharing {
     let sharingTrials = Set(TrialOrder.featureKeys(of: trials).keys)

@@ -26,6 +26,13 @@ extension EndToEndTests {
       \(TinyStudy.lightModel)
       """
 
+    @Test func `checkpoint that a kill has left beside a result is removed`() throws {
+      let sandbox = try FinishedStudy.reference.get().sandbox()
+      try sandbox.write("left", to: "output/models/size-cce-00/checkpoint-000000002b.safetensors")
+      try sandbox.succeed("run", "output")
+      #expect(sandbox.checkpoints("size-cce-00") == [])
+    }
+
     @Test func `decisions survive killed processes, and pruned trials are no failures in any display`() throws {
       let sandbox = try StudySandbox(study: Self.text)
       let first = try sandbox.start(SmallStudy.run)

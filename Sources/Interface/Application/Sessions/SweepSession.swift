@@ -113,6 +113,7 @@ package struct SweepSession {
     let report: StudyReport
     do {
       trials = try waitForTrials(coordinator, launcher, dashboard)
+      studyRun.removeLeftoverCheckpoints(of: trials)
       report = try writeReport(coordinator, dashboard)
     } catch let error where !(error is ExitRequest) {
       dashboard?.finish(.failed)
