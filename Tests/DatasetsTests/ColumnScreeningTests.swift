@@ -213,7 +213,7 @@ import Testing
 
       let plain = try prepare("")
       #expect(!lines.isEmpty && plain.training.format.groups == nil && plain.hasWarning("The site is associated"))
-      let changed = try prepare("group: marks\ndismiss: [site]")
+      let changed = try prepare("group: marks\nnot_shortcuts: [site]")
       #expect(lines.isEmpty && changed.digest == plain.digest && changed.fileDigest == plain.fileDigest)
       #expect(changed.training.format.groups == ["No", "Yes"] && !changed.hasWarning("The site is associated"))
       #expect(changed.summary.screening.columns.filter(\.isNamed).map(\.name) == ["Marks"])
@@ -225,7 +225,7 @@ import Testing
   /// `heatsweep run FOLDER` makes the strongest column the group, and the report advises to dismiss just that one.
   @Test func `group can be dismissed, and remains the group`() throws {
     try withTable([Self.column("Marks", "Yes", "No")]) { folder in
-      let prepared = try folder.prepare("\(Self.table)\ngroup: Marks\ndismiss: [Marks]")
+      let prepared = try folder.prepare("\(Self.table)\ngroup: Marks\nnot_shortcuts: [Marks]")
       #expect(prepared.training.format.groups == ["No", "Yes"])
       #expect(prepared.summary.screening.columns.map(\.isNamed) == [false])
     }

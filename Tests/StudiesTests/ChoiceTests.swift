@@ -119,7 +119,7 @@ struct ChoiceTests {
     ),
     ("pruner: asha", "s.yaml:4: pruner: the trials of arm `a` are replicates"),
     (
-      "pruner: asha\nema: {low: 0.5, high: 0.9}\nepochs: [4, 8]",
+      "pruner: asha\nema_decay: {low: 0.5, high: 0.9}\nepochs: [4, 8]",
       "pruner: the trials of the 2 arms of experiment `e` are"
     ),
   ])

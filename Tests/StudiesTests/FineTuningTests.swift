@@ -42,7 +42,7 @@ import Training
     #expect(arm.trainableLayers == .from("conv4") && arm.optimizer == .adamw && arm.weightDecay == 0.05)
     #expect(arm.labelSmoothing == 0.1 && arm.averageDecay == 0.9 && arm.maxGradientNorm == 0.5)
     #expect(arm.learningRateMultipliers == Self.arm.learningRateMultipliers)
-    let plain = try arms("optimizer: adamw\nlabel_smoothing: 0\nema: 0\nmax_grad_norm: 0")[0]
+    let plain = try arms("optimizer: adamw\nlabel_smoothing: 0\nema_decay: 0\nmax_grad_norm: 0")[0]
     // PyTorch's default.
     #expect(plain.weightDecay == 0.01)
     #expect(plain.labelSmoothing == 0 && plain.averageDecay == 0 && plain.maxGradientNorm == 0)

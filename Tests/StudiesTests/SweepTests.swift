@@ -139,7 +139,10 @@ struct SweepTests {
   @Test func `arms are paired whatever the spelling of their values`() throws {
     let arms = "[{name: a, ema_decay: [0.5, 0.9]}, {name: b, optimizer: sgd, ema_decay: [5e-1, 0.90]}]"
     let compared = try study("", arms: arms).plannedComparisons.filter { $0.metric == .testAccuracy }
-    #expect(compared.map { "\($0.reference) \($0.arm)" } == ["a-ema_0.5 b-ema_5e-1", "a-ema_0.9 b-ema_0.90"])
+    #expect(
+      compared.map { "\($0.reference) \($0.arm)" } == [
+        "a-ema_decay_0.5 b-ema_decay_5e-1", "a-ema_decay_0.9 b-ema_decay_0.90",
+      ])
   }
 
   @Test func `combinations are compared with those of the reference that have the same values`() throws {

@@ -67,12 +67,12 @@ extension EndToEndTests {
       struct Summary: Decodable {
         struct Entry: Decodable {
           var metric: String
-          var shift: Double
+          var difference: Double
           var p: Double
           var rankTest: Comparison
 
           enum CodingKeys: String, CodingKey {
-            case metric, shift, p
+            case metric, difference, p
             case rankTest = "rank_test"
           }
         }
@@ -107,8 +107,8 @@ extension EndToEndTests {
         let shift = try #require(comparison.statistics.shift)
         #expect(try abs(shift - median(averages)) < 1e-12)
         #expect(try comparison.statistics.p == wilcoxonSignedRank(differences))
-        #expect(try abs(entry.shift - mean(differences)) < 1e-12)
-        #expect(page.contains(NumberText.difference(entry.shift, nil, .fraction).value))
+        #expect(try abs(entry.difference - mean(differences)) < 1e-12)
+        #expect(page.contains(NumberText.difference(entry.difference, nil, .fraction).value))
         #expect(page.contains(">\(NumberText.probability(entry.p))<"))
       }
     }
