@@ -12,7 +12,7 @@ package struct TrainingChange: CustomStringConvertible {
     case keep(version: Int)
     case train
 
-    /// The checkpoint or the model is of another version, so that the trial cannot go on from it.
+    /// The checkpoint or the model is of another version, so that the trial cannot resume from it.
     case startOver
 
     case skip

@@ -90,7 +90,7 @@ extension EndToEndTests {
       #expect(!sandbox.text("output/logs/trials/size-a-00.log").contains("continuing from"))
     }
 
-    @Test func `earlier checkpoint is given up only if the user says so`() throws {
+    @Test func `earlier checkpoint is discarded only if the user says so`() throws {
       let sandbox = try Fixture.search.sandbox()
       let id = try #require(
         try StoredStudy(directory: sandbox.output).trials.first { !sandbox.checkpoints($0.id).isEmpty }

@@ -85,7 +85,8 @@ struct ImageProperties {
   /// Adds the 10th, 50th and 90th percentile of each channel in the border, so that a color counts even if the object
   /// covers most of the border.
   private mutating func addBorderColor(_ intensities: [Float], _ size: PixelSize, channels: Int) {
-    let (height, width) = (max(size.rows / Self.borderDivisor, 1), max(size.columns / Self.borderDivisor, 1))
+    let height = max(size.rows / Self.borderDivisor, 1)
+    let width = max(size.columns / Self.borderDivisor, 1)
     let border = (0..<size.rows * size.columns).filter { pixel in
       let (row, column) = pixel.quotientAndRemainder(dividingBy: size.columns)
       return row < height || row >= size.rows - height || column < width || column >= size.columns - width

@@ -400,7 +400,7 @@ extension SweepSession {
       throw HeatsweepError(
         """
         \(directory.path): \(change). Finish the study with that heatsweep, run its study file with another --output, \
-        or add --mix-training-versions to go on all the same
+        or add --mix-training-versions to continue anyway
         """)
     }
     Logger.console.warning("\(change)")

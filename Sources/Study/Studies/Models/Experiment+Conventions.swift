@@ -63,7 +63,8 @@ extension Experiment {
 extension DatasetWarning {
   fileprivate init(of finding: ConventionCheck.Finding, file: String) {
     let fields = finding.changes.map { "`\(finding.conventions.field(of: $0))`" }.list("and")
-    let (better, assumed) = (Int((100 * finding.accuracy).rounded()), Int((100 * finding.assumedAccuracy).rounded()))
+    let better = Int((100 * finding.accuracy).rounded())
+    let assumed = Int((100 * finding.assumedAccuracy).rounded())
     self.init(
       "\(file) probably needs \(fields): it then gets \(better) % of a sample right, instead of \(assumed) %.",
       details: "These are \(finding.imageCount) training images, before any training. The study keeps its settings.",

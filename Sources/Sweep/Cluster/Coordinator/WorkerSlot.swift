@@ -19,7 +19,7 @@ package final class WorkerSlot {
     package let isClean: Bool
   }
 
-  /// A worker is given up when this many of its processes in a row have ended, and none but the first has got a trial.
+  /// A worker has failed when this many of its processes in a row have ended, and none but the first has got a trial.
   /// So a trial that ends its workers fails long before they do. Slurm's jobs follow the same rule.
   package static let maxConsecutiveFailures = 6
 

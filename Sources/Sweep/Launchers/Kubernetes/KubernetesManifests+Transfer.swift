@@ -20,7 +20,7 @@ extension KubernetesManifests {
     return Rendered(resources: [claim] + rendered.resources.dropFirst(), jobs: rendered.jobs)
   }
 
-  /// Returns the Job of a claim's annotation; `nil` if it is any other object. Whoever may edit PVCs in the
+  /// Returns the Job of a claim's annotation; `nil` if it is any other object. Users who edit PVCs in the
   /// namespace can change the annotation, and must not get other kinds of objects created with this user's rights.
   package static func transferJob(in annotation: String) -> String? {
     guard let object = try? JSONSerialization.jsonObject(with: Data(annotation.utf8)) as? [String: Any],
