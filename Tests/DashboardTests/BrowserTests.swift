@@ -74,7 +74,10 @@ struct BrowserTests {
     let marks = try browser.evaluate(
       "[...document.querySelectorAll('canvas')].map((chart) => Number(chart.dataset.marks))", as: [Int].self)
     #expect(marks == [500, 500, 95, 95, 500, 500, 95, 95])
-    #expect(try browser.evaluate("document.querySelectorAll('#models img').length") == 4 * DashboardState.maxModels)
+    let ids = try browser.evaluate("[...document.querySelectorAll('[id]')].map(({ id }) => id)", as: [String].self)
+    #expect(Set(ids).count == ids.count, "\(ids.sorted())")
+    #expect(
+      try browser.evaluate("document.querySelectorAll('section #models img').length") == 4 * DashboardState.maxModels)
     try browser.waitUntil("[...document.querySelectorAll('#models img')].some((image) => image.naturalWidth === 1)")
     #expect(browser.consoleErrors == [])
   }

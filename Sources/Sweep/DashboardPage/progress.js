@@ -35,8 +35,8 @@ const drawConclusion = () => {
     byID("caveats").replaceChildren(...conclusion.caveats.map((text) => createElement("li", "", text)));
     byID("report").firstChild.href = URL.createObjectURL(new Blob([conclusion.report], { type: "text/html" }));
   }
-  setText(byID("models"), conclusion?.sentences.join(" ") ?? "");
-  setHidden(byID("models"), !conclusion?.sentences.length);
+  setText(byID("recommendation"), conclusion?.sentences.join(" ") ?? "");
+  setHidden(byID("recommendation"), !conclusion?.sentences.length);
   setHidden(byID("caveats"), !conclusion?.caveats.length);
   setHidden(byID("report"), !conclusion);
 };
