@@ -57,7 +57,7 @@ import Testing
     }
     #expect(after.arm.differingSettings(from: before.arm) == [name])
     #expect(after.identity != before.identity)
-    let changes = after.trainingChanges(since: before)
+    let changes = after.trainingChanges(since: before).map(\.description)
     #expect(!changes.isEmpty && changes.allSatisfy { $0.hasPrefix(name) }, "\(changes)")
     #expect(SettingColumn.varying(among: [before, after]).contains { $0.field.hasPrefix(name) })
   }

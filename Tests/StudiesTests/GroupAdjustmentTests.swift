@@ -54,7 +54,8 @@ import Training
     #expect(
       try folder.study(data: "not_shortcuts: marks", mitigation: "none").trials()[0].identity == first[0].identity)
     let other = try folder.study(data: "group: side").trials()
-    #expect(other[0].identity == first[0].identity && other[1].trainingChanges(since: first[1]) == ["group"])
+    #expect(
+      other[0].identity == first[0].identity && other[1].trainingChanges(since: first[1]).map(\.field) == ["group"])
   }
 
   @Test(arguments: [

@@ -76,14 +76,14 @@ import Testing
     let before = try trials(StudySamples.valid)[0]
     let after = try trials(replacing: old, by: new)[0]
     #expect(after.identity != before.identity)
-    let found = after.trainingChanges(since: before)
+    let found = after.trainingChanges(since: before).map(\.description)
     #expect(found.count == changes.count && zip(found, changes).allSatisfy { $0.hasPrefix($1) }, "\(found)")
   }
 
   @Test func `changed mitigation is named by its field`() throws {
     let before = try trials(StudySamples.valid)[3]
     let after = try trials(replacing: "weight: 0.5", by: "weight: 0.25")[3]
-    #expect(after.trainingChanges(since: before) == ["mitigation.weight (0.5, now 0.25)"])
+    #expect(after.trainingChanges(since: before).map(\.description) == ["mitigation.weight (0.5, now 0.25)"])
   }
 }
 

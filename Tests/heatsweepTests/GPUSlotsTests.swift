@@ -23,6 +23,11 @@ import Testing
     #expect(taken.map(\.gpu.id) == ["b", "c", "a", "b"])
   }
 
+  @Test func `link in place of the directory of the slots is rejected`() throws {
+    try FileManager.default.createSymbolicLink(at: directory, withDestinationURL: .temporaryDirectory)
+    #expect(throws: (any Error).self) { try self.slots.acquire([self.gpu("a")]) }
+  }
+
   @Test func `slot is free when its worker has ended`() throws {
     var slot = try slots.acquire([gpu("a"), gpu("b", free: 2)])
     #expect(slot?.gpu.id == "a")

@@ -96,7 +96,7 @@ extension EndToEndTests {
       let datasets = try JSONDecoder().decode(
         [DatasetRecord].self, from: Data(contentsOf: sandbox.file("datasets.json")))
       let page = DashboardStudy(results.study, directory: "results")
-      var eventFiles = try TensorBoardDirectory(of: results)
+      var eventFiles = try TensorBoardWriter(of: results) { _ in }
       var stored = results.storedTrials[regions.trial.number]
       var fuzzer = FieldFuzzer("a result")
       try fuzzer.fuzz(json: #require(stored.result), of: #require(regions.result)) { json in
@@ -108,7 +108,7 @@ extension EndToEndTests {
         // An error here would let the study fail without a report.
         #expect(throws: Never.self, "\(String(decoding: json, as: UTF8.self))") {
           _ = DashboardTrial(record, stored, in: page)
-          _ = try eventFiles.write(record)
+          try eventFiles.write(record)
           try FileManager.default.removeItem(at: sandbox.file("tensorboard/\(stored.id)"))
           let studyReport = StudyReport(
             study: results.study, studyText: "", records: [pooled, record], images: [], examples: [],

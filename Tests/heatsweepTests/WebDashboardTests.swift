@@ -94,10 +94,10 @@ extension EndToEndTests {
 
     /// The dashboard of a finished study with heatmaps from the test, and a connected client.
     private func serve(
-      _ sandbox: StudySandbox, heatmapProvider: @escaping HeatmapRenderer.HeatmapProvider
+      _ sandbox: StudySandbox, renderer: @escaping HeatmapFeed.Renderer
     ) throws -> (dashboard: DashboardObserver, client: RawHTTPClient) {
       let dashboard = try DashboardObserver(
-        at: WebAddress("127.0.0.1:0"), directory: sandbox.output, heatmapProvider: heatmapProvider)
+        at: WebAddress("127.0.0.1:0"), directory: sandbox.output, renderer: renderer)
       let link = try dashboard.open()
       return (dashboard, try subscribe(port: link.address.port, token: link.token.text))
     }
@@ -107,14 +107,14 @@ extension EndToEndTests {
       let sandbox = try FinishedStudy.reference.get().sandbox()
       let started = DispatchSemaphore(value: 0)
       let finished = DispatchSemaphore(value: 0)
-      let (dashboard, client) = try serve(sandbox) { _ in
+      let (dashboard, client) = try serve(sandbox) { _, _ in
         started.signal()
         finished.wait()
         // Later calls return immediately.
         finished.signal()
         return []
       }
-      defer { withExtendedLifetime(sandbox) { dashboard.close() } }
+      defer { withExtendedLifetime(sandbox) { dashboard.page.close() } }
       #expect(started.wait(timeout: .now() + testTimeout / .seconds(1)) == .success)
       dashboard.refresh(StudyStatus(study: "slow", generation: 7, trials: [], time: 1))
       #expect(try client.read { $0.contains("\"generation\":7") }.contains("\"generation\":7"))
@@ -126,8 +126,8 @@ extension EndToEndTests {
       let sandbox = try FinishedStudy.reference.get().sandbox()
       let study = try StudyDirectory(sandbox.output)
       let maps = try ClassHeatmap.all(of: study.records[0], in: sandbox.file("models"))
-      let (dashboard, client) = try serve(sandbox) { _ in maps }
-      defer { withExtendedLifetime(sandbox) { dashboard.close() } }
+      let (dashboard, client) = try serve(sandbox) { _, _ in maps }
+      defer { withExtendedLifetime(sandbox) { dashboard.page.close() } }
       dashboard.refresh(StudyStatus(study: "tiny", generation: 1, trials: [], time: 1))
       dashboard.finish(.complete)
       let last = try #require(try states(client) { $0.runState == .complete }.last)

@@ -7,19 +7,28 @@ import Training
 
 /// The location and size of the cache for preprocessed images and features of frozen layers.
 package struct CacheSettings {
-  /// The directory that the user has named; `nil` for the default.
+  /// The directory that the user has set; `nil` for the default.
   private let path: String?
 
   /// The limit that the user has set, in GB; `nil` for the default.
-  package let givenLimit: Double?
+  package let explicitLimit: Double?
 
   package init(path: String?, limit: Double?) {
     self.path = path
-    givenLimit = limit
+    explicitLimit = limit
   }
 
-  /// The maximum size of the features in GB; 0 disables the whole cache.
-  var limit: Double { givenLimit ?? 8 }
+  /// The maximum size of the features in GB.
+  private var limit: Double { explicitLimit ?? Double(FeatureCache.defaultMaxBytes) / 1e9 }
+
+  var maxFeatureBytes: Int { Int(limit * 1e9) }
+
+  /// The cache directory; `nil` if a limit of 0 disables the cache.
+  var directory: URL? {
+    guard limit > 0 else { return nil }
+    let paths = [path, ProcessInfo.processInfo.environment["HEATSWEEP_CACHE"]].compactMap(\.self)
+    return paths.first { !$0.isEmpty }.map { URL(filePath: $0) } ?? UserDirectory.cache
+  }
 
   /// Throws `UsageError` if the limit is out of range.
   package func validate() throws {
@@ -28,20 +37,19 @@ package struct CacheSettings {
     }
   }
 
-  var maxFeatureBytes: Int { Int(limit * 1e9) }
-
-  /// Options that give a worker process the same cache.
-  var workerArguments: [String] {
+  /// The options that give another process the same cache.
+  package var arguments: [String] {
     var arguments: [String] = []
     if let path { arguments += ["--cache", URL(filePath: path).path] }
-    return arguments + ["--cache-limit", "\(limit)"]
+    if let explicitLimit { arguments += ["--cache-limit", "\(explicitLimit)"] }
+    return arguments
   }
 
   /// Returns the settings with which the study of an output directory was last run, so that other commands keep its
-  /// images in the same place. If another user has chosen that place, the images stay in memory.
-  package static func ofLastLaunch(in directory: URL) throws -> CacheSettings {
+  /// images in the same place. If the stored path is untrusted, the cache is disabled.
+  package static func lastUsed(in directory: URL) throws -> CacheSettings {
     guard let stored = try StoredLaunch.read(in: directory) else { return CacheSettings(path: nil, limit: nil) }
-    if stored.settings.contains(.cache), try !stored.isOwn(in: directory) {
+    if stored.settings.contains(.cache), try !stored.isTrusted(in: directory) {
       return CacheSettings(path: nil, limit: 0)
     }
     try stored.settings.filter { $0.name == .cacheLimit }.validateStoredValues()
@@ -52,36 +60,22 @@ package struct CacheSettings {
   /// - Parameter warn: called with one line if the cache cannot be used; `nil` to print it.
   package func makeDatasetStore(warn: (@Sendable (String) -> Void)? = nil) -> DatasetStore {
     let progress = ProgressLine()
-    let folder = limit > 0 ? directory?.ownCacheFolder("datasets") : nil
+    let folder = directory?.privateFolder("datasets")
     return DatasetStore(
-      cache: folder.map { DatasetCache(url: $0, build: Self.programBuild) },
+      cache: folder.map { DatasetCache(url: $0, build: Self.buildID) },
       report: { progress.update($0) }, warn: warn ?? { progress.print("warning: \($0)") })
   }
 
   /// Identifies this version of the program, since other versions may preprocess images differently.
-  private static func programBuild() -> String {
+  private static func buildID() -> String {
     (try? CurrentExecutable.buildID()) ?? CurrentExecutable.version
   }
 
   /// - Parameter warn: called at most once, with one line, if features cannot be stored.
   package func makeFeatureCache(warn: @escaping @Sendable (String) -> Void) -> FeatureCache {
     FeatureCache(
-      directory: limit > 0 ? directory?.ownCacheFolder("features") : nil, maxBytes: maxFeatureBytes,
+      directory: directory?.privateFolder("features"), maxBytes: maxFeatureBytes,
       warn: warn)
-  }
-
-  /// The cache directory; `nil` if the user has no home directory.
-  package var directory: URL? {
-    guard let path, !path.isEmpty else { return Self.defaultDirectory }
-    return URL(filePath: path)
-  }
-
-  /// `$HEATSWEEP_CACHE`, or the directory of the XDG base directory specification.
-  private static var defaultDirectory: URL? {
-    let environment = ProcessInfo.processInfo.environment
-    if let path = environment["HEATSWEEP_CACHE"], !path.isEmpty { return URL(filePath: path) }
-    let base = environment["XDG_CACHE_HOME"] ?? environment["HOME"] ?? ""
-    return base.isEmpty ? nil : UserDirectory.cache
   }
 }
 
@@ -89,7 +83,7 @@ extension URL {
   /// Returns a folder in this cache directory. If the directory or the folder belongs to another user, the current user
   /// gets a separate one beside it: images are private, and models should not be trained on features that others can
   /// change.
-  fileprivate func ownCacheFolder(_ name: String) -> URL {
+  fileprivate func privateFolder(_ name: String) -> URL {
     let folder = appending(path: name)
     var status = stat()
     let exists = stat(folder.path, &status) == 0 || stat(path, &status) == 0

@@ -1,4 +1,5 @@
 import Cluster
+import Logging
 
 /// Ends the program with an exit code. Its reason has been printed already.
 package struct ExitRequest: Error {
@@ -8,8 +9,14 @@ package struct ExitRequest: Error {
     self.code = code
   }
 
-  /// Requests the exit code of a command whose study has ended in a state.
+  /// Creates the request for the exit code of a study's final state.
   package init(_ state: StudyState) {
     code = state.exitCode ?? 1
+  }
+
+  /// Logs how to resume work that the user has stopped, and returns the request for its exit code.
+  package static func stopped(resumingWith command: String) -> ExitRequest {
+    Logger.console.info("stopped; progress is saved. To resume, run: \(command)")
+    return ExitRequest(StudyState.stopped)
   }
 }

@@ -13,6 +13,9 @@ import ZeroMQ
 
 /// Checks that this machine can run studies.
 package struct MachineCheck {
+  /// The disk space for the weights, checkpoints and report of a hundred small models.
+  private static let minFreeBytes = 500e6
+
   private let output: URL
   private let endpoint: Endpoint
   private let python: String
@@ -79,7 +82,7 @@ package struct MachineCheck {
     guard let available = AvailableMemory().free.map(Double.init) else {
       return .warning("memory", "/proc/meminfo cannot be read", fix: "mount /proc")
     }
-    // The memory of a worker that trains the compact network, or VGG16 with batch size 8, images included
+    // The memory of a worker that trains the architecture `compact`, or VGG16 with batch size 8, images included
     // (`scripts/bench` prints the peak).
     let compactWorkerBytes = 200_000_000.0
     let vgg16WorkerBytes = 1_000_000_000.0
@@ -125,22 +128,21 @@ package struct MachineCheck {
     }
     guard let free = DiskSpace(directory: output).freeBytes else { return .ok("output directory", directory.path) }
     let message = "\(directory.path), \(free.formattedBytes) free"
-    // 500 MB are enough for the weights, checkpoints and report of a hundred small models.
-    guard free < 500_000_000 else { return .ok("output directory", message) }
+    guard free < Self.minFreeBytes else { return .ok("output directory", message) }
     return .error(
       "output directory", message, fix: "free some space; 100 compact models take about 0.1 GB, 100 VGG16 models 6 GB")
   }
 
   /// Whether the disk has enough space for the feature cache; empty without a cache.
   private var cacheChecks: [CheckResult] {
-    guard cache.limit > 0, let directory = cache.directory else { return [] }
-    let limit = cache.limit * 1e9
+    guard let directory = cache.directory else { return [] }
+    let limit = Double(cache.maxFeatureBytes)
     guard let free = DiskSpace(directory: directory).freeBytes, free < limit else {
       return [.ok("feature cache", "\(directory.path), up to \(limit.formattedBytes)")]
     }
-    // Suggests half of the free space.
+    let halfOfFreeGigabytes = Int(free / 2 / 1e9)
     let message = "\(directory.path), \(free.formattedBytes) free; the cache may need \(limit.formattedBytes)"
-    let fix = "set --cache-limit \(max(0, Int(free / 2e9))), or choose another directory with --cache"
+    let fix = "set --cache-limit \(halfOfFreeGigabytes), or choose another directory with --cache"
     return [.warning("feature cache", message, fix: fix)]
   }
 

@@ -17,9 +17,9 @@ struct CacheOptions: ParsableArguments {
     name: .customLong("cache-limit"),
     help: .value(
       "gigabytes", "Maximum size of the layer features in the cache, in GB (default: 8); 0 disables the whole cache."))
-  var givenLimit: Double?
+  var limit: Double?
 
-  var settings: CacheSettings { CacheSettings(path: cache, limit: givenLimit) }
+  var settings: CacheSettings { CacheSettings(path: cache, limit: limit) }
 
   func validate() throws {
     try validating(settings.validate)

@@ -5,8 +5,9 @@ struct CancelCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cancel", abstract: "Cancel unfinished trials of a study.",
     discussion: """
-      The other trials go on. The report names the cancelled ones, and leaves out their pairs. They stay cancelled \
-      when the study is resumed; 'heatsweep run DIRECTORY --retry ID' continues them.
+      The other trials continue. The report names the cancelled ones, and excludes the trials paired with them from \
+      its comparisons. They stay cancelled when the study is resumed; 'heatsweep run DIRECTORY --retry ID' continues \
+      them.
 
       Examples: heatsweep cancel results size-heatmap-07
                 heatsweep cancel results --arm heatmap
@@ -23,6 +24,7 @@ struct CancelCommand: ParsableCommand {
   }
 
   func run() throws {
-    try StudyController(directory: results.url).cancel(trials, orArm: arm)
+    let cancellation = arm.map(TrialCancellation.arm) ?? .trials(trials)
+    try cancellation.apply(in: results.url)
   }
 }

@@ -1,11 +1,7 @@
+import Application
 import ArgumentParser
-import Documents
 import Foundation
 import Images
-import Processes
-import Report
-import Studies
-import Terminal
 
 struct CheckCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -24,7 +20,7 @@ struct CheckCommand: ParsableCommand {
 
   @OptionGroup var study: StudyArgument
 
-  @OptionGroup(title: "Options for a folder of images") var draft: DraftOptions
+  @OptionGroup(title: "Options for a folder of images") var folder: FolderOptions
 
   @Option(help: .value("directory", "Output directory (default: heatsweep-data-NAME)."), completion: .directory)
   var output: String?
@@ -32,36 +28,7 @@ struct CheckCommand: ParsableCommand {
   @OptionGroup var cache: CacheOptions
 
   func run() throws {
-    let datasets = cache.settings.makeDatasetStore()
-    let study = try study.load(draft: draft.options, datasets: datasets).study
-    let items = try study.loadExperimentImages(from: datasets)
-    let directory = URL(filePath: output ?? "heatsweep-data-\(study.name)")
-    let page = try ProgressLine.showing("Writing the page of examples") {
-      try DataReport(study: study.name, items: items).write(to: directory)
-    }
-    for (item, experiment) in zip(items, study.experiments) {
-      print("Experiment \(item.name): \(item.source.description.explanation)\n")
-      print(item.summary?.text ?? "\(imageCounts(of: item))\n")
-      for line in experiment.targetLayerDescriptions {
-        print("\(line)\n")
-      }
-    }
-    print(study.planLines(cores: AvailableCores.count).joined(separator: "\n") + "\n")
-    let ofWeights = try study.datasetRecords(from: datasets).flatMap(\.weightWarnings).map(\.text).uniqued()
-    let warnings = [study.powerWarning].compactMap(\.self) + study.modelWarnings
-    for warning in ofWeights + warnings {
-      print("warning: \(warning)\n")
-    }
-    print("report: \(page.path)")
-  }
-
-  /// The number of images per class and split, for synthetic and built-in datasets.
-  private func imageCounts(of item: DataReport.Item) -> TextTable {
-    let splits = [("training", item.sets.training), ("validation", item.sets.validation), ("test", item.sets.test)]
-    let classes = item.source.format.classes
-    let rows = splits.map { name, images in
-      [name] + classes.indices.map { index in "\(images.classIndices.count { $0 == index })" }
-    }
-    return TextTable([["images"] + classes] + rows)
+    let studyRun = try study.load(folderOptions: folder.options, datasets: cache.settings.makeDatasetStore())
+    try StudyCheck(studyRun).run(reportDirectory: output.map { URL(filePath: $0) })
   }
 }

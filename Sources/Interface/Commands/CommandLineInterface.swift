@@ -7,7 +7,7 @@ import Foundation
 import Logging
 import Terminal
 
-/// The commands of heatsweep, as programs call them.
+/// The entry points of the command-line interface, for the program and for programs that embed heatsweep.
 package enum CommandLineInterface {
   /// Exits with an error unless the CPU has AVX2 and FMA, without which the kernels would crash.
   package static func requireSupportedCPU() {
@@ -37,8 +37,8 @@ package enum CommandLineInterface {
     exit(withError: nil)
   }
 
-  /// Runs a command that trains a study, such as `run`, in this process. Failed and cancelled trials are logged, and
-  /// are no error.
+  /// Runs a command that trains a study, such as `run`, in this process. It does not throw for failed or
+  /// cancelled trials, which are logged.
   package static func runStudy(_ arguments: [String]) throws {
     var command: any ParsableCommand
     do {
@@ -49,7 +49,7 @@ package enum CommandLineInterface {
     do {
       try command.run()
     } catch let request as ExitRequest where request.code != StudyState.stopped.exitCode {
-      // The study has ended, and its results say which trials have none.
+      // The study has run to its end, and the caller finds failed and cancelled trials in its results.
     }
   }
 
@@ -59,7 +59,7 @@ package enum CommandLineInterface {
   }
 }
 
-/// Returns the error by which ArgumentParser prints the usage or exits, for one of the application that asks for that.
+/// Maps `UsageError` and `ExitRequest` to ArgumentParser's errors, with which it prints the usage or exits.
 private func parserError(_ error: any Error) -> any Error {
   switch error {
   case let error as UsageError: ValidationError(error.description)
@@ -68,7 +68,7 @@ private func parserError(_ error: any Error) -> any Error {
   }
 }
 
-/// Runs a check of the application in `validate()`, so that its error is printed with the usage of the command.
+/// Runs a validation of the module `Application`, so that its error is printed with the usage of the command.
 func validating(_ check: () throws -> Void) throws {
   do {
     try check()
@@ -80,4 +80,17 @@ func validating(_ check: () throws -> Void) throws {
 /// Throws a `ValidationError` unless the value of an option is in its range.
 func requireOption(_ option: String, _ value: Int, in range: ClosedRange<Int>) throws {
   try validating { try UsageError.require(option, value, in: range) }
+}
+
+extension ArgumentHelp {
+  /// The help for an option whose value has this name.
+  static func value(_ name: String, _ text: String) -> ArgumentHelp {
+    ArgumentHelp(text, valueName: name)
+  }
+}
+
+func printJSON(_ value: some Encodable, keys: JSONEncoder.KeyEncodingStrategy = .useDefaultKeys) throws {
+  let encoder = JSONEncoder.pretty
+  encoder.keyEncodingStrategy = keys
+  print(String(decoding: try encoder.encode(value), as: UTF8.self))
 }

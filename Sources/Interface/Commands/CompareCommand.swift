@@ -14,7 +14,7 @@ struct CompareCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "compare", abstract: "Compare the arms of a study, or groups of rows in a CSV file.",
     discussion: """
-      For the output directory of a study, prints the report's figures for a metric: the means of the reference and \
+      For the output directory of a study, prints the report's statistics for a metric: the means of the reference and \
       of the arm, their difference with its 95 % confidence interval, and the p-value before and after the \
       correction. Arms that the report does not compare by this metric get the same test, with Bonferroni's \
       correction for all comparisons.
@@ -36,7 +36,7 @@ struct CompareCommand: ParsableCommand {
     help: .value("column", "Metric of the study, or column with the values to compare; repeatable."))
   var values: [String]
 
-  @Option(help: .value("column", "Column with the group of each row.")) var group = "arm"
+  @Option(help: .value("column", "Column with the group of each row (default: arm).")) var group: String?
 
   @Option(help: .value("column", "Column that identifies matched pairs: rows with the same value are a pair."))
   var pair: String?
@@ -44,8 +44,8 @@ struct CompareCommand: ParsableCommand {
   @Option(name: .customLong("where"), help: .value("column=value", "Use only rows with this value; repeatable."))
   var conditions: [RowCondition] = []
 
-  @Option(help: .value("format", "text (rounded numbers in aligned columns) or csv.")) var format = ComparisonTable
-    .Format.text
+  @Option(help: .value("format", "text (rounded numbers in aligned columns) or csv."))
+  var format = ComparisonTable.Format.text
 
   @Flag(help: "Print JSON, which also contains quartiles and effect sizes.") var json = false
 
@@ -61,35 +61,38 @@ struct CompareCommand: ParsableCommand {
     }
   }
 
+  /// The table of the study in `file`, for messages.
+  private var resultsTable: String { URL(filePath: file).appending(path: "results.csv").relativePath.shellWord }
+
   private func compareArms() throws {
-    let url = URL(filePath: file)
-    let table = url.appending(path: "results.csv").relativePath.shellWord
-    guard group == "arm", pair == nil, conditions.isEmpty else {
-      throw HeatsweepError("\(file): --group, --pair and --where need a CSV file, such as \(table)")
+    guard group == nil, pair == nil, conditions.isEmpty else {
+      throw HeatsweepError("\(file): --group, --pair and --where need a CSV file, such as \(resultsTable)")
     }
-    let metrics = try values.uniqued().map { value in
-      guard let metric = Metric(name: value) else {
-        let suggestion = SpellingSuggestion.text(for: value, among: (Metric.all + Metric.scoped).map(\.name))
-        let fix = suggestion.isEmpty ? "; for other columns, compare \(table)" : suggestion
-        throw HeatsweepError("\(file): --value: expected a metric, such as test_accuracy, found '\(value)'\(fix)")
-      }
-      return metric
-    }
-    let comparisons = MetricComparisons(try StudyDirectory(url).report(examples: nil), by: metrics)
+    let metrics = try values.uniqued().map(metric(named:))
+    let comparisons = MetricComparisons(try StudyDirectory(URL(filePath: file)).report(), by: metrics)
     for warning in comparisons.warnings {
       Logger.console.warning("\(warning)")
     }
-    let results = comparisons.results
-    if let value = values.first(where: { !results.map(\.metric).contains($0) }) {
-      throw HeatsweepError("\(file): no arms can be compared by \(value)")
+    let compared = Set(comparisons.results.map(\.metric))
+    if let missing = values.first(where: { !compared.contains($0) }) {
+      throw HeatsweepError("\(file): no arms can be compared by \(missing)")
     }
-    try json ? printJSON(comparisons, keys: .convertToSnakeCase) : ComparisonTable(results, format: format).show()
+    guard !json else { return try printJSON(comparisons, keys: .convertToSnakeCase) }
+    ComparisonTable(comparisons.results, format: format).show()
+  }
+
+  private func metric(named name: String) throws -> Metric {
+    if let metric = Metric(name: name) { return metric }
+    let suggestion = SpellingSuggestion.text(for: name, among: (Metric.all + Metric.scoped).map(\.name))
+    let hint = suggestion.isEmpty ? "; for other columns, compare \(resultsTable)" : suggestion
+    throw HeatsweepError("\(file): --value: expected a metric, such as test_accuracy, found '\(name)'\(hint)")
   }
 
   private func compareRows() throws {
-    let comparison = TableComparison(file: file, group: group, pair: pair, conditions: conditions)
+    let comparison = TableComparison(file: file, group: group ?? "arm", pair: pair, conditions: conditions)
     let results = try comparison.comparisons(by: values)
-    try json ? printJSON(results) : ComparisonTable(results, format: format).show()
+    guard !json else { return try printJSON(results) }
+    ComparisonTable(results, format: format).show()
   }
 }
 

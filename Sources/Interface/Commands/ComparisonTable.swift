@@ -3,7 +3,6 @@ import ArgumentParser
 import Documents
 import Foundation
 import Report
-import Statistics
 
 /// The table that `heatsweep compare` prints, with a row per comparison.
 struct ComparisonTable {
@@ -36,8 +35,8 @@ struct ComparisonTable {
         result.referenceMean, result.armMean, result.difference?.value, interval?.lower, interval?.upper, result.p,
         result.adjustedP,
       ]
-      let design = ["\(result.isPlanned)", result.sampleSizes]
-      return [result.experiment, result.reference, result.arm] + numbers.map(format.cell) + design
+      let names = [result.experiment, result.reference, result.arm]
+      return names + numbers.map(format.cell) + ["\(result.isPlanned)", result.sampleSizes]
     }
     prependColumn("test_set", ifVarying: results.map { $0.testSet ?? "internal" })
     prependColumn("metric", ifVarying: results.map(\.metric))
@@ -66,7 +65,7 @@ struct ComparisonTable {
   func show() {
     switch format {
     case .text:
-      // Without its title, an empty column is omitted.
+      // `TextTable` drops empty columns, so the titles of columns without values are cleared.
       let titles = header.indices.map { column in rows.contains { !$0[column].isEmpty } ? header[column] : "" }
       print(TextTable([titles] + rows, textColumns: nameColumnCount))
     case .csv: print(([header] + rows).map(CSVWriter.line).joined(), terminator: "")

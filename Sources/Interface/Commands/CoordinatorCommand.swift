@@ -1,6 +1,5 @@
 import Application
 import ArgumentParser
-import Cluster
 import Foundation
 
 struct CoordinatorCommand: ParsableCommand {
@@ -17,7 +16,7 @@ struct CoordinatorCommand: ParsableCommand {
 
   @OptionGroup var study: StudyArgument
 
-  @OptionGroup(title: "Options for a folder of images") var draft: DraftOptions
+  @OptionGroup(title: "Options for a folder of images") var folder: FolderOptions
 
   @Option(help: .value("endpoint", "Address to listen on: tcp://HOST:PORT or ipc://PATH.")) var bind: String
 
@@ -40,20 +39,20 @@ struct CoordinatorCommand: ParsableCommand {
   }
 
   func run() throws {
-    try unattended.begin()
-    // This command is `run --external-workers`, which is how its directory resumes it.
-    var launchOptions = try LaunchOptions.parse(["--external-workers"])
-    launchOptions.hosts.bind = bind
-    launchOptions.addresses = addresses
-    launchOptions.workers = workers == 0 ? nil : workers
-    launchOptions.sweep = options
-    launchOptions.unattended = unattended
-    let launch = try launchOptions.launch()
+    try unattended.detachIfRequested()
+    // The launch is stored as `run --external-workers`, so that `run DIRECTORY` resumes it.
+    var values = options.values
+    values[.externalWorkers] = []
+    values[.bind] = [bind]
+    values[.advertise] = addresses.advertise.nilIfEmpty
+    values[.workers] = workers > 0 ? ["\(workers)"] : nil
+    values[.onFinish] = unattended.onFinish.map { [$0] }
+    let launch = try Launch(LaunchSettings(values), mode: unattended.detach ? .detached : .attached)
     let studyRun = try study.load(
-      subset, draft: draft.options, output: output, datasets: options.cache.settings.makeDatasetStore())
+      subset, folderOptions: folder.options, output: output, datasets: launch.settings.cache.makeDatasetStore())
     let session = SweepSession(
-      studyRun: studyRun, launch: launch, movesOldResults: study.source.isFolderOfImages,
+      studyRun: studyRun, launch: launch, archivesOldResults: study.source.isFolderOfImages,
       mixesTrainingVersions: versions.mixTrainingVersions)
-    try session.start(retrying: nil)
+    try session.start()
   }
 }

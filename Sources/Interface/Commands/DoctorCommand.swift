@@ -2,6 +2,7 @@ import Application
 import ArgumentParser
 import Documents
 import Foundation
+import StudyRuns
 import ZeroMQ
 
 struct DoctorCommand: ParsableCommand {
@@ -21,7 +22,7 @@ struct DoctorCommand: ParsableCommand {
 
   @Flag(help: "Print JSON.") var json = false
 
-  @OptionGroup var pythonOption: PythonOption
+  @OptionGroup var python: PythonOption
 
   @OptionGroup var cache: CacheOptions
 
@@ -29,7 +30,8 @@ struct DoctorCommand: ParsableCommand {
 
   func run() throws {
     let check = MachineCheck(
-      output: URL(filePath: output), endpoint: try Endpoint(bind), python: pythonOption.python, cache: cache.settings,
+      output: URL(filePath: output), endpoint: try Endpoint(bind), python: python.path ?? TrainingDevice.defaultPython,
+      cache: cache.settings,
       keys: keys.directory)
     let results = check.run()
     let errorCount = results.count { $0.status == .error }

@@ -1,18 +1,24 @@
 import Application
 import ArgumentParser
 import Foundation
+import Logging
 import StudyRuns
 
 struct ExportCommand: ParsableCommand {
+  enum Format: String, CaseIterable, ExpressibleByArgument {
+    case heatsweep, onnx, safetensors, tensorboard
+  }
+
   static let configuration = CommandConfiguration(
     commandName: "export", abstract: "Export a trained model as one file, or a study for TensorBoard.",
     discussion: """
-      Exports the model that 'heatsweep predict' uses with the same options: the mean of an arm's models, calibrated.
-      A .heatsweep file holds any model with all of its steps, and 'heatsweep predict' reads it on any machine.
+      Exports the model that 'heatsweep predict' uses with the same options: the calibrated ensemble of an arm's models.
+      A .heatsweep file holds any model with its preprocessing and thresholds, and 'heatsweep predict' reads it on \
+      any machine.
       An ONNX file holds a model without a second pass, and classifies single images. Its input has the shape N x \
       channels x height x width, and it returns the logits, the activations of the target layer, and the class that is \
-      'predicted'. Its metadata have the 'size', the 'preprocessing', the 'threshold', and the 'fingerprint' of the \
-      training files.
+      'predicted'. Its metadata have the 'size', the 'preprocessing', the 'threshold', and statistics of the training \
+      files ('fingerprint').
       A safetensors file holds the weights of one network. The manual's exporting.md has PyTorch code to load it, and \
       a study can use it as initial weights ('weights').
       The format tensorboard is a directory with the learning curves, hyperparameters, metrics and heatmaps of all \
@@ -27,13 +33,13 @@ struct ExportCommand: ParsableCommand {
     completion: .directory)
   var study: String
 
-  @OptionGroup var choice: ModelOptions
+  @OptionGroup var models: ModelOptions
 
   @Option(
     help: .value(
       "format",
-      "The format (default: the extension of --output, or onnx if that holds the whole model)."))
-  var format: StudyExport.Format?
+      "The format (default: the extension of --output, or onnx if that can represent the whole model)."))
+  var format: Format?
 
   @Option(
     help: .value(
@@ -44,26 +50,50 @@ struct ExportCommand: ParsableCommand {
       """))
   var output: String?
 
-  private var formatOfOutput: StudyExport.Format? {
-    output.flatMap { StudyExport.Format(rawValue: URL(filePath: $0).pathExtension.lowercased()) }
+  /// The format that the options select; `nil` for the default one.
+  private var selectedFormat: Format? {
+    format ?? output.flatMap { Format(rawValue: URL(filePath: $0).pathExtension.lowercased()) }
   }
 
   func validate() throws {
-    if format == .tensorboard, !choice.isEmpty {
+    if selectedFormat == .tensorboard, !models.isEmpty {
       throw ValidationError("--format tensorboard exports all trials; remove --trial, --arm and --experiment")
     }
-    guard format == nil, let output, formatOfOutput == nil else { return }
-    throw ValidationError(
-      """
-      --output: expected a file name that ends with .heatsweep, .onnx or .safetensors, found '\(output)'; for other \
-      names, add --format
-      """)
+    if let output, selectedFormat == nil {
+      throw ValidationError(
+        """
+        --output: expected a file name that ends with .heatsweep, .onnx or .safetensors, found '\(output)'; for other \
+        names, add --format
+        """)
+    }
   }
 
   func run() throws {
     let results = try StudyDirectory(ofStudy: study)
-    print(try StudyExport(of: results, choice.selection, format: format ?? formatOfOutput, output: output).write().path)
+    switch selectedFormat {
+    case .tensorboard: try exportEventFiles(of: results)
+    case .heatsweep: try exportModel(of: results, as: .heatsweep)
+    case .onnx: try exportModel(of: results, as: .onnx)
+    case .safetensors: try exportModel(of: results, as: .safetensors)
+    case nil: try exportModel(of: results, as: nil)
+    }
+  }
+
+  private func exportEventFiles(of results: StudyDirectory) throws {
+    let directory = output.map { URL(filePath: $0) }
+    var writer = try TensorBoardWriter(of: results, at: directory) { Logger.console.warning("\($0)") }
+    for record in results.records {
+      try writer.write(record)
+    }
+    results.logUse(of: "all of its trials")
+    print(writer.url.path)
+  }
+
+  private func exportModel(of results: StudyDirectory, as format: ModelExport.Format?) throws {
+    let members = try models.selection.members(in: results)
+    let export = try ModelExport(members, of: results)
+    let file = try export.write(as: format ?? export.defaultFormat, to: output)
+    models.selection.log(members, in: results)
+    print(file.path)
   }
 }
-
-extension StudyExport.Format: ExpressibleByArgument {}

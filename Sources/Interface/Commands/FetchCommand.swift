@@ -1,6 +1,8 @@
 import Application
 import ArgumentParser
+import Documents
 import Files
+import Foundation
 import Studies
 
 struct FetchCommand: ParsableCommand {
@@ -15,7 +17,7 @@ struct FetchCommand: ParsableCommand {
         solar-cells           stamp, moving_stamp, clean
 
       A name with a slash is a repository of the Hugging Face Hub, with the weights of an image classifier and their \
-      preprocessing. 'heatsweep run' downloads the weights that a study names by itself. timm/NAME.TAG contains \
+      preprocessing. 'heatsweep run' automatically downloads the weights of a study. timm/NAME.TAG contains \
       timm's weights, or torchvision's if the tag starts with 'tv'. The environment variable HF_ENDPOINT selects a \
       mirror. Files in Hugging Face's cache (HF_HUB_CACHE, HF_HOME) are copied from there, and HF_HUB_OFFLINE=1 \
       forbids downloads. For models that are not built in, see heatsweep-export-model.
@@ -26,12 +28,12 @@ struct FetchCommand: ParsableCommand {
 
   @Argument(
     help: .value("name", "fashion-mnist, mnist, solar-cells, or a repository such as timm/resnet18.a1_in1k."),
-    completion: .list(DatasetDownload.names))
+    completion: .list(datasetDownloads.map(\.name)))
   var name: String
 
   @Option(
     help: .value(
-      "folder", "Copy the files from this folder instead, such as one that the command printed on another machine."),
+      "folder", "Copy the files from this folder instead, such as a copy of the one that fetch printed elsewhere."),
     completion: .directory)
   var from: String?
 
@@ -39,8 +41,18 @@ struct FetchCommand: ParsableCommand {
     if name.contains("/") {
       try fetchWeights()
     } else {
-      try DatasetDownload(dataset: name, from: from).install()
+      try fetchDataset()
     }
+  }
+
+  private func fetchDataset() throws {
+    guard let dataset = datasetDownloads.first(where: { $0.name == name }) else {
+      let names = datasetDownloads.map(\.name)
+      throw HeatsweepError(
+        "unknown dataset '\(name)'; expected \(names.joined(separator: ", ")), or a repository of weights "
+          + "such as timm/resnet18.a1_in1k" + SpellingSuggestion.text(for: name, among: names))
+    }
+    try dataset.fetch(from: from.map { URL(filePath: $0) })
   }
 
   private func fetchWeights() throws {

@@ -23,7 +23,7 @@ struct KeysMakeCommand: ParsableCommand {
 
   @Argument(help: .value("name", "Names of the keys, such as host names.")) var names: [String]
 
-  @OptionGroup var options: KeysOption
+  @OptionGroup var keys: KeysOption
 
   func validate() throws {
     let groups = Dictionary(grouping: names) { $0 }
@@ -33,11 +33,10 @@ struct KeysMakeCommand: ParsableCommand {
   }
 
   func run() throws {
+    // No key is replaced unless all names are valid.
+    try names.forEach(KeyDirectory.validateName)
     for name in names {
-      try KeyDirectory.validateName(name)
-    }
-    for name in names {
-      print(try options.directory.makeWorkerKey(name: name).path)
+      print(try keys.directory.makeWorkerKey(name: name).path)
     }
   }
 }
@@ -47,16 +46,16 @@ struct KeysListCommand: ParsableCommand {
 
   @Flag(help: "Print JSON.") var json = false
 
-  @OptionGroup var options: KeysOption
+  @OptionGroup var keys: KeysOption
 
   func run() throws {
-    let keys = try options.directory.list()
+    let accepted = try keys.directory.list()
     if json {
-      try printJSON(keys, keys: .convertToSnakeCase)
-    } else if keys.isEmpty {
-      Logger.console.info("no keys in \(options.directory.url.path); create one with 'heatsweep keys make NAME'")
+      try printJSON(accepted, keys: .convertToSnakeCase)
+    } else if accepted.isEmpty {
+      Logger.console.info("no keys in \(keys.directory.url.path); create one with 'heatsweep keys make NAME'")
     } else {
-      print(TextTable(keys.map { [$0.name, $0.publicKey] }, textColumns: .max))
+      print(TextTable(accepted.map { [$0.name, $0.publicKey] }, textColumns: .max))
     }
   }
 }
@@ -72,17 +71,19 @@ struct KeysRevokeCommand: ParsableCommand {
 
   @Argument(help: .value("name", "Name of the key.")) var name: String
 
-  @OptionGroup var options: KeysOption
+  @OptionGroup var keys: KeysOption
 
   func run() throws {
-    try options.directory.revoke(name: name)
+    try keys.directory.revoke(name: name)
   }
 }
 
 /// `--keys`: the key directory of a coordinator.
 struct KeysOption: ParsableArguments {
-  @Option(help: .value("directory", "Directory with the encryption keys (default: ~/.config/heatsweep/keys)."))
-  var keys: String?
+  @Option(
+    name: .customLong("keys"),
+    help: .value("directory", "Directory with the encryption keys (default: ~/.config/heatsweep/keys)."))
+  var path: String?
 
-  var directory: KeyDirectory { keys.map { KeyDirectory(URL(filePath: $0)) } ?? .standard }
+  var directory: KeyDirectory { path.map { KeyDirectory(URL(filePath: $0)) } ?? .standard }
 }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import DatasetSources
 import Documents
 import Files
 import Foundation
@@ -6,6 +7,8 @@ import ModelExchange
 import Networks
 
 struct LayersCommand: ParsableCommand {
+  private static let defaultSize = PixelSize(rows: 105, columns: 135)
+
   static let configuration = CommandConfiguration(
     commandName: "layers",
     abstract: "List the layers of a network.",
@@ -23,60 +26,40 @@ struct LayersCommand: ParsableCommand {
     help: .value("model", "Architecture, as in the field 'model' of a study, or an ONNX file."))
   var model: String
 
-  @Option(help: .value("size", "Input height and width (default: 105x135).")) var size: String?
+  @Option(help: .value("size", "Input height and width (default: 105x135).")) var size: PixelSize?
 
   @Option(help: .value("count", "Channels of the images for an architecture: 1 (gray) or 3 (color).")) var channels = 1
 
   @Option(help: .value("count", "Number of classes for an architecture.")) var classes = 4
 
-  func run() throws {
-    let inputSize = (size ?? "105x135").split(separator: "x", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
-    guard inputSize.count == 2, inputSize.allSatisfy({ (1...4096).contains($0) }) else {
-      throw ValidationError("--size: expected HEIGHTxWIDTH, such as 224x224, found '\(size ?? "")'")
-    }
+  func validate() throws {
     guard [1, 3].contains(channels) else { throw ValidationError("--channels: expected 1 or 3, found \(channels)") }
     guard classes >= 2 else { throw ValidationError("--classes: expected at least 2, found \(classes)") }
-    print(Self.table(of: try loadNetwork(inputSize: inputSize)))
   }
 
-  private func loadNetwork(inputSize: [Int]) throws -> Network {
+  func run() throws {
+    print(try loadNetwork().layerTable)
+  }
+
+  private func loadNetwork() throws -> Network {
+    let input = size ?? Self.defaultSize
     if let architecture = Architecture(named: model) {
       return try architecture.network(
-        imageHeight: inputSize[0], imageWidth: inputSize[1], imageChannels: channels, classCount: classes)
+        imageHeight: input.rows, imageWidth: input.columns, imageChannels: channels, classCount: classes)
     }
-    guard FileManager.default.fileExists(atPath: model) else {
-      let isPath = model.contains("/") || model.contains(".")
-      guard !isPath else { throw HeatsweepError("\(model): no such file") }
-      let names = Architecture.all.map(\.name)
-      throw HeatsweepError(
-        "\(model): no such file or architecture; the architectures are \(names.joined(separator: ", "))"
-          + SpellingSuggestion.text(for: model, among: names))
-    }
-    let chosen = (rows: inputSize[0], columns: inputSize[1])
-    return try ImportedNetwork(
-      onnx: ImportedNetwork.contents(of: URL(filePath: model)), name: model, size: size == nil ? nil : chosen,
-      defaultSize: chosen
-    ).network
+    guard FileManager.default.fileExists(atPath: model) else { throw unknownModelError }
+    // The input size that the file declares has priority over the default, but not over --size.
+    let imported = try ImportedNetwork(
+      onnx: ImportedNetwork.contents(of: URL(filePath: model)), name: model, size: size.map { ($0.rows, $0.columns) },
+      defaultSize: (input.rows, input.columns))
+    return imported.network
   }
 
-  private static func table(of network: Network) -> String {
-    let totalMACs = Double(max(1, network.layers.reduce(0) { $0 + $1.multiplyAccumulates }))
-    let attributionLayers = Set(network.attributionLayers.compactMap(network.index(ofLayer:)))
-    var rows = [["layer", "operation", "output shape", "receptive field", "parameters", "MACs", ""]]
-    for (index, layer) in network.layers.enumerated() {
-      let percentage = 100 * Double(layer.multiplyAccumulates) / totalMACs
-      rows.append([
-        layer.name, layer.operation.summary, layer.shape.text,
-        layer.geometry.map { $0.receptiveFieldSize ?? "whole image" } ?? "",
-        "\(layer.parameterDeclarations.reduce(0) { $0 + $1.shape.count })",
-        layer.multiplyAccumulates > 0 ? String(format: "%.1f%%", percentage) : "",
-        attributionLayers.contains(index) ? "target layer" : "",
-      ])
-    }
-    let parameters = network.parameterDeclarations.reduce(0) { $0 + $1.shape.count }
-    return "\(TextTable(rows, textColumns: 4))\n\n"
-      + "\(network.name), input shape \(network.inputShape.text), \(network.classCount) classes: "
-      + "\(parameters) parameters, "
-      + String(format: "%.1f million multiply-accumulate operations (MACs) per image", totalMACs / 1e6)
+  private var unknownModelError: HeatsweepError {
+    if model.contains("/") || model.contains(".") { return HeatsweepError("\(model): no such file") }
+    let names = Architecture.all.map(\.name)
+    return HeatsweepError(
+      "\(model): no such file or architecture; the architectures are \(names.joined(separator: ", "))"
+        + SpellingSuggestion.text(for: model, among: names))
   }
 }

@@ -17,6 +17,11 @@ struct LogsCommand: ParsableCommand {
   @Flag(help: "Keep printing new lines until the trial or the study ends.") var follow = false
 
   func run() throws {
-    try StudyController(directory: results.url).printLog(ofTrial: trial, follows: follow)
+    var printer = try LogPrinter(directory: results.url, trial: trial)
+    if follow {
+      try printer.follow()
+    } else {
+      try printer.printCurrent()
+    }
   }
 }

@@ -4,13 +4,15 @@ import Dashboard
 import Files
 
 struct MasksCommand: ParsableCommand {
+  private static let defaultSize = 224
+
   static let configuration = CommandConfiguration(
     commandName: "masks", abstract: "Make and correct masks of the objects in photographs.",
     discussion: """
       Writes a mask for each image, as PNG and COCO. `heatsweep run` for the same folder then uses them.
 
-      The masks show what the dataset's own masks or boxes mark or, without any, what stands out in the images. If you \
-      mean something else, or if masks are wrong, correct some of them in the page of --web. Each click teaches \
+      The masks show what the dataset's own masks or boxes mark or, without any, the salient objects. If you \
+      mean something else, or if masks are wrong, correct some of them in the web editor (--web). Each click teaches \
       heatsweep to distinguish the object from its background in all images.
 
       Examples: heatsweep masks photos
@@ -30,10 +32,10 @@ struct MasksCommand: ParsableCommand {
       as long.
       """
     ))
-  var size = 224
+  var size = Self.defaultSize
 
-  @Option(help: .value("address", "Serve the page for corrections: PORT or ADDRESS:PORT, such as 8080.")) var web:
-    String?
+  @Option(help: .value("address", "Serve the editor for corrections: PORT or ADDRESS:PORT, such as 8080."))
+  var web: String?
 
   @Option(help: .value("name", "Experiment whose images are used (default: the first one).")) var experiment: String?
 
@@ -53,12 +55,14 @@ struct MasksCommand: ParsableCommand {
     print(try session.run(output: output, editorAddress: web.map { try WebAddress($0) }))
   }
 
+  /// The command line that repeats this command, without --web.
   private var command: String {
-    var words = ["heatsweep", "masks", study.study]
+    var words = ["heatsweep", "masks", study.path] + cache.settings.arguments
+    if study.skip.skipDamaged { words.append("--skip-damaged") }
     if irrelevant { words.append("--irrelevant") }
     if let experiment { words += ["--experiment", experiment] }
     if let output { words += ["--output", output] }
-    if size != 224 { words += ["--size", "\(size)"] }
+    if size != Self.defaultSize { words += ["--size", "\(size)"] }
     return words.map(\.shellWord).joined(separator: " ")
   }
 }

@@ -25,13 +25,10 @@ struct MergeCommand: ParsableCommand {
 
   func run() throws {
     let directory = URL(filePath: output)
-    let mergeWarnings = try StudyMerge(of: directories.map { URL(filePath: $0) }).write(to: directory)
-    StudyRegistry().add(directory)
-    let (report, file, reportWarnings) = try StudyDirectory(directory).writeReportShowingProgress()
-    for warning in mergeWarnings + reportWarnings {
+    for warning in try StudyMerge(of: directories.map { URL(filePath: $0) }).write(to: directory) {
       Logger.console.warning("\(warning)")
     }
-    print(report.summary(directory: output).joined(separator: "\n"))
-    print("\nreport: \(file.path)")
+    StudyRegistry.add(directory)
+    try StudyDirectory(directory).printReport()
   }
 }

@@ -10,7 +10,7 @@ import Networks
 struct ModelOptions: ParsableArguments {
   @Option(help: .value("id", "Use the model of one trial: its ID or number, as in results.csv.")) var trial: String?
 
-  @Option(help: .value("name", "Use the mean of this arm's models (default: the arm that the conclusion names)."))
+  @Option(help: .value("name", "Use the ensemble of this arm's models (default: the recommended arm)."))
   var arm: String?
 
   @Option(help: .value("name", "The experiment, if the study has several.")) var experiment: String?
@@ -37,35 +37,36 @@ struct ModelArgument: ParsableArguments {
       """), completion: .file())
   var path: String
 
-  @OptionGroup(title: "Options for the ONNX file of another program") var conventions: ConventionOptions
+  @OptionGroup(title: "Options for the ONNX file of another program") var onnx: ONNXOptions
 
   /// Reads the model or the study.
   /// - Parameter defaultClasses: the classes of an ONNX file if neither the file nor `--classes` names them.
   func read(defaultClasses: @autoclosure () throws -> [String]? = nil) throws -> ModelSource {
-    try ModelSource(path: path, options: conventions.options(), defaultClasses: defaultClasses)
+    try ModelSource(path: path, options: onnx.options(), defaultClasses: defaultClasses)
   }
 }
 
-/// The options that state what an ONNX file does not.
-struct ConventionOptions: ParsableArguments {
+/// The options for metadata that a third-party ONNX file lacks.
+struct ONNXOptions: ParsableArguments {
   @Option(
     help: .value("names", "The classes in the order of the outputs, separated by commas (default: alphabetical)."))
   var classes: String?
 
-  @Option(help: .value("size", "The size of the training images, such as 64 or 240x320 (default: the file's, or 224)."))
+  @Option(
+    help: .value("size", "The size of the training images, such as 64 or 240x320 (default: as in the file, or 224)."))
   var size: PixelSize?
 
   @Option(
     help: .value(
       "name",
       """
-      How it takes pixels: imagenet (the default), inception (from -1 to 1), unit (from 0 to 1), raw (from 0 to \
+      The input normalization: imagenet (the default), inception (from -1 to 1), unit (from 0 to 1), raw (from 0 to \
       255), or '{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}'.
       """))
   var preprocessing: String?
 
   @Option(
-    help: .value("name", "What turns its outputs into probabilities (default: softmax; for one output, sigmoid)."))
+    help: .value("name", "The output activation (default: softmax; for one output, sigmoid)."))
   var activation: OutputActivation?
 
   func options() throws -> Conventions.Options {

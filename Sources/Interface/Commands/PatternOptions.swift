@@ -28,7 +28,7 @@ struct PatternOptions: ParsableArguments {
   }
 }
 
-/// The option that says who the patients of new images are.
+/// The option that derives the patient IDs of new images from their paths.
 struct PatientOption: ParsableArguments {
   @Option(
     help: .value(

@@ -12,18 +12,18 @@ struct PredictCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "predict", abstract: "Classify images with a trained model, and show its heatmaps.",
     discussion: """
-      Uses the mean of an arm's models: by default, of the arm that the report advises. Also reads a file that \
+      Uses the ensemble of an arm's models: by default, of the recommended arm. Also reads a file that \
       'heatsweep export' wrote, or an ONNX file of any program. Prints a table, or writes it to a CSV or JSON \
       file. Without images, uses the first test images of one of the study's models.
       Probabilities are calibrated: of the images with a probability of 0.9, about nine of ten should be of that class \
-      if they are like the study's. The predicted class is the one above its threshold, which for a rare class is far \
-      below 0.5. 'disagreement' is the standard deviation of the probability among the models. \
+      if they are like the study's. The predicted class is the one that exceeds its decision threshold, which for a \
+      rare class is far below 0.5. 'disagreement' is the standard deviation of the probability among the models. \
       'out_of_distribution' marks images that are unlike the training images, and by chance about one in a hundred \
       others.
-      The slices of a volume are classified together, and so are the images of a patient who is known from a table's \
-      column `patient`, from paths like those of the training images, or from --patients. If the model needs patients \
-      or views and cannot get them, that is an error. \
-      Models that look for a region also print its area, and --heatmaps draws it.
+      The slices of a volume are classified together, and so are the images of a patient who is identified by a \
+      table's column `patient`, by paths like those of the training images, or by --patients. If the model needs \
+      patients or views and cannot get them, that is an error. \
+      Models with a localizer also print the area of their region, and --heatmaps draws it.
       Examples: heatsweep predict photos new/ --output predictions.csv
                 heatsweep predict results a.png --mask a-mask.png --heatmaps maps --method gradcam
                 heatsweep predict results slices.csv --arm baseline --sensitivity 0.95
@@ -56,11 +56,11 @@ struct PredictCommand: ParsableCommand {
     help: .value("name", "Class to explain (default: the predicted one; for contrastive_cam, the true one if known)."))
   var explainedClass: String?
 
-  // Shells replace `*.png` by a list of files.
+  // The option takes several values, since shells expand `*.png`.
   @Option(
     parsing: .upToNextOption,
     help: .value(
-      "file", "Masks of the images, in the same order: to measure how much of each heatmap is inside, or to crop by."),
+      "file", "Masks of the images, in the same order: for cropping, or to measure how much of a heatmap is inside."),
     completion: .file())
   var mask: [String] = []
 
@@ -70,9 +70,12 @@ struct PredictCommand: ParsableCommand {
   var sensitivity: Double?
 
   @Option(help: .value("n", "Number of test images, if no images are given.")) var count = 8
+
   @OptionGroup var mismatch: MismatchOption
+
   @OptionGroup var skip: SkipOption
-  @OptionGroup var choice: ModelOptions
+
+  @OptionGroup var models: ModelOptions
 
   func validate() throws {
     try requireOption("--count", count, in: 1...10_000)
@@ -82,48 +85,52 @@ struct PredictCommand: ParsableCommand {
     if heatmaps == nil, !method.isEmpty || explainedClass != nil {
       throw ValidationError("--method and --class apply to heatmaps; add --heatmaps FOLDER")
     }
-    guard let output, !["csv", "json"].contains(URL(filePath: output).pathExtension.lowercased()) else { return }
-    throw ValidationError("--output: expected a file name that ends with .csv or .json, found '\(output)'")
+    if let output, !["csv", "json"].contains(outputExtension) {
+      throw ValidationError("--output: expected a file name that ends with .csv or .json, found '\(output)'")
+    }
   }
 
   func run() throws {
     Threads.setCount(AvailableCores.count)
-    let result: PredictionRequest.Output
+    let table = try classify()
+    if let output {
+      try DurableFile.write(outputExtension == "json" ? table.json() : Data(table.csv.utf8), to: output)
+      print("\(output): \(table.imageCount.counted("image"))")
+    } else if table.imageCount > 0 {
+      print(table.text)
+    }
+    if let warning = table.warning { Logger.console.warning("\(warning)") }
+  }
+
+  private func classify() throws -> PredictionTable {
+    let writer = heatmaps.map {
+      HeatmapWriter(directory: URL(filePath: $0), methods: method, explainedClass: explainedClass)
+    }
+    let options = Predictor.Options(sensitivity: sensitivity, heatmaps: writer)
     switch try model.read() {
     case .file(let pipeline, _):
       guard !images.isEmpty else { throw ValidationError("expected image files or folders") }
-      guard choice.isEmpty else { throw ValidationError("--trial, --arm and --experiment apply only to studies") }
-      result = try request.classify(by: pipeline)
+      guard models.isEmpty else { throw ValidationError("--trial, --arm and --experiment apply only to studies") }
+      return try Predictor(pipeline, options).classify(input)
     case .study(let results):
-      result = try request.classify(by: choice.selection, of: results, testImageCount: count)
+      let members = try models.selection.members(in: results)
+      models.selection.log(members, in: results)
+      if images.isEmpty, mask.isEmpty {
+        return try Predictor.classifyTestImages(count: count, of: members, in: results, options)
+      }
+      return try Predictor(results.pipeline(of: members), options).classify(input)
     }
-    try write(result.table)
-    if let warning = result.warning { Logger.console.warning("\(warning)") }
   }
 
-  private var request: PredictionRequest {
-    var request = PredictionRequest()
-    request.images = images
-    request.masks = mask
-    request.patients = patients.rule
-    request.allowsMismatch = mismatch.isAllowed
-    request.skipsDamagedFiles = skip.skipDamaged
-    request.sensitivity = sensitivity
-    request.heatmaps = heatmaps
-    request.methods = method
-    request.explainedClass = explainedClass
-    return request
+  private var input: PredictionInput {
+    var input = PredictionInput(images: images, masks: mask)
+    input.patients = patients.rule
+    input.allowsMismatch = mismatch.isAllowed
+    input.skipsDamagedFiles = skip.skipDamaged
+    return input
   }
 
-  private func write(_ table: PredictionTable) throws {
-    guard let output else {
-      if !table.rows.isEmpty { print(table.text) }
-
-      return
-    }
-    try DurableFile.write(output.lowercased().hasSuffix(".json") ? table.json() : Data(table.csv.utf8), to: output)
-    print("\(output): \(table.rows.count.counted("image"))")
-  }
+  private var outputExtension: String? { output.map { URL(filePath: $0).pathExtension.lowercased() } }
 }
 
 extension AttributionMethodKind: ExpressibleByArgument {}

@@ -23,17 +23,20 @@ struct ResumptionOptions: ParsableArguments {
 
   @Flag(help: "Train on this machine, instead of on the stored hosts or cluster.") var local = false
 
-  @Option(help: .value("option", "Switch off a stored option; repeatable. 'sbatch' stands for the options after --."))
+  @Option(help: .value("option", "Unset a stored option; repeatable. 'sbatch' stands for the options after --."))
   var without: [LaunchSettings.Name] = []
 
-  /// The stored options that the command line switches off.
-  var removedOptions: [LaunchSettings.Name] { without + (local ? LaunchSettings.Name.launchers : []) }
+  /// The stored options that the command line unsets.
+  var removedOptions: [LaunchSettings.Name] { without + (local ? LaunchSettings.Name.backendOptions : []) }
 
   /// The finished trials to train again; `nil` for none.
-  var trialRetry: TrialRetry? { retryFailed ? .failed : retry.isEmpty ? nil : .trials(retry) }
+  var trialRetry: TrialRetry? {
+    if retryFailed { return .failed }
+    return retry.isEmpty ? nil : .trials(retry)
+  }
 
-  /// The name of one of the options that the command line has; `nil` if it has none.
-  var givenOption: String? {
+  /// The name of one of these options that is set, for error messages; `nil` if none is.
+  var anySetOption: String? {
     if data != nil { return "--data" }
     if local { return "--local" }
     if !without.isEmpty { return "--without" }
@@ -43,6 +46,6 @@ struct ResumptionOptions: ParsableArguments {
 
   func validate() throws {
     if retryFailed, !retry.isEmpty { throw ValidationError("expected either --retry or --retry-failed") }
-    if queueOnly, !retryFailed, retry.isEmpty { throw ValidationError("--queue-only needs --retry or --retry-failed") }
+    if queueOnly, trialRetry == nil { throw ValidationError("--queue-only needs --retry or --retry-failed") }
   }
 }

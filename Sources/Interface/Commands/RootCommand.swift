@@ -18,7 +18,9 @@ struct RootCommand: ParsableCommand {
         75   a worker lost contact with its coordinator; restart the worker
         130  stopped by Ctrl-C or 'heatsweep stop'; 'heatsweep run DIRECTORY' resumes
       """,
-    subcommands: [HostAgentCommand.self, BundleCommand.self, SlurmCoordinatorCommand.self, PodCommand.self],
+    subcommands: [
+      HostAgentCommand.self, BundleCommand.self, SlurmCoordinatorCommand.self, PodCommand.self, ProbeCommand.self,
+    ],
     groupedSubcommands: [
       CommandGroup(
         name: "Training", subcommands: [CheckCommand.self, RunCommand.self, MasksCommand.self, FetchCommand.self]),
@@ -39,7 +41,7 @@ struct RootCommand: ParsableCommand {
 
   func run() throws {
     guard showsVersion else { throw CleanExit.helpRequest(self) }
-    // A coordinator's error about a worker with a different build contains the same digits.
+    // A coordinator's error about a worker with a different build shows the same prefix of the ID.
     print("heatsweep \(CurrentExecutable.version), build \(try CurrentExecutable.buildID().prefix(12))")
   }
 
@@ -62,37 +64,5 @@ struct RootCommand: ParsableCommand {
       commands = commands[index].configuration.subcommands
     }
     return nil
-  }
-}
-
-extension ArgumentHelp {
-  /// The help for an option whose value has this name.
-  static func value(_ name: String, _ text: String) -> ArgumentHelp {
-    ArgumentHelp(text, valueName: name)
-  }
-}
-
-func printJSON(_ value: some Encodable, keys: JSONEncoder.KeyEncodingStrategy = .useDefaultKeys) throws {
-  let encoder = JSONEncoder.pretty
-  encoder.keyEncodingStrategy = keys
-  print(String(decoding: try encoder.encode(value), as: UTF8.self))
-}
-
-/// `heatsweep bench`: replaces this process with the program `heatsweep-bench`.
-struct BenchCommand: ParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "bench", abstract: "Run benchmarks.",
-    discussion: "See 'heatsweep bench --help' for the benchmarks: step, sweep, report.")
-
-  @Argument(parsing: .captureForPassthrough, help: .value("benchmark", "Benchmark and its options."))
-  var arguments: [String] = []
-
-  func run() throws {
-    let program = CurrentExecutable.siblingPath("heatsweep-bench")
-    let argumentVector = ([program] + arguments).map { strdup($0) } + [nil]
-    execv(program, argumentVector)
-    // `execv` returns only if it fails.
-    throw HeatsweepError(
-      "\(program): cannot start the program: \(String(cString: strerror(errno))); build it with scripts/bench")
   }
 }

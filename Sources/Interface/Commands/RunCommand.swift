@@ -1,7 +1,6 @@
 import Application
 import ArgumentParser
 import Foundation
-import Launchers
 import Studies
 import StudyRuns
 
@@ -17,8 +16,8 @@ struct RunCommand: ParsableCommand {
       class, or a table that lists the images.
 
       For an output directory, heatsweep resumes the study that is stored there, with the options of its last \
-      launch; those that you give replace them. Hosts, clusters and commands are reused only if you have \
-      stored them yourself. Images and weights that were moved together with the directory are found, and compared \
+      launch; those that you give replace them. Hosts, clusters and commands are reused only if the same \
+      user has stored them. Images and weights that were moved together with the directory are found, and compared \
       with their digests.
 
       With --hosts, heatsweep copies itself to each host and starts workers there. Hosts only need sshd and a login \
@@ -28,8 +27,9 @@ struct RunCommand: ParsableCommand {
       With --slurm, heatsweep checks and stores the study, submits its jobs, and returns. All nodes need this program, \
       the images and the output directory at the same paths.
 
-      With --kubernetes, heatsweep brings the study, its images and its weights to a volume through kubectl, shows the \
-      progress, and fetches the results. For a running study, the same command follows it again, and can change n.
+      With --kubernetes, heatsweep uploads the study, its images and its weights to a volume through kubectl, shows \
+      the progress, and fetches the results. For a running study, the same command reattaches to it, and can change \
+      the number of workers.
 
       Examples: heatsweep run photos
                 heatsweep run study.yaml --hosts hosts.yaml --web 8080
@@ -45,7 +45,7 @@ struct RunCommand: ParsableCommand {
 
   @OptionGroup var subset: SubsetOptions
 
-  @OptionGroup(title: "Options for a folder of images") var draft: DraftOptions
+  @OptionGroup(title: "Options for a folder of images") var folder: FolderOptions
 
   @OptionGroup(title: "Options for an output directory") var resumption: ResumptionOptions
 
@@ -54,52 +54,60 @@ struct RunCommand: ParsableCommand {
   @OptionGroup var versions: TrainingVersionOption
 
   func validate() throws {
-    guard study.source.isOutputDirectory else {
-      try validating { try LaunchSettings(options).requireConsistent(in: options.mode) }
-      guard let option = resumption.givenOption else { return }
-      throw ValidationError("\(option) needs the output directory of a study, and \(study.study) is not one")
-    }
-    if resumption.queueOnly, options.kubernetes.isDryRun {
-      throw ValidationError("expected either --queue-only or --dry-run")
-    }
-    if resumption.local, let launcher = LaunchSettings(options).launcher {
-      throw ValidationError("expected either --local or \(launcher.spelling)")
-    }
-    guard output == nil, subset.isEmpty, draft.options == StudyDraft.Options(), !study.skip.skipDamaged else {
-      throw ValidationError(
-        "\(study.study) is an output directory, whose study is resumed unchanged; to change it, run its study file")
+    if study.source.isOutputDirectory {
+      try validateResumption()
+    } else {
+      try validating { try options.settings.validateCombination(in: options.mode) }
+      if let option = resumption.anySetOption {
+        throw ValidationError("\(option) needs the output directory of a study, and \(study.path) is not one")
+      }
     }
   }
 
   func run() throws {
-    try options.unattended.begin()
-    let given = LaunchSettings(options)
-    guard !resumption.queueOnly else {
-      let directory = try loadStudy(given.cache).directory
-      // A change of the directory would be lost if the volume held the study.
-      let jobs = KubernetesJobs(directory: directory)
-      if jobs.isSubmitted { try jobs.requireEnded() }
-      try resumption.trialRetry?.requeue(in: directory)
-      return
+    try options.unattended.detachIfRequested()
+    if !study.source.isOutputDirectory {
+      try start()
+    } else if resumption.queueOnly {
+      try resumption.trialRetry?.requeueForLaterRun(in: URL(filePath: study.path))
+    } else {
+      try resume(URL(filePath: study.path))
     }
-    let launch =
-      study.source.isOutputDirectory
-      ? try Launch(
-        resuming: URL(filePath: study.study), with: given, without: resumption.removedOptions, mode: options.mode)
-      : try options.launch()
-    let studyRun = try loadStudy(launch.settings.cache)
-    let session = SweepSession(
-      studyRun: studyRun, launch: launch, movesOldResults: study.source.isFolderOfImages,
-      mixesTrainingVersions: versions.mixTrainingVersions)
-    try session.start(retrying: resumption.trialRetry)
   }
 
-  private func loadStudy(_ cache: CacheSettings) throws -> StudyRun {
-    let datasets = cache.makeDatasetStore()
-    guard study.source.isOutputDirectory else {
-      return try study.load(subset, draft: draft.options, output: output, datasets: datasets)
+  private func validateResumption() throws {
+    if resumption.queueOnly {
+      if options.kubernetes.isDryRun { throw ValidationError("expected either --queue-only or --dry-run") }
+      guard options.values.isEmpty, resumption.removedOptions.isEmpty, resumption.data == nil else {
+        throw ValidationError("--queue-only launches nothing; give the other options when you run the study")
+      }
     }
-    let movedFiles = resumption.data.map { URL(filePath: $0) }
-    return try StudyRun(resuming: URL(filePath: study.study), movedFiles: movedFiles, datasets: datasets)
+    if resumption.local, let option = options.settings.backend.option {
+      throw ValidationError("expected either --local or \(option.flag)")
+    }
+    guard output == nil, subset.isEmpty, folder.options == StudyDraft.Options(), !study.skip.skipDamaged else {
+      throw ValidationError(
+        "\(study.path) is an output directory, whose study is resumed unchanged; to change it, run its study file")
+    }
+  }
+
+  private func start() throws {
+    let launch = try Launch(options.settings, mode: options.mode)
+    let studyRun = try study.load(
+      subset, folderOptions: folder.options, output: output, datasets: launch.settings.cache.makeDatasetStore())
+    let session = SweepSession(
+      studyRun: studyRun, launch: launch, archivesOldResults: study.source.isFolderOfImages,
+      mixesTrainingVersions: versions.mixTrainingVersions)
+    try session.start()
+  }
+
+  private func resume(_ directory: URL) throws {
+    let launch = try Launch(
+      resuming: directory, with: options.settings, without: resumption.removedOptions, mode: options.mode)
+    let studyRun = try StudyRun(
+      resuming: directory, movedFiles: resumption.data.map { URL(filePath: $0) },
+      datasets: launch.settings.cache.makeDatasetStore())
+    let session = SweepSession(studyRun: studyRun, launch: launch, mixesTrainingVersions: versions.mixTrainingVersions)
+    try session.start(retrying: resumption.trialRetry)
   }
 }

@@ -1,7 +1,7 @@
 import ArgumentParser
 
-/// The option that decides about `UnusableFiles`, in every command that reads images.
+/// The option to skip `UnusableFiles` instead of failing, in every command that reads images.
 struct SkipOption: ParsableArguments {
-  @Flag(help: "Leave out images that cannot be used, such as damaged files or images whose masks do not fit.")
+  @Flag(help: "Leave out images that cannot be used, such as damaged files or images whose masks have another size.")
   var skipDamaged = false
 }

@@ -17,6 +17,11 @@ struct StopCommand: ParsableCommand {
   @Flag(help: "Let the running trials finish first, and return at once.") var afterRunning = false
 
   func run() throws {
-    try StudyController(directory: results.url).stop(afterRunningTrials: afterRunning)
+    let stopper = try StudyStopper(directory: results.url)
+    if afterRunning {
+      try stopper.stopAfterRunningTrials()
+    } else {
+      try stopper.stop()
+    }
   }
 }

@@ -12,27 +12,30 @@ struct StudyArgument: ParsableArguments {
   @Argument(
     help: .value("study", "Study file (YAML), or a folder of images. For 'run', also an output directory."),
     completion: .file(extensions: ["yaml", "yml"]))
-  var study: String
+  var path: String
 
   @OptionGroup var skip: SkipOption
 
-  var source: StudySource { StudySource(path: study, skipsDamagedFiles: skip.skipDamaged) }
+  var source: StudySource { StudySource(path: path, skipsDamagedFiles: skip.skipDamaged) }
 
-  /// Calls `StudySource.load` with the options of a command.
+  /// Reads the study file, which is written first for a folder, loads the images, and plans the trials.
+  /// - Parameter subset: `nil` for the whole study.
   func load(
-    _ subset: SubsetOptions? = nil, draft: StudyDraft.Options, output: String? = nil, datasets: DatasetStore
+    _ subset: SubsetOptions? = nil, folderOptions: StudyDraft.Options, output: String? = nil, datasets: DatasetStore
   ) throws -> StudyRun {
-    let file = try source.file(draft: draft, datasets: datasets).subset(trials: subset?.trials, images: subset?.images)
+    let whole = try source.file(draft: folderOptions, datasets: datasets)
+    let file = try whole.subset(trials: subset?.trials, images: subset?.images)
     return try source.load(file, shard: subset?.shard, output: output, datasets: datasets)
   }
 }
 
-struct DraftOptions: ParsableArguments {
+/// The options that go into the study file that is written for a folder of images.
+struct FolderOptions: ParsableArguments {
   @Option(
     help: .value(
       "name",
       """
-      The network, with pretrained weights if there are any (default: best, which is \
+      The network, with pretrained weights if there are any (default: 'best', an alias of \
       dinov2_small). 'small' is resnet18, which takes a third of the time; 'compact' trains a small network from \
       random weights.
       """
@@ -90,8 +93,4 @@ struct ResultsArgument: ParsableArguments {
   @Argument(help: .value("directory", "Output directory of the study."), completion: .directory) var directory: String
 
   var url: URL { URL(filePath: directory) }
-
-  func read() throws -> StudyDirectory {
-    try StudyDirectory(showingProgress: url)
-  }
 }

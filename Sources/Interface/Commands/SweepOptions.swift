@@ -1,20 +1,18 @@
+import Application
 import ArgumentParser
-import Cluster
 import Coordination
-import Launchers
-import ZeroMQ
 
-/// Options of all commands that run a study.
+/// The options of all commands that run a study.
 struct SweepOptions: ParsableArguments {
   // Single-threaded workers give a sweep the highest throughput; more threads speed up a single model.
-  @Option(name: .customLong("threads"), help: .value("n", "Threads per worker (default: 1).")) var givenThreads: Int?
+  @Option(help: .value("n", "Threads per worker (default: 1).")) var threads: Int?
 
   @OptionGroup var device: DeviceOptions
 
   @Option(
     name: .customLong("workers-per-gpu"),
     help: .value("n", "Worker processes per GPU (default: 1). Small models train faster if they share one."))
-  var givenWorkersPerGPU: Int?
+  var workersPerGPU: Int?
 
   @OptionGroup var cache: CacheOptions
 
@@ -36,8 +34,25 @@ struct SweepOptions: ParsableArguments {
 
   @Flag(
     name: .customLong("no-shared-features"),
-    help: "Let each host compute all features of frozen layers itself. Faster if the network is slow.")
+    help: "Let each host compute all features of frozen layers itself. Faster on slow connections.")
   var computesFeaturesPerHost = false
+
+  /// The values of the options that are set; none for a flag.
+  var values: [LaunchSettings.Name: [String]] {
+    var values: [LaunchSettings.Name: [String]] = [:]
+    values[.threads] = threads.map { ["\($0)"] }
+    values[.device] = device.setting.map { [$0.rawValue] }
+    // A name without a slash is looked up on the `PATH`.
+    values[.python] = device.python.path.map { [$0.contains("/") ? storedPath($0) : $0] }
+    values[.workersPerGPU] = workersPerGPU.map { ["\($0)"] }
+    values[.cache] = cache.cache.map { [storedPath($0)] }
+    values[.cacheLimit] = cache.limit.map { ["\($0)"] }
+    values[.keys] = keys.path.map { [storedPath($0)] }
+    values[.web] = web.map { [$0] }
+    values[.tensorboard] = writesTensorBoard ? [] : nil
+    values[.noSharedFeatures] = computesFeaturesPerHost ? [] : nil
+    return values
+  }
 }
 
 /// The options of commands that can launch workers on hosts.
@@ -54,14 +69,6 @@ struct HostOptions: ParsableArguments {
   func validate() throws {
     if path == "" { throw ValidationError("--hosts: expected the path of a host file") }
   }
-
-  func hostFile() throws -> HostFile? {
-    try path.map { try HostFile(path: $0) }
-  }
-
-  func endpoint() throws -> Endpoint? {
-    try bind.map(Endpoint.init(forHosts:))
-  }
 }
 
 extension DeviceSetting: ExpressibleByArgument {}
@@ -70,9 +77,7 @@ struct PythonOption: ParsableArguments {
   @Option(
     name: .customLong("python"),
     help: .value("path", "Python interpreter that can import PyTorch, which GPUs need (default: python3)."))
-  var givenPython: String?
-
-  var python: String { givenPython ?? "python3" }
+  var path: String?
 }
 
 /// The device on which workers train.
@@ -85,11 +90,7 @@ struct DeviceOptions: ParsableArguments {
       Device to train on. auto, the default: a GPU if there is one that PyTorch can use, otherwise the CPU. torch-cpu: \
       PyTorch on the CPU, for tests. On hosts and clusters, this applies to all workers.
       """))
-  var givenDevice: DeviceSetting?
+  var setting: DeviceSetting?
 
-  @OptionGroup var pythonOption: PythonOption
-
-  var device: DeviceSetting { givenDevice ?? .auto }
-
-  var python: String { pythonOption.python }
+  @OptionGroup var python: PythonOption
 }

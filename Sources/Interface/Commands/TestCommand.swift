@@ -1,16 +1,15 @@
 import Application
 import ArgumentParser
-import Cluster
 import Datasets
 import Files
 import Foundation
 import Kernels
-import Logging
+import Launchers
+import Models
 import Processes
-import Report
 import Studies
 import StudyRuns
-import Terminal
+import ZeroMQ
 
 struct TestCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -42,7 +41,7 @@ struct TestCommand: ParsableCommand {
 
   func validate() throws {
     if hosts.path == nil, hosts.bind != nil { throw ValidationError("--bind requires --hosts") }
-    if hosts.path == nil, keys.keys != nil { throw ValidationError("--keys requires --hosts") }
+    if hosts.path == nil, keys.path != nil { throw ValidationError("--keys requires --hosts") }
   }
 
   private var dataset: ExternalDataset {
@@ -55,43 +54,40 @@ struct TestCommand: ParsableCommand {
   func run() throws {
     Threads.setCount(AvailableCores.count)
     switch try model.read(defaultClasses: dataset.classes()) {
-    case .file(let pipeline, let foreign):
-      guard hosts.path == nil else {
-        throw HeatsweepError("\(model.path): --hosts is for the models of a study; name its directory")
-      }
-      let audit = try ModelAudit(pipeline, foreign: foreign, path: model.path, on: dataset)
-      let (report, summary) = try audit.run(swapPolicy: swapTest)
-      print(summary.joined(separator: "\n"))
-      print("\nreport: \(try report.write(to: audit.directory).relativePath)")
-    case .study(let results):
-      guard swapTest == .auto else {
-        throw HeatsweepError(
-          "\(model.path): --swap-test is for a model file; a study has `swap_test` in `evaluation`")
-      }
-      results.announce("all models that it compares")
-      try test(results)
-      let (report, file, _) = try results.writeReportShowingProgress()
-      print(report.summary(directory: results.url.relativePath).joined(separator: "\n"))
-      print("\nreport: \(file.path)")
+    case .file(let pipeline, let foreign): try audit(pipeline, foreign: foreign)
+    case .study(let results): try test(results)
     }
   }
 
+  private func audit(_ pipeline: Pipeline, foreign: ForeignNetwork?) throws {
+    guard hosts.path == nil else {
+      throw HeatsweepError("\(model.path): --hosts is for the models of a study; name its directory")
+    }
+    let audit = try ModelAudit(pipeline, foreign: foreign, path: model.path, on: dataset)
+    let (report, summary) = try audit.run(swapPolicy: swapTest)
+    print(summary.joined(separator: "\n"))
+    print("\nreport: \(try report.write(to: audit.directory).relativePath)")
+  }
+
   private func test(_ results: StudyDirectory) throws {
-    let cache = try CacheSettings.ofLastLaunch(in: results.url)
-    let datasets = cache.makeDatasetStore()
-    guard let hostFile = try hosts.hostFile() else {
-      try results.test(on: dataset, datasets: datasets, warn: { Logger.console.warning("\($0)") })
-      return
+    guard swapTest == .auto else {
+      throw HeatsweepError("\(model.path): --swap-test is for a model file; a study has `swap_test` in `evaluation`")
     }
-    // Like a study, the test outlives its terminal.
-    signal(SIGHUP, SIG_IGN)
+    results.logUse(of: "all models that it compares")
+    let cache = try CacheSettings.lastUsed(in: results.url)
+    let distributed = try hosts.path.map { path in
+      try DistributedTest(
+        hostFile: HostFile(path: path), endpoint: hosts.bind.map(Endpoint.init(forHosts:)), keys: keys.directory,
+        cache: cache)
+    }
+    // Closing the terminal does not stop a test on hosts, just as it does not stop a study.
+    if distributed != nil { signal(SIGHUP, SIG_IGN) }
     do {
-      try HostTest(hostFile: hostFile, endpoint: hosts.endpoint(), keys: keys.directory, cacheLimit: cache.givenLimit)
-        .run(of: results, on: dataset, datasets: datasets)
-    } catch is HostTest.Stopped {
-      Logger.console.info("stopped; progress is saved. To resume, run: \(CurrentExecutable.commandLine)")
-      throw ExitRequest(StudyState.stopped)
+      try results.test(on: dataset, datasets: cache.makeDatasetStore(), using: distributed)
+    } catch is DistributedTest.Stopped {
+      throw ExitRequest.stopped(resumingWith: CurrentExecutable.commandLine)
     }
+    try results.printReport()
   }
 }
 

@@ -1,8 +1,9 @@
 import ArgumentParser
 
-/// The option for a study that a version of heatsweep with another training has begun. Unlike a launch option, it is
-/// not stored: it would also answer for later versions.
+/// The option to resume a study that was started by a version of heatsweep that trains differently. Unlike a launch
+/// option, it is not stored, since the consent would then also apply to later upgrades.
 struct TrainingVersionOption: ParsableArguments {
-  @Flag(help: "Continue the study although an upgrade of heatsweep has changed the training. The report says so.")
+  @Flag(
+    help: "Continue the study although an upgrade of heatsweep has changed how models are trained. The report says so.")
   var mixTrainingVersions = false
 }

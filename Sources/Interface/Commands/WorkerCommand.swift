@@ -47,11 +47,10 @@ struct WorkerCommand: ParsableCommand {
 
   @Flag(help: .hidden) var supervised = false
 
-  // A batch script of `run --slurm` passes its `WorkerOptions.trialMarker`. After SIGTERM, the exit code then tells it
-  // to requeue the job.
+  // The batch script of `run --slurm` passes a file that the worker creates when it gets a trial.
   @Option(help: .hidden) var batchJob: String?
 
-  // The worker is a pod of `run --kubernetes`, which is replaced if its exit code says so.
+  // The worker is a pod of `run --kubernetes`.
   @Flag(name: .customLong("pod"), help: .hidden) var isPod = false
 
   func validate() throws {
@@ -67,42 +66,55 @@ struct WorkerCommand: ParsableCommand {
   func run() throws {
     CurrentExecutable.restoreProcessName()
     RemoteShell.restoreLibraryPath()
-    var options = WorkerOptions(endpoint: connect, build: try CurrentExecutable.buildID())
+    Threads.setCount(threads)
     let podKeys = isPod ? try PodFiles.copyKeys() : nil
     defer { withExtendedLifetime(podKeys) {} }
-    if isPod { options.timing.coordinatorTimeout = KubernetesManifests.coordinatorTimeout }
-    options.keyFile = podKeys?.workerKeyFile ?? key.map { URL(filePath: $0) }
+    let worker = try makeWorker(keyFile: podKeys?.workerKeyFile ?? key.map { URL(filePath: $0) })
+    switch try worker.run() {
+    case .drained:
+      // With this exit code, Slurm and Kubernetes restart a worker that they have preempted.
+      let isScheduled = batchJob != nil || isPod
+      if isScheduled, worker.wasTerminated { throw ExitCode(EX_TEMPFAIL) }
+    case .coordinatorLost where isPod && !worker.hasJoined:
+      Logger.console.error("\(connect): no answer; check that network policies allow this port and DNS")
+      // This exit code counts toward the Job's `backoffLimit`, so that the pod is not replaced forever.
+      throw ExitCode(EX_UNAVAILABLE)
+    case .coordinatorLost:
+      Logger.console.error("\(connect): lost contact with the coordinator")
+      // Batch systems restart the worker, since the coordinator may still be waiting in their queue.
+      throw ExitCode(EX_TEMPFAIL)
+    case .rejected(let reason): throw HeatsweepError("rejected by \(connect): \(reason)")
+    case .fault(let reason): throw HeatsweepError(reason)
+    }
+  }
+
+  private func makeWorker(keyFile: URL?) throws -> Worker {
+    let python = device.python.path ?? TrainingDevice.defaultPython
+    let acquired = try TrainingDevice.acquire(device.setting ?? .auto, python: python)
+    let options = try workerOptions(keyFile: keyFile, gpu: acquired.gpu)
+    let warnings = MachineWarnings()
+    let runner = StudyTrialRunner(
+      datasets: cache.settings.makeDatasetStore(warn: warnings.warn),
+      features: cache.settings.makeFeatureCache(warn: warnings.warn), device: acquired, build: options.build,
+      warnings: warnings)
+    let log = Logger(label: "heatsweep") { StreamLogHandler.standardError(label: $0) }
+    let worker = try Worker(options: options, runner: runner, log: log)
+    // This is logged after the worker has validated its options, so that an error is the only output.
+    if let reason = acquired.fallbackReason { log.info("training on the CPU: \(reason)") }
+    return worker
+  }
+
+  private func workerOptions(keyFile: URL?, gpu: String?) throws -> WorkerOptions {
+    var options = WorkerOptions(endpoint: connect, build: try CurrentExecutable.buildID())
+    options.keyFile = keyFile
+    options.gpu = gpu
     options.directory = directory.map { URL(filePath: $0) }
     options.name = name
     options.identity = identity
     options.threads = threads
     options.isSupervised = supervised
     options.trialMarker = batchJob.map { URL(filePath: $0) }
-    Threads.setCount(threads)
-    let log = Logger(label: "heatsweep") { StreamLogHandler.standardError(label: $0) }
-    let warnings = MachineWarnings()
-    var remark: String?
-    let device = try TrainingDevice(device.device, python: device.python) { remark = $0 }
-    options.gpu = device.gpu
-    let runner = StudyTrialRunner(
-      datasets: cache.settings.makeDatasetStore(warn: warnings.warn),
-      features: cache.settings.makeFeatureCache(warn: warnings.warn),
-      device: device, build: options.build, warnings: warnings)
-    let worker = try Worker(options: options, runner: runner, log: log)
-    // Not before the options have been checked, so that errors remain a single line.
-    if let remark { log.info("\(remark)") }
-    switch try worker.run() {
-    case .drained: if batchJob != nil || isPod, worker.wasTerminated { throw ExitCode(EX_TEMPFAIL) }
-    case .rejected(let reason): throw HeatsweepError("rejected by \(connect): \(reason)")
-    case .coordinatorLost where isPod && !worker.hasJoined:
-      Logger.console.error("\(connect): no answer; check that network policies allow this port and DNS")
-      // The Job counts this exit code, and does not replace the pod for ever.
-      throw ExitCode(EX_UNAVAILABLE)
-    case .coordinatorLost:
-      Logger.console.error("\(connect): lost contact with the coordinator")
-      // This exit code tells batch systems to retry, since the coordinator may still be waiting in their queue.
-      throw ExitCode(EX_TEMPFAIL)
-    case .fault(let reason): throw HeatsweepError(reason)
-    }
+    if isPod { options.timing.coordinatorTimeout = KubernetesManifests.coordinatorTimeout }
+    return options
   }
 }

@@ -23,5 +23,5 @@ extension [TrialRecord] {
 
 extension [Double] {
   /// The arithmetic mean; `nil` if there are no numbers.
-  var mean: Double? { isEmpty ? nil : reduce(0, +) / Double(count) }
+  package var mean: Double? { isEmpty ? nil : reduce(0, +) / Double(count) }
 }

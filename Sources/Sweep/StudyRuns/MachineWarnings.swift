@@ -11,7 +11,7 @@ package final class MachineWarnings: Sendable {
     session.withLock(\.self)?.warnAboutMachine(line)
   }
 
-  func send(to new: TrialSession) {
+  func setSession(_ new: TrialSession) {
     session.withLock { $0 = new }
   }
 }

@@ -2,14 +2,14 @@ import Training
 
 /// Passes on a trainer's progress, and reports the duration of phases that have no reports of their own.
 ///
-/// Testing a large network takes minutes. Without reports, the coordinator would take the trial for stalled.
+/// Testing a large network takes minutes. Without reports, the coordinator would consider the trial stalled.
 package final class ProgressRelay {
   private let send: (TrialProgress) -> Void
   private var latest = TrialProgress(fraction: 0, description: "starting")
   private var phaseStart: ContinuousClock.Instant
   private var lastSent: ContinuousClock.Instant
 
-  private static let maxSilence = Duration.seconds(10)
+  private static let heartbeatInterval = Duration.seconds(10)
 
   package init(at now: ContinuousClock.Instant = .now, send: @escaping (TrialProgress) -> Void) {
     self.send = send
@@ -26,9 +26,9 @@ package final class ProgressRelay {
     send(latest)
   }
 
-  /// Notes that the trainer has finished a batch.
+  /// Repeats the latest report if it is old. Call it after each batch.
   package func didAdvance(at now: ContinuousClock.Instant = .now) {
-    guard now - lastSent >= Self.maxSilence else { return }
+    guard now - lastSent >= Self.heartbeatInterval else { return }
     lastSent = now
     var repeated = latest
     repeated.description += " (+\((now - phaseStart).components.seconds) s)"

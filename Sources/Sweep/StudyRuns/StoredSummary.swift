@@ -5,7 +5,7 @@ import Foundation
 import Processes
 import Report
 
-/// What commands take from `summary.json`, so that they need not read and analyze the results again.
+/// The part of `summary.json` that commands read, so that they need not analyze the results again.
 struct StoredSummary: Decodable {
   let conclusions: [Conclusion]
   let rankings: [RankingTable]
@@ -20,7 +20,7 @@ struct StoredSummary: Decodable {
     self = summary
   }
 
-  /// Identifies everything from which the conclusions follow.
+  /// Returns a digest of all inputs of the analysis.
   static func digest(of header: StoreHeader, in directory: URL) -> String {
     var hash = BLAKE2b()
     hash.update("\(CurrentExecutable.version) \(header.revision)")

@@ -1,34 +1,29 @@
 import Cluster
 import Conclusions
 import Dashboard
-import Files
 import Foundation
 import Report
 
 /// The conclusions that `summary.json` stores for all commands and displays.
 extension StudyDirectory {
-  static let reportFileName = "report.html"
+  package static let reportFileName = "report.html"
 
-  var reportFile: URL { url.appending(path: Self.reportFileName) }
-
-  /// The stored conclusions; `nil` if they are missing or damaged, or if the results have changed since.
-  var storedConclusions: [Conclusion]? {
-    StoredSummary(in: url).flatMap { $0.isCurrent(for: stored.header, in: url) ? $0.conclusions : nil }
+  /// Writes the report if it is outdated and the study has ended, and returns its conclusions.
+  /// - Returns: the conclusion of each experiment, beginning with the one that answers the study's question; `nil` if
+  ///   the report stays outdated, since the study is unfinished or its directory is read-only.
+  func updateReport() -> [Conclusion]? {
+    if let summary = StoredSummary(in: url), summary.isCurrent(for: stored.header, in: url) {
+      return summary.conclusions
+    }
+    guard !stored.isRunning, !records.contains(where: { $0.state == .pending }) else { return nil }
+    return try? writeReport().report.conclusions
   }
 
-  /// Returns the conclusion of each experiment, beginning with the one that answers the study's question. A finished
-  /// study without current ones gets its report, unless its coordinator is about to write it or it is read-only.
-  package func conclusions() -> [Conclusion] {
-    if let storedConclusions { return storedConclusions }
-    let isFinished = !stored.isRunning && !records.contains { $0.state == .pending }
-    let written = isFinished ? try? writeReport().report : nil
-    return (written ?? report(examples: nil)).conclusions
-  }
-
-  /// Returns the end of the dashboard; `nil` if there is no current report.
-  func dashboardConclusion() -> DashboardConclusion? {
-    let findings = ExecutiveSummary(conclusions(), of: study)
-    return storedConclusions == nil ? nil : try? DashboardConclusion(findings, report: reportFile)
+  /// Updates the report, and returns it for the dashboard; `nil` if it stays outdated.
+  package func updateDashboardConclusion() -> DashboardConclusion? {
+    guard let conclusions = updateReport() else { return nil }
+    let file = url.appending(path: Self.reportFileName)
+    return try? DashboardConclusion(ExecutiveSummary(conclusions, of: study), report: file)
   }
 }
 
@@ -43,5 +38,5 @@ extension DashboardConclusion {
 
 extension StudyStatus {
   /// Whether the study has run to its end, after which its report has a verdict.
-  var hasVerdict: Bool { [.complete, .incomplete, .failed].contains(state) && error == nil }
+  package var hasVerdict: Bool { [.complete, .incomplete, .failed].contains(state) && error == nil }
 }

@@ -1,6 +1,7 @@
 import Cluster
 import Documents
-import Studies
+import Files
+import Foundation
 import TrialResults
 
 extension StudyDirectory {
@@ -42,10 +43,11 @@ extension StudyDirectory {
     FieldDefinition("study.lock", "Locked while a coordinator uses the directory."),
     FieldDefinition(launchFileName, "How the study was last launched, for `heatsweep run DIRECTORY`."),
     FieldDefinition(
-      BatchSystem.slurm.folderName, "The keys of the last Slurm jobs, and why the coordinator's has failed."),
+      BatchSystem.slurm.folderName,
+      "The keys of the last Slurm jobs, and the reason if the coordinator's job has failed."),
     FieldDefinition(
       BatchSystem.kubernetes.folderName,
-      "The same for Kubernetes, and the name of the volume that has the results until they are fetched."),
+      "The keys and the failure of the last Kubernetes jobs, and the name of the volume with unfetched results."),
     FieldDefinition("endpoint", "The addresses of the coordinator, for workers that share the directory."),
     FieldDefinition("launch.json", "Identifies the workers of `heatsweep run --hosts`, so that they are found again."),
     FieldDefinition(
@@ -54,4 +56,22 @@ extension StudyDirectory {
     FieldDefinition(PageFiles.addressName, "The address at which the dashboard was served last."),
     FieldDefinition(PageFiles.lockName, "Locked while the dashboard is served."),
   ]
+
+  /// The files that may exist before the store of a study is created.
+  private static let earlyFiles =
+    ["study.lock", "logs", "endpoint", "launch.json", StudyStore.launchedHostsFileName, PageFiles.tokenName]
+    + BatchSystem.allCases.map(\.folderName)
+
+  /// Throws `HeatsweepError` if a directory contains unrelated files but no study.
+  package static func checkForUnrelatedFiles(in directory: URL) throws {
+    guard !containsStudy(directory) else { return }
+    let files = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
+    let unrelated = files.filter { !$0.hasPrefix(".") && $0 != "lost+found" && !earlyFiles.contains($0) }
+    guard let example = unrelated.min() else { return }
+    throw HeatsweepError(
+      """
+      \(directory.path): the output directory contains unrelated files, such as '\(example)'; choose another one with \
+      --output
+      """)
+  }
 }

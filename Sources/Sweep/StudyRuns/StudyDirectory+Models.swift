@@ -6,39 +6,45 @@ import TrialResults
 
 /// The trained models of a study.
 extension StudyDirectory {
-  /// Returns the trials whose mean is the model of an arm: those of its best `Configuration`.
+  /// Returns the ensemble of an arm: the trials of its best `Configuration`.
   /// - Parameters:
   ///   - experiment: `nil` if the study has only one, or only one with this arm.
-  ///   - arm: also the name of an arm with lists of values; `nil` for the conclusion's choice.
-  package func members(experiment: String?, arm: String?) throws -> [TrialRecord] {
-    func check(_ option: String, _ name: String?, among names: [String]) throws {
-      guard let name, !names.contains(name) else { return }
-      let message = "\(url.path): has no \(option) '\(name)'; it has \(Set(names).sorted().joined(separator: ", "))"
-      throw HeatsweepError(message + SpellingSuggestion.text(for: name, among: names))
+  ///   - arm: a name as in the results or as in the study file; `nil` for the recommended arm.
+  package func ensemble(experiment: String?, arm: String?) throws -> [TrialRecord] {
+    let experiment = try findExperiment(named: experiment, withArm: arm)
+    let members = try arm.map { bestModels(of: $0, in: experiment) } ?? recommendedModels(of: experiment)
+    guard members.isEmpty else { return members }
+    let trained = records.filter { $0.trial.experiment.name == experiment.name && $0.state == .done }
+    guard trained.contains(where: { arm.map($0.trial.arm.names.contains) ?? true }) else {
+      let subject = arm.map { "the arm '\($0)' has" } ?? "has"
+      throw HeatsweepError("\(url.path): \(subject) no trained model yet; see: heatsweep status \(url.path.shellWord)")
     }
+    throw HeatsweepError("\(url.path): no trained model is included in the comparisons; choose one with --trial")
+  }
 
-    func names(_ arm: Arm) -> [String] {
-      [arm.name, arm.baseName].filter { !$0.isEmpty }
+  private func findExperiment(named name: String?, withArm arm: String?) throws -> Experiment {
+    var candidates = study.experiments
+    if let name {
+      try require("experiment", name, among: candidates.map(\.name))
+      candidates.removeAll { $0.name != name }
     }
-
-    try check("experiment", experiment, among: study.experiments.map(\.name))
-    let chosen = study.experiments.filter { experiment == nil || $0.name == experiment }
-    try check("arm", arm, among: chosen.flatMap(\.arms).flatMap(names))
-    let experiments = chosen.filter { experiment in arm.map(experiment.arms.flatMap(names).contains) ?? true }
-    guard experiments.count == 1 else {
+    if let arm {
+      try require("arm", arm, among: candidates.flatMap(\.arms).flatMap(\.names))
+      candidates.removeAll { !$0.arms.flatMap(\.names).contains(arm) }
+    }
+    guard candidates.count == 1 else {
       throw HeatsweepError(
         "\(url.path): models of different experiments are not comparable; choose one with --experiment: "
-          + experiments.map(\.name).joined(separator: ", "))
+          + candidates.map(\.name).joined(separator: ", "))
     }
-    let own = records.filter { $0.trial.experiment.name == experiments[0].name }
-    let members = try arm.map { bestModels(of: $0, in: experiments[0]) } ?? chosenModels(of: experiments[0])
-    guard !members.isEmpty else {
-      guard own.contains(where: { $0.state == .done }) else {
-        throw HeatsweepError("\(url.path): has no trained model yet; see: heatsweep status \(url.path.shellWord)")
-      }
-      throw HeatsweepError("\(url.path): no trained model is included in the comparisons; choose one with --trial")
-    }
-    return members
+    return candidates[0]
+  }
+
+  /// Throws `HeatsweepError` with a suggestion unless a name that the user has typed is one of the valid ones.
+  package func require(_ noun: String, _ name: String, among names: [String]) throws {
+    guard !names.contains(name) else { return }
+    let message = "\(url.path): has no \(noun) '\(name)'; it has \(Set(names).sorted().joined(separator: ", "))"
+    throw HeatsweepError(message + SpellingSuggestion.text(for: name, among: names))
   }
 
   private func bestModels(of arm: String, in experiment: Experiment) -> [TrialRecord] {
@@ -46,13 +52,14 @@ extension StudyDirectory {
     return Ranking(records, in: experiment).best { (isExact ? $0.name : $0.baseName) == arm }?.members ?? []
   }
 
-  /// - Throws: `HeatsweepError` if the patients are unknown, without which another arm might be chosen.
-  private func chosenModels(of experiment: Experiment) throws -> [TrialRecord] {
+  private func recommendedModels(of experiment: Experiment) throws -> [TrialRecord] {
+    // This throws if the patients of the test images are unknown, since the analysis might then choose another arm.
     _ = try storedDatasets()
-    return conclusions().first { $0.experiment == experiment.name }?.models(among: records) ?? []
+    let conclusions = updateReport() ?? report().conclusions
+    return conclusions.first { $0.experiment == experiment.name }?.models(among: records) ?? []
   }
 
-  /// Returns the mean of some trained models of an experiment, with the preparation of its images.
+  /// Returns the ensemble of some trained models of an experiment, with its preprocessing.
   /// - Parameter records: at least one trial.
   package func pipeline(of records: [TrialRecord]) throws -> Pipeline {
     let source = records[0].trial.experiment.source
@@ -71,4 +78,9 @@ extension StudyDirectory {
   package func model(of record: TrialRecord) throws -> TrainedModel {
     try record.trial.model(contentsOf: weightsFile(of: record.trial))
   }
+}
+
+extension Arm {
+  /// The name of the arm and, if it is a point of a grid, the name that the grid has in the study file.
+  fileprivate var names: [String] { [name, baseName].filter { !$0.isEmpty } }
 }

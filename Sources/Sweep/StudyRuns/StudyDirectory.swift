@@ -9,13 +9,13 @@ import Report
 import Studies
 import TrialResults
 
-/// A study's output directory: the study and the results of its trials. Commands, dashboard and report read it through
-/// this type. `StudyWatcher` finds later changes.
+/// A snapshot of an output directory: the study and the results of its trials. Commands, dashboard and report read
+/// it through this type. `StudyWatcher` finds later changes.
 package struct StudyDirectory: Sendable {
   package let url: URL
   package let study: Study
   package let records: [TrialRecord]
-  let stored: StoredStudy
+  package let stored: StoredStudy
   let analysisPlan: AnalysisPlan
 
   /// - Throws: `HeatsweepError` if the directory contains no study, a damaged one, or one of a newer version.
@@ -30,9 +30,10 @@ package struct StudyDirectory: Sendable {
     let planned = try stored.sweep.decodedTrials()
     let trials = study == storedStudy ? planned : mapTrials(planned.count) { relocation.relocated(planned[$0]) }
     let storedTrials = stored.trials
-    // Results have the values of their trials, so that a damaged file only hides those of the other trials.
+    // Results contain their sampled hyperparameters, so a damaged search state only affects unfinished trials.
     let search = try? SearchState(in: url)
-    records = mapTrials(trials.count) { [study] in TrialRecord(trials[$0], storedTrials[$0], in: study, search: search)
+    records = mapTrials(trials.count) { [study] number in
+      TrialRecord(trials[number], storedTrials[number], in: study, search: search)
     }
   }
 
@@ -43,7 +44,7 @@ package struct StudyDirectory: Sendable {
   /// Returns the progress of a study, without reading its results.
   package static func status(of url: URL) throws -> StudyStatus {
     try StudyStatus(directory: url) { header in
-      // The progress is also shown of a study that only a program with extensions can decode.
+      // A study with custom losses or models cannot be decoded here, but its progress can be shown.
       (try? decode(Study.self, from: header.resolvedStudy, in: url))?.subset?.description
     }
   }
@@ -66,35 +67,11 @@ package struct StudyDirectory: Sendable {
     }
   }
 
-  /// The database has checksums and a version, so that the study is neither damaged nor of a newer version.
+  /// Corruption and newer formats have been ruled out by the store, so the study must use custom extensions.
   private static func unreadableStudy(in directory: URL, reason: String) -> HeatsweepError {
     let path = directory.appending(path: StudyStore.fileName).path
     return HeatsweepError("\(path): cannot read the study (\(reason)); use the program that began it")
   }
-
-  /// Throws `HeatsweepError` if the directory contains unrelated files but no study.
-  package static func checkForUnrelatedFiles(in directory: URL) throws {
-    // Files that may exist before the study's store is created.
-    let studyFiles =
-      [
-        "study.lock", "logs", "endpoint", "launch.json", StudyStore.launchedHostsFileName, "web-token", "keys",
-        "lost+found",
-      ]
-      + BatchSystem.allCases.map(\.folderName)
-    let files = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
-    guard !containsStudy(directory),
-      let other = files.sorted().first(where: { !$0.hasPrefix(".") && !studyFiles.contains($0) })
-    else { return }
-    throw HeatsweepError(
-      """
-      \(directory.path): the output directory contains unrelated files, such as '\(other)'; choose another one with \
-      --output
-      """
-    )
-  }
-
-  /// See `StoreHeader.lastRunTime`.
-  package var lastRunTime: Double? { stored.header.lastRunTime }
 
   /// The states of the trials, in the order of `records`.
   package var storedTrials: [StoredTrial] { stored.trials }
@@ -109,54 +86,30 @@ package struct StudyDirectory: Sendable {
     TrialRecord(records[changed.number].trial, changed, in: study)
   }
 
-  /// Requeues finished trials, which keep their results until they have new ones. The directory must be locked.
-  package func retry(_ trials: [StoredTrial]) throws {
-    try StudyStore(directory: url, sweep: stored.sweep).retry(trials.map(\.number))
-    Self.removeTensorBoardFiles(ofTrials: trials.map(\.id), in: url)
-  }
-
-  /// Cancels trials while no coordinator is running.
-  package func cancel(_ trials: [StoredTrial]) throws {
-    let lock = try StudyStore.lock(url)
-    defer { withExtendedLifetime(lock) {} }
-    try StudyStore(directory: url, sweep: stored.sweep).cancel(trials.map(\.number))
-  }
-
-  /// TensorBoard cannot reopen a finished run, so the files of trials that change are written again.
-  static func removeTensorBoardFiles(ofTrials ids: some Sequence<String>, in directory: URL) {
+  /// Removes the TensorBoard files of trials that are trained again, since TensorBoard cannot reopen a finished run.
+  package static func removeTensorBoardFiles(ofTrials ids: some Sequence<String>, in directory: URL) {
     for id in ids {
       try? FileManager.default.removeItem(at: directory.appending(path: "tensorboard/\(id)"))
     }
   }
 
-  /// A phrase with the estimated duration of the full study; `nil` if an arm has no trained model.
-  package func fullStudyEstimate(workers: Int) -> String? {
-    guard let seconds = study.fullStudySeconds(from: records) else { return nil }
-    // Includes workers on other machines that returned a result.
-    let workerCount = max(workers, Set(records.compactMap(\.worker)).count, 1)
-    let usedWorkers = min(workerCount, study.fullTrialCount)
-    return "the full study would take about \((seconds / Double(usedWorkers)).formattedDuration) with "
-      + usedWorkers.counted("worker")
-  }
-
   /// Writes `results.csv`, `summary.json`, the figures and the report into the directory.
-  /// - Returns: the report, its path, and anything that is missing from it or its comparisons and is not among its
-  ///   caveats, one line each.
+  /// - Returns: the report, its path, and warnings about missing figures or comparisons.
   package func writeReport(
     format: StudyReport.Format = .html
   ) throws -> (report: StudyReport, file: URL, warnings: [String]) {
-    // The summary has no images, so they need not be read.
-    let externalTests = externalTests
     let examples =
-      format == .json
-      ? nil : ModelExamples(records: records, study: study, models: modelsDirectory, externalTests: externalTests)
-    let report = report(examples: examples)
-    return (report, try report.write(to: url, format: format), report.warnings + (examples?.warnings ?? []))
+      switch format {
+      case .html: ModelExamples(records: records, study: study, models: modelsDirectory, externalTests: externalTests)
+      case .json: ModelExamples()
+      }
+    let report = report(showing: examples)
+    return (report, try report.write(to: url, format: format), report.warnings + examples.warnings)
   }
 
   /// Analyzes the results, without writing a file.
-  /// - Parameter examples: `nil` for a report without figures.
-  package func report(examples: ModelExamples?) -> StudyReport {
+  /// - Parameter shown: the example images of the figures.
+  package func report(showing shown: ModelExamples = ModelExamples()) -> StudyReport {
     var datasets: [DatasetRecord] = []
     // The digest is taken first, so that a test that ends meanwhile makes the report outdated.
     let digest = StoredSummary.digest(of: stored.header, in: url)
@@ -170,8 +123,8 @@ package struct StudyDirectory: Sendable {
     var report = StudyReport(
       study: study, studyText: stored.sweep.studyText,
       analysisPlan: analysisPlan, records: records,
-      images: examples?.images ?? [], examples: examples?.maps ?? [], regions: examples?.regions ?? [],
-      swaps: examples?.swaps ?? [], datasets: datasets, externalTests: externalTests, caveats: caveats,
+      images: shown.images, examples: shown.maps, regions: shown.regions, swaps: shown.swaps, datasets: datasets,
+      externalTests: externalTests, caveats: caveats,
       versions: .current, isContinuing: isRunning || stored.trials.contains { $0.state == .otherShard })
     report.resultsDigest = digest
     return report
@@ -194,9 +147,14 @@ package struct StudyDirectory: Sendable {
   /// The directory of the models, which contains a directory per trial.
   package var modelsDirectory: URL { url.appending(path: "models") }
 
+  /// Returns the directory with the weights, example heatmaps and checkpoints of a trial.
+  package static func modelDirectory(ofTrial id: String, in directory: URL) -> URL {
+    directory.appending(path: "models/\(id)")
+  }
+
   /// Returns the path of a trial's weights. The file exists once the trial is trained.
   package func weightsFile(of trial: Trial) -> URL {
-    modelsDirectory.appending(path: trial.id).appending(path: TrialResult.weightsFileName)
+    Self.modelDirectory(ofTrial: trial.id, in: url).appending(path: TrialResult.weightsFileName)
   }
 
   /// - Parameter name: the trial's ID or number: the columns `trial_id` and `trial` of `results.csv`.
@@ -216,30 +174,6 @@ package struct StudyDirectory: Sendable {
         "\(url.path): the trial '\(name)' has no model: \(record.exclusionReason ?? "it is not finished")")
     }
     return record
-  }
-}
-
-extension TrialRecord {
-  /// A trial that runs again has the state of its earlier result. A result that cannot be decoded gives the state
-  /// `unreadable`.
-  /// - Parameter search: has the values that an adaptive sampler has chosen for trials without a result.
-  package init(_ trial: Trial, _ stored: StoredTrial, in study: Study, search: SearchState? = nil) {
-    let result = stored.result.flatMap { try? JSONDecoder().decode(TrialResult.self, from: $0) }
-    let state: State =
-      if let result {
-        result.state
-      } else {
-        switch stored.state {
-        case .done: .unreadable
-        case .failed: .failed
-        case .cancelled: .cancelled
-        default: .pending
-        }
-      }
-    let values = result?.sampledValues ?? (trial.awaitsSampler ? search?.trials[trial.id]?.values : nil)
-    self.init(
-      trial: values.flatMap { study.applying($0, to: trial) } ?? trial, state: state, result: result,
-      failure: stored.failureReason, worker: stored.worker, attempts: stored.attempts)
   }
 }
 

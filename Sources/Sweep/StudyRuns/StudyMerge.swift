@@ -3,7 +3,6 @@ import Coordination
 import Documents
 import Files
 import Foundation
-import Report
 import Studies
 import TrialResults
 
@@ -32,14 +31,15 @@ package struct StudyMerge {
     }
   }
 
-  /// Fields of the study file. Paths may differ, since files are compared by their digests.
+  /// Returns the fields of the study file that differ. Paths may differ, since files are compared by their digests.
   private static func differences(of part: StudyDirectory, from first: StudyDirectory) throws -> [String] {
     guard part.storedTrials.map(\.id) == first.storedTrials.map(\.id) else {
       return ["its experiments, arms or trials_per_arm"]
     }
     for (stored, reference) in zip(part.storedTrials, first.storedTrials)
     where stored.plan.identity != reference.plan.identity {
-      return try Trial(payload: stored.plan.payload).trainingChanges(since: Trial(payload: reference.plan.payload))
+      let trial = try Trial(payload: stored.plan.payload)
+      return try trial.trainingChanges(since: Trial(payload: reference.plan.payload)).map(\.description)
     }
 
     func differs<Value: Equatable>(_ setting: (Experiment) -> Value) -> Bool {
@@ -48,6 +48,7 @@ package struct StudyMerge {
 
     let fields = [
       (name: "evaluation", differs: differs(\.evaluation)),
+      (name: "data.group", differs: differs(\.source.customDataset?.group?.digest)),
       (name: "min_validation_accuracy", differs: differs(\.minValidationAccuracy)),
       (name: "min_selection_accuracy", differs: differs(\.minSelectionAccuracy)),
       (name: "comparisons", differs: part.study.plannedComparisons != first.study.plannedComparisons),
@@ -55,30 +56,30 @@ package struct StudyMerge {
     return fields.filter(\.differs).map(\.name)
   }
 
-  /// Creates an output directory with the outcome of each trial from the first part that has one; results come first.
+  /// Creates an output directory with the first result of each trial or, without any, its first failure.
   /// - Returns: warnings for the user.
   package func write(to output: URL) throws -> [String] {
     let existingFiles = (try? FileManager.default.contentsOfDirectory(atPath: output.path)) ?? []
     guard existingFiles.isEmpty else {
       throw HeatsweepError("\(output.path): is not empty; choose a new directory with --output")
     }
-    // The directory gets its name when it is complete.
-    let draft = URL(filePath: DurableFile.temporaryPath(for: output.path))
-    try draft.makeDirectory()
-    defer { try? FileManager.default.removeItem(at: draft) }
+    // The directory is renamed into place when it is complete.
+    let staging = URL(filePath: DurableFile.temporaryPath(for: output.path))
+    try staging.makeDirectory()
+    defer { try? FileManager.default.removeItem(at: staging) }
     let outcomes = parts[0].storedTrials.indices.compactMap(outcome)
     do {
       for (part, trial) in outcomes {
-        try copyFiles(of: trial, from: part, to: draft)
+        try copyFiles(of: trial, from: part, to: staging)
       }
       let datasets = StudyDirectory.datasetsFileName
-      try copyIfPresent(parts[0].url.appending(path: datasets), to: draft.appending(path: datasets))
+      try copyIfPresent(parts[0].url.appending(path: datasets), to: staging.appending(path: datasets))
     } catch {
       throw HeatsweepError(error, at: output.path)
     }
-    try StudyStore(directory: draft, sweep: parts[0].stored.sweep).adopt(outcomes.map(\.trial))
-    let externalWarnings = try writeExternalTests(to: draft)
-    try DurableFile.rename(draft.path, to: output.path)
+    try StudyStore(directory: staging, sweep: parts[0].stored.sweep).adopt(outcomes.map(\.trial))
+    let externalWarnings = try writeExternalTests(to: staging)
+    try DurableFile.rename(staging.path, to: output.path)
     return warnings(missingCount: parts[0].storedTrials.count - outcomes.count, output: output) + externalWarnings
   }
 
@@ -89,7 +90,9 @@ package struct StudyMerge {
   }
 
   private func copyFiles(of trial: StoredTrial, from part: StudyDirectory, to output: URL) throws {
-    try copyIfPresent(part.modelsDirectory.appending(path: trial.id), to: output.appending(path: "models/\(trial.id)"))
+    try copyIfPresent(
+      StudyDirectory.modelDirectory(ofTrial: trial.id, in: part.url),
+      to: StudyDirectory.modelDirectory(ofTrial: trial.id, in: output))
     try copyIfPresent(
       URL(filePath: StudyLogs(of: part.url).path(ofTrial: trial.id)),
       to: URL(filePath: StudyLogs(of: output).path(ofTrial: trial.id)))
@@ -101,7 +104,7 @@ package struct StudyMerge {
     try FileManager.default.copyItem(at: source, to: target)
   }
 
-  /// Keeps the tests on other images that all parts have made.
+  /// Merges the external tests that all parts have run.
   /// - Returns: warnings about those that are left out.
   private func writeExternalTests(to output: URL) throws -> [String] {
     let all = parts.map(\.externalTests)
@@ -111,19 +114,7 @@ package struct StudyMerge {
         guard let other = tests.first(where: { $0.name == test.name && $0.imageCounts == test.imageCounts }) else {
           return nil
         }
-        test.metrics.merge(other.metrics) { own, _ in own }
-        test.modelDigests.merge(other.modelDigests) { own, _ in own }
-        test.regionOverlaps.merge(other.regionOverlaps) { own, _ in own }
-        test.regionExamples.merge(other.regionExamples) { own, _ in own }
-        test.predictions.merge(other.predictions) { own, others in
-          var all = own
-          // Logits are stored in the order of the images.
-          guard own.images == others.images else { return all }
-          all.logits.merge(others.logits) { first, _ in first }
-          all.patientDecisions.merge(others.patientDecisions) { first, _ in first }
-          all.oodLevels.merge(others.oodLevels) { first, _ in first }
-          return all
-        }
+        test.merge(other)
       }
       return test
     }

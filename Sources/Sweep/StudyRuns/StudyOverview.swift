@@ -10,11 +10,9 @@ import Terminal
 package struct StudyOverview: WatchedStatus {
   /// Adds the results of a study to each of its statuses. They take long to read, so that they are cached.
   package struct Reader {
-    /// While the study runs, reading its results takes at most a tenth of the time.
-    private static let pauseFactor = 9
-
     private let directory: URL
-    private var last: (status: StudyStatus, results: Availability, nextStart: ContinuousClock.Instant)?
+    private var cached: (trials: StudyStatus.TrialCounts, results: Results)?
+    private var throttle = Throttle()
 
     package init(directory: URL) {
       self.directory = directory
@@ -28,14 +26,15 @@ package struct StudyOverview: WatchedStatus {
 
     private mutating func results(at status: StudyStatus) -> Availability {
       guard !status.isOnKubernetes else { return .onCluster }
-      let start = ContinuousClock.now
-      if let last, status.isRunning, last.status.trials == status.trials || start < last.nextStart {
-        return last.results
+      if let cached, status.isRunning {
+        guard cached.trials != status.trials, throttle.isReady else { return .read(cached.results) }
       }
       do {
-        let results = Availability.read(try Results(in: directory, at: status))
-        last = (status, results, .now + (.now - start) * Self.pauseFactor)
-        return results
+        let start = ContinuousClock.now
+        let results = try Results(in: directory, at: status)
+        throttle.pause(after: .now - start)
+        cached = (status.trials, results)
+        return .read(results)
       } catch {
         return .unreadable(error)
       }
@@ -46,7 +45,7 @@ package struct StudyOverview: WatchedStatus {
     case read(Results)
     case onCluster
 
-    /// The results cannot be read, for example since the study needs extensions that this program lacks.
+    /// The results cannot be read, for example since the study uses custom losses or models of another program.
     case unreadable(any Error)
   }
 
@@ -62,7 +61,7 @@ package struct StudyOverview: WatchedStatus {
       case trials
     }
 
-    /// More results take too long to analyze for a glance at a running study. Its last report is shown instead.
+    /// With more results, the analysis would delay the status of a running study, so its last report is shown.
     private static let maxLiveResultCount = 200
 
     let rankings: [RankingTable]
@@ -85,8 +84,9 @@ package struct StudyOverview: WatchedStatus {
       } else {
         let directory = try StudyDirectory(url)
         rankings = directory.study.leaderboards(of: directory.records).compactMap(RankingTable.init)
-        conclusions = directory.conclusions()
-        origin = directory.storedConclusions == nil ? .trials : .currentReport
+        let reported = directory.updateReport()
+        conclusions = reported ?? directory.report().conclusions
+        origin = reported == nil ? .trials : .currentReport
       }
       findings = ExecutiveSummary(conclusions, of: try StudyDirectory.study(of: header, in: url))
       let file = url.appending(path: StudyDirectory.reportFileName)
@@ -110,33 +110,33 @@ package struct StudyOverview: WatchedStatus {
     "to see the dashboard, run: heatsweep status \(directory.shellWord) --web"
   }
 
-  private var known: Results? { if case .read(let known) = results { known } else { nil } }
+  private var loaded: Results? { if case .read(let loaded) = results { loaded } else { nil } }
 
   package var resultLines: [String] {
     var lines = [link.map { "dashboard: \($0.outputText)" } ?? Self.dashboardAdvice(directory: directory)]
     switch results {
     case .onCluster:
-      // The command needs a running coordinator. Without one, the status has other advice.
+      // `heatsweep report` needs a running coordinator. Without one, the status of the queue says what to do.
       let fix =
         status.queue?.advice == nil ? "; to fetch those so far, run: heatsweep report \(directory.shellWord)" : ""
       lines = ["no results are shown: they are on the cluster\(fix)"]
     case .unreadable(let error): lines.append("no results are shown: \(error)")
-    case .read(let known):
-      if known.origin == .earlierReport { lines.append("as of the last report:") }
-      lines += StudyReport.lines(known.findings.statusSentences(hasVerdict: status.hasVerdict))
-      lines += known.rankings.flatMap(\.lines)
+    case .read(let loaded):
+      if loaded.origin == .earlierReport { lines.append("as of the last report:") }
+      lines += StudyReport.lines(loaded.findings.statusSentences(hasVerdict: status.hasVerdict))
+      lines += loaded.rankings.flatMap(\.lines)
     }
     if let reportLine { lines.append(reportLine) }
-    // The directory may come from someone else.
+    // The directory is untrusted input, so control characters are removed.
     return lines.map { $0.sanitized(maxLength: 2000) }
   }
 
   private var reportLine: String? {
-    guard let known else { return nil }
-    if status.isRunning { return known.report.map { "report so far: \($0.path)" } }
-    if let report = known.report, known.origin == .currentReport { return "report: \(report.path)" }
+    guard let loaded else { return nil }
+    if status.isRunning { return loaded.report.map { "report so far: \($0.path)" } }
+    if let report = loaded.report, loaded.origin == .currentReport { return "report: \(report.path)" }
     guard status.trials.finished > 0 else { return nil }
-    let problem = known.report != nil ? "the report is out of date" : "there is no report"
+    let problem = loaded.report != nil ? "the report is out of date" : "there is no report"
     return "\(problem); to write it, run: heatsweep report \(directory.shellWord)"
   }
 
@@ -144,9 +144,9 @@ package struct StudyOverview: WatchedStatus {
   package func encode(to encoder: any Encoder) throws {
     try status.encode(to: encoder)
     var container = encoder.container(keyedBy: CodingKeys.self)
-    try container.encode(known?.conclusions ?? [], forKey: .conclusions)
-    try container.encodeIfPresent(status.hasVerdict ? known?.findings.text : nil, forKey: .verdict)
-    try container.encodeIfPresent(known?.report?.path, forKey: .report)
+    try container.encode(loaded?.conclusions ?? [], forKey: .conclusions)
+    try container.encodeIfPresent(status.hasVerdict ? loaded?.findings.text : nil, forKey: .verdict)
+    try container.encodeIfPresent(loaded?.report?.path, forKey: .report)
     try container.encodeIfPresent(link?.outputURL, forKey: .dashboard)
   }
 }

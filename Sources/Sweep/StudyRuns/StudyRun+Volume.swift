@@ -9,7 +9,7 @@ import Launchers
 extension StudyRun {
   private static let volumeImages = PodFiles.volume.appending(path: PodFiles.imageFolder)
 
-  /// No images are prepared on the volume, so that the build does not matter.
+  /// The cache needs no build ID, since pods only read images that are already preprocessed.
   private static let volumeCache = DatasetCache(url: volumeImages) { "" }
 
   /// Returns the study of this pod's volume.

@@ -1,7 +1,5 @@
 import Cluster
-import Coordination
 import Datasets
-import Documents
 import Files
 import Foundation
 import Studies
@@ -10,29 +8,30 @@ import TrialResults
 
 /// A study that is run in an output directory.
 package struct StudyRun: Sendable {
-  package let study: Study
+  package private(set) var study: Study
   package let directory: URL
 
   /// The trials in the form in which the cluster stores and sends them.
-  package let sweep: Sweep
+  package private(set) var sweep: Sweep
 
-  package let trials: [Trial]
+  package private(set) var trials: [Trial]
 
-  /// Provides the images for workers on other machines.
+  /// The source of the images, also for workers on other machines.
   package let datasets: DatasetStore
 
   /// Whether the study is resumed with files at other paths than the stored ones.
   private(set) var hasMovedFiles = false
 
-  /// The study file, for commands in messages; `nil` if the study is resumed from its directory.
+  /// The path of the study file, for suggested commands; `nil` if the study is resumed from its directory.
   package var file: String?
 
-  /// The folder with the images of demos that another machine has generated; `nil` to generate them here.
+  /// The folder with demo images that another machine has generated; `nil` to generate them here.
   var generatedImages: URL?
 
   /// The numbers of the trials that other shards train; `nil` for the same ones as in the previous run.
   let otherShards: Set<Int>?
 
+  /// Plans the trials of a study file. If the directory has results, their precision and sampled values are reused.
   /// - Parameters:
   ///   - text: the contents of the study file.
   ///   - datasets: the store that the study was resolved with.
@@ -57,23 +56,19 @@ package struct StudyRun: Sendable {
     otherShards = try shard?.otherTrials(among: trials) ?? []
   }
 
-  /// The study of an output directory, to be resumed.
+  /// Reads the study of an output directory, and checks that its images and weights are still available.
   /// - Parameter movedFiles: the new location of the study's images and weights; `nil` to look beside the directory if
   ///   they are missing.
   /// - Throws: `HeatsweepError` if the directory contains no study, or one of a newer version; `WeightsError` if
   ///   pretrained weights are missing or have changed.
   package init(resuming directory: URL, movedFiles: URL? = nil, datasets: DatasetStore = DatasetStore()) throws {
-    self.datasets = datasets
-    let snapshot = try StoredStudy(directory: directory)
+    try self.init(storedIn: directory, datasets: datasets)
     let relocation = FileRelocation(near: directory, namedFolder: movedFiles)
-    self.directory = directory
-    otherShards = nil
-    let stored = snapshot.sweep
-    study = relocation.relocated(try StudyDirectory.study(of: snapshot.header, in: directory))
-    let storedTrials = try stored.decodedTrials()
+    let storedTrials = trials
+    study = relocation.relocated(study)
     trials = storedTrials.map(relocation.relocated)
     hasMovedFiles = trials != storedTrials
-    sweep = hasMovedFiles ? try stored.moved(to: study, trials: trials) : stored
+    if hasMovedFiles { sweep = try sweep.moved(to: study, trials: trials) }
     try checkImages(movedFrom: storedTrials)
     // Loads the weights only to check them.
     let cache = WeightsCache()
@@ -82,7 +77,7 @@ package struct StudyRun: Sendable {
     }
   }
 
-  /// The study of an output directory as it is, without looking for its images and weights.
+  /// Reads the study of an output directory, without looking for its images and weights.
   package init(storedIn directory: URL, datasets: DatasetStore) throws {
     self.directory = directory
     self.datasets = datasets
@@ -93,8 +88,8 @@ package struct StudyRun: Sendable {
     trials = try sweep.decodedTrials()
   }
 
-  /// Stores what reports say about the user's own images in the output directory, which must exist, and returns it.
-  /// If the images can no longer be read, the stored records are kept; without any, the error is thrown.
+  /// Stores the metadata of custom datasets, which reports need, in the output directory, which must exist.
+  /// - Returns: the records that were written. If the images can no longer be read, the stored ones are kept instead.
   @discardableResult package func recordDatasets() throws -> [DatasetRecord] {
     let file = directory.appending(path: StudyDirectory.datasetsFileName)
     let records: [DatasetRecord]
@@ -109,7 +104,7 @@ package struct StudyRun: Sendable {
     return records
   }
 
-  /// Throws unless the user's own images are available, and those at new paths are the same as before.
+  /// Throws unless the images of custom datasets are available, and those at new paths are the same as before.
   private func checkImages(movedFrom storedTrials: [Trial]) throws {
     var checked: Set<String> = []
     for (trial, stored) in zip(trials, storedTrials) where checked.insert(trial.experiment.name).inserted {
@@ -129,72 +124,5 @@ package struct StudyRun: Sendable {
           "\(dataset.settings.name): these are not the images of the study; give their new location with --data")
       }
     }
-  }
-
-  /// Sets the options that depend on the study.
-  package func configure(_ options: inout CoordinatorOptions) throws {
-    options.subset = study.subset?.description
-    options.workload = try StudyWorkload(self)
-    options.deviceMatching = deviceMatching
-    options.timeLimits = TimeLimits(
-      trial: study.maxTime?.trial.map { .seconds($0) }, study: study.maxTime?.study.map { .seconds($0) })
-    options.order = TrialOrder(of: trials).numbers
-    options.otherShards = otherShards
-  }
-
-  /// Removes the checkpoints of finished trials, which remain if a process is killed just after a result is stored.
-  package func removeLeftoverCheckpoints(of trials: [StoredTrial]) {
-    for trial in trials where trial.state == .done {
-      for checkpoint in Checkpoints(directory: directory.appending(path: "models/\(trial.id)")).all {
-        try? FileManager.default.removeItem(at: checkpoint.url)
-      }
-    }
-  }
-
-  /// Lets hosts share the features of frozen pretrained layers.
-  package func featureSharing(maxBytes: Int) -> FileSharing {
-    let sharingTrials = Set(TrialOrder.featureKeys(of: trials).keys)
-    return FileSharing(isUsed: { sharingTrials.contains($0) }, maxBytes: maxBytes)
-  }
-
-  /// A line for the user if trials remain, and the stored results are from another build than this one.
-  package func noticeOfOtherBuilds(than build: String) -> String? {
-    guard let counts = (try? StudyDirectory.status(of: directory))?.trials, counts.withResults < trials.count else {
-      return nil
-    }
-    let current = MachineInfo.shortened(build: build)
-    let others = TrialOrigin.all(in: directory).compactMap { $0.value.machine?.build }.filter { $0 != current }
-    guard !others.isEmpty else { return nil }
-    return """
-      another build of heatsweep (\(Set(others).sorted().joined(separator: ", "))) has trained \
-      \(others.count.counted("trial")); this one is \(current), and its results may differ. See the column \
-      worker_build of results.csv
-      """
-  }
-
-  /// The trials that must use the same kind of device. With `device: auto`, all arms train a replicate on the same kind
-  /// of device, since replicates are compared in pairs.
-  private var deviceMatching: DeviceMatching {
-    guard study.device == .auto else { return DeviceMatching(requiresGPU: study.device == .gpu) }
-    var matches = [[Int]](repeating: [], count: trials.count)
-    for replicates in Dictionary(grouping: trials, by: { [$0.experiment.name, "\($0.replicate)"] }).values {
-      let numbers = replicates.map(\.number)
-      for number in numbers {
-        matches[number] = numbers
-      }
-    }
-    var matching = DeviceMatching(matches: { [matches] in matches[$0] })
-    for (number, origin) in TrialOrigin.all(in: directory) {
-      guard let machine = origin.machine else { continue }
-      matching.usedDevices[number] = machine.gpu == nil ? .cpu : .gpu
-    }
-    return matching
-  }
-}
-
-extension WeightsFile {
-  /// The data that workers request (see `Workload.data(named:)`); `nil` if the file is missing or has changed.
-  var dataForWorkers: (bytes: Data, path: String?)? {
-    (try? contents()).map { (bytes: $0, path: nil) }
   }
 }

@@ -12,6 +12,12 @@ import TrialResults
 /// Decodes and trains trials, which are opaque data to the cluster. The trials of an external test classify images
 /// instead.
 package struct StudyTrialRunner: TrialRunner {
+  private struct Inputs {
+    let images: TrialImages
+    let weights: PretrainedWeights?
+    let imageLoadingTime: Duration
+  }
+
   private let imageCache: ImageCache
   private let weightsCache = WeightsCache()
   private let features: FeatureCache
@@ -36,7 +42,7 @@ package struct StudyTrialRunner: TrialRunner {
   }
 
   package func run(_ session: TrialSession) throws -> TrialOutcome {
-    warnings.send(to: session)
+    warnings.setSession(session)
     switch try WorkerTask(payload: session.payload) {
     case .train(let trial): return try train(trial, in: session)
     case .classify(let chunk): return try chunkRunner.run(chunk, in: session)
@@ -44,42 +50,57 @@ package struct StudyTrialRunner: TrialRunner {
   }
 
   private func train(_ planned: Trial, in session: TrialSession) throws -> TrialOutcome {
-    let trial: Trial = planned.awaitsSampler ? try session.answer(to: .trial) : planned
+    let trial: Trial = planned.awaitsSampler ? try session.ask(.trial) : planned
     if let reason = trial.rejectionReason { throw HeatsweepError("invalid trial: \(reason)") }
-    let pretrainedWeights: PretrainedWeights?
-    let images: TrialImages
-    let loadingSeconds: Double
+    try trial.pinInstructionSet()
+    if trial.experiment.usesBFloat16, !BFloat16Product.isFast {
+      session.log("this CPU has no bfloat16 instructions; the study's bfloat16 is emulated at the speed of float32")
+    }
+    let inputs = try loadInputs(of: trial, in: session)
+    let trainer = try makeTrainer(for: trial, inputs, in: session)
+    // A study for CPUs may have workers that could use a GPU.
+    let usedDevice = trial.requiredDevice == .cpu ? .cpu : device
+    var result = try usedDevice.run(trainer.run)
+    var machine = MachineInfo.current
+    machine.gpu = usedDevice.gpu
+    machine.build = MachineInfo.shortened(build: build)
+    result.machine = machine
+    result.loadingSeconds = inputs.imageLoadingTime / .seconds(1)
+    if trial.arm.isAdaptive { result.sampledValues = trial.sampledValues }
+    return try result.outcome()
+  }
+
+  private func loadInputs(of trial: Trial, in session: TrialSession) throws -> Inputs {
     do {
-      if let set = trial.instructionSet { try InstructionSet.pin(set) }
-      if trial.experiment.usesBFloat16, !BFloat16Product.isFast {
-        session.log("this CPU has no bfloat16 instructions; the study's bfloat16 is emulated at the speed of float32")
-      }
-      pretrainedWeights = try weightsCache.weights(for: trial, remoteData: session.remoteData)
+      let weights = try weightsCache.weights(for: trial, remoteData: session.remoteData)
       let start = ContinuousClock.now
-      images = try imageCache.images(for: trial, remoteData: session.remoteData) { line in
+      let images = try imageCache.images(for: trial, remoteData: session.remoteData) { line in
         if session.isCancelled { throw CancellationError() }
         session.report(fraction: 0, description: line, setupFraction: 0)
       }
-      loadingSeconds = (ContinuousClock.now - start) / .seconds(1)
-    } catch let error where error is InstructionSetError || error is WeightsError || error is ImageError {
-      // Another machine may have the required CPU or files, so this is not a failure of the trial.
+      return Inputs(images: images, weights: weights, imageLoadingTime: .now - start)
+    } catch let error where error is WeightsError || error is ImageError {
+      // Another machine may have the files, so this is not a failure of the trial.
       throw WorkerFault("\(error)")
     }
+  }
+
+  /// Returns a trainer whose progress, checkpoints and pruning go through the session.
+  private func makeTrainer(for trial: Trial, _ inputs: Inputs, in session: TrialSession) throws -> TrialTrainer {
     var trainer = TrialTrainer(
-      trial: trial, images: images, pretrained: pretrainedWeights, directory: session.directory)
+      trial: trial, images: inputs.images, pretrained: inputs.weights, directory: session.directory)
     trainer.stagingDirectory = session.stagingDirectory
     trainer.inheritedImages = try weightsCache.trainingImages(for: trial, remoteData: session.remoteData)
     trainer.featureCache = features
     features.share(through: session.fileExchange)
     trainer.warn = session.warnAboutMachine
-    let progress = ProgressRelay { progress in
-      session.report(
-        fraction: progress.fraction, description: progress.description, setupFraction: progress.setupFraction)
+    let relay = ProgressRelay {
+      session.report(fraction: $0.fraction, description: $0.description, setupFraction: $0.setupFraction)
     }
-    trainer.reportProgress = { progress.report($0) }
-    // The trainer polls for cancellation between all batches.
+    trainer.reportProgress = { relay.report($0) }
+    // The trainer polls for cancellation between all batches, which also shows that it has not stalled.
     trainer.isCancelled = {
-      progress.didAdvance()
+      relay.didAdvance()
       didFinishBatch(session)
       return session.isCancelled
     }
@@ -88,34 +109,44 @@ package struct StudyTrialRunner: TrialRunner {
     trainer.shouldPrune = { epochs in
       let value = epochs.last?.selectionAccuracy ?? 0
       let isLast = trial.arm.isComplete(after: epochs)
-      return try session.answer(to: .shouldPrune(epoch: epochs.count, value: value, isLast: isLast))
+      return try session.ask(.shouldPrune(epoch: epochs.count, value: value, isLast: isLast))
     }
-    // A study for CPUs may have workers that could use a GPU.
-    let device = trial.requiredDevice == .cpu ? .cpu : device
-    var result = try device.run(trainer.run)
-    result.loadingSeconds = loadingSeconds
-    result.machine = .current
-    result.machine?.gpu = device.gpu
-    result.machine?.build = MachineInfo.shortened(build: build)
-    if trial.arm.isAdaptive { result.sampledValues = trial.sampledValues }
-    // A result without a test evaluation is from training that was not completed, which saves no weights.
-    let outputFiles = result.test == nil ? [] : TrialResult.fileNames
-    return TrialOutcome(
-      payload: try JSONEncoder.stable.encode(result),
-      reproducible: try JSONEncoder.stable.encode(result.reproduciblePart), kind: result.kind, outputFiles: outputFiles)
+    return trainer
+  }
+}
+
+extension Trial {
+  /// Makes this process compute with the instruction set that the study requires, if any.
+  func pinInstructionSet() throws(WorkerFault) {
+    do {
+      if let instructionSet { try InstructionSet.pin(instructionSet) }
+    } catch {
+      // Another machine may have the required CPU, so this is not a failure of the trial.
+      throw WorkerFault("\(error)")
+    }
   }
 }
 
 extension TrialSession {
-  /// Waits for the answer of the coordinator's `SearchService`.
-  fileprivate func answer<Answer: Decodable>(to question: SearchQuery) throws -> Answer {
+  /// Sends a query to the coordinator's `SearchService`, and waits for the answer.
+  fileprivate func ask<Answer: Decodable>(_ question: SearchQuery) throws -> Answer {
     try JSONDecoder().decode(Answer.self, from: query(question.text(trialID: trialID)))
   }
 }
 
 extension TrialResult {
-  /// What the cluster knows about the result.
-  var kind: ResultKind { divergence != nil ? .diverged : isPruned ? .pruned : .done }
+  var kind: ResultKind {
+    if divergence != nil { return .diverged }
+    return isPruned ? .pruned : .done
+  }
+
+  /// Returns the result in the form in which it is sent to the coordinator.
+  fileprivate func outcome() throws -> TrialOutcome {
+    // Diverged and pruned trials are not tested, and save no weights.
+    TrialOutcome(
+      payload: try JSONEncoder.stable.encode(self), reproducible: try JSONEncoder.stable.encode(reproduciblePart),
+      kind: kind, outputFiles: test == nil ? [] : Self.fileNames)
+  }
 }
 
 extension MachineInfo {

@@ -4,14 +4,20 @@ import Files
 import Foundation
 import Images
 import Studies
+import Synchronization
 import Training
 import TrialResults
 
 /// The trials of a study as its coordinator sees them.
-struct StudyWorkload: Workload {
+final class StudyWorkload: Workload {
+  /// Rankings of a search that take longer than this are throttled, since they run on the coordinator's thread.
+  private static let slowRanking = Duration.milliseconds(250)
+
   private let run: StudyRun
   private let search: SearchService?
-  private let progress: SearchProgress
+  private let records: StoredRecords
+  private let searches: [Experiment]
+  private let rankingThrottle = Mutex(Throttle())
 
   /// The images and the pretrained weights, by the names under which workers request them.
   private let images: [String: ImageSets.Source]
@@ -21,7 +27,8 @@ struct StudyWorkload: Workload {
     self.run = run
     let records = StoredRecords(of: run)
     search = try SearchService(run.study, trials: run.trials, directory: run.directory) { try records.current() }
-    progress = SearchProgress(of: run, records: records)
+    self.records = records
+    searches = run.study.experiments.filter(\.isSearch)
     let sources = run.trials.map { ImageSets.Source(of: $0) }
     images = Dictionary(sources.map { ($0.name, $0) }) { first, _ in first }
     let files = run.study.experiments.flatMap(\.alternatives).compactMap(\.weights)
@@ -44,8 +51,16 @@ struct StudyWorkload: Workload {
     try search?.answer(to: query, for: id)
   }
 
+  /// Compares a result of a hyperparameter search with the best so far; `nil` for other trials, and while throttled.
   func describeResult(ofTrial number: Int) -> String? {
-    progress.description(ofTrial: number)
+    let experiment = searches.first { $0.name == run.trials[number].experiment.name }
+    guard let experiment, rankingThrottle.withLock(\.isReady) else { return nil }
+    guard let all = try? records.current(), all.indices.contains(number) else { return nil }
+    let start = ContinuousClock.now
+    let text = run.study.leaderboard(of: all, in: experiment).progressText(after: all[number])
+    let duration = ContinuousClock.now - start
+    if duration > Self.slowRanking { rankingThrottle.withLock { $0.pause(after: duration) } }
+    return text
   }
 
   func maxFileSize(_ kind: FileOffer.Kind, ofTrial number: Int) -> Int {
@@ -60,10 +75,10 @@ struct StudyWorkload: Workload {
 
   func rejectionReason(of report: ResultReport, files: URL?) -> String? {
     // The reason may quote names from the worker's files.
-    defect(of: report, files: files)?.sanitized(maxLength: MessageLimits.longTextLength)
+    validationError(of: report, files: files)?.sanitized(maxLength: MessageLimits.longTextLength)
   }
 
-  private func defect(of report: ResultReport, files: URL?) -> String? {
+  private func validationError(of report: ResultReport, files: URL?) -> String? {
     let trial = trial(report.attempt.trialNumber)
     guard let result = try? JSONDecoder().decode(TrialResult.self, from: report.payload) else {
       return "it cannot be decoded"
@@ -82,5 +97,12 @@ struct StudyWorkload: Workload {
   /// Returns a trial with the values that its sampler has assigned.
   private func trial(_ number: Int) -> Trial {
     search?.assigned(run.trials[number]) ?? run.trials[number]
+  }
+}
+
+extension WeightsFile {
+  /// The data that workers request (see `Workload.data(named:)`); `nil` if the file is missing or has changed.
+  var dataForWorkers: (bytes: Data, path: String?)? {
+    (try? contents()).map { (bytes: $0, path: nil) }
   }
 }

@@ -2,7 +2,7 @@ import Cluster
 import Foundation
 import TrialResults
 
-/// The part of a `TrialResult` that says how it was made. Whole results would take far longer to decode.
+/// The provenance fields of a `TrialResult`. Whole results would take far longer to decode.
 struct TrialOrigin: Decodable {
   let trainingVersion: Int
   let machine: MachineInfo?
@@ -13,9 +13,7 @@ struct TrialOrigin: Decodable {
     let origins = mapTrials(stored.count) { TrialOrigin(result: stored[$0].result) }
     return Dictionary(uniqueKeysWithValues: zip(stored.map(\.number), origins)).compactMapValues(\.self)
   }
-}
 
-extension TrialOrigin {
   /// Fails if there is no result, or if it cannot be decoded.
   init?(result: Data?) {
     guard let result, let origin = try? JSONDecoder().decode(Self.self, from: result) else { return nil }

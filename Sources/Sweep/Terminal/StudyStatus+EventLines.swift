@@ -11,10 +11,10 @@ extension StudyStatus {
       let finished = trials.finished > 0 ? ", \(trials.finished) already finished" : ""
       return "\(study): \(trials.planned.counted("trial"))\(finished)"
     case .ended(let seconds, error: nil):
-      var line = "\(trials.fraction) trials finished"
+      var line = "\(trials.progressText) trials finished"
       if trials.pruned > 0 { line += ", \(trials.pruned) pruned" }
       if trials.diverged > 0 { line += ", \(trials.diverged) diverged" }
-      return line + "\(trials.losses), in \(seconds.formattedDuration)"
+      return line + "\(trials.failuresText), in \(seconds.formattedDuration)"
     case .ended:
       // The error is printed last, by the command.
       return nil

@@ -56,11 +56,11 @@ extension StudyStatus {
   }
 
   private var headline: String {
-    var line = "\(study): \(state.rawValue), \(trials.fraction) trials finished"
+    var line = "\(study): \(state.rawValue), \(trials.progressText) trials finished"
     if let elapsedSeconds { line += " after \(elapsedSeconds.formattedDuration)" }
     if let trialsPerHour { line += ", \(trialsPerHour.formattedRate) trials/h" }
     if let secondsLeft, !isComplete { line += ", \(secondsLeft.formattedDuration) left" }
-    return isRunning ? line : line + trials.losses
+    return isRunning ? line : line + trials.failuresText
   }
 
   private var trialCounts: String {

@@ -10,7 +10,7 @@ import Networks
 /// of a person teach it what is meant instead.
 package struct ObjectMasks: Sendable {
   /// A position in an image that the user has marked as the object, or as its background.
-  package struct Click: Codable, Sendable, Equatable {
+  package struct Click: Sendable, Equatable {
     /// The index of the image among the images of all splits.
     package var image: Int
 

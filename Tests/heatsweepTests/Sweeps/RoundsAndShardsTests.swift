@@ -14,7 +14,7 @@ extension EndToEndTests {
       #expect(!sandbox.exists("logs/trials/size-a-01.log"))
       #expect(!sandbox.exists("report.html"))
       try sandbox.succeed(["cancel", "output", "size-endless-00"])
-      try eventually("the path is printed: \(run.errors)") { run.errors.contains(/first figures.*report\.html\n/) }
+      try eventually("the path is printed: \(run.errors)") { run.errors.contains(/interim report.*report\.html\n/) }
       let report = sandbox.text("output/report.html")
       #expect(report.contains("No verdict yet: ") && report.contains("data:image/png"))
       try sandbox.succeed(["cancel", "output", "size-endless-01"])
@@ -61,7 +61,7 @@ extension EndToEndTests {
 struct TrialOrderTests {
   private func orderedIDs(_ text: String) throws -> [String] {
     let trials = try StudyFile(text: text, name: "study").unresolved.trials()
-    return TrialOrder(of: trials).numbers.map { trials[$0].id }
+    return trials.trainingOrder.map { trials[$0].id }
   }
 
   @Test func `replicates come one after the other, over all experiments and arms`() throws {

@@ -1,33 +1,60 @@
 import Cluster
 import Foundation
 import Launchers
+import Logging
 import StudyRuns
 
-/// Reads the status of a study, with what follows from its launch: the command that resumes it, and its batch jobs.
+/// Reads the status of a study, including its batch jobs and the command that resumes it.
 package struct StatusReader {
+  private static let startupTimeout = Duration.seconds(60)
+
   private let directory: URL
   private let watch: BatchWatch
-  private let fetchesResults: Bool
 
-  /// - Parameter fetchesResults: whether a study that has ended on Kubernetes is moved back into the directory.
-  package init(directory: URL, fetchesResults: Bool = true) {
+  package init(directory: URL) {
     self.directory = directory
-    self.fetchesResults = fetchesResults
     watch = BatchWatch(directory: directory)
   }
 
-  package func status() throws -> StudyStatus {
+  func status() throws -> StudyStatus {
     var status = try watch.status { try StudyDirectory.status(of: directory) }
-    if fetchesResults, status.queue?.isEmpty == true, KubernetesJobs(directory: directory).isUnattended {
-      do {
-        try KubernetesSession.fetchIfEnded(directory)
-      } catch is KubernetesError {
-        // The status says what the results wait for.
-      }
-      watch.reset()
-      status = try watch.status { try StudyDirectory.status(of: directory) }
-    }
     if StoredLaunch.exists(in: directory) { status.resumeCommand = Launch.resumeCommand(for: directory) }
     return status
+  }
+
+  /// Returns the status. If the study has ended on Kubernetes and no command is monitoring it, its results are
+  /// downloaded first, and its report is written.
+  package func statusAfterFetchingResults() throws -> StudyStatus {
+    let current = try status()
+    guard current.queue?.isEmpty == true, KubernetesJobs(directory: directory).isUnattended else { return current }
+    do {
+      try KubernetesResults(directory: directory).fetchIfEnded()
+    } catch is KubernetesError {
+      // The error is stored, and shown in the status.
+    }
+    watch.reset()
+    return try status()
+  }
+
+  /// Waits up to a minute for the study to be running or complete, since its coordinator may be just starting.
+  package func waitForStart() throws -> StudyStatus {
+    if let status = try statusIfStarted() { return status }
+    Logger.console.info("\(directory.path): waiting for a coordinator")
+    let deadline = ContinuousClock.now + Self.startupTimeout
+    while .now < deadline {
+      usleep(200_000)
+      if let status = try statusIfStarted() { return status }
+    }
+    return try statusAfterFetchingResults()
+  }
+
+  private func statusIfStarted() throws -> StudyStatus? {
+    do {
+      let status = try statusAfterFetchingResults()
+      return status.isUnderway || status.isComplete ? status : nil
+    } catch _ where !StudyDirectory.containsStudy(directory) || StudyStore.isLocked(directory) {
+      // The store does not exist yet, or a coordinator is still creating its tables.
+      return nil
+    }
   }
 }

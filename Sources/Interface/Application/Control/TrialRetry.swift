@@ -2,6 +2,7 @@ import Cluster
 import Coordination
 import Files
 import Foundation
+import Launchers
 import StudyRuns
 
 /// Finished trials that a user wants to train again.
@@ -11,12 +12,22 @@ package enum TrialRetry {
   /// The trials with these IDs or numbers.
   case trials([String])
 
-  /// Requeues the trials, which the next run of the study then trains.
-  package func requeue(in directory: URL) throws {
+  /// Requeues the trials of a study that no command is about to run.
+  package func requeueForLaterRun(in directory: URL) throws {
+    // Results that are downloaded from Kubernetes later would overwrite the change.
+    let jobs = KubernetesJobs(directory: directory)
+    if jobs.isSubmitted { try jobs.requireEnded() }
+    try requeue(in: directory)
+  }
+
+  /// Requeues the trials for the next run of the study. They keep their results until they have new ones.
+  func requeue(in directory: URL) throws {
     let lock = try StudyStore.lock(directory)
     defer { withExtendedLifetime(lock) {} }
     let study = try StudyDirectory(directory)
-    try study.retry(selectedTrials(of: study))
+    let trials = try selectedTrials(of: study)
+    try StudyStore(directory: directory, sweep: study.stored.sweep).retry(trials.map(\.number))
+    StudyDirectory.removeTensorBoardFiles(ofTrials: trials.map(\.id), in: directory)
   }
 
   func selectedTrials(of study: StudyDirectory) throws -> [StoredTrial] {

@@ -17,7 +17,7 @@ package enum WeightsDownload {
     try fetchMissing(names.filter { !FileManager.default.fileExists(atPath: directory.appending(path: $0).path) })
   }
 
-  /// - Parameter names: the names of weights. Names that are no repositories are ignored.
+  /// - Parameter names: the names of weights. Names that are not repository IDs are ignored.
   static func fetchMissing(_ names: [String]) throws {
     for name in Set(names).sorted() {
       guard let weights = HubWeights(repository: name), !weights.isDownloaded else { continue }
@@ -40,22 +40,22 @@ package enum WeightsDownload {
   ///   cache, and to download what it lacks.
   package static func fetch(_ weights: HubWeights, from folder: String? = nil) throws {
     let environment = ProcessInfo.processInfo.environment
-    let given = folder.map { URL(filePath: $0) }
-    let cache = given.map(HubCache.init(directory:)) ?? HubCache(environment: environment)
-    let local = cache.snapshot(of: weights) ?? given
+    let sourceFolder = folder.map { URL(filePath: $0) }
+    let cache = sourceFolder.map(HubCache.init(directory:)) ?? HubCache(environment: environment)
+    let local = cache.snapshot(of: weights) ?? sourceFolder
     let isOffline = ["1", "on", "true", "yes"].contains(environment["HF_HUB_OFFLINE", default: ""].lowercased())
     let endpoint = environment["HF_ENDPOINT"].flatMap { $0.isEmpty ? nil : $0 } ?? "https://huggingface.co"
     do {
       try weights.fetch { file, target in
         if let source = local?.appending(path: file),
-          given != nil || FileManager.default.fileExists(atPath: source.path)
+          sourceFolder != nil || FileManager.default.fileExists(atPath: source.path)
         {
           try copy(source, to: target)
         } else if isOffline {
           throw HeatsweepError(
             "\(cache.directory.path) has no \(file) of \(weights.repository); to download it, unset HF_HUB_OFFLINE")
         } else {
-          try download("\(endpoint)/\(weights.repository)/resolve/main/\(file)", to: target)
+          try downloadShowingProgress("\(endpoint)/\(weights.repository)/resolve/main/\(file)", to: target)
         }
       }
     } catch let error as WeightsError {
@@ -64,18 +64,22 @@ package enum WeightsDownload {
   }
 
   private static func copy(_ source: URL, to target: URL) throws {
-    // The cache consists of relative links, whose copies would lead nowhere.
+    // The cache consists of relative links, whose copies would dangle, so the contents are copied.
     guard let data = try? Data(contentsOf: source, options: .mappedIfSafe) else {
       throw HeatsweepError("\(source.path): cannot read the file")
     }
     try DurableFile.write(data, to: target.path)
   }
+}
 
-  private static func download(_ address: String, to target: URL) throws {
-    do throws(DownloadError) {
-      try Download.file(address, to: target)
-    } catch {
-      throw HeatsweepError("cannot download \(address) (\(error)); check the name and the connection")
-    }
+/// Downloads a file, and shows the progress on standard error.
+func downloadShowingProgress(_ address: String, to target: URL) throws {
+  let progress = ProgressLine()
+  defer { progress.update(nil) }
+  let download = FileDownload(from: address) { progress.update("Downloading \(address): \($0 / 1_000_000) MB") }
+  do throws(DownloadError) {
+    try download.write(to: target)
+  } catch {
+    throw HeatsweepError("cannot download \(address) (\(error)); check the name and the connection")
   }
 }

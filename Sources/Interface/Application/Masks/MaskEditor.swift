@@ -11,16 +11,37 @@ import StudyRuns
 import Synchronization
 import Terminal
 
-/// The page on which a person corrects masks. Each click changes the masks of all images, and is stored at once.
+/// The web page on which a user corrects masks. Each click changes the masks of all images, and is stored at once.
 final class MaskEditor: Sendable {
-  private static let sampleCount = 24
+  private static let samplesPerPage = 24
+
+  /// The distance between samples. As a large prime, it visits all images, and mixes their classes and splits.
+  private static let sampleStride = 7919
+
+  private enum Request {
+    /// A position in a sample of the page, as fractions of its height and width, at which the mask is wrong.
+    case click(sample: Int, row: Double, column: Double)
+
+    case undo, nextPage, finish
+
+    init(fields: [String: String], sampleCount: Int) throws(HTTPError) {
+      let buttons: [String: Request] = ["finish": .finish, "more": .nextPage, "undo": .undo]
+      if let button = fields.keys.compactMap({ buttons[$0] }).first {
+        self = button
+        return
+      }
+      guard let sample = fields["sample"].flatMap(Int.init), (0..<sampleCount).contains(sample),
+        let row = fields["row"].flatMap(Double.init), (0..<1).contains(row),
+        let column = fields["column"].flatMap(Double.init), (0..<1).contains(column)
+      else { throw HTTPError(status: 400, reason: "expected a position within an image") }
+      self = .click(sample: sample, row: row, column: column)
+    }
+  }
 
   private struct State {
-    var clicks: [ObjectMasks.Click]
+    var clickFile: ClickFile
     var masks: ObjectMasks
-
-    /// The number of samples that were shown before.
-    var firstSample = 0
+    var page = 0
   }
 
   private struct PageData: Encodable {
@@ -41,49 +62,46 @@ final class MaskEditor: Sendable {
   }
 
   private let sets: ImageSets
-  private let marksObjects: Bool
+  private let subject: MaskSubject
   private let directory: URL
-  private let clicksFile: URL
   private let command: String
   private let state: Mutex<State>
 
-  /// - Throws: `HeatsweepError` if the stored clicks are damaged, since the next click would overwrite them.
-  init(_ features: PatchFeatures, marksObjects: Bool, directory: URL, command: String) throws {
+  init(_ features: PatchFeatures, subject: MaskSubject, directory: URL, command: String) throws {
     sets = features.sets
-    self.marksObjects = marksObjects
+    self.subject = subject
     self.directory = directory
     self.command = command
-    // Clicks on objects say nothing about what is irrelevant.
-    clicksFile = directory.appending(path: marksObjects ? "clicks.json" : "irrelevant-clicks.json")
-    let stored = try JSONDecoder().decodeIfPresent(
-      [ObjectMasks.Click].self, at: clicksFile, fix: "restore it, or delete it to start without corrections")
-    let clicks = (stored ?? []).filter { (0..<features.sets.imageCount).contains($0.image) }
-    let masks = try ObjectMasks(features, marksObjects: marksObjects).corrected(by: clicks)
-    state = Mutex(State(clicks: clicks, masks: masks))
+    // Generated images have no names, but always the same positions.
+    let names = DatasetSplit.allCases.flatMap { features.sets[$0].names }
+    let clickFile = try ClickFile(
+      at: directory.appending(path: subject == .object ? "clicks.json" : "irrelevant-clicks.json"),
+      imageNames: names.isEmpty ? (0..<sets.imageCount).map(String.init) : names)
+    let masks = try ObjectMasks(features, marksObjects: subject == .object).corrected(by: clickFile.clicks)
+    state = Mutex(State(clickFile: clickFile, masks: masks))
   }
 
   var masks: ObjectMasks { state.withLock { $0.masks } }
 
-  var hasClicks: Bool { state.withLock { !$0.clicks.isEmpty } }
+  var hasClicks: Bool { state.withLock { !$0.clickFile.clicks.isEmpty } }
+
+  private var sampleCount: Int { min(Self.samplesPerPage, sets.imageCount) }
 
   /// Serves the page until the user clicks on the button to finish.
   func edit(at address: WebAddress) throws {
     let pageServer = try PageServer(at: address, for: .editor(directory))
     defer { pageServer.close() }
     try directory.makeDirectory()
-    let link = try pageServer.announce()
+    let link = try pageServer.registerLink()
     let finished = DispatchSemaphore(value: 0)
     let page = EditablePage(styles: MaskPage.styles, scripts: [MaskPage.script]) { [self] in
       (try? html(isServed: true)) ?? "<!DOCTYPE html><title>heatsweep</title><p>The page cannot be created."
     } change: { [self] fields throws(HTTPError) in
-      guard fields["finish"] == nil else {
-        finished.signal()
-        return "heatsweep writes the masks. The terminal shows how to continue."
-      }
+      let request = try Request(fields: fields, sampleCount: sampleCount)
       do {
-        return try change(fields)
+        return try handle(request, finish: { finished.signal() })
       } catch {
-        throw error as? HTTPError ?? HTTPError(status: 500, reason: "the change cannot be stored: \(error)")
+        throw HTTPError(status: 500, reason: "the change cannot be stored: \(error)")
       }
     }
     pageServer.server.open(page, token: link.token)
@@ -91,76 +109,67 @@ final class MaskEditor: Sendable {
     finished.wait()
   }
 
+  /// Writes a copy of the page that needs no server, and cannot be edited.
   func writePage() throws {
     try DurableFile.write(Data(try html(isServed: false).utf8), to: directory.appending(path: "masks.html").path)
   }
 
-  /// Applies a click, and returns the new outlines of the samples as JSON.
-  private func change(_ fields: [String: String]) throws -> String {
+  /// Returns the body of the response: the new outlines of the samples as JSON, or a last message.
+  private func handle(_ request: Request, finish: () -> Void) throws -> String {
     try state.withLock { state in
-      if fields["more"] != nil {
-        state.firstSample += Self.sampleCount
-        return
-      }
-      if fields["undo"] != nil {
-        _ = state.clicks.popLast()
-      } else {
-        let shown = samples(from: state.firstSample)
-        guard let sample = fields["sample"].flatMap({ Int($0) }), shown.indices.contains(sample),
-          let row = fields["row"].flatMap({ Double($0) }), let column = fields["column"].flatMap({ Double($0) }),
-          (0..<1).contains(row), (0..<1).contains(column)
-        else { throw HTTPError(status: 400, reason: "expected a position within an image") }
-        // A click says that the mask is wrong there.
+      switch request {
+      case .finish:
+        finish()
+        return "heatsweep writes the masks. The terminal shows how to continue."
+      case .nextPage: state.page += 1
+      case .undo: try Self.apply(state.clickFile.clicks.dropLast(), to: &state)
+      case .click(let sample, let row, let column):
+        let image = samples(onPage: state.page)[sample]
         let format = sets.training.format
         let pixel = Int(row * Double(format.height)) * format.width + Int(column * Double(format.width))
-        let isInside = try mask(shown[sample], state.masks)[pixel]
-        state.clicks.append(
-          ObjectMasks.Click(
-            image: sets.position(shown[sample].split, shown[sample].index), row: row, column: column,
-            isObject: !isInside))
+        let wasInside = try state.masks.mask(at: image)[pixel]
+        let click = ObjectMasks.Click(image: image, row: row, column: column, isObject: !wasInside)
+        try Self.apply(state.clickFile.clicks + [click], to: &state)
       }
-      state.masks = try state.masks.corrected(by: state.clicks)
-      try directory.makeDirectory()
-      try DurableFile.write(try JSONEncoder().encode(state.clicks), to: clicksFile.path)
+      return String(decoding: try JSONEncoder.stable.encode(outlines(in: state)), as: UTF8.self)
     }
-    return String(decoding: try JSONEncoder.stable.encode(outlines()), as: UTF8.self)
   }
 
-  /// Images of all classes and splits.
-  private func samples(from first: Int) -> [(split: DatasetSplit, index: Int)] {
-    let images = DatasetSplit.allCases.flatMap { split in (0..<sets[split].count).map { (split: split, index: $0) } }
-    // The prime 7919 is coprime to most numbers of images, so that later pages show other images.
-    return (0..<min(Self.sampleCount, images.count)).map { images[(first + $0) * 7919 % images.count] }
+  /// The masks change last, so that they match the file if a step fails.
+  private static func apply(_ clicks: [ObjectMasks.Click], to state: inout State) throws {
+    let masks = try state.masks.corrected(by: clicks)
+    try state.clickFile.write(clicks)
+    state.masks = masks
   }
 
-  private func mask(_ sample: (split: DatasetSplit, index: Int), _ masks: ObjectMasks) throws -> [Bool] {
-    try masks.mask(at: sets.position(sample.split, sample.index))
+  /// Returns the positions of the images of a page among the images of all splits.
+  private func samples(onPage page: Int) -> [Int] {
+    (0..<sampleCount).map { (page * Self.samplesPerPage + $0) * Self.sampleStride % sets.imageCount }
   }
 
-  private func outlines() throws -> [String] {
-    let (masks, first) = state.withLock { ($0.masks, $0.firstSample) }
-    let samples = samples(from: first)
+  /// Returns the SVG path of each sample's mask.
+  private func outlines(in state: State) throws -> [String] {
+    let samples = samples(onPage: state.page)
     var format = sets.training.format
     format.segments = [Segment(value: 1, name: "object", region: .inside)]
-    let outlines = Threads.map(samples.count) { number in
-      Result { MaskOutline.path(try mask(samples[number], masks).map { $0 ? 1 : 0 }, format) }
+    let outlines = Threads.map(samples.count) { index in
+      Result { MaskOutline.path(try state.masks.mask(at: samples[index]).map { $0 ? 1 : 0 }, format) }
     }
     return try outlines.map { try $0.get() }
   }
 
   private func html(isServed: Bool) throws -> String {
-    let (first, clickCount) = state.withLock { ($0.firstSample, $0.clicks.count) }
+    let state = state.withLock(\.self)
     let format = sets.training.format
-    let shown: [PageData.Sample] = try zip(samples(from: first), outlines()).map { sample, outline in
-      let images = sets[sample.split]
-      let name = images.names.isEmpty ? "" : ": \(images.names[sample.index])"
+    let samples = try zip(samples(onPage: state.page), outlines(in: state)).map { position, outline in
+      let image = sets.image(at: position)
       return PageData.Sample(
-        label: images.className(of: sample.index) + name,
-        source: try ImageRenderer.imageDataURI(images.bytes(of: sample.index), format), outline: outline)
+        label: ([image.className(of: 0)] + image.names).joined(separator: ": "),
+        source: try ImageRenderer.imageDataURI(image.bytes(of: 0), format), outline: outline)
     }
     let data = PageData(
       study: directory.lastPathComponent, command: command, width: format.width, height: format.height,
-      isServed: isServed, marksObjects: marksObjects, clickCount: clickCount, samples: shown)
+      isServed: isServed, marksObjects: subject == .object, clickCount: state.clickFile.clicks.count, samples: samples)
     return try MaskPage.html(data: data)
   }
 }

@@ -15,8 +15,11 @@ import Terminal
 
 /// Predicts masks for the images of a study, lets the user correct them, and writes them.
 package struct MaskSession {
-  /// The side of the patches of the network, of which the sides of its images are multiples.
-  private static let patchSide = 14
+  /// The patch size of the vision transformer, in pixels. The sides of its input are multiples of it.
+  private static let patchSize = 14
+
+  /// The range of the number of patches along a side.
+  private static let patchCounts = 4...36
 
   private let study: StudySource
   private let experiment: String?
@@ -27,7 +30,7 @@ package struct MaskSession {
 
   /// - Parameters:
   ///   - experiment: the experiment whose images are used; `nil` for the first one.
-  ///   - side: the images get as many pixels as a square with this side.
+  ///   - side: the images are scaled to about `side` x `side` pixels, with their own aspect ratio.
   ///   - command: the command line that repeats the session, for messages.
   package init(
     study: StudySource, experiment: String?, subject: MaskSubject, side: Int, cache: CacheSettings, command: String
@@ -60,8 +63,7 @@ package struct MaskSession {
       of: subject, directory: directory, sets: sets, files: try experiment.source.imageFiles(),
       planes: experiment.source.customDataset?.fingerprint?.planes ?? SlicePlanes())
     let editor = try MaskEditor(
-      features(of: sets, experiment.precision), marksObjects: subject == .object, directory: directory, command: command
-    )
+      features(of: sets, experiment.precision), subject: subject, directory: directory, command: command)
     if let editorAddress { try editor.edit(at: editorAddress) }
     guard subject == .object || editor.hasClicks else {
       throw HeatsweepError("--irrelevant: click on what models must ignore; run: \(command) --web 8080")
@@ -81,11 +83,11 @@ package struct MaskSession {
       \(directory.appending(path: subject.folderName).relativePath)
       Look at some of them: \(directory.appending(path: "masks.html").path)
       If they are wrong, correct them with a few clicks: \(command) --web 8080
-      To train with them, \(try edit(of: file, for: record))run: heatsweep run \(study.path.shellWord)
+      To train with them, \(try instruction(for: file, using: record))run: heatsweep run \(study.path.shellWord)
       """
   }
 
-  /// Returns the images in the size from which masks are predicted.
+  /// Returns the images at the input size of the vision transformer.
   private func images(of experiment: Experiment, seed: UInt64, datasets: DatasetStore) throws -> ImageSets {
     switch experiment.source {
     case .generated(let generator):
@@ -96,8 +98,8 @@ package struct MaskSession {
       let format = dataset.format
       let scale = Double(side) / Double(format.pixelsPerImage).squareRoot()
       let sides = [format.height, format.width].map { length in
-        let patchCount = Int((Double(length) * scale / Double(Self.patchSide)).rounded())
-        return min(max(patchCount, 4), 36) * Self.patchSide
+        let patchCount = Int((Double(length) * scale / Double(Self.patchSize)).rounded())
+        return min(max(patchCount, Self.patchCounts.lowerBound), Self.patchCounts.upperBound) * Self.patchSize
       }
       var settings = dataset.settings
       if sides != [format.height, format.width] {
@@ -116,7 +118,7 @@ package struct MaskSession {
   }
 
   /// Returns a clause that says how to make a study use the masks; empty if `run` finds them by itself.
-  private func edit(of file: StudyFile, for masks: PseudoMasks) throws -> String {
+  private func instruction(for file: StudyFile, using masks: PseudoMasks) throws -> String {
     let isFound = try PseudoMasks.latest(for: URL(filePath: study.path), in: .currentDirectory()) == masks
     guard !isFound || !study.isFolderOfImages else { return "" }
     return "set \(masks.fieldList(from: file.directory)) in `data` of \(file.name), and "

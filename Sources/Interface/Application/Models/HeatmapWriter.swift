@@ -1,12 +1,61 @@
+import Attribution
 import Files
 import Foundation
 import Images
+import Models
+import Studies
 
-/// Writes each heatmap of `heatsweep predict` over its image, as PNG, and as a NumPy array.
-struct HeatmapWriter {
-  let directory: URL
+/// Computes the heatmaps of `heatsweep predict`, and writes each as a PNG overlay and as a NumPy array.
+package struct HeatmapWriter {
+  /// Overlays are enlarged by an integer factor until their shorter or their longer side would exceed these.
+  private static let maxOverlaySides = (shorter: 256, longer: 8192)
 
-  /// Returns the paths of the two files.
+  private let directory: URL
+  private let methods: [AttributionMethodKind]
+  private let explainedClass: String?
+
+  /// - Parameters:
+  ///   - methods: empty for HiResCAM.
+  ///   - explainedClass: `nil` for the predicted class, or for the true one if it is known and the method prefers it.
+  package init(directory: URL, methods: [AttributionMethodKind], explainedClass: String?) {
+    self.directory = directory
+    self.methods = methods.isEmpty ? [.hirescam] : methods.uniqued()
+    self.explainedClass = explainedClass
+  }
+
+  /// Throws `HeatsweepError` if a model does not support a method, or lacks the class.
+  func validate(for pipeline: Pipeline) throws {
+    if let error = pipeline.unsupportedMethod(among: methods) { throw HeatsweepError("--method: \(error)") }
+    if let explainedClass, !pipeline.classes.contains(explainedClass) {
+      throw HeatsweepError("--class \(explainedClass): expected one of \(pipeline.classes.joined(separator: ", "))")
+    }
+  }
+
+  /// Returns the paths and metrics of the heatmaps, by image and method.
+  func writeHeatmaps(
+    of batch: ImageBatch, named names: [String], by pipeline: Pipeline, predicted: [Int], trueClasses: [Int]?
+  ) throws -> [[PredictionTable.Heatmap]] {
+    let explainedIndex = explainedClass.flatMap(pipeline.classes.firstIndex)
+    let requests = methods.map { method in
+      let defaults = method.type.explainsTrueClass ? trueClasses ?? predicted : predicted
+      return HeatmapRequest(method, classes: defaults.map { explainedIndex ?? $0 })
+    }
+    let mapsByMethod = try pipeline.heatmaps(requests, for: batch)
+    return try batch.images().enumerated().map { index, image in
+      try zip(requests, mapsByMethod).map { request, maps in
+        let method = request.method.rawValue
+        var entry = PredictionTable.Heatmap(method: method, explained: pipeline.classes[request.classes[index]])
+        guard let map = maps[index] else { return entry }
+        (entry.overlay, entry.map) = try write(map.pixels, of: image, name: names[index], suffix: method)
+        for (metric, value) in MaskedHeatmap(map, ImageMasks(image, image: 0)).metrics() {
+          entry.metrics[metric.rawValue] = value
+        }
+        return entry
+      }
+    }
+  }
+
+  /// Writes the map of one image, and returns the paths of the two files.
   func write(
     _ map: [Float], of image: ImageDataset, name: String, suffix: String
   ) throws -> (overlay: String, array: String) {
@@ -14,23 +63,17 @@ struct HeatmapWriter {
     let stem = directory.appending(path: "\(Self.fileName(name))-\(suffix)")
     let overlay = stem.appendingPathExtension("png")
     let array = stem.appendingPathExtension("npy")
-    try DurableFile.write(try Self.overlay(map, image, 0), to: overlay.path)
-    let shape = [image.format.height, image.format.width]
-    try DurableFile.write(NumPyWriter.npy(shape: shape, floats: map), to: array.path)
+    let format = image.format
+    let scale = min(
+      Self.maxOverlaySides.shorter / min(format.height, format.width),
+      Self.maxOverlaySides.longer / max(format.height, format.width))
+    try DurableFile.write(
+      ImageRenderer.png(of: map, on: image.bytes(of: 0), format, scale: max(1, scale)), to: overlay.path)
+    try DurableFile.write(NumPyWriter.npy(shape: [format.height, format.width], floats: map), to: array.path)
     return (overlay.relativePath, array.relativePath)
   }
 
-  /// An image with a heatmap, as PNG. Enlarged by the largest integer factor that keeps its shorter side
-  /// within 256 pixels.
-  private static func overlay(_ map: [Float], _ images: ImageDataset, _ index: Int) throws -> Data {
-    let format = images.format
-    let maxScale = 8192 / max(format.height, format.width)
-    let scale = max(1, min(256 / min(format.height, format.width), maxScale))
-    return try ImageRenderer.png(of: map, on: images.bytes(of: index), format, scale: scale)
-  }
-
-  /// A file name for an image. If characters are replaced or left out, a digest keeps the names of different images
-  /// different.
+  /// Returns a safe file name for an image. If characters are replaced or dropped, a digest keeps it unique.
   private static func fileName(_ name: String) -> String {
     let maxLength = 100
     // Otherwise, `../a.png` would become `..-a.png`, a hidden file.
@@ -38,5 +81,13 @@ struct HeatmapWriter {
     let safe = String(path.map { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) ? $0 : "-" })
     guard safe != name || safe.count > maxLength else { return name }
     return "\(safe.suffix(maxLength))-\(sha256([Array(name.utf8)]).prefix(8))"
+  }
+}
+
+extension Pipeline {
+  /// Returns the reason why one of the networks does not support one of some methods; `nil` if all do.
+  func unsupportedMethod(among methods: [AttributionMethodKind]) -> String? {
+    let plan = EvaluationPlan(methods: methods, slowMethodImages: 0)
+    return models.flatMap(\.branches).compactMap { plan.unsupportedMethod(of: $0.network.network) }.first
   }
 }

@@ -1,4 +1,3 @@
-import Attribution
 import Conclusions
 import DatasetSources
 import Datasets
@@ -16,7 +15,7 @@ import Terminal
 import Training
 import TrialResults
 
-/// Tests the model in a file, which may be that of another program, on an external test set.
+/// Tests a model file, which may be a third-party ONNX network, on an external test set.
 package struct ModelAudit {
   private let pipeline: Pipeline
   private let foreign: ForeignNetwork?
@@ -24,12 +23,12 @@ package struct ModelAudit {
   private let dataset: ExternalDataset
   private let images: ImageDataset
 
-  /// The sentences about the model, and about images that do not count.
+  /// The warnings about the model, and about excluded images.
   private let warnings: [String]
 
-  /// Reads the images, without those from which the model has learned.
+  /// Reads the images, except those on which the model was trained.
   /// - Parameters:
-  ///   - foreign: the network of the pipeline if another program has written it.
+  ///   - foreign: the network of the pipeline if it is a third-party one.
   ///   - path: the file of the model, for messages.
   package init(_ pipeline: Pipeline, foreign: ForeignNetwork?, path: String, on dataset: ExternalDataset) throws {
     self.pipeline = pipeline
@@ -46,7 +45,7 @@ package struct ModelAudit {
       Logger.console.warning("\(line)")
     }
     guard !external.evidence.isEmpty else {
-      throw HeatsweepError("\(dataset.path): \(path) has learned from all of these images; test it on new ones")
+      throw HeatsweepError("\(dataset.path): \(path) was trained on all of these images; test it on new ones")
     }
     images = external.images.subset(external.evidence)
   }
@@ -82,12 +81,17 @@ package struct ModelAudit {
     let audit = Audit(
       format: images.format, files: images.names, result: result, byImage: byImage, byPatient: byPatient,
       examples: examples, conventions: conventions)
-    let (count, shift) = outOfDistribution(decisions.oodLevels)
-    if let shift { Logger.console.warning("\(shift)") }
-    let notes = [foreign?.assumptionLine].compactMap(\.self) + warnings + [count, shift].compactMap(\.self)
+    var notes = (foreign?.assumptionLine.map { [$0] } ?? []) + warnings
+    let details = decisions.oodLevels.isEmpty ? [] : [oodSummary(decisions.oodLevels)]
+    notes += details
+    if DistributionShift(decisions.oodLevels, patients: images.imagesByPatient).isOutOfDistribution {
+      let warning = "\(dataset.path): \(DistributionShift.testSetWarning)"
+      Logger.console.warning("\(warning)")
+      notes.append(warning)
+    }
     let command = (["heatsweep"] + CommandLine.arguments.dropFirst().map(\.shellWord)).joined(separator: " ")
     let report = AuditReport(audit, model: path, testSet: dataset.path, command: command, notes: notes)
-    return (report, report.summary(details: [count].compactMap(\.self)))
+    return (report, report.summary(details: details))
   }
 
   /// Returns the predictions for the patients; `nil` unless there are patients, and each has a single class.
@@ -100,17 +104,16 @@ package struct ModelAudit {
       patients.map { all.patients[$0[0]] }, trueClasses: patients.map { images.classIndices[$0[0]] })
   }
 
-  /// Returns the HiResCAM heatmap of each of some images; `nil` for all if the network has no feature map.
+  /// Returns the HiResCAM heatmap of each image at `indices`; all are `nil` if the network has no feature map.
   private func heatmaps(of indices: [Int], predictions: [Int]) throws -> [[Float]?] {
-    let plan = EvaluationPlan(methods: [.hirescam], slowMethodImages: 0)
-    let networks = pipeline.models.flatMap(\.branches).map(\.network.network)
-    guard networks.allSatisfy({ plan.unsupportedMethod(of: $0) == nil }) else { return indices.map { _ in nil } }
+    guard pipeline.unsupportedMethod(among: [.hirescam]) == nil else { return indices.map { _ in nil } }
     return try ImageBatch.ranges(indices.count).flatMap { range in
       let request = HeatmapRequest(.hirescam, classes: indices[range].map { predictions[$0] })
       return try pipeline.heatmaps([request], for: ImageBatch(images, indices[range]))[0].map { $0?.pixels }
     }
   }
 
+  /// Checks whether another input size or normalization than the assumed ones makes a third-party network better.
   private func checkConventions() throws -> ConventionCheck.Finding? {
     guard let foreign, !foreign.assumptions.isEmpty else { return nil }
     let list = try ImageList(dataset, for: pipeline.preprocessing).sample(by: ConventionCheck.sample)
@@ -122,7 +125,7 @@ package struct ModelAudit {
     let sizes = try read(pipeline.preprocessing).fileSizes.sorted { $0.rows * $0.columns < $1.rows * $1.columns }
     let medianSize = sizes.isEmpty ? nil : sizes[sizes.count / 2]
     return try ConventionCheck(of: foreign, assuming: foreign.assumptions).run(fileSize: medianSize) { preprocessing in
-      // A volume has many images.
+      // The images are sampled again, since one 3D file yields many slices.
       let images = try read(preprocessing).images
       return images.subset(ConventionCheck.sample(ofClasses: images.classIndices))
     }
@@ -145,13 +148,7 @@ package struct ModelAudit {
     try test.run(pipeline, into: &result, &examples)
   }
 
-  /// Returns the number of images that are out of distribution, and a warning if they are as a whole.
-  private func outOfDistribution(_ levels: [OODLevel]) -> (count: String?, warning: String?) {
-    guard !levels.isEmpty else { return (nil, nil) }
-    let isShifted = DistributionShift(levels, patients: images.imagesByPatient).isOutOfDistribution
-    return (
-      "out-of-distribution: \(levels.count { $0 == .outOfDistribution }) of \(images.count.counted("image"))",
-      isShifted ? "\(dataset.path): \(DistributionShift.testSetWarning)" : nil
-    )
+  private func oodSummary(_ levels: [OODLevel]) -> String {
+    "out-of-distribution: \(levels.count { $0 == .outOfDistribution }) of \(images.count.counted("image"))"
   }
 }

@@ -9,14 +9,14 @@ import Terminal
 
 /// The model that a user names in `predict` or `test`.
 package enum ModelSource {
-  /// A model in a file, with its `ForeignNetwork` unless `heatsweep export` has written it.
+  /// A model in a file, with its `ForeignNetwork` if it is a third-party ONNX file.
   case file(Pipeline, ForeignNetwork?)
 
   /// The trained models of a study.
   case study(StudyDirectory)
 
-  /// Reads the model or the study, and says what is assumed about the network of another program.
-  /// - Parameter defaultClasses: the classes of such a network if neither its file nor the options name them.
+  /// Reads the model or the study, and logs the preprocessing that is assumed for a third-party network.
+  /// - Parameter defaultClasses: the classes of a third-party network if neither its file nor the options name them.
   package init(path: String, options: Conventions.Options, defaultClasses: () throws -> [String]?) throws {
     let url = URL(filePath: path)
     let fileExtension = url.pathExtension.lowercased()
@@ -35,7 +35,9 @@ package enum ModelSource {
         if let line = network.assumptionLine { Logger.console.notice("\(line)") }
         return
       }
-      try Self.reject(options, for: path)
+      if let option = options.kinds.first?.rawValue {
+        throw UsageError("--\(option): applies only to ONNX files of other programs, and not to \(path); remove it")
+      }
       if let onnx {
         self = .file(try Pipeline(onnx: onnx, name: path), nil)
       } else if fileExtension == Pipeline.fileExtension {
@@ -46,10 +48,5 @@ package enum ModelSource {
     } catch let error as NetworkError {
       throw HeatsweepError("\(error)")
     }
-  }
-
-  private static func reject(_ options: Conventions.Options, for path: String) throws {
-    guard let kind = options.kinds.first else { return }
-    throw UsageError("--\(kind.rawValue): applies only to ONNX files of other programs, and not to \(path); remove it")
   }
 }

@@ -5,7 +5,7 @@ import Statistics
 
 /// The output of `heatsweep predict`: a row per image, with the names of the columns in `images.csv`.
 package struct PredictionTable {
-  package struct Row: Encodable {
+  struct Row: Encodable {
     let file: String
 
     /// The true class, which is known for the test images of a study.
@@ -17,10 +17,11 @@ package struct PredictionTable {
     let probability: Double
 
     let probabilities: [String: Double]
-    /// The standard deviation of `probability` among the models; `nil` for a single model.
+
+    /// The standard deviation of `probability` among the models of the ensemble; `nil` for a single model.
     let disagreement: Double?
 
-    /// Whether the image is unlike the training images; `nil` if the model cannot tell.
+    /// Whether the image is unlike the training images; `nil` if the model has no detector for that.
     var isOutOfDistribution: Bool?
 
     var heatmaps: [Heatmap] = []
@@ -74,88 +75,106 @@ package struct PredictionTable {
     /// The class whose logit it explains.
     let explained: String
 
-    // Paths; `nil` if the heatmap has no positive value.
-    let overlay: String?
-    let map: String?
+    /// The path of the PNG file; `nil` if the heatmap has no positive value.
+    var overlay: String?
+
+    /// The path of the NumPy file; `nil` if the heatmap has no positive value.
+    var map: String?
 
     /// The metrics of the heatmap, such as `inside`, if the image has a mask.
-    let metrics: [String: Double]
+    var metrics: [String: Double] = [:]
   }
 
-  private let classes: [String]
-  package let rows: [Row]
+  let classes: [String]
+  var rows: [Row] = []
 
-  init(_ rows: [Row], classes: [String]) {
-    self.classes = classes
-    self.rows = rows
-  }
+  /// A warning about the images as a whole, to be shown after the table; `nil` for none.
+  package internal(set) var warning: String?
+
+  package var imageCount: Int { rows.count }
 
   package func json() throws -> Data {
     try JSONEncoder.pretty.encode(rows)
   }
 
-  private typealias Column = (name: String, text: (Row) -> String?)
-
-  /// Leaves out columns without any value.
-  private func cells(_ columns: [Column]) -> [[String]] {
-    let used = columns.filter { column in rows.isEmpty || rows.contains { column.text($0) != nil } }
-    return [used.map(\.name)] + rows.map { row in used.map { $0.text(row) ?? "" } }
-  }
-
   package var csv: String {
-    var columns: [Column] = [
-      ("file", \.file), ("class", \.trueClass), ("predicted", \.predicted), ("probability", { "\($0.probability)" }),
+    var columns: [Column<Row>] = [
+      Column("file", \.file), Column("class", \.trueClass), Column("predicted", \.predicted),
+      Column("probability", \.probability),
     ]
-    columns += classes.map { name in ("probability_\(name)", { "\($0.probabilities[name, default: 0])" }) }
+    columns += classes.map { name in Column("probability_\(name)") { $0.probabilities[name] ?? 0 } }
     columns += [
-      ("disagreement", { $0.disagreement.map { "\($0)" } }),
-      ("out_of_distribution", { $0.isOutOfDistribution.map { "\($0)" } }),
-      ("patient", \.patient), ("patient_predicted", \.patientPredicted),
-      ("patient_probability", { $0.patientProbability.map { "\($0)" } }),
-      ("patient_disagreement", { $0.patientDisagreement.map { "\($0)" } }),
-      ("heatmap", { $0.heatmaps.first?.overlay ?? "" }),
-      ("region_area", { $0.regionArea.map { "\($0)" } }), ("region", \.regionImage),
+      Column("disagreement", \.disagreement), Column("out_of_distribution", \.isOutOfDistribution),
+      Column("patient", \.patient), Column("patient_predicted", \.patientPredicted),
+      Column("patient_probability", \.patientProbability), Column("patient_disagreement", \.patientDisagreement),
+      Column("heatmap") { $0.heatmaps.first?.overlay ?? "" }, Column("region_area", \.regionArea),
+      Column("region", \.regionImage),
     ]
     for (index, method) in (rows.first?.heatmaps ?? []).map(\.method).enumerated() {
       let metrics = Set(rows.flatMap { $0.heatmaps[index].metrics.keys }).sorted()
-      columns += metrics.map { name in ("\(method)_\(name)", { $0.heatmaps[index].metrics[name].map { "\($0)" } }) }
+      columns += metrics.map { name in Column("\(method)_\(name)") { $0.heatmaps[index].metrics[name] } }
     }
-    return cells(columns).map(CSVWriter.line).joined()
+    return Column.cells(columns, of: rows).map(CSVWriter.line).joined()
+  }
+
+  /// The table of the images and, if patients have several, the table of the patients.
+  package var text: String {
+    let byPatient = Dictionary(grouping: rows, by: \.patient)
+    let patients = rows.compactMap(\.patient).uniqued().compactMap { byPatient[$0] }
+    var tables = [Column.cells(Self.imageColumns, of: rows)]
+    if !patients.isEmpty, patients.count < rows.count { tables.append(Column.cells(Self.patientColumns, of: patients)) }
+    return tables.map { TextTable($0, textColumns: 2).description }.joined(separator: "\n\n")
+  }
+
+  private static var imageColumns: [Column<Row>] {
+    [
+      Column("file", \.file), Column("class", \.trueClass), Column("predicted", \.predicted),
+      Column("probability") { rounded($0.probability) },
+      Column("disagreement") { rounded($0.disagreement) },
+      Column("out_of_distribution") { row in row.isOutOfDistribution.map { $0 ? "yes" : "no" } },
+      Column("region") { $0.regionArea.map(text(ofArea:)) },
+      Column("heatmap inside the mask") { rounded($0.heatmaps.first?.metrics["inside"]) },
+      Column("heatmap") { row in row.heatmaps.first.map { $0.overlay ?? "empty" } },
+    ]
+  }
+
+  /// The columns for the rows of a patient's images, of which there is at least one.
+  private static var patientColumns: [Column<[Row]>] {
+    [
+      Column("patient") { $0[0].patient },
+      Column("predicted") { $0[0].patientPredicted },
+      Column("probability") { rounded($0[0].patientProbability) },
+      Column("disagreement") { rounded($0[0].patientDisagreement) },
+      Column("images", \.count),
+      Column("out_of_distribution") { images in
+        let flags = images.compactMap(\.isOutOfDistribution)
+        return flags.isEmpty ? nil : flags.count { $0 }
+      },
+    ]
+  }
+
+  private static func rounded(_ value: Double?) -> String? {
+    value.map { String(format: "%.3f", $0) }
   }
 
   private static func text(ofArea area: Double) -> String {
     area == 0 ? "none found" : String(format: "%.1f %% of the image", area * 100)
   }
+}
 
-  /// The table of the images and, if patients have several, the table of the patients.
-  package var text: String {
-    func rounded(_ value: Double?) -> String? {
-      value.map { String(format: "%.3f", $0) }
-    }
+/// A column of a table, whose cells are `nil` where it does not apply.
+private struct Column<Row> {
+  let name: String
+  let text: (Row) -> String?
 
-    let images = cells([
-      ("file", \.file), ("class", \.trueClass), ("predicted", \.predicted),
-      ("probability", { rounded($0.probability) }), ("disagreement", { rounded($0.disagreement) }),
-      ("out_of_distribution", { $0.isOutOfDistribution.map { $0 ? "yes" : "no" } }),
-      ("region", { $0.regionArea.map(Self.text(ofArea:)) }),
-      ("heatmap inside the mask", { rounded($0.heatmaps.first?.metrics["inside"]) }),
-      ("heatmap", { $0.heatmaps.first.map { $0.overlay ?? "empty" } }),
-    ])
-    let byPatient = Dictionary(grouping: rows, by: \.patient)
-    let hasDisagreement = rows.contains { $0.patientDisagreement != nil }
-    let hasMarks = rows.contains { $0.isOutOfDistribution != nil }
-    let patients = rows.compactMap(\.patient).uniqued().compactMap { patient -> [String]? in
-      guard let members = byPatient[patient] else { return nil }
-      let first = members[0]
-      let texts = [
-        patient, first.patientPredicted, rounded(first.patientProbability), rounded(first.patientDisagreement),
-      ]
-      let marked = hasMarks ? ["\(members.count { $0.isOutOfDistribution == true })"] : []
-      return texts.compactMap(\.self) + ["\(members.count)"] + marked
-    }
-    var header = ["patient", "predicted", "probability"] + (hasDisagreement ? ["disagreement"] : [])
-    header += hasMarks ? ["images", "out_of_distribution"] : ["images"]
-    let tables = [images] + (patients.isEmpty || patients.count == rows.count ? [] : [[header] + patients])
-    return tables.map { TextTable($0, textColumns: 2).description }.joined(separator: "\n\n")
+  init(_ name: String, _ value: @escaping (Row) -> (some CustomStringConvertible)?) {
+    self.name = name
+    text = { value($0)?.description }
+  }
+
+  /// Returns the header and the rows, without the columns that apply to no row.
+  static func cells(_ columns: [Column], of rows: [Row]) -> [[String]] {
+    let used = columns.filter { column in rows.isEmpty || rows.contains { column.text($0) != nil } }
+    return [used.map(\.name)] + rows.map { row in used.map { $0.text(row) ?? "" } }
   }
 }

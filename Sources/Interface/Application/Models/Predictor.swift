@@ -1,93 +1,128 @@
-import Attribution
+import Files
+import Foundation
 import Images
+import Logging
 import Models
 import Statistics
 import Studies
+import StudyRuns
+import TrialResults
 
-/// Makes the rows and the heatmaps of `heatsweep predict` from the decisions of a pipeline.
-struct Predictor {
-  /// The heatmaps to write for each image.
-  struct Heatmaps {
-    let writer: HeatmapWriter
-    let methods: [AttributionMethodKind]
+/// Classifies images with a trained model for `heatsweep predict`, and writes their heatmaps.
+package struct Predictor {
+  package struct Options {
+    /// The sensitivity that sets the decision threshold; `nil` for the model's own threshold.
+    let sensitivity: Double?
 
-    /// The class to explain; `nil` for the one that the evaluation of a study explains.
-    let classIndex: Int?
+    /// The heatmaps to write; `nil` for none.
+    let heatmaps: HeatmapWriter?
+
+    package init(sensitivity: Double?, heatmaps: HeatmapWriter?) {
+      self.sensitivity = sensitivity
+      self.heatmaps = heatmaps
+    }
   }
 
-  let pipeline: Pipeline
+  private let pipeline: Pipeline
+  private let heatmaps: HeatmapWriter?
 
-  /// The heatmaps to write; `nil` for none.
-  var heatmaps: Heatmaps?
+  /// - Throws: `HeatsweepError` if the model does not support the options.
+  package init(_ pipeline: Pipeline, _ options: Options) throws {
+    guard let adjusted = options.sensitivity.map(pipeline.withSensitivity) ?? pipeline else {
+      throw HeatsweepError("--sensitivity: needs two classes, and a study or a .\(Pipeline.fileExtension) file")
+    }
+    try options.heatmaps?.validate(for: pipeline)
+    self.pipeline = adjusted
+    heatmaps = options.heatmaps
+  }
 
-  /// The shift of the images of all calls of `rows` as a whole.
-  private(set) var shift = DistributionShift()
+  /// Classifies the first test images of a study's ensemble.
+  /// - Parameter members: at least one trial.
+  package static func classifyTestImages(
+    count: Int, of members: [TrialRecord], in results: StudyDirectory, _ options: Options
+  ) throws -> PredictionTable {
+    let trial = members[0].trial
+    // In a cross-validation, the test images of one fold are training images of the others.
+    let predictor = try Predictor(results.pipeline(of: trial.fold == nil ? members : [members[0]]), options)
+    predictor.logModelNotes()
+    let datasets = try CacheSettings.lastUsed(in: results.url).makeDatasetStore()
+    let test = try ImageSets(ImageSets.Source(of: trial), from: datasets).test
+    // All images of a patient are taken, so that the patient is classified as in the study.
+    let groups = test.hasPatients ? test.imagesByPatient : (0..<test.count).map { [$0] }
+    let images = test.subset(groups.filter { $0[0] < count }.joined().sorted())
+    var table = PredictionTable(classes: predictor.pipeline.classes)
+    table.rows = try predictor.classify(images, trueClasses: images.classIndices).rows
+    return table
+  }
 
-  init(pipeline: Pipeline) {
-    self.pipeline = pipeline
+  package func classify(_ input: PredictionInput) throws -> PredictionTable {
+    let usesMasks = heatmaps != nil || pipeline.preprocessing.needsMasks
+    guard input.masks.isEmpty || usesMasks else {
+      throw UsageError("--mask applies to heatmaps; add --heatmaps FOLDER")
+    }
+    logModelNotes()
+    var list = try input.list(for: pipeline.preprocessing)
+    if !usesMasks { list.removeMasks() }
+    var table = PredictionTable(classes: pipeline.classes)
+    var shift = DistributionShift()
+    try input.forEachChunk(of: list, for: pipeline) { images, progress in
+      progress(0)
+      let (rows, oodLevels) = try classify(images, trueClasses: nil, progress: progress)
+      table.rows += rows
+      shift.add(oodLevels, patients: images.imagesByPatient)
+    }
+    if shift.isOutOfDistribution { table.warning = DistributionShift.adviceToTest }
+    return table
+  }
+
+  private func logModelNotes() {
+    for warning in pipeline.warnings {
+      Logger.console.warning("\(warning)")
+    }
+    if let (positive, threshold) = pipeline.threshold, threshold != 0.5 {
+      Logger.console.info("\(positive) is predicted above a probability of \(String(format: "%.3g", threshold))")
+    }
   }
 
   /// - Parameters:
-  ///   - hasLabels: whether the classes of the images are known.
-  ///   - progress: receives the completed fraction.
-  mutating func rows(
-    for images: ImageDataset, hasLabels: Bool, progress: (Double) -> Void = { _ in }
-  ) throws -> [PredictionTable.Row] {
+  ///   - trueClasses: the class index of each image; `nil` if they are unknown.
+  ///   - progress: receives the finished fraction.
+  private func classify(
+    _ images: ImageDataset, trueClasses: [Int]?, progress: (Double) -> Void = { _ in }
+  ) throws -> (rows: [PredictionTable.Row], oodLevels: [OODLevel]) {
     var rows: [PredictionTable.Row] = []
     let all = try pipeline.decisions(for: images) { batch, range, decisions in
-      var new = zip(range, decisions).map { image, decision in
-        var row = PredictionTable.Row(
-          file: images.names.isEmpty ? "test-\(image)" : images.names[image], decision, classes: pipeline.classes)
-        row.trueClass = hasLabels ? images.className(of: image) : nil
-        return row
-      }
-      let predicted = decisions.map(\.classIndex)
-      try addRegions(in: batch, to: &new)
-      try addHeatmaps(
-        of: batch, predicted: predicted, trueClasses: hasLabels ? Array(images.classIndices[range]) : nil, to: &new)
-      rows += new
+      let names = range.map { images.names.isEmpty ? "test-\($0)" : images.names[$0] }
+      rows += try self.rows(for: batch, named: names, decisions, trueClasses: trueClasses.map { Array($0[range]) })
       progress(Double(range.upperBound) / Double(images.count))
     }
+    // These are known only after all images of a patient have been classified.
     for (image, name) in images.patientNames.enumerated() where !name.isEmpty {
       rows[image].setPatient(name, all.patients[image], classes: pipeline.classes)
     }
-    for (image, oodLevel) in all.oodLevels.enumerated() {
-      rows[image].isOutOfDistribution = oodLevel == .outOfDistribution
+    for (image, level) in all.oodLevels.enumerated() {
+      rows[image].isOutOfDistribution = level == .outOfDistribution
     }
-    shift.add(all.oodLevels, patients: images.imagesByPatient)
-    return rows
+    return (rows, all.oodLevels)
   }
 
-  private func addRegions(in batch: ImageBatch, to rows: inout [PredictionTable.Row]) throws {
-    for (row, region) in (try pipeline.regions(in: batch) ?? []).enumerated() {
-      rows[row].regionArea = region.area
-      rows[row].regionImage = try heatmaps?.writer.write(
-        region.probabilities, of: batch.images()[row], name: rows[row].file, suffix: "region"
-      ).overlay
-    }
-  }
-
-  private func addHeatmaps(
-    of batch: ImageBatch, predicted: [Int], trueClasses: [Int]?, to rows: inout [PredictionTable.Row]
-  ) throws {
-    guard let heatmaps else { return }
-    let images = try batch.images()
-    let requests = heatmaps.methods.map { method in
-      let defaultClasses = method.type.explainsTrueClass ? trueClasses ?? predicted : predicted
-      return HeatmapRequest(method, classes: defaultClasses.map { heatmaps.classIndex ?? $0 })
-    }
-    for (request, maps) in zip(requests, try pipeline.heatmaps(requests, for: batch)) {
-      for (row, map) in maps.enumerated() {
-        let files = try map.map { map in
-          try heatmaps.writer.write(
-            map.pixels, of: images[row], name: rows[row].file, suffix: request.method.rawValue)
-        }
-        let metrics = map.map { MaskedHeatmap($0, ImageMasks(images[row], image: 0)).metrics() } ?? [:]
-        rows[row].heatmaps.append(
-          PredictionTable.Heatmap(
-            method: request.method.rawValue, explained: pipeline.classes[request.classes[row]], overlay: files?.overlay,
-            map: files?.array, metrics: Dictionary(uniqueKeysWithValues: metrics.map { ($0.key.rawValue, $0.value) })))
+  private func rows(
+    for batch: ImageBatch, named names: [String], _ decisions: [Decision], trueClasses: [Int]?
+  ) throws -> [PredictionTable.Row] {
+    let regions = try pipeline.regions(in: batch)
+    let maps = try heatmaps?.writeHeatmaps(
+      of: batch, named: names, by: pipeline, predicted: decisions.map(\.classIndex), trueClasses: trueClasses)
+    return try names.enumerated().map { index, name in
+      var row = PredictionTable.Row(file: name, decisions[index], classes: pipeline.classes)
+      row.trueClass = trueClasses.map { pipeline.classes[$0[index]] }
+      row.heatmaps = maps?[index] ?? []
+      if let region = regions?[index] {
+        row.regionArea = region.area
+        row.regionImage = try heatmaps?.write(
+          region.probabilities, of: batch.images()[index], name: name, suffix: "region"
+        ).overlay
       }
+      return row
     }
   }
 }

@@ -1,42 +1,44 @@
 import Cluster
 import Coordination
+import Foundation
 import Launchers
 import Logging
+import Processes
 import Terminal
 
-/// Shows the beginning of a study with `--detach`, and leaves the terminal once all its hosts have answered. So the
+/// Shows the beginning of a study with `--detach`, and detaches once each host has connected or failed. So the
 /// user sees which hosts cannot be used, and the next command finds the workers running.
 final class DetachingDisplay: StudyObserver {
-  /// The longest wait for the hosts, in seconds. A host with a slow connection or a hanging disk must not keep the
-  /// terminal.
+  /// The longest wait for the hosts, in seconds. A slow connection or a hung disk must not block the terminal.
   private static let maxDelay = 120.0
 
+  private let session: SweepSession
   private let launcher: SSHLauncher?
-  private let leaveTerminal: () throws -> Void
   private let display = PlainDisplay()
-  private var hasLeft = false
+  private var isDetached = false
 
-  init(launcher: SSHLauncher?, leaveTerminal: @escaping () throws -> Void) {
+  init(of session: SweepSession, launcher: SSHLauncher?) {
+    self.session = session
     self.launcher = launcher
-    self.leaveTerminal = leaveTerminal
   }
 
   func handle(_ event: Event, status: StudyStatus) {
-    if !hasLeft { display.handle(event, status: status) }
-    if event == .complete { leave() }
+    if !isDetached { display.handle(event, status: status) }
+    if event == .complete { detach() }
   }
 
   func refresh(_ status: StudyStatus) {
-    // If no host can run workers, the study is about to end with an error, which the terminal should get.
+    // If no host can run workers, the study is about to end with an error, which the user should see.
     let isReady = launcher.map { $0.haveHostsAnswered && $0.failure == nil } ?? true
-    if isReady || status.elapsedSeconds ?? 0 >= Self.maxDelay { leave() }
+    if isReady || status.elapsedSeconds ?? 0 >= Self.maxDelay { detach() }
   }
 
-  private func leave() {
-    guard !hasLeft else { return }
-    hasLeft = true
+  private func detach() {
+    guard !isDetached else { return }
+    isDetached = true
+    Logger.console.info("running in the background as process \(getpid())\n\(session.usageHints)")
     do {
-      try leaveTerminal()
+      try BackgroundProcess.leaveTerminal(log: StudyLogs(of: session.directory).studyPath)
     } catch {
       Logger.console.warning("\(error); staying in the foreground")
     }

@@ -7,83 +7,55 @@ import Processes
 import StudyRuns
 import Terminal
 
-/// A run of a study on Kubernetes, on the user's machine: submits it, shows its progress, and concludes it when its
-/// results are back. The pods only train, and need nothing from this process; see `PodCommand`.
-package struct KubernetesSession {
-  /// This process has got SIGTERM, as when its machine is shut down. That does not stop the study.
+/// A run of a study on Kubernetes, on the user's machine: submits it, shows its progress, and writes the report when
+/// its results have been downloaded. The pods only train, and need nothing from this process; see `PodCommand`.
+final class KubernetesSession {
+  /// This process has received SIGTERM, as when its machine is shut down. That does not stop the study.
   private struct Terminated: Error {}
 
-  let session: SweepSession
-  package let workerCount: Int
+  private let session: SweepSession
+  private let workerCount: Int
 
-  private var directory: URL { session.studyRun.directory }
+  /// The lock that only the first of several commands that monitor a study holds. That one runs `--on-finish`.
+  private var monitorLock: FileLock?
 
-  private var launch: Launch { session.launch }
-
-  private var settings: LaunchSettings { launch.settings }
-
-  /// Fetches the results of a study whose Jobs have ended while no command followed them, and writes their report.
-  package static func fetchIfEnded(_ directory: URL) throws {
-    if try KubernetesJobs(directory: directory).fetchIfEnded() { try writeReportIfComplete(directory) }
+  init(session: SweepSession, workerCount: Int) {
+    self.session = session
+    self.workerCount = workerCount
   }
 
-  static func writeReportIfComplete(_ directory: URL) throws {
-    guard try StudyDirectory.status(of: directory).isComplete else { return }
-    let datasets = try CacheSettings.ofLastLaunch(in: directory).makeDatasetStore()
-    let studyRun = try StudyRun(storedIn: directory, datasets: datasets)
-    let session = SweepSession(studyRun: studyRun, launch: try Launch(LaunchSettings()))
-    _ = try concluding(directory, session.testAndWriteReport)
-  }
+  private var directory: URL { session.directory }
 
-  /// The study counts as running until `work` is done.
-  private static func concluding<Value>(_ directory: URL, _ work: () throws -> Value) throws -> Value {
-    try KubernetesJobs(directory: directory).withLock { _ in try withExtendedLifetime(StudyStore.lock(directory), work)
-    }
-  }
+  private var settings: LaunchSettings { session.settings }
 
   func printManifests() throws {
     print(try manifests(inputs: session.studyRun.volumeInputs()).render().text)
   }
 
-  /// Returns whether the cluster has this very study, with the same options except for the number of workers.
-  package func isRunning() throws -> Bool {
-    func fixedOptions(_ settings: LaunchSettings?) -> [String]? {
-      settings?.filter { $0.name != .kubernetes }.words
+  /// Returns whether the cluster has the same study, with the same options except for the number of workers.
+  func isRunning() throws -> Bool {
+    func immutableOptions(_ settings: LaunchSettings?) -> [String]? {
+      settings?.filter { $0.name != .kubernetes }.arguments
     }
 
     let jobs = KubernetesJobs(directory: directory)
     do {
       try jobs.fetchIfEnded()
     } catch is KubernetesError {
-      // A command that follows the study tries again.
+      // The monitor tries again.
     }
     return try jobs.activeName != nil && session.studyRun.isStored
-      && fixedOptions(StoredLaunch.read(in: directory)?.settings) == fixedOptions(launch.settings)
+      && immutableOptions(StoredLaunch.read(in: directory)?.settings) == immutableOptions(settings)
   }
 
-  /// Submits the study unless it is running, and follows it to its report.
+  /// Submits the study unless it is running, monitors it, and writes its report.
   /// - Throws: the `ExitRequest` of the study's state, unless it is complete.
-  package func run() throws {
-    var followerLock: FileLock?
+  func run() throws {
     do {
-      let signals = try SignalPipe([SIGINT, SIGTERM])
-      var received: Set<Int32> = []
-      // The error is thrown again and again, since some steps ignore errors.
-      let checkInterruption = {
-        received.formUnion(signals.receiveSignals())
-        if received.contains(SIGTERM) { throw Terminated() }
-        if received.contains(SIGINT) { throw KubernetesJobs.Interrupted() }
-      }
-      let isNew = try submitUnlessRunning(checkInterruption)
-      let jobs = KubernetesJobs(directory: directory, checkInterruption: checkInterruption)
-      followerLock = try jobs.lockAsFollower()
-      try startWorkers(of: jobs, isNew: isNew)
-      try announcingFailure(if: followerLock != nil) {
-        try follow(jobs, isFirst: followerLock != nil, isNew: isNew, checkInterruption)
-      }
+      try submitAndMonitor()
     } catch is Terminated {
       if try KubernetesJobs(directory: directory).activeName != nil {
-        Logger.console.info("the study stays on Kubernetes\n\(session.controlHints)")
+        Logger.console.info("the study stays on Kubernetes\n\(session.usageHints)")
       }
       // The signal has its default action again.
       raise(SIGTERM)
@@ -93,30 +65,48 @@ package struct KubernetesSession {
       try KubernetesJobs(directory: directory).cancel()
       guard StudyDirectory.containsStudy(directory) else { throw ExitRequest(StudyState.stopped) }
     }
-    try withExtendedLifetime(followerLock) { try conclude(announces: followerLock != nil) }
+    try finish(makeEnding())
   }
 
-  /// Returns `false` if the study was on the cluster already.
-  private func submitUnlessRunning(_ checkInterruption: @escaping () throws -> Void) throws -> Bool {
-    guard try KubernetesJobs(directory: directory).activeName == nil else {
-      Logger.console.info("the study is on Kubernetes; following it")
-      try launch.store(in: directory)
-      return false
+  /// - Throws: `Terminated` after SIGTERM, and `KubernetesJobs.Interrupted` after Ctrl-C.
+  private func submitAndMonitor() throws {
+    let signals = try SignalPipe([SIGINT, SIGTERM])
+    var received: Set<Int32> = []
+    // The error is rethrown on every check, since some steps ignore errors.
+    let checkInterruption = {
+      received.formUnion(signals.receiveSignals())
+      if received.contains(SIGTERM) { throw Terminated() }
+      if received.contains(SIGINT) { throw KubernetesJobs.Interrupted() }
     }
-    // What can be refused now is refused before the directory is changed.
-    let request = try session.studyRun.isComplete() ? nil : request(checkInterruption)
-    let makeJobs = { KubernetesJobs(directory: $0, checkInterruption: checkInterruption) }
-    try session.submit(makeJobs) { _ in try StudyDirectory.status(of: directory).isComplete ? nil : request }
-    return true
-  }
-
-  /// A new study fails if its workers cannot start. Any other may have some that are training.
-  private func startWorkers(of jobs: KubernetesJobs, isNew: Bool) throws {
+    let isNew = try KubernetesJobs(directory: directory).activeName == nil
+    if isNew {
+      try submit(checkInterruption)
+    } else {
+      Logger.console.info("the study is on Kubernetes; following it")
+      try session.launch.store(in: directory)
+    }
+    let jobs = KubernetesJobs(directory: directory, checkInterruption: checkInterruption)
+    monitorLock = try jobs.lockAsFollower()
     do {
       try jobs.startWorkers(count: workerCount)
     } catch let error as HeatsweepError where isNew {
+      // Only a new study fails for this, since a running one may still have workers.
       try jobs.fail(reason: error.description)
     }
+    let lastKnownStatus = try StudyDirectory.status(of: directory)
+    do {
+      try follow(KubernetesMonitor(jobs, in: directory, awaitedWorkers: isNew ? workerCount : nil), checkInterruption)
+    } catch let error where !(error is ExitRequest || error is Terminated || error is KubernetesJobs.Interrupted) {
+      let status = (try? StudyDirectory.status(of: directory)) ?? lastKnownStatus
+      try finish(StudyEnding(directory: directory, status: status, result: .failure(error)))
+    }
+  }
+
+  private func submit(_ checkInterruption: @escaping () throws -> Void) throws {
+    // The request is validated before the directory is changed.
+    let request = try session.studyRun.isComplete() ? nil : request(checkInterruption)
+    let makeJobs = { KubernetesJobs(directory: $0, checkInterruption: checkInterruption) }
+    try session.submit(makeJobs) { _ in try StudyDirectory.status(of: directory).isComplete ? nil : request }
   }
 
   private func request(_ checkInterruption: @escaping () throws -> Void) throws -> KubernetesJobs.Request {
@@ -137,120 +127,52 @@ package struct KubernetesSession {
   }
 
   private func manifests(inputs: [String: Data]) throws -> KubernetesManifests {
-    func words(_ names: LaunchSettings.Name...) -> [String] {
-      settings.filter { names.contains($0.name) }.words
-    }
-
     let device = try settings.device(for: session.studyRun.study.device)
     var manifests = KubernetesManifests(
       directory: directory, image: settings.value(.image) ?? "", workerCount: workerCount)
     manifests.threads = settings.number(.threads)
     manifests.inputBytes = try inputs.values.reduce(StudyCopy(of: directory).size) { $0 + $1.count }
     manifests.patches = settings.paths(.patch)
-    manifests.workerOptions = ["--device", device.rawValue] + words(.python, .cacheLimit)
+    manifests.workerOptions = ["--device", device.rawValue] + settings.arguments(for: .python, .cacheLimit)
     manifests.coordinatorOptions =
-      ["--build", try CurrentExecutable.buildID()] + words(.cacheLimit, .tensorboard, .noSharedFeatures)
+      ["--build", try CurrentExecutable.buildID()]
+      + settings.arguments(for: .cacheLimit, .tensorboard, .noSharedFeatures)
     return manifests
   }
 
-  /// Shows the coordinator's messages and the changes of the queue, until the results are here. No fault of the cluster
-  /// or of `kubectl` ends it.
-  /// - Parameters:
-  ///   - isFirst: whether no other command follows the study.
-  ///   - isNew: whether this command has submitted it, and so knows if a worker has ever joined.
-  private func follow(
-    _ jobs: KubernetesJobs, isFirst: Bool, isNew: Bool, _ checkInterruption: () throws -> Void
-  ) throws {
-    let name = try jobs.activeName
-    var display = FollowerDisplay(directory: directory)
-    var isDetaching = launch.mode == .detached
-    var awaitsFirstWorker = isNew
-    defer { display.clear() }
-    while name != nil, try jobs.activeName == name {
-      let queue = try jobs.queue()
-      var interval = jobs.system.queryInterval
-      var canLeave = false
-      if queue.isEmpty {
-        display.clear()
-        do {
-          if try jobs.fetchIfEnded() {
-            // The results are here, so that a failure to delete the volume is only a warning, which was given.
-            try? jobs.requireEnded()
-            break
-          }
-        } catch let error as KubernetesError {
-          display.show(error)
-          // Each attempt may create a Job.
-          interval *= 4
-          canLeave = !awaitsFirstWorker
-        }
-      } else {
-        let status = queue.error == nil ? try? jobs.progress().status : nil
-        display.show(queue, status)
-        if status?.workers.isEmpty == false { awaitsFirstWorker = false }
-        // Otherwise, Kubernetes would retry workers that cannot join for about twelve minutes.
-        if awaitsFirstWorker, status?.isRunning == true, let reason = queue.failure(ofWorkers: workerCount) {
-          try jobs.fail(reason: "the job of the workers has failed: \(reason)")
-          continue
-        }
-        canLeave = status?.workers.isEmpty == false || queue.waitsForRoom
-      }
-      if isDetaching, canLeave {
-        display.clear()
-        Logger.console.info("the study goes on, also while this machine is off\n\(session.controlHints)")
-        guard isFirst else { throw ExitRequest(0) }
-        try BackgroundProcess.leaveTerminal(log: jobs.followerLogPath)
-        display = FollowerDisplay(directory: directory)
+  /// Polls until the results have been downloaded. With `--detach`, the process moves to the background on the way.
+  private func follow(_ monitor: KubernetesMonitor, _ checkInterruption: () throws -> Void) throws {
+    var isDetaching = session.launch.mode == .detached
+    defer { monitor.clearProgress() }
+    while case .active(let canDetach, let interval) = try monitor.poll() {
+      if isDetaching, canDetach {
+        monitor.clearProgress()
+        Logger.console.info("the study goes on, also while this machine is off\n\(session.usageHints)")
+        // Another command is monitoring the study already.
+        guard monitorLock != nil else { throw ExitRequest(0) }
+        try monitor.detach()
         isDetaching = false
       }
       try KubernetesTiming.pause(for: interval, checkInterruption)
     }
-    guard StudyDirectory.containsStudy(directory) else {
-      throw HeatsweepError("\(directory.path): was moved or deleted; to find its study, run: heatsweep list")
-    }
-    // The last messages arrive with the results.
-    display.showLog()
   }
 
-  /// Runs `--on-finish` if an error ends the work, since nobody may be reading the messages.
-  private func announcingFailure<Value>(if announces: Bool, _ work: () throws -> Value) throws -> Value {
-    let before = try StudyDirectory.status(of: directory)
-    do {
-      return try work()
-    } catch {
-      guard announces, !(error is ExitRequest || error is Terminated || error is KubernetesJobs.Interrupted) else {
-        throw error
-      }
-      let trials = ((try? StudyDirectory.status(of: directory)) ?? before).trials
-      session.announce(StudyEnding(state: .failed, trials: trials, verdict: "\(error)"))
-      throw error
-    }
-  }
-
-  /// - Parameter announces: whether `--on-finish` runs.
-  private func conclude(announces: Bool) throws {
-    let status = try StatusReader(directory: directory).status()
+  /// Writes the report of a study whose results have been downloaded.
+  private func makeEnding() throws -> StudyEnding {
+    let status = try StatusReader(directory: directory).statusAfterFetchingResults()
     guard status.isComplete || status.error != nil else {
-      Logger.console.info("stopped; progress is saved. To resume, run: \(Launch.resumeCommand(for: directory))")
-      throw ExitRequest(StudyState.stopped)
+      throw ExitRequest.stopped(resumingWith: Launch.resumeCommand(for: directory))
     }
-    let report = try announcingFailure(if: announces) {
+    let result = Result {
       if let error = status.error { throw HeatsweepError(error) }
-      return try Self.concluding(directory) { try session.writeReport().report }
+      return try KubernetesResults(directory: directory).withLocks { try session.writeReport().report.finding }
     }
-    let state = StudyState(endedWith: status.trials)
-    let ending = StudyEnding(state: state, trials: status.trials, verdict: report.finding)
-    if announces { session.announce(ending) }
-    session.explain(ending, try StoredStudy(directory: directory).trials)
-    guard state == .complete else { throw ExitRequest(state) }
+    let trials = try StoredStudy(directory: directory).trials
+    return StudyEnding(directory: directory, status: status, result: result, trials: trials)
   }
-}
 
-extension BatchQueue {
-  /// Whether no worker runs or is starting, and one is pending for a known reason.
-  fileprivate var waitsForRoom: Bool {
-    let workers = entries.filter { $0.role == .workers }
-    let pending = workers.filter { $0.state == "pending" }
-    return !workers.contains { $0.state == "running" } && !pending.isEmpty && pending.allSatisfy { $0.reason != nil }
+  private func finish(_ ending: StudyEnding) throws {
+    if monitorLock != nil { ending.publish(settings) }
+    try ending.requireComplete()
   }
 }

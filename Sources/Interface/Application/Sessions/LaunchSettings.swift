@@ -1,10 +1,26 @@
 import Files
 import Foundation
 
-/// The options of a launch in the form in which they are stored, changed and shown. They mean the same in any working
-/// directory, and are checked before they are used, whether they come from a command line or from a file.
+/// The options of a launch in the form in which they are stored, merged and shown. Their paths are absolute, and they
+/// are validated before use, whether they come from a command line or from a file.
 package struct LaunchSettings: Codable, Equatable {
-  /// The options, in the order in which they are shown. `--detach` is none of them: it is about one terminal.
+  /// Where the workers run.
+  package enum Backend: CaseIterable {
+    case local, hosts, slurm, kubernetes, externalWorkers
+
+    /// The option that selects the backend; `nil` for the default.
+    package var option: Name? {
+      switch self {
+      case .local: nil
+      case .hosts: .hosts
+      case .slurm: .slurm
+      case .kubernetes: .kubernetes
+      case .externalWorkers: .externalWorkers
+      }
+    }
+  }
+
+  /// The options, in the order in which they are shown. `--detach` is not stored, since it applies to one invocation.
   package enum Name: String, Codable, CaseIterable {
     case hosts, slurm, kubernetes, image, patch, context, namespace
     case externalWorkers = "external-workers"
@@ -21,45 +37,45 @@ package struct LaunchSettings: Codable, Equatable {
     /// What follows `--`.
     case sbatch
 
-    /// The options that say where workers run. Without one of them, they run on this machine.
-    package static let launchers: [Name] = [.hosts, .slurm, .kubernetes, .externalWorkers]
+    /// The options that select a backend.
+    package static let backendOptions = Backend.allCases.compactMap(\.option)
 
-    package var spelling: String { self == .sbatch ? "--" : "--\(rawValue)" }
+    /// The option as it is typed, such as `--threads`.
+    package var flag: String { self == .sbatch ? "--" : "--\(rawValue)" }
 
-    /// The launchers that the option is for, with `nil` for this machine; `nil` if it does not depend on the launcher.
-    package var launchers: [Name?]? {
+    /// The backends to which the option applies.
+    var backends: [Backend] {
       switch self {
-      case .hosts, .slurm, .kubernetes, .externalWorkers: [self]
-      case .image, .patch, .context, .namespace: [.kubernetes]
+      case .hosts: [.hosts]
+      case .externalWorkers: [.externalWorkers]
+      case .slurm, .prologue, .coordinatorOption, .sbatch: [.slurm]
+      case .kubernetes, .image, .patch, .context, .namespace: [.kubernetes]
       case .bind: [.hosts, .slurm, .externalWorkers]
       case .advertise: [.slurm, .externalWorkers]
-      case .keys, .workers, .workersPerGPU: [nil, .hosts, .externalWorkers]
-      case .prologue, .coordinatorOption, .sbatch: [.slurm]
-      case .threads, .device, .python, .cache, .cacheLimit, .web, .tensorboard, .noSharedFeatures, .onFinish: nil
+      case .keys, .workers, .workersPerGPU: [.local, .hosts, .externalWorkers]
+      case .threads, .device, .python, .cache, .cacheLimit, .web, .tensorboard, .noSharedFeatures, .onFinish:
+        Backend.allCases
       }
     }
+
+    var isBackendSpecific: Bool { backends != Backend.allCases }
   }
 
-  package struct Option: Codable, Equatable {
-    package let name: Name
+  struct Option: Codable, Equatable {
+    let name: Name
 
     /// A value for each time that the option is given; none for a flag.
-    package var values: [String]
+    let values: [String]
 
     /// The working directory in which the option was given, where its commands run.
-    package let directory: String
+    let directory: String
 
-    package init(name: Name, values: [String], directory: String) {
-      self.name = name
-      self.values = values
-      self.directory = directory
-    }
-
-    /// Whether the option is safe to take from anybody: it runs no program, names no file, and opens no network.
-    var isHarmless: Bool {
+    /// Whether the option may come from an untrusted file: it runs no program, names no file, and listens on no
+    /// external address.
+    var isSafe: Bool {
       switch name {
       case .workers, .workersPerGPU, .threads, .device, .cacheLimit, .tensorboard, .noSharedFeatures: true
-      // A port alone is one of the loopback interface.
+      // A port without an address binds to the loopback interface.
       case .web: values.allSatisfy { Int($0) != nil }
       case .hosts, .slurm, .externalWorkers, .bind, .advertise, .keys, .python, .cache, .onFinish, .prologue,
         .coordinatorOption, .sbatch, .kubernetes, .image, .patch, .context, .namespace:
@@ -67,32 +83,45 @@ package struct LaunchSettings: Codable, Equatable {
       }
     }
 
-    /// No value can be mistaken for another option.
-    fileprivate var words: [String] {
+    /// The option as command-line arguments. A value that starts with `-` is written as `--name=value`.
+    fileprivate var arguments: [String] {
       switch name {
       case .sbatch: ["--"] + values
-      case .externalWorkers, .tensorboard, .noSharedFeatures: [name.spelling]
+      case .externalWorkers, .tensorboard, .noSharedFeatures: [name.flag]
       default:
-        // The parser would take the next word for an empty value.
-        values.filter { !$0.isEmpty }.flatMap { $0.hasPrefix("-") ? ["\(name.spelling)=\($0)"] : [name.spelling, $0] }
+        // Empty values are omitted, since the parser would read the next argument instead.
+        values.filter { !$0.isEmpty }.flatMap { $0.hasPrefix("-") ? ["\(name.flag)=\($0)"] : [name.flag, $0] }
       }
     }
   }
 
-  package let options: [Option]
+  let options: [Option]
 
-  package init(options: [Option] = []) {
+  init(options: [Option]) {
     self.options = options
   }
 
-  /// The option that says where workers run; `nil` for this machine.
-  package var launcher: Name? { Name.launchers.first(where: contains) }
+  /// - Parameters:
+  ///   - values: the values of each option that is set; none for a flag.
+  ///   - directory: the working directory for the commands among them.
+  package init(_ values: [Name: [String]], in directory: String = FileManager.default.currentDirectoryPath) {
+    options = Name.allCases.compactMap { name in
+      values[name].map { Option(name: name, values: $0, directory: directory) }
+    }
+  }
+
+  package var backend: Backend { Backend.allCases.first { $0.option.map(contains) == true } ?? .local }
 
   /// The arguments of a command line with these options.
-  var words: [String] { Name.allCases.compactMap { self[$0] }.flatMap(\.words) }
+  var arguments: [String] { Name.allCases.compactMap { self[$0] }.flatMap(\.arguments) }
+
+  /// Returns the arguments for some of the options.
+  func arguments(for names: Name...) -> [String] {
+    filter { names.contains($0.name) }.arguments
+  }
 
   /// The options as the user would type them, safe to print on a terminal.
-  package var text: String { words.map(\.shellWord).joined(separator: " ").sanitized(maxLength: 10_000) }
+  package var text: String { arguments.map(\.shellWord).joined(separator: " ").sanitized(maxLength: 10_000) }
 
   subscript(name: Name) -> Option? {
     options.first { $0.name == name }
@@ -102,18 +131,17 @@ package struct LaunchSettings: Codable, Equatable {
     self[name] != nil
   }
 
-  package func filter(_ isIncluded: (Option) -> Bool) -> LaunchSettings {
+  func filter(_ isIncluded: (Option) -> Bool) -> LaunchSettings {
     LaunchSettings(options: options.filter(isIncluded))
   }
 
-  /// Returns the stored options that a command line leaves in effect. Another launcher does not inherit the options
-  /// that were chosen for this one.
-  /// - Parameter removed: the options that the command line switches off.
-  func remaining(beside given: LaunchSettings, without removed: [Name]) -> LaunchSettings {
-    let newLauncher = given.launcher ?? launcher.flatMap { removed.contains($0) ? nil : $0 }
-    return filter { option in
-      let isOfOldLauncher = newLauncher != launcher && option.name.launchers != nil
-      return !isOfOldLauncher && !given.contains(option.name) && !removed.contains(option.name)
-    }
+  /// Returns the stored options that stay in effect with a new command line. If it changes the backend, the options
+  /// that were specific to the old one are dropped.
+  /// - Parameter removed: the options that the command line unsets.
+  func notOverridden(by new: LaunchSettings, removing removed: [Name]) -> LaunchSettings {
+    let remaining = filter { !removed.contains($0.name) }
+    let newBackend = new.backend == .local ? remaining.backend : new.backend
+    let compatible = newBackend == backend ? remaining : remaining.filter { !$0.name.isBackendSpecific }
+    return compatible.filter { !new.contains($0.name) }
   }
 }

@@ -1,14 +1,16 @@
 import Cluster
 import Files
 import Foundation
+import Launchers
 import Logging
 import StudyRuns
 import Terminal
 
 /// The file of an output directory that says how its study was last launched.
 ///
-/// Anybody may have written it. A record in the user's home says that they have: its name is the digest of the file,
-/// and it identifies the study and the directory for which they did.
+/// The file is untrusted, since the directory may have been copied from someone else. Options that can run commands are
+/// only used if a record in the user's home, named by the file's digest, proves that this user has stored them for this
+/// study and directory.
 struct StoredLaunch: Codable {
   private struct Record: Codable {
     let studyDigest: String
@@ -17,7 +19,7 @@ struct StoredLaunch: Codable {
     let inode: UInt64
   }
 
-  /// The path that the directory had.
+  /// The path of the directory at the launch.
   private let path: String
 
   let settings: LaunchSettings
@@ -39,33 +41,63 @@ struct StoredLaunch: Codable {
 
   /// Replaces the stored launch and its record. The directory must be locked, and contain the study.
   static func write(_ settings: LaunchSettings, hostFileText: String?, to directory: URL) throws {
-    let former = try? read(in: directory)
+    let previous = try? read(in: directory)
     let launch = StoredLaunch(path: canonicalPath(of: directory), settings: settings, hostFileText: hostFileText)
-    let record = try launch.recordFile()
-    if !settings.options.allSatisfy(\.isHarmless) {
-      let content = Record(studyDigest: try studyDigest(in: directory), inode: inode(of: directory))
-      do {
-        try recordFolder.makeDirectory(mode: 0o700)
-        try SecretFile.write(String(decoding: JSONEncoder.stable.encode(content), as: UTF8.self), to: record.path)
-      } catch {
-        // A study runs without a home directory, too.
-        Logger.console.warning("\(error); to resume the study, you will have to give its options again")
-      }
-    }
+    if !settings.options.allSatisfy(\.isSafe) { try launch.writeRecord(for: directory) }
     try DurableFile.write(JSONEncoder.pretty.encode(launch), to: file(in: directory).path)
-    guard let former else { return }
-    // Otherwise, options that the user has removed could be put back. The record of a copy's original stays.
-    if former.record(for: directory) != nil, try former.recordFile() != record { unlink(try former.recordFile().path) }
-    if let launcher = former.settings.launcher, launcher != settings.launcher {
-      let options = former.settings.filter { $0.name.launchers != nil }.text
+    guard let previous else { return }
+    // The old record is revoked, so that nobody can restore options that the user has removed. If the directory is a
+    // copy, that record belongs to the original, and stays.
+    let oldRecord = try previous.recordFile()
+    if previous.record(for: directory) != nil, try oldRecord != launch.recordFile() { unlink(oldRecord.path) }
+    if previous.settings.backend != .local, previous.settings.backend != settings.backend {
+      let options = previous.settings.filter(\.name.isBackendSpecific).text
       Logger.console.notice("the last launch had \(options); this one replaces it")
     }
   }
 
-  /// Whether the user has stored these options, in this directory and for the study that it contains.
-  func isOwn(in directory: URL) throws -> Bool {
+  /// Returns the stored options that stay in effect with a new command line, without untrusted ones.
+  /// - Throws: `HeatsweepError` if there are untrusted options, and the command line does not say where to train.
+  func trustedSettings(
+    in directory: URL, overriddenBy new: LaunchSettings, removing removed: [LaunchSettings.Name]
+  ) throws -> LaunchSettings {
+    let kept = settings.notOverridden(by: new, removing: removed)
+    let unsafeOptions = kept.filter { !$0.isSafe }
+    guard !unsafeOptions.options.isEmpty, try !isTrusted(in: directory) else { return kept }
+    let problem = """
+      \(directory.relativePath): was launched with \(describe(unsafeOptions)), but your home has no record that you \
+      stored these options for this directory and study
+      """
+    guard new.backend != .local || LaunchSettings.Name.backendOptions.allSatisfy(removed.contains) else {
+      throw HeatsweepError(
+        "\(problem); check them, and give those that you want, with --local to train on this machine")
+    }
+    Logger.console.notice("\(problem); they are not used")
+    return kept.filter(\.isSafe)
+  }
+
+  /// Returns whether this user has stored the options, in this directory and for the study that it contains.
+  func isTrusted(in directory: URL) throws -> Bool {
     guard let record = record(for: directory) else { return false }
     return try record.studyDigest == Self.studyDigest(in: directory)
+  }
+
+  /// Returns options as text, with the names of the hosts, so that the user can judge them.
+  private func describe(_ options: LaunchSettings) -> String {
+    guard options.contains(.hosts), let hostFileText, let hosts = try? HostFile.parse(text: hostFileText, name: "")
+    else { return options.text }
+    return "\(options.text) (hosts: \(hosts.map(\.address).joined(separator: ", ")))"
+  }
+
+  private func writeRecord(for directory: URL) throws {
+    let record = Record(studyDigest: try Self.studyDigest(in: directory), inode: Self.inode(of: directory))
+    do {
+      try Self.recordFolder.makeDirectory(mode: 0o700)
+      try SecretFile.write(String(decoding: JSONEncoder.stable.encode(record), as: UTF8.self), to: recordFile().path)
+    } catch {
+      // A study must also run without a home directory.
+      Logger.console.warning("\(error); to resume the study, you will have to give its options again")
+    }
   }
 
   /// Returns `nil` unless the user has stored these options in this directory.
@@ -95,7 +127,7 @@ struct StoredLaunch: Codable {
     return UInt64(status.st_ino)
   }
 
-  /// The study decides which of the user's images the hosts get.
+  /// Trust is bound to the study, since a modified one could send other files of the user to the hosts.
   private static func studyDigest(in directory: URL) throws -> String {
     let header = try StoreHeader(directory: directory)
     return sha256(Data(header.fingerprint.utf8) + header.resolvedStudy)

@@ -1,42 +1,74 @@
 import Cluster
-import Files
+import Coordination
 import Foundation
 import Logging
 import Processes
 import Terminal
 
-/// The end of a study, as its log and the command of `--on-finish` get it.
-package struct StudyEnding {
-  let state: StudyState
-  let trials: StudyStatus.TrialCounts
+/// The way in which a run of a study has ended.
+struct StudyEnding {
+  let directory: URL
+  let status: StudyStatus
 
-  /// The main finding, or the error.
-  let verdict: String
+  /// The main finding of the report, or the error that has ended the run.
+  let result: Result<String, any Error>
 
-  var logLine: String { "\(state.rawValue): \(verdict)" }
+  /// The stored trials, for the reasons of their failures.
+  var trials: [StoredTrial] = []
 
-  /// A line about the trials without a result, such as `incomplete: 3/16 trials finished, 13 cancelled`; `nil` unless
-  /// trials have ended without a result.
-  var lossLine: String? { trials.losses.isEmpty ? nil : "\(state.rawValue): \(trials.summary)" }
+  private var state: StudyState {
+    if case .failure = result { .failed } else { StudyState(endedWith: status.trials) }
+  }
 
-  /// Waits for the command. Its failure is a warning, since the results are stored.
-  /// - Parameter workingDirectory: `nil` for the current one. If it is gone, the command runs in the user's home: the
-  ///   current one may be someone else's, where its relative paths would name their files.
-  func run(_ command: String, in workingDirectory: String?, study: String, directory: URL) {
-    let environment = [
-      "HEATSWEEP_OUTCOME": state.rawValue, "HEATSWEEP_TRIALS": trials.summary, "HEATSWEEP_VERDICT": verdict,
-      "HEATSWEEP_STUDY": study, "HEATSWEEP_OUTPUT": directory.absoluteURL.path,
-    ]
-    let input = [verdict] + (lossLine.map { [$0] } ?? [])
-    let script = #"test -z "$3" || cd "$3" || cd || exit; printf '%s\n' "$2" | /bin/sh -c "$1""#
+  private var verdict: String {
+    switch result {
+    case .success(let finding): finding
+    case .failure(let error): "\(error)"
+    }
+  }
+
+  /// A line such as `incomplete: 3/16 trials finished, 13 cancelled`; `nil` unless trials failed or were cancelled.
+  private var incompleteSummary: String? {
+    status.trials.failuresText.isEmpty ? nil : "\(state.rawValue): \(status.trials.summary)"
+  }
+
+  /// Writes the ending to the study's log, and runs the command of `--on-finish`. The directory must not be locked, so
+  /// that this command can run the study again.
+  func publish(_ settings: LaunchSettings) {
+    StudyLogs(of: directory).appendToStudy("\(state.rawValue): \(verdict)")
+    guard let hook = settings[.onFinish], let command = hook.values.last else { return }
+    // A failure of the command is only a warning, since the results are stored.
     do {
-      let process = try ChildProcess.spawn(
-        command: ["/bin/sh", "-c", script, "sh", command, input.joined(separator: "\n"), workingDirectory ?? ""],
-        streams: (input: STDIN_FILENO, output: STDOUT_FILENO, errors: STDERR_FILENO), environment: environment)
-      let status = ChildProcess.wait(for: process)
-      if status != .exited(0) { Logger.console.warning("--on-finish: the command ended with \(status.description)") }
+      let exit = try run(command, in: hook.directory)
+      if exit != .exited(0) { Logger.console.warning("--on-finish: the command ended with \(exit.description)") }
     } catch {
       Logger.console.warning("--on-finish: \(error)")
     }
+  }
+
+  /// Logs the trials without a result, and throws the error or the `ExitRequest` of a study that is not complete.
+  func requireComplete() throws {
+    if case .failure(let error) = result { throw error }
+    if let incompleteSummary { Logger.console.info("\(incompleteSummary)") }
+    for trial in trials where trial.state == .failed {
+      Logger.console.info("\(trial.id) failed: \(trial.failureReason?.firstLine ?? "unknown reason")")
+    }
+    if state == .failed { Logger.console.info("to retry failed trials, run: \(Launch.resumeCommand(for: directory))") }
+    guard state == .complete else { throw ExitRequest(state) }
+  }
+
+  private func run(_ command: String, in workingDirectory: String) throws -> ExitStatus {
+    let environment = [
+      "HEATSWEEP_OUTCOME": state.rawValue, "HEATSWEEP_TRIALS": status.trials.summary, "HEATSWEEP_VERDICT": verdict,
+      "HEATSWEEP_STUDY": status.study, "HEATSWEEP_OUTPUT": directory.absoluteURL.path,
+    ]
+    let input = [verdict, incompleteSummary].compactMap(\.self).joined(separator: "\n")
+    // The script runs the command ($1) with the input ($2) in the working directory ($3). If that is gone, it uses the
+    // home directory: the current one may belong to someone else, whose files relative paths would then name.
+    let script = #"cd "$3" || cd || exit; printf '%s\n' "$2" | /bin/sh -c "$1""#
+    let process = try ChildProcess.spawn(
+      command: ["/bin/sh", "-c", script, "sh", command, input, workingDirectory],
+      streams: (input: STDIN_FILENO, output: STDOUT_FILENO, errors: STDERR_FILENO), environment: environment)
+    return ChildProcess.wait(for: process)
   }
 }

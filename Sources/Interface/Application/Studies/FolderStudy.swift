@@ -11,11 +11,11 @@ import Training
 
 /// The study file of a folder of images, in the current directory.
 ///
-/// The first command for a folder surveys it, prepares the images if the arms depend on them, and writes the file.
-/// The same command later finds that file by its `DraftStamp`.
+/// The first command for a folder scans it, preprocesses the images if the choice of arms depends on them, and writes
+/// the file. The same command later finds that file by its `DraftStamp`.
 struct FolderStudy {
-  /// The fraction of the variance of the class from which the background counts as a shortcut. The patient's anatomy
-  /// explains up to 22 % in public datasets, where exchanging it has not helped.
+  /// The minimum R² of the class, predicted from the background, at which the background counts as a shortcut. In
+  /// public medical datasets, anatomy alone explains up to 22 %, and background exchange did not help there.
   private static let minExplainedVariance = 0.5
 
   let folder: URL
@@ -28,25 +28,28 @@ struct FolderStudy {
 
   private let directory = URL.currentDirectory()
 
-  /// Returns the file of an earlier command, unless it is unedited and out of date. Otherwise, writes a new one.
+  /// Returns the file of an earlier command if the user has edited it, or if it is up to date. Otherwise, writes it.
   func file(datasets: DatasetStore) throws -> StudyFile {
     let (name, stamp) = findFile()
     let path = "\(name).yaml"
-    if let stamp, stamp.isEdited || !stamp.isProvisional {
-      let file = try StudyFile(path: path)
-      let unusedMasks = pseudoMasks?.areUsed(by: file) == false ? pseudoMasks : nil
-      if stamp.isEdited || unusedMasks == nil {
-        Logger.console.info("study file: \(path)")
-        if let fields = unusedMasks?.fieldList(from: directory) {
-          Logger.console.warning(
-            "\(path) was edited, and does not use the masks of `heatsweep masks`; set \(fields) in `data`, or delete it"
-          )
-        }
-        return file
-      }
-    }
+    if let stamp, let file = try reusableFile(at: path, stamp) { return file }
     try writeDraft(name: name, to: path, datasets: datasets)
     return try StudyFile(path: path)
+  }
+
+  /// Returns `nil` for an unedited file that is out of date: it was written before the images could be read, or it
+  /// lacks the pseudo-masks.
+  private func reusableFile(at path: String, _ stamp: DraftStamp) throws -> StudyFile? {
+    guard stamp.isEdited || !stamp.isProvisional else { return nil }
+    let file = try StudyFile(path: path)
+    let lacksMasks = pseudoMasks?.areUsed(by: file) == false
+    guard stamp.isEdited || !lacksMasks else { return nil }
+    Logger.console.info("study file: \(path)")
+    if lacksMasks, let fields = pseudoMasks?.fieldList(from: directory) {
+      Logger.console.warning(
+        "\(path) was edited, and does not use the masks of `heatsweep masks`; set \(fields) in `data`, or delete it")
+    }
+    return file
   }
 
   /// Returns the name of the study, and the stamp of its file; `nil` if it has no file yet.
@@ -74,12 +77,12 @@ struct FolderStudy {
       Logger.console.notice("\(note)")
     }
     if draft.needsImages {
-      // A missing connection should show before the images have taken minutes.
+      // This fails fast without a network, before the preprocessing takes minutes.
       try WeightsDownload.fetchMissing([draft.architecture.pretrainedWeights].compactMap(\.self))
       do {
         draft = draft.screened(try screening(for: draft, datasets: datasets))
       } catch {
-        // The remedy may be a setting, for which the user needs the file.
+        // The file is written anyway, since the fix may be a setting in it.
         try DurableFile.write(Data(draft.screened(.failed).text.utf8), to: path)
         throw error
       }
@@ -89,7 +92,7 @@ struct FolderStudy {
     Logger.console.info("study file: \(path), written for \(subject); it explains how to continue")
   }
 
-  /// Prepares the images, which the study then finds in the store, and returns what they show.
+  /// Preprocesses and caches the images, and checks whether their background or a column predicts the class.
   private func screening(for draft: StudyDraft, datasets: DatasetStore) throws -> StudyDraft.Screening {
     var settings = draft.dataset
     settings.skipsDamagedFiles = skipsDamagedFiles
@@ -100,7 +103,7 @@ struct FolderStudy {
   }
 
   private func backgroundPredictsClass(in sets: ImageSets) -> Bool {
-    // In photographs, the background swap test measures what this can only guess.
+    // This heuristic is only for medical scans. In photographs, the background swap test measures the effect.
     guard sets.training.seemsToShowBody, let explained = RelatedObjects(sets.all).varianceExplainedByBackground else {
       return false
     }

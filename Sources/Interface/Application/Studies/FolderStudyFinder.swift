@@ -23,7 +23,7 @@ struct FolderStudyFinder {
   func latestStudy() throws -> StudyDirectory? {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: ".")) ?? []
     let outputs = names.sorted().map { URL(filePath: $0) }.filter { StudyDirectory.containsStudy($0) }
-    return try outputs.compactMap(study).max { $0.lastRunTime ?? 0 < $1.lastRunTime ?? 0 }
+    return try outputs.compactMap(study).max { $0.stored.header.lastRunTime ?? 0 < $1.stored.header.lastRunTime ?? 0 }
   }
 
   /// Reads a study; `nil` if it belongs to another folder. A study that cannot be read is an error only in the folder's

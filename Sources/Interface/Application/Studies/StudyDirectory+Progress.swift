@@ -1,4 +1,5 @@
 import Foundation
+import Logging
 import Report
 import StudyRuns
 import Terminal
@@ -9,10 +10,21 @@ extension StudyDirectory {
     self = try ProgressLine.showing("Reading the results") { try StudyDirectory(url) }
   }
 
-  /// Calls `writeReport`, which takes minutes for thousands of trials or classes.
-  package func writeReportShowingProgress(
-    format: StudyReport.Format = .html
-  ) throws -> (report: StudyReport, file: URL, warnings: [String]) {
-    try ProgressLine.showing("Writing the report") { try writeReport(format: format) }
+  /// Writes the report, which takes minutes for thousands of trials or classes, and logs its warnings.
+  @discardableResult
+  package func writeReportShowingProgress(format: StudyReport.Format = .html) throws -> (report: StudyReport, file: URL)
+  {
+    let (report, file, warnings) = try ProgressLine.showing("Writing the report") { try writeReport(format: format) }
+    for warning in warnings {
+      Logger.console.warning("\(warning)")
+    }
+    return (report, file)
+  }
+
+  /// Writes the report, and prints its summary and its path.
+  package func printReport() throws {
+    let (report, file) = try writeReportShowingProgress()
+    print(report.summary(directory: url.relativePath).joined(separator: "\n"))
+    print("\nreport: \(file.path)")
   }
 }

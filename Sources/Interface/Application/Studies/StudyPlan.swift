@@ -1,57 +1,83 @@
-import Datasets
 import Documents
-import Images
-import Kernels
 import Report
 import Studies
 import StudyRuns
 import Training
 
-extension Study {
-  /// A table of the arms with their trials and estimated times, and the sums, for `heatsweep check`.
-  package func planLines(cores: Int) -> [String] {
-    // The measurement uses one thread, as a worker does.
-    Threads.setCount(1)
-    let trials = trials()
-    let trialsByArm = Dictionary(grouping: trials) { [$0.experiment.name, $0.arm.name] }
-    var estimate = DurationEstimate()
-    var totalSeconds = 0.0
-    var rows = [["experiment", "arm", "sampled per trial", "trials", "time on one core"]]
-    for experiment in experiments {
-      for arm in experiment.arms {
-        let armTrials = trialsByArm[[experiment.name, arm.name]] ?? []
-        let seconds = armTrials.reduce(0) { $0 + estimate.seconds(of: $1) }
-        let sampled = arm.searchSpace.dimensions.map(\.name).uniqued().joined(separator: ", ")
-        rows.append([experiment.name, arm.name, sampled, "\(armTrials.count)", seconds.roughDuration])
-        totalSeconds += seconds
-      }
-    }
-    let usedCores = min(cores, trials.count)
-    let time = "roughly \((totalSeconds / Double(usedCores)).roughDuration) on \(usedCores.counted("core"))"
-    let heading = "Plan: \((rows.count - 1).counted("arm")), \(trials.count.counted("trial")), \(time) of this machine"
-    let bytes = fullStudyBytes(like: trials)
-    let space = "about \(bytes.formattedBytes) of disk space\(subset == nil ? "" : " for the full study")"
-    let warnings = [
-      cacheWarning(for: trialsByArm.values.flatMap { $0.prefix($0[0].arm.searchSpace.subspaces.count > 1 ? .max : 1) }),
-      DiskSpace(directory: StudyDirectory.defaultURL(study: name)).warning(forStudyOf: bytes),
-    ]
-    let warningLines = warnings.compactMap(\.self).flatMap { ["", "warning: \($0)"] }
-    let isPruned = trials.contains { !$0.arm.rungs.isEmpty }
-    let notes = foldNotes + (isPruned ? ["These figures are without pruning, which usually saves more than half."] : [])
-    return ["\(heading), \(space)"] + notes + [""] + TextTable(rows, textColumns: 3).lines + warningLines
+/// The arms of a study with their trials, and the estimated time and disk space, for `heatsweep check`.
+struct StudyPlan {
+  private struct Row {
+    let experiment: Experiment
+    let arm: Arm
+    let trials: [Trial]
+
+    /// The estimated time of all trials on one core.
+    let seconds: Double
   }
 
-  /// Returns a warning if the estimate assumes stored features that exceed the default limit of the cache.
-  private func cacheWarning(for trials: [Trial]) -> String? {
-    let sizes = trials.filter { $0.featurePlan != .recomputed && $0.arm.isPretrained }.map { trial in
+  private let study: Study
+  private let rows: [Row]
+
+  /// Measures the speed of each network on this machine, with the current number of threads.
+  init(measuring study: Study) {
+    let trialsByArm = Dictionary(grouping: study.trials(), by: \.armID)
+    var estimate = DurationEstimate()
+    self.study = study
+    rows = study.experiments.flatMap { experiment in
+      experiment.arms.map { arm in
+        let trials = trialsByArm[ArmID(experiment: experiment.name, arm: arm.name)] ?? []
+        let seconds = trials.reduce(0) { $0 + estimate.seconds(of: $1) }
+        return Row(experiment: experiment, arm: arm, trials: trials, seconds: seconds)
+      }
+    }
+  }
+
+  /// Returns the totals, a table of the arms, and warnings.
+  func lines(cores: Int) -> [String] {
+    let trials = rows.flatMap(\.trials)
+    let usedCores = min(cores, trials.count)
+    let seconds = rows.map(\.seconds).reduce(0, +) / Double(usedCores)
+    let bytes = study.fullStudyBytes(like: trials)
+    let heading = """
+      Plan: \(rows.count.counted("arm")), \(trials.count.counted("trial")), roughly \(seconds.roughDuration) on \
+      \(usedCores.counted("core")) of this machine, about \(bytes.formattedBytes) of disk space\
+      \(study.subset == nil ? "" : " for the full study")
+      """
+    var lines = [heading] + study.foldNotes
+    if trials.contains(where: { !$0.arm.rungs.isEmpty }) {
+      lines.append("These figures are without pruning, which usually saves more than half.")
+    }
+    lines += [""] + table.lines
+    let diskWarning = DiskSpace(directory: StudyDirectory.defaultURL(study: study.name)).warning(forStudyOf: bytes)
+    for case let warning? in [cacheWarning, diskWarning] {
+      lines += ["", "warning: \(warning)"]
+    }
+    return lines
+  }
+
+  private var table: TextTable {
+    let cells = rows.map { row in
+      let sampled = row.arm.searchSpace.dimensions.map(\.name).uniqued().joined(separator: ", ")
+      return [row.experiment.name, row.arm.name, sampled, "\(row.trials.count)", row.seconds.roughDuration]
+    }
+    return TextTable(
+      [["experiment", "arm", "sampled per trial", "trials", "time on one core"]] + cells, textColumns: 3)
+  }
+
+  /// A warning if the estimate assumes cached features that exceed the default limit of the cache.
+  private var cacheWarning: String? {
+    // All trials of an arm have the same network, unless the arm has categorical choices.
+    let samples = rows.flatMap { $0.arm.searchSpace.subspaces.count > 1 ? $0.trials[...] : $0.trials.prefix(1) }
+    let sizes = samples.filter { $0.featurePlan != .recomputed && $0.arm.isPretrained }.map { trial in
       let counts = trial.experiment.images
-      return 4 * trial.trainedNetwork.featureShape.count * (counts.training + counts.validation + counts.test)
+      let bytesPerImage = trial.trainedNetwork.featureShape.count * MemoryLayout<Float>.size
+      return bytesPerImage * (counts.training + counts.validation + counts.test)
     }
     guard let bytes = sizes.max(), bytes > FeatureCache.defaultMaxBytes else { return nil }
     let gigabytes = bytes / 1_000_000_000 + 1
     return """
-      this time needs \(gigabytes) GB for the features of the images. Give `run` the option --cache-limit \
-      \(gigabytes), or they are computed again in each epoch, which takes many times as long
+      this estimate assumes \(gigabytes) GB of cached features. Give `run` the option --cache-limit \(gigabytes), or \
+      they are computed again in each epoch, which takes many times as long
       """
   }
 }
@@ -63,20 +89,6 @@ extension Double {
     case ..<90: "\(Int(rounded(.up))) s"
     case ..<5400: "\(Int((self / 60).rounded())) min"
     default: "\(Int((self / 3600).rounded())) h"
-    }
-  }
-}
-
-extension Study {
-  package func loadExperimentImages(from datasets: DatasetStore) throws -> [DataReport.Item] {
-    let trials = trials()
-    return try experiments.compactMap { experiment in
-      guard let trial = trials.first(where: { $0.experiment.name == experiment.name }) else { return nil }
-      let summary = try experiment.source.customDataset?.load(from: datasets).summary
-      return DataReport.Item(
-        name: experiment.name, source: experiment.source,
-        sets: try ImageSets(ImageSets.Source(of: trial), from: datasets),
-        summary: summary)
     }
   }
 }

@@ -1,3 +1,4 @@
+import DatasetSources
 import Datasets
 import Documents
 import Files
@@ -25,11 +26,7 @@ package struct StudySource {
 
   package var isOutputDirectory: Bool { StudyDirectory.containsStudy(url) }
 
-  package var isFolderOfImages: Bool {
-    var isFolder: ObjCBool = false
-    return FileManager.default.fileExists(atPath: path, isDirectory: &isFolder) && isFolder.boolValue
-      && !isOutputDirectory
-  }
+  package var isFolderOfImages: Bool { PathKind(of: path) == .directory && !isOutputDirectory }
 
   /// Returns the study file, which is written first if the path is a folder of images.
   /// - Parameters:
@@ -47,7 +44,7 @@ package struct StudySource {
       .file(datasets: datasets)
   }
 
-  /// Throws an error with advice if the path leads to something that users often take for a study.
+  /// Throws an error with advice if the path is something that users often mistake for a study file.
   private func requireStudyFile(_ options: StudyDraft.Options) throws {
     guard !isOutputDirectory else {
       throw HeatsweepError(
@@ -97,11 +94,11 @@ package struct StudySource {
         do {
           let images = try ExternalImages(
             dataset, preprocessing: experiment.source.preprocessing, progress: datasets.report, warn: { _ in })
-          listings += [images.unusableFiles.listing].compactMap(\.self).map { "\(dataset.path): \($0)" }
+          if let listing = images.unusableFiles.listing { listings.append("\(dataset.path): \(listing)") }
         } catch let unusable as UnusableFiles {
           throw unusable
         } catch {
-          // The test names other problems. The study is complete without it, and it can be repeated.
+          // Other errors are reported when the test runs, and do not prevent the study from completing.
           continue
         }
       }

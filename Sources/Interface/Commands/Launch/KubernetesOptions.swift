@@ -8,7 +8,8 @@ struct KubernetesOptions: ParsableArguments {
 
   @Option(
     name: .customLong("patch"),
-    help: .value("file", "Patch of the manifests, as for CPUs, memory, GPUs, tolerations or storage; repeatable."),
+    help: .value(
+      "file", "Patch of the manifests, for example for CPUs, memory, GPUs, tolerations or storage; repeatable."),
     completion: .file(extensions: ["yaml", "yml"]))
   var patches: [String] = []
 

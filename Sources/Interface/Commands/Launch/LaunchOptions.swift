@@ -2,8 +2,8 @@ import Application
 import ArgumentParser
 import Foundation
 
-/// The options of `heatsweep run` that say how a study is launched. Its output directory stores them as
-/// `LaunchSettings`, which is why an option that is not given has no value.
+/// The options of `heatsweep run` that say how a study is launched. They have no defaults here, since those that are
+/// not set are taken from the stored `LaunchSettings` when a study is resumed.
 struct LaunchOptions: ParsableArguments {
   @OptionGroup var unattended: UnattendedOptions
 
@@ -11,7 +11,7 @@ struct LaunchOptions: ParsableArguments {
 
   @Flag(
     name: .customLong("external-workers"),
-    help: "Wait at --bind for workers that you start, as 'heatsweep coordinator' does.")
+    help: "Listen on --bind for workers that you start, as 'heatsweep coordinator' does.")
   var hasExternalWorkers = false
 
   @OptionGroup var addresses: AdvertiseOption
@@ -31,16 +31,37 @@ struct LaunchOptions: ParsableArguments {
 
   @OptionGroup(title: "Options for Kubernetes") var kubernetes: KubernetesOptions
 
+  /// The values of the options that are set; none for a flag.
+  var values: [LaunchSettings.Name: [String]] {
+    var values = sweep.values
+    values[.onFinish] = unattended.onFinish.map { [$0] }
+    values[.hosts] = hosts.path.map { [storedPath($0)] }
+    values[.bind] = hosts.bind.map { [$0] }
+    values[.externalWorkers] = hasExternalWorkers ? [] : nil
+    values[.advertise] = addresses.advertise.nilIfEmpty
+    values[.workers] = workers.map { ["\($0)"] }
+    values[.slurm] = slurm.workerCount.map { ["\($0)"] }
+    values[.coordinatorOption] = slurm.coordinatorOptions.nilIfEmpty
+    values[.prologue] = slurm.prologue.nilIfEmpty
+    values[.sbatch] = slurm.workerOptions.nilIfEmpty
+    values[.kubernetes] = kubernetes.workerCount.map { ["\($0)"] }
+    values[.image] = kubernetes.image.map { [$0] }
+    values[.patch] = kubernetes.patches.map(storedPath).nilIfEmpty
+    values[.context] = kubernetes.context.map { [$0] }
+    values[.namespace] = kubernetes.namespace.map { [$0] }
+    return values
+  }
+
+  var settings: LaunchSettings { LaunchSettings(values) }
+
+  var mode: Launch.Mode {
+    if kubernetes.isDryRun { return .dryRun }
+    return unattended.detach ? .detached : .attached
+  }
+
   func validate() throws {
-    try validating(LaunchSettings(self).validateValues)
+    try validating(settings.validateValues)
   }
-
-  /// Returns the launch that these options describe.
-  func launch() throws -> Launch {
-    try Launch(LaunchSettings(self), mode: mode)
-  }
-
-  var mode: Launch.Mode { kubernetes.isDryRun ? .dryRun : unattended.detach ? .detached : .attached }
 }
 
 /// `--advertise`: addresses of a coordinator for workers that find it through the output directory.
@@ -71,63 +92,14 @@ struct SlurmOptions: ParsableArguments {
   var workerOptions: [String] = []
 }
 
-extension LaunchSettings {
-  init(_ given: LaunchOptions) {
-    let directory = FileManager.default.currentDirectoryPath
-    self.init(
-      options: Name.allCases.compactMap { name in
-        Self.values(of: name, in: given).map { Option(name: name, values: $0, directory: directory) }
-      })
-  }
+/// Returns a path in the form in which launches store it.
+func storedPath(_ path: String) -> String {
+  path.isEmpty ? path : URL(filePath: path).absoluteURL.path
+}
 
-  /// Returns `nil` if the option is not given.
-  private static func values(of name: Name, in given: LaunchOptions) -> [String]? {
-    func value(_ value: (some CustomStringConvertible)?) -> [String]? {
-      value.map { [$0.description] }
-    }
-
-    func path(_ path: String?) -> [String]? {
-      value(path.map { $0.isEmpty ? $0 : URL(filePath: $0).absoluteURL.path })
-    }
-
-    func list(_ values: [String]) -> [String]? {
-      values.isEmpty ? nil : values
-    }
-
-    func flag(_ isSet: Bool) -> [String]? {
-      isSet ? [] : nil
-    }
-
-    let python = given.sweep.device.pythonOption.givenPython
-    return switch name {
-    case .hosts: path(given.hosts.path)
-    case .slurm: value(given.slurm.workerCount)
-    case .kubernetes: value(given.kubernetes.workerCount)
-    case .image: value(given.kubernetes.image)
-    case .patch: list(given.kubernetes.patches.flatMap { path($0) ?? [] })
-    case .context: value(given.kubernetes.context)
-    case .namespace: value(given.kubernetes.namespace)
-    case .externalWorkers: flag(given.hasExternalWorkers)
-    case .bind: value(given.hosts.bind)
-    case .advertise: list(given.addresses.advertise)
-    case .keys: path(given.sweep.keys.keys)
-    case .workers: value(given.workers)
-    case .workersPerGPU: value(given.sweep.givenWorkersPerGPU)
-    case .threads: value(given.sweep.givenThreads)
-    case .device: value(given.sweep.device.givenDevice?.rawValue)
-    // A name without a slash is looked up on the `PATH`.
-    case .python: python?.contains("/") == true ? path(python) : value(python)
-    case .cache: path(given.sweep.cache.cache)
-    case .cacheLimit: value(given.sweep.cache.givenLimit)
-    case .web: value(given.sweep.web)
-    case .tensorboard: flag(given.sweep.writesTensorBoard)
-    case .noSharedFeatures: flag(given.sweep.computesFeaturesPerHost)
-    case .onFinish: value(given.unattended.onFinish)
-    case .prologue: list(given.slurm.prologue)
-    case .coordinatorOption: list(given.slurm.coordinatorOptions)
-    case .sbatch: list(given.slurm.workerOptions)
-    }
-  }
+extension [String] {
+  /// The values of a repeatable option; `nil` if it is not set.
+  var nilIfEmpty: [String]? { isEmpty ? nil : self }
 }
 
 extension LaunchSettings.Name: ExpressibleByArgument {}

@@ -6,30 +6,37 @@ import Launchers
 import Processes
 import StudyRuns
 
-/// `heatsweep pod`: the programs that `run --kubernetes` starts beside the volume of a study; not for manual use.
+/// `heatsweep pod`: the programs that `run --kubernetes` starts in pods that mount the volume of a study; not for
+/// manual use.
 struct PodCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "pod", abstract: "Work on the volume of a study on Kubernetes.", shouldDisplay: false,
+    commandName: "pod", abstract: "Run in a pod that mounts a study's volume.", shouldDisplay: false,
     subcommands: [Coordinate.self, Wait.self, Receive.self, Send.self, Progress.self])
 
-  /// The file that is locked during a copy.
-  private static let copyLock = "/tmp/copy.lock"
+  /// The file that is locked during an upload or a download, so that `wait` keeps the pod alive.
+  private static let transferLock = "/tmp/copy.lock"
+
+  /// The file on the volume that says why the jobs have failed. Unlike the logs of pods, it outlives them.
+  private static var failureFile: URL { URL(filePath: KubernetesJobs(directory: PodFiles.study).failurePath) }
+
+  private static func recordFailure(_ reason: String) throws {
+    try failureFile.deletingLastPathComponent().makeDirectory()
+    try DurableFile.write(Data(reason.utf8), to: failureFile.path)
+  }
 
   struct Coordinate: ParsableCommand {
     static let configuration = CommandConfiguration(commandName: "coordinator", abstract: "Distribute the trials.")
 
-    @Option(help: .value("id", "Build that has submitted the study.")) var build: String
+    @Option(help: .value("id", "Build ID of the program that has submitted the study.")) var build: String
 
     @OptionGroup var options: SweepOptions
 
     func run() throws {
-      // The pod and its log are deleted soon after they end, and the volume stays.
-      let failurePath = KubernetesJobs(directory: PodFiles.study).failurePath
       do {
         try coordinate()
-        unlink(failurePath)
+        try? FileManager.default.removeItem(at: failureFile)
       } catch let error where !(error is ExitRequest) {
-        try? DurableFile.write(Data("the coordinator has failed: \(error)".utf8), to: failurePath)
+        try? recordFailure("the coordinator has failed: \(error)")
         throw error
       }
     }
@@ -40,10 +47,11 @@ struct PodCommand: ParsableCommand {
       }
       let keys = try PodFiles.copyKeys()
       defer { withExtendedLifetime(keys) {} }
-      var launch = try LaunchOptions.parse(["--external-workers", "--bind=tcp://0.0.0.0:\(KubernetesManifests.port)"])
-      launch.sweep = options
-      launch.sweep.keys.keys = keys.path
-      try SweepSession(studyRun: .onVolume(), launch: launch.launch()).runWithoutReport()
+      var values = options.values
+      values[.externalWorkers] = []
+      values[.bind] = ["tcp://0.0.0.0:\(KubernetesManifests.port)"]
+      values[.keys] = [keys.path]
+      try SweepSession(studyRun: .onVolume(), launch: Launch(LaunchSettings(values), mode: .attached)).runInPod()
     }
   }
 
@@ -51,9 +59,9 @@ struct PodCommand: ParsableCommand {
     static let configuration = CommandConfiguration(abstract: "Exit when nothing was copied for two minutes.")
 
     func run() {
-      var lastCopy = ContinuousClock.now
-      while .now - lastCopy < .seconds(120) {
-        if FileLock.holder(copyLock) != nil { lastCopy = .now }
+      var lastTransfer = ContinuousClock.now
+      while .now - lastTransfer < .seconds(120) {
+        if FileLock.holder(transferLock) != nil { lastTransfer = .now }
         sleep(1)
       }
     }
@@ -63,14 +71,11 @@ struct PodCommand: ParsableCommand {
     static let configuration = CommandConfiguration(abstract: "Store the study, its images and its weights.")
 
     func run() throws {
-      try FileLock.withLock(copyLock) {
+      try FileLock.withLock(transferLock) {
         try StudyCopy(of: PodFiles.study).receive(from: FileStream())
-        // This is the failure until a coordinator ends in an orderly way, or knows a better one.
-        let failure =
-          "the jobs have ended before the study: they were deleted, or their pods have failed; a new run shows why"
-        let path = KubernetesJobs(directory: PodFiles.study).failurePath
-        try URL(filePath: path).deletingLastPathComponent().makeDirectory()
-        try DurableFile.write(Data(failure.utf8), to: path)
+        // A killed coordinator cannot record anything, so this is the default, which it deletes or replaces on exit.
+        try recordFailure(
+          "the jobs have ended before the study: they were deleted, or their pods have failed; a new run shows why")
         try FileStream().receive(into: PodFiles.volume, roots: [PodFiles.imageFolder, PodFiles.dataFolder])
       }
     }
@@ -80,8 +85,8 @@ struct PodCommand: ParsableCommand {
     static let configuration = CommandConfiguration(abstract: "Send the study with its results.")
 
     func run() throws {
-      // A copy whose connection was lost may still hold the lock.
-      try withExtendedLifetime(FileLock.acquire(copyLock)) {
+      // This does not wait for the lock, which an interrupted transfer may still hold.
+      try withExtendedLifetime(FileLock.acquire(transferLock)) {
         try StudyCopy(of: PodFiles.study).send(through: FileStream())
       }
     }
@@ -92,7 +97,7 @@ struct PodCommand: ParsableCommand {
 
     @Option(help: .value("id", "Trial of the log (default: the whole study).")) var trial: String?
 
-    @Option(help: .value("bytes", "Part of the log to leave out.")) var offset: UInt64
+    @Option(help: .value("bytes", "Byte offset in the log.")) var offset: UInt64
 
     func run() throws {
       let progress = try PodProgress(StudyDirectory.status(of: PodFiles.study), trial: trial, offset: offset)

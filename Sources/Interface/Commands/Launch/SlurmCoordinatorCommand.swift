@@ -2,7 +2,6 @@ import Application
 import ArgumentParser
 import Files
 import Launchers
-import StudyRuns
 
 /// `heatsweep slurm-coordinator`: the program of the job that `run --slurm` submits; not for manual use.
 struct SlurmCoordinatorCommand: ParsableCommand {
@@ -12,7 +11,7 @@ struct SlurmCoordinatorCommand: ParsableCommand {
 
   @OptionGroup var results: ResultsArgument
 
-  @Option(help: .value("directory", "Directory in which --on-finish runs.")) var hookDirectory: String?
+  @Option(help: .value("directory", "Directory in which --on-finish runs.")) var hookDirectory = "/"
 
   @OptionGroup var options: LaunchOptions
 
@@ -22,19 +21,8 @@ struct SlurmCoordinatorCommand: ParsableCommand {
     guard SlurmJobs(directory: results.url).isSubmitted else {
       throw HeatsweepError("\(results.directory): was launched in another way since this job was submitted")
     }
-    var launch = try options.launch()
-    launch.hookDirectory = hookDirectory
-    let session: SweepSession
-    do {
-      let studyRun = try StudyRun(resuming: results.url, datasets: launch.settings.cache.makeDatasetStore())
-      session = SweepSession(studyRun: studyRun, launch: launch, mixesTrainingVersions: versions.mixTrainingVersions)
-      // The program may have been upgraded while the job was queued.
-      try session.checkTrainingVersion(retrying: nil)
-    } catch {
-      // A job starts unattended, and its node may lack files that the login node has.
-      launch.announceFailure(error, of: results.url)
-      throw error
-    }
-    try session.run()
+    let settings = LaunchSettings(options.values, in: hookDirectory)
+    try SweepSession.runSlurmJob(
+      in: results.url, launch: Launch(settings, mode: .attached), mixesTrainingVersions: versions.mixTrainingVersions)
   }
 }

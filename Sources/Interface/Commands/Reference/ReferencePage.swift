@@ -10,7 +10,8 @@ import Report
 import Studies
 import StudyRuns
 
-/// A page of the manual that is made from the tables of the program, including the entries that extensions add.
+/// A page of the manual that is generated from the registries of fields, mitigations, metrics and commands.
+/// It includes the entries that extensions add.
 enum ReferencePage: String, CaseIterable {
   case fields, data, mitigations, metrics, hosts, files, commands
 
@@ -93,8 +94,9 @@ enum ReferencePage: String, CaseIterable {
       "Metrics are the columns of [`results.csv`](results.md), and the values of `metrics` in `comparisons`.")
     page.addHeading("Predictions")
     page.addList(Quantity.all.filter { !$0.needsMap }.map(definition))
-    let scoped = Quantity.predictionQuantities.map { "`\($0.nameAfterPrefix)`" }.joined(separator: ", ")
-    page.addParagraph("These also exist with the prefixes `patient_`, `external_` and `external_patient_`: \(scoped).")
+    let prefixable = Quantity.predictionQuantities.map { "`\($0.nameAfterPrefix)`" }.joined(separator: ", ")
+    page.addParagraph(
+      "These also exist with the prefixes `patient_`, `external_` and `external_patient_`: \(prefixable).")
     page.addHeading("Heatmaps")
     page.addParagraph("The name of an attribution method comes first: `hirescam_inside`, `occlusion_iou`.")
     page.addList(Quantity.mapQuantities.map(definition))

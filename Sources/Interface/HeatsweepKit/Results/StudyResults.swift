@@ -19,7 +19,7 @@ public struct StudyResults: Sendable {
   /// - Throws: an error of one line if the directory has no study, a damaged one, or one with unknown extensions.
   public init(directory path: String) throws {
     let directory = try StudyDirectory(URL(filePath: path))
-    let report = directory.report(examples: nil)
+    let report = directory.report()
     verdict = report.finding
     trials = report.completedRecords.map { TrialOutcome($0, in: directory) }
     comparisons = report.comparisonResults.map { Comparison($0) }

@@ -18,6 +18,9 @@ package struct ModelExamples: Sendable {
   /// Warnings about files that couldn't be read, one line each; their images are missing.
   package private(set) var warnings: [String] = []
 
+  /// Creates an empty set of examples.
+  package init() {}
+
   /// - Parameter models: the directory with a folder for each trained trial.
   package init(records: [TrialRecord], study: Study, models: URL, externalTests: [ExternalTest] = []) {
     // A directory may have been copied without its models.

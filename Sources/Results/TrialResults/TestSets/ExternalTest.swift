@@ -110,6 +110,23 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     predictions[experiment].map { $0.excludedImages.count < $0.trueClasses.count } ?? false
   }
 
+  /// Adds the results that another directory has for other models on the same test set.
+  package mutating func merge(_ other: ExternalTest) {
+    metrics.merge(other.metrics) { first, _ in first }
+    modelDigests.merge(other.modelDigests) { first, _ in first }
+    regionOverlaps.merge(other.regionOverlaps) { first, _ in first }
+    regionExamples.merge(other.regionExamples) { first, _ in first }
+    predictions.merge(other.predictions) { first, second in
+      // Logits are stored in the order of the images.
+      guard first.images == second.images else { return first }
+      var all = first
+      all.logits.merge(second.logits) { first, _ in first }
+      all.patientDecisions.merge(second.patientDecisions) { first, _ in first }
+      all.oodLevels.merge(second.oodLevels) { first, _ in first }
+      return all
+    }
+  }
+
   /// Removes the results of models that have been replaced since they were tested.
   package mutating func removeOutdatedResults(_ records: [TrialRecord]) {
     for record in records where modelDigests[record.trial.id] != record.result?.modelDigest {

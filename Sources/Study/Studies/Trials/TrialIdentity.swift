@@ -15,14 +15,14 @@ extension Trial {
     sha256((trainingInputs.map { "\($0.field) \($0.json)\n" }.joined() + (alternativesDigest ?? "")).utf8)
   }
 
-  /// Returns the fields of the study file that give this trial another model than an earlier one, with their values if
-  /// these are short, such as `epochs (3, now 5)`.
-  package func trainingChanges(since old: Trial) -> [String] {
+  /// Returns the changes since an earlier trial that require retraining.
+  package func trainingChanges(since old: Trial) -> [SettingChange] {
     // All random numbers and sampled values depend on the seed.
-    guard seed == old.seed else { return ["seed"] }
+    guard seed == old.seed else { return [SettingChange("seed")] }
     let changes = zip(old.trainingInputs, trainingInputs).filter { $0.json != $1.json }
     let fields = changes.flatMap { $1.changes(since: $0) }.uniqued()
-    return fields.isEmpty && alternativesDigest != old.alternativesDigest ? ["a setting of one of its choices"] : fields
+    guard fields.isEmpty, alternativesDigest != old.alternativesDigest else { return fields }
+    return [SettingChange("a setting of one of its choices")]
   }
 
   /// Everything that determines the trained model. All trials have the same inputs, in the same order.
@@ -116,12 +116,13 @@ private struct TrainingInput {
   }
 
   /// Returns the parts whose texts differ from those of an earlier value, or else the name of the whole field.
-  func changes(since old: TrainingInput) -> [String] {
-    let changes = texts().compactMap { field, text -> String? in
+  func changes(since old: TrainingInput) -> [SettingChange] {
+    let changes = texts().compactMap { field, text -> SettingChange? in
       guard let oldText = old.texts().first(where: { $0.field == field })?.text, oldText != text else { return nil }
-      return max(oldText.count, text.count) <= Self.maxTextLength ? "\(field) (\(oldText), now \(text))" : field
+      let isShort = max(oldText.count, text.count) <= Self.maxTextLength
+      return SettingChange(field, isShort ? .values(old: oldText, new: text) : .unknown)
     }
-    return changes.isEmpty ? [field] : changes
+    return changes.isEmpty ? [SettingChange(field)] : changes
   }
 }
 

@@ -25,15 +25,15 @@ extension StudyStatus {
     package var finished: Int { withResults + failed + cancelled }
 
     /// The finished and the planned trials, such as `3/16`. Cancelled trials do not count.
-    package var fraction: String { "\(withResults + failed)/\(planned)" }
+    package var progressText: String { "\(withResults + failed)/\(planned)" }
 
     /// The trials without a result, such as `, 1 failed, 13 cancelled`; empty if there are neither.
-    package var losses: String {
+    package var failuresText: String {
       [(failed, "failed"), (cancelled, "cancelled")].filter { $0.0 > 0 }.map { ", \($0.0) \($0.1)" }.joined()
     }
 
     /// All counts as a phrase, such as `3/16 trials finished, 13 cancelled`.
-    package var summary: String { "\(fraction) trials finished\(losses)" }
+    package var summary: String { "\(progressText) trials finished\(failuresText)" }
 
     mutating func adjustCount(of state: TrialState, kind: ResultKind, by change: Int) {
       switch state {

@@ -8,13 +8,13 @@ package struct ChunkPredictions: Codable, Sendable {
   let logits: ClassLogits?
   let patientDecisions: PatientDecisions?
 
-  /// How far each image is out-of-distribution; empty if the model cannot tell.
+  /// The out-of-distribution level of each image; empty if the model has no detector.
   let oodLevels: [OODLevel]
 
   /// The overlaps of predicted regions and masks, one per image; empty unless the model predicts regions.
   let regionOverlaps: [RegionOverlap]
 
-  /// Runs models on the images of some patients, with each frozen layer once per image.
+  /// Runs models on the images of some patients. Models share the forward pass of a frozen backbone.
   /// - Parameter progress: receives the number of finished images. Its errors stop the work.
   /// - Returns: the predictions of each model.
   static func all(
@@ -38,22 +38,25 @@ package struct ChunkPredictions: Codable, Sendable {
     }
   }
 
-  /// The largest size in a result, in bytes per image.
-  static func maxSize(classCount: Int) -> Int {
-    12 * classCount + 62
+  /// Returns an upper bound of the encoded size.
+  static func maxBytesPerImage(classCount: Int) -> Int {
+    // Each class has a logit for the image and one for its patient, in Base64. The rest is per image.
+    let bytesPerClass = 12
+    let otherBytes = 62
+    return bytesPerClass * classCount + otherBytes
   }
 
-  /// Whether a model can have predicted this for some images. One that has diverged predicts NaN.
-  func isPossible(for images: ImageDataset) -> Bool {
-    func fits(_ all: ClassLogits?) -> Bool {
-      all?.imageCount == images.count && all?.classCount == images.format.classes.count
+  /// Returns whether the shapes and ranges fit some images. Logits may be NaN, as those of a diverged model are.
+  func isValid(for images: ImageDataset) -> Bool {
+    func hasExpectedShape(_ logits: ClassLogits?) -> Bool {
+      logits?.imageCount == images.count && logits?.classCount == images.format.classes.count
     }
 
-    let fractions: [Double] = regionOverlaps.flatMap { [$0.dice ?? 0, $0.missingFraction] }
-    let hasPatients = fits(patientDecisions?.logits) && patientDecisions?.isValid == true
-    return fits(logits) && (images.hasPatients ? hasPatients : patientDecisions == nil)
-      && [regionOverlaps.count, oodLevels.count].allSatisfy([0, images.count].contains)
-      && fractions.allSatisfy { (0...1).contains($0) }
+    guard hasExpectedShape(logits), (patientDecisions != nil) == images.hasPatients else { return false }
+    if let patientDecisions, !(hasExpectedShape(patientDecisions.logits) && patientDecisions.isValid) { return false }
+    guard oodLevels.isEmpty || oodLevels.count == images.count else { return false }
+    guard regionOverlaps.isEmpty || regionOverlaps.count == images.count else { return false }
+    return regionOverlaps.flatMap { [$0.dice ?? 0, $0.missingFraction] }.allSatisfy((0...1).contains)
   }
 }
 
@@ -61,26 +64,23 @@ extension ChunkPredictions {
   /// Joins the predictions of a model for all chunks, in the order of the images.
   /// - Parameter chunks: the indices of the images of each of `parts`.
   init(joining parts: [ChunkPredictions], of chunks: [[Int]]) {
-    let places = chunks.enumerated()
+    let locations = chunks.enumerated()
       .flatMap { part, images in images.enumerated().map { (image: $1, part: part, row: $0) } }
       .sorted { $0.image < $1.image }
     logits = parts.first?.logits.map { first in
-      ClassLogits(places.flatMap { parts[$0.part].logits?[$0.row] ?? [] }, classCount: first.classCount)
+      ClassLogits(locations.flatMap { parts[$0.part].logits?[$0.row] ?? [] }, classCount: first.classCount)
     }
     let decisions = parts.map { $0.patientDecisions?.all ?? [] }
-    patientDecisions = PatientDecisions(places.compactMap { decisions[$0.part].dropFirst($0.row).first })
+    patientDecisions = PatientDecisions(locations.compactMap { decisions[$0.part].dropFirst($0.row).first })
     let hasOODLevels = parts.allSatisfy { !$0.oodLevels.isEmpty }
-    oodLevels = hasOODLevels ? places.map { parts[$0.part].oodLevels[$0.row] } : []
+    oodLevels = hasOODLevels ? locations.map { parts[$0.part].oodLevels[$0.row] } : []
     let hasRegions = parts.allSatisfy { !$0.regionOverlaps.isEmpty }
-    regionOverlaps = hasRegions ? places.map { parts[$0.part].regionOverlaps[$0.row] } : []
+    regionOverlaps = hasRegions ? locations.map { parts[$0.part].regionOverlaps[$0.row] } : []
   }
 
   /// The overlap of predicted regions and masks over all images; `nil` unless the model predicts regions.
   var regionOverlap: RegionOverlap? {
-    guard !regionOverlaps.isEmpty else { return nil }
-    let coefficients = regionOverlaps.compactMap(\.dice)
-    return RegionOverlap(
-      dice: coefficients.isEmpty ? nil : coefficients.reduce(0, +) / Double(coefficients.count),
-      missingFraction: regionOverlaps.map(\.missingFraction).reduce(0, +) / Double(regionOverlaps.count))
+    guard let missingFraction = regionOverlaps.map(\.missingFraction).mean else { return nil }
+    return RegionOverlap(dice: regionOverlaps.compactMap(\.dice).mean, missingFraction: missingFraction)
   }
 }

@@ -1,14 +1,12 @@
 import Cluster
 import Files
 import Foundation
-import Kernels
 import Models
 import Processes
 import Studies
 import Synchronization
 
-/// The task of a trial of an `ExternalRun`: these models on this chunk. Both are digests, by which a worker requests
-/// the data.
+/// A trial of an `ExternalRun`: the evaluation of some models on a chunk of images. Workers request both by digest.
 package struct ChunkTask: Codable {
   struct Model: Codable {
     let trial: Trial
@@ -17,10 +15,10 @@ package struct ChunkTask: Codable {
     let digest: String
   }
 
-  /// The name of a `ChunkFile`.
+  /// The digest of a `ChunkFile`.
   let chunk: String
 
-  /// The name of a list of `Model` as JSON.
+  /// The digest of a JSON array of `Model`.
   let models: String
 }
 
@@ -47,20 +45,14 @@ final class ChunkRunner: Sendable {
     let list = try JSONDecoder().decode([ChunkTask.Model].self, from: try session.data(named: task.models).contents())
     let models = try list.enumerated().map { index, model in
       session.report(fraction: 0, description: "loading model \(index + 1)/\(list.count)")
-      do {
-        if let set = model.trial.instructionSet { try InstructionSet.pin(set) }
-      } catch {
-        // Another machine may have the required CPU.
-        throw WorkerFault("\(error)")
-      }
+      try model.trial.pinInstructionSet()
       return try model.trial.model(contentsOf: file(model.digest, in: session), remoteData: session.remoteData)
     }
     latest.withLock { $0 = (task.models, models) }
     return models
   }
 
-  /// Returns the file of a model, which one worker of a host downloads for all. It is removed with the files of the
-  /// trials.
+  /// Returns the file of a model, which the workers of a host share. It is removed with the files of the trials.
   private func file(_ digest: String, in session: TrialSession) throws -> URL {
     guard digest.allSatisfy(\.isHexDigit) else { throw HeatsweepError("invalid digest of a model") }
     let file = session.directory.deletingLastPathComponent().appending(path: ".\(digest)")

@@ -2,25 +2,26 @@ import Cluster
 import Coordination
 import Files
 import Foundation
-import Studies
 
 /// An external test as the cluster runs it: a sweep with a trial per chunk, in a directory of its own within the
 /// study's directory. The same models and images have the same directory, so that an interrupted test is resumed.
 package struct ExternalRun: Workload {
+  private typealias Loader = @Sendable () throws -> (bytes: Data, path: String?)?
+
   static let folderName = "tests"
 
   package let sweep: Sweep
   package let directory: URL
   private let works: [ExternalWork]
 
-  /// The work and the chunk of each trial, by trial number.
+  /// The index in `works` and the index of the chunk, by trial number.
   private let trialChunks: [(work: Int, chunk: Int)]
 
   /// The data that workers can request, by name.
-  private let loaders: [String: @Sendable () throws -> (bytes: Data, path: String?)?]
+  private let loaders: [String: Loader]
 
   package init(_ works: [ExternalWork], of results: StudyDirectory) throws {
-    var data: [String: @Sendable () throws -> (bytes: Data, path: String?)?] = [:]
+    var data: [String: Loader] = [:]
     var trials: [PlannedTrial] = []
     for work in works {
       let models = try work.records.map { record in
@@ -62,7 +63,7 @@ package struct ExternalRun: Workload {
     let (work, chunk) = trialChunks[report.attempt.trialNumber]
     let images = works[work].images(ofChunk: chunk)
     let all = Self.predictions(in: report.payload) ?? []
-    let isValid = all.count == works[work].records.count && all.allSatisfy { $0.isPossible(for: images) }
+    let isValid = all.count == works[work].records.count && all.allSatisfy { $0.isValid(for: images) }
     return isValid ? nil : "expected the logits of each model for \(images.count) images"
   }
 

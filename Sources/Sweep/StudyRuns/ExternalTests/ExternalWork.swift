@@ -11,7 +11,7 @@ package struct ExternalWork: Sendable {
   /// Classifies all chunks. Returns the predictions by experiment, chunk and model.
   package typealias Classifier = ([ExternalWork]) throws -> [[[ChunkPredictions]]]
 
-  /// Takes about a minute with a large frozen network, which is all that is lost with a worker.
+  /// This takes about a minute with a large frozen network, and bounds the work that is lost if a worker dies.
   private static let maxChunkSize = 200
 
   /// Small test sets are divided into this many chunks, so that they occupy many workers, too.
@@ -34,8 +34,8 @@ package struct ExternalWork: Sendable {
     self.external = external
     self.records = records
     let images = external.images
-    // A chunk may exceed its size by a patient, and its result has to fit into a message.
-    let bytesPerImage = records.count * ChunkPredictions.maxSize(classCount: images.format.classes.count)
+    // The result of a chunk has to fit into a message, although its last patient may exceed the size.
+    let bytesPerImage = records.count * ChunkPredictions.maxBytesPerImage(classCount: images.format.classes.count)
     let batchCount = max(1, images.count / Self.minChunkCount / ImageBatch.size)
     let size = min(batchCount * ImageBatch.size, Self.maxChunkSize, MessageLimits.payloadSize / 4 / bytesPerImage)
     var chunks: [[Int]] = []

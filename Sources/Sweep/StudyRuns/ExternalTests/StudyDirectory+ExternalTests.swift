@@ -29,23 +29,23 @@ extension StudyDirectory {
     return try JSONDecoder().decode([ExternalTest].self, from: Data(contentsOf: externalFile))
   }
 
-  /// The external test sets of the study file, and the others that some models have not been tested on.
-  package var dueExternalTests: [ExternalDataset] {
+  /// The external test sets of the study file, and earlier ones that some models have not been tested on.
+  package var pendingExternalTests: [ExternalDataset] {
     let trials = records.filter(\.isIncluded).map(\.trial)
     let incomplete = externalTests.filter { test in trials.contains { !test.hasResults(of: $0) } }
     let others = incomplete.map(\.dataset).filter { !study.external.contains(where: $0.hasSameImages) }
     return study.external + others
   }
 
-  /// Tests all models that are included in comparisons on other images. The results replace earlier ones on the same
-  /// images.
+  /// Tests all models that are included in comparisons on an external test set, and stores the results.
   /// - Parameters:
-  ///   - datasets: provides the study's own images, which are no evidence if the test set has them too.
-  ///   - classifier: `nil` to run the models in this process.
+  ///   - datasets: provides the training images, which are excluded if the test set contains them.
+  ///   - classifier: runs the models; `nil` to run them in this process.
   package func test(
     on dataset: ExternalDataset, datasets: DatasetStore, warn: (String) -> Void,
     classifier: ExternalWork.Classifier? = nil
   ) throws {
+    // This clears the progress line.
     defer { datasets.report(nil) }
     let works = try study.experiments.compactMap { experiment -> ExternalWork? in
       let included = records.filter { $0.isIncluded && $0.trial.experiment.name == experiment.name }
@@ -73,10 +73,12 @@ extension StudyDirectory {
   /// Adds the results on a test set under a lock, so that the results of a test that runs at the same time are kept.
   private func store(_ test: ExternalTest, warn: (String) -> Void) throws {
     try FileLock.withLock(url.appending(path: ".external.lock").path) {
-      if hasDamagedExternalTests {
-        let aside = "\(externalFile.path).damaged-\(Int(Date().timeIntervalSince1970))"
-        try DurableFile.rename(externalFile.path, to: aside)
-        warn("\(externalFile.path): the file is damaged, and is kept as \(aside); repeat the tests on other test sets")
+      do {
+        _ = try storedExternalTests()
+      } catch is DecodingError {
+        let backup = "\(externalFile.path).damaged-\(Int(Date().timeIntervalSince1970))"
+        try DurableFile.rename(externalFile.path, to: backup)
+        warn("\(externalFile.path): the file is damaged, and is kept as \(backup); repeat the tests on other test sets")
       }
       let others = externalTests
       var test = test
@@ -86,8 +88,8 @@ extension StudyDirectory {
     }
   }
 
-  /// Returns the name that a test set has had before, or else the last components of its path: as few as distinguish it
-  /// from other test sets that still exist. The pattern that selects its files follows them.
+  /// Returns the previous name of a test set, or else the shortest suffix of its path that is unique among the existing
+  /// test sets, followed by its file pattern.
   private static func name(of dataset: ExternalDataset, among tests: [ExternalTest]) -> String {
     if let earlier = tests.first(where: { $0.dataset.hasSameImages(as: dataset) }) { return earlier.name }
     let location = URL(fileURLWithPath: dataset.path)
@@ -106,29 +108,36 @@ extension ExternalTest {
   fileprivate mutating func add(_ chunks: [[ChunkPredictions]], of work: ExternalWork) throws {
     let images = work.external.images
     var stored = work.external.withoutPredictions
-    var shownArms: Set<String> = []
-    // All models show the same few images.
-    var shownImages: ImageBatch?
     for (index, trial) in work.records.map(\.trial).enumerated() {
       let predictions = ChunkPredictions(joining: chunks.map { $0[index] }, of: work.chunks)
       stored.logits[trial.id] = predictions.logits
       stored.patientDecisions[trial.id] = predictions.patientDecisions
       if !predictions.oodLevels.isEmpty { stored.oodLevels[trial.id] = predictions.oodLevels }
-      guard let overlap = predictions.regionOverlap else { continue }
-      regionOverlaps[trial.id] = overlap
-      guard shownArms.insert(trial.arm.name).inserted else { continue }
-      let examples = try TrialExamples(regionsIn: images) { chosen in
-        let batch = shownImages ?? ImageBatch(images, chosen)
-        shownImages = batch
-        return try work.models[index].regions(in: batch)
+      if let overlap = predictions.regionOverlap { regionOverlaps[trial.id] = overlap }
+    }
+    add(stored, of: work.experiment, records: work.records)
+    try addRegionExamples(of: work)
+    var warnings = work.external.omissions
+    if let warning = work.models.viewWarning(for: images) { warnings.append(DatasetWarning(warning)) }
+    if stored.isOutOfDistribution { warnings.append(DatasetWarning(DistributionShift.testSetWarning)) }
+    omissions = (omissions + warnings).uniqued()
+    unusableFiles = (unusableFiles + work.external.unusableFiles.lines).uniqued()
+  }
+
+  /// Adds example images for the first model of each arm that predicts regions.
+  private mutating func addRegionExamples(of work: ExternalWork) throws {
+    let images = work.external.images
+    var finishedArms: Set<String> = []
+    // All models use the same example images, whose frozen features the batch caches.
+    var sharedBatch: ImageBatch?
+    for (model, trial) in zip(work.models, work.records.map(\.trial)) where regionOverlaps[trial.id] != nil {
+      guard finishedArms.insert(trial.arm.name).inserted else { continue }
+      let examples = try TrialExamples(regionsIn: images) { indices in
+        let batch = sharedBatch ?? ImageBatch(images, indices)
+        sharedBatch = batch
+        return try model.regions(in: batch)
       }
       regionExamples[trial.id] = try examples.encoded(format: images.format)
     }
-    add(stored, of: work.experiment, records: work.records)
-    let warnings = [
-      work.models.viewWarning(for: images), stored.isOutOfDistribution ? DistributionShift.testSetWarning : nil,
-    ]
-    omissions = (omissions + work.external.omissions + warnings.compactMap(\.self).map { DatasetWarning($0) }).uniqued()
-    unusableFiles = (unusableFiles + work.external.unusableFiles.lines).uniqued()
   }
 }

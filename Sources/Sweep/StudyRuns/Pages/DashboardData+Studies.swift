@@ -9,20 +9,12 @@ import Studies
 import TrialResults
 
 extension DashboardStudy {
-  /// The maximum number of metrics per experiment. The report shows all metrics.
-  private static let maxMetrics = 6
-
-  /// A study with the colors of the report and, per experiment, the metrics of the planned comparisons or the default
-  /// metrics.
+  /// Describes a study, with the colors that its arms have in the report.
   package init(_ study: Study, directory: String) {
     let experiments: [Experiment] = study.experiments.map { experiment in
-      let planned = study.plannedComparisons.filter { $0.experiment == experiment.name }.map(\.metric)
-        // The others are computed for the report.
-        .filter { !$0.needsTestSets(in: experiment.source) }
-      let source = experiment.source
-      let candidates = planned.isEmpty ? Study.defaultMetrics(for: source).filter(experiment.evaluates) : planned
-      let shown = (candidates + [source.accuracyMetric]).uniqued().prefix(Self.maxMetrics)
-      let metrics: [Metric] = shown.map { Metric(name: $0.name, title: $0.title(in: source)) }
+      let metrics = study.dashboardMetrics(of: experiment).map {
+        Metric(name: $0.name, title: $0.title(in: experiment.source))
+      }
       let arms: [Arm] = experiment.arms.enumerated().map { index, arm in
         func color(_ palette: Palette) -> String {
           palette.arms[index % palette.arms.count].css
@@ -39,11 +31,26 @@ extension DashboardStudy {
   }
 }
 
+extension Study {
+  /// The maximum number of metrics per experiment in the dashboard. The report shows all metrics.
+  private static let maxDashboardMetrics = 6
+
+  /// Returns the metrics of the planned comparisons, or else the default metrics, and the accuracy.
+  fileprivate func dashboardMetrics(of experiment: Experiment) -> [Metric] {
+    let source = experiment.source
+    let planned = plannedComparisons.filter { $0.experiment == experiment.name }.map(\.metric)
+    // Metrics that need the test sets are only computed for the report.
+    let available = planned.filter { !$0.needsTestSets(in: source) }
+    let metrics = available.isEmpty ? Self.defaultMetrics(for: source).filter(experiment.evaluates) : available
+    return Array((metrics + [source.accuracyMetric]).uniqued().prefix(Self.maxDashboardMetrics))
+  }
+}
+
 extension DashboardStudy.Setting {
   fileprivate init(_ setting: SearchDimension) {
     let distribution = setting.distribution
-    let spacing: Spacing =
-      distribution.bounds == nil ? .categories : distribution.isLogarithmic ? .logarithmic : .linear
+    let scale: Spacing = distribution.isLogarithmic ? .logarithmic : .linear
+    let spacing = distribution.bounds == nil ? .categories : scale
     self.init(
       name: setting.name, spacing: spacing, categories: distribution.choices.map(\.description),
       labels: setting.categoryLabels)
@@ -74,7 +81,7 @@ extension DashboardTrial {
   /// A stored trial, with the metrics that the page shows for its experiment.
   package init(_ record: TrialRecord, _ stored: StoredTrial, in study: DashboardStudy) {
     let trial = record.trial
-    // The page lists trials with a reason as problems.
+    // The page lists every trial that has a `reason` as a problem, which pruning is not.
     let problem = record.state == .pruned ? nil : record.exclusionReason
     let reason = problem ?? (stored.state == .backoff ? stored.failureReason : nil)
     self.init(

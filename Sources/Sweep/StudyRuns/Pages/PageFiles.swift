@@ -4,7 +4,7 @@ import Files
 import Foundation
 import Processes
 
-/// The private files that keep the link of a page the same: its token, and the address at which it was served last.
+/// The private files that keep the link of a web page stable across restarts: its access token and previous address.
 package struct PageFiles {
   /// What a page shows.
   package enum Subject {
@@ -16,16 +16,16 @@ package struct PageFiles {
 
     /// The folders that may have the files, the preferred one first.
     ///
-    /// The files of a study are in its directory. Colleagues, and owners who cannot keep a secret there, have theirs
-    /// in their home. So do editors, whose folders are replaced and passed on.
+    /// The files of a study are in its directory, unless that belongs to another user or its file system ignores
+    /// permissions. Otherwise they are in the user's home, as for the mask editor, whose output is often shared.
     fileprivate var folders: [URL] {
       switch self {
       case .editor(let folder): return [Self.homeFolder(for: folder)]
       case .study(let directory):
         // A token that another user has put there would be known to that user.
         let owners = [StudyStore.fileName, tokenName].map { Self.owner(of: directory.appending(path: $0)) }
-        let isOwn = owners.allSatisfy { $0 == nil || $0 == geteuid() }
-        return (isOwn ? [directory] : []) + [Self.homeFolder(for: directory)]
+        let isOwnedByUser = owners.allSatisfy { $0 == nil || $0 == geteuid() }
+        return (isOwnedByUser ? [directory] : []) + [Self.homeFolder(for: directory)]
       }
     }
 

@@ -13,7 +13,7 @@ package struct PageLink: Sendable {
 
   package var url: String { "\(address.url(on: machine))?token=\(token.text)" }
 
-  /// The link for a message on standard error. Pipes count as public there, since they usually lead to logs.
+  /// The link for standard error. The token is hidden if that is a pipe, which usually leads to a shared log.
   package var logText: String { text(showsToken: Self.isPrivate(STDERR_FILENO, trustsPipes: false)) }
 
   /// The link for standard output.

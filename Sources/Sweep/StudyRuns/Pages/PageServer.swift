@@ -1,7 +1,7 @@
 import Dashboard
 import Processes
 
-/// The web server of a page, with the token and, if possible, the port that the page had before.
+/// The web server of the dashboard or the mask editor. It reuses the previous token and, if possible, the port.
 package final class PageServer {
   private static let defaultPort = 8080
 
@@ -11,30 +11,31 @@ package final class PageServer {
   private var lock: FileLock?
 
   /// Starts to listen, without writing a file.
-  /// - Parameter address: `nil` for the last one, or else for a loopback address. Port 0 is the last port if it is
-  ///   free, and otherwise any.
+  /// - Parameter address: `nil` for the previous address, or else a loopback address. Port 0 selects the previous port
+  ///   if it is free, and otherwise any.
   /// - Throws: `HeatsweepError` if it cannot listen, or if the stored token cannot be used.
   package init(at address: WebAddress?, for subject: PageFiles.Subject) throws {
     self.subject = subject
     files = try PageFiles.existing(for: subject)
-    let last = files?.lastLink?.address
-    let required = try address ?? WebAddress("0")
-    let preferred: [WebAddress?] =
-      if address == nil {
-        [last, required.with(port: last?.port ?? Self.defaultPort)]
-      } else {
-        [required.port == 0 ? last.map { required.with(port: $0.port) } : nil]
-      }
-    for case let candidate? in preferred {
+    let previous = files?.lastLink?.address
+    let fallback = try address ?? WebAddress("127.0.0.1:0")
+    var candidates: [WebAddress] = []
+    if let previous {
+      if address == nil { candidates.append(previous) }
+      if fallback.port == 0 { candidates.append(fallback.with(port: previous.port)) }
+    } else if address == nil {
+      candidates.append(fallback.with(port: Self.defaultPort))
+    }
+    for candidate in candidates {
       guard let server = try? DashboardServer(at: candidate) else { continue }
       self.server = server
       return
     }
-    server = try DashboardServer(at: required)
+    server = try DashboardServer(at: fallback)
   }
 
   /// Returns the link to open, and stores it for `heatsweep status` unless another server has stored its own.
-  package func announce() throws -> PageLink {
+  package func registerLink() throws -> PageLink {
     let files = try files ?? PageFiles.create(for: subject)
     self.files = files
     let link = files.link(to: server.address)

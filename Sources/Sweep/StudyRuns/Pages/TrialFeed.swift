@@ -10,10 +10,11 @@ struct TrialFeed {
   private let study: DashboardStudy
   private let settingsByExperiment: [String: [SearchDimension]]
   private var records: [TrialRecord]
-  private var hasSentLeaderboards = false
+  private var areLeaderboardsOutdated = true
 
-  /// The running trials whose settings a search has yet to choose, by number. The store does not change when it does.
-  private var undecided: [Int: StoredTrial] = [:]
+  /// The running trials that wait for the sampler, by number. They are polled, since sampling does not change the
+  /// store.
+  private var awaitingSampler: [Int: StoredTrial] = [:]
 
   init(_ results: StudyDirectory, _ study: DashboardStudy) {
     self.results = results
@@ -23,25 +24,32 @@ struct TrialFeed {
   }
 
   mutating func updates(for changes: [StoredTrial]) -> [DashboardUpdate] {
-    let changed = changes.filter(results.contains).map { ($0.number, $0) }
-    let stored = undecided.merging(changed) { $1 }.values.sorted { $0.number < $1.number }
-    let search = stored.isEmpty ? nil : try? SearchState(in: results.url)
-    var hasNewResults = !hasSentLeaderboards
-    var trials: [DashboardTrial] = []
-    for trial in stored {
-      let record = TrialRecord(records[trial.number].trial, trial, in: results.study, search: search)
-      if record.state != .pending || records[trial.number].state != .pending { hasNewResults = true }
-      records[trial.number] = record
-      var row = DashboardTrial(record, trial, in: study)
-      for setting in settingsByExperiment[row.experiment] ?? [] {
-        row.settings[setting.name] = record.trial.value(of: setting)?.description
-      }
-      undecided[trial.number] = row.state == .running && record.trial.awaitsSampler ? trial : nil
-      trials.append(row)
+    var latest = awaitingSampler
+    for stored in changes where results.contains(stored) {
+      latest[stored.number] = stored
     }
-    guard hasNewResults else { return [.trials(trials)] }
-    hasSentLeaderboards = true
+    let search = latest.isEmpty ? nil : try? SearchState(in: results.url)
+    var rows: [DashboardTrial] = []
+    for stored in latest.values.sorted(by: { $0.number < $1.number }) {
+      let previous = records[stored.number]
+      let record = TrialRecord(previous.trial, stored, in: results.study, search: search)
+      let row = row(of: record, stored)
+      if record.state != .pending || previous.state != .pending { areLeaderboardsOutdated = true }
+      records[stored.number] = record
+      awaitingSampler[stored.number] = row.state == .running && record.trial.awaitsSampler ? stored : nil
+      rows.append(row)
+    }
+    guard areLeaderboardsOutdated else { return [.trials(rows)] }
+    areLeaderboardsOutdated = false
     let leaderboards = results.study.leaderboards(of: records).map { DashboardLeaderboard($0, records: records) }
-    return [.trials(trials), .leaderboards(leaderboards)]
+    return [.trials(rows), .leaderboards(leaderboards)]
+  }
+
+  private func row(of record: TrialRecord, _ stored: StoredTrial) -> DashboardTrial {
+    var row = DashboardTrial(record, stored, in: study)
+    for setting in settingsByExperiment[row.experiment] ?? [] {
+      row.settings[setting.name] = record.trial.value(of: setting)?.description
+    }
+    return row
   }
 }

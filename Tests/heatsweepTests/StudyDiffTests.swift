@@ -5,7 +5,7 @@ import StudyRuns
 import Testing
 
 /// A refused change is named by the user's own fields, values and files.
-@Suite struct ChangeWordingTests {
+@Suite struct StudyDiffTests {
   private let sandbox: StudySandbox
 
   /// A store like that of a new process, which lists the files again.
@@ -18,16 +18,16 @@ import Testing
     try sandbox.writePhotos()
   }
 
-  private func version(data: String = "", settings: String = "") throws -> ChangeWording.Version {
+  private func version(data: String = "", settings: String = "") throws -> StudyDiff.Revision {
     let text =
       "name: s\nepochs: 1\n\(settings)\narms: [{name: a}]\nexperiments: [{name: e, data: {folder: photos\(data)}}]"
     let file = try StudyFile(text: text, name: "study.yaml", directory: sandbox.root)
-    return ChangeWording.Version(try file.resolved(with: datasets).trials()[0], in: file)
+    return StudyDiff.Revision(try file.resolved(with: datasets).trials()[0], in: file)
   }
 
   @Test func `edited fields have their values as they are written`() throws {
-    var wording = ChangeWording(datasets: datasets)
-    let changes = wording.changes(
+    var diff = StudyDiff(datasets: datasets)
+    let changes = diff.descriptions(
       from: try version(data: ", split: {folds: 3}"),
       to: try version(data: ", size: [40, 40], split: {folds: 4}", settings: "instruction_set: avx2"))
     #expect(
@@ -37,10 +37,10 @@ import Testing
   }
 
   @Test func `another seed hides no other edit, and its new splits are none`() throws {
-    var wording = ChangeWording(datasets: datasets)
+    var diff = StudyDiff(datasets: datasets)
     let old = try version()
-    #expect(wording.changes(from: old, to: try version(settings: "seed: 7")) == ["seed (not set, now 7)"])
-    let changes = wording.changes(from: old, to: try version(data: ", size: [40, 40]", settings: "seed: 7"))
+    #expect(diff.descriptions(from: old, to: try version(settings: "seed: 7")) == ["seed (not set, now 7)"])
+    let changes = diff.descriptions(from: old, to: try version(data: ", size: [40, 40]", settings: "seed: 7"))
     #expect(changes == ["seed (not set, now 7)", "data.size (not set, now [40, 40])"])
   }
 
@@ -50,13 +50,19 @@ import Testing
     try FileManager.default.moveItem(at: photos.appending(path: "day/1.png"), to: photos.appending(path: "night/x.png"))
     try FileManager.default.removeItem(at: photos.appending(path: "day/3.png"))
     let new = try version()
-    var wording = ChangeWording(datasets: datasets)
+    var diff = StudyDiff(datasets: datasets)
     #expect(
-      wording.changes(from: old, to: new) == [
+      diff.descriptions(from: old, to: new) == [
         "data (1 image with a changed label, such as night/x.png: day, now night; 1 image removed, such as day/3.png)"
       ])
-    wording = ChangeWording(datasets: DatasetStore())
+    diff = StudyDiff(datasets: DatasetStore())
     #expect(
-      wording.changes(from: old, to: new) == ["data (the images, labels, masks or splits in photos have changed)"])
+      diff.descriptions(from: old, to: new) == ["data (the images, labels, masks or splits in photos have changed)"])
+  }
+}
+
+extension StudyDiff {
+  fileprivate mutating func descriptions(from old: Revision, to new: Revision) -> [String] {
+    changes(from: old, to: new).map(\.description)
   }
 }

@@ -1,0 +1,81 @@
+import Cluster
+import Dashboard
+import Files
+import Foundation
+import Logging
+import StudyRuns
+
+/// Serves the dashboard of a study that another process runs, across its restarts, for `heatsweep status --web`.
+package struct DashboardService {
+  /// The values that decide whether the page of a study that is not running is out of date.
+  private struct Snapshot: Equatable {
+    let generation: Int
+    let state: StudyState
+    let trials: StudyStatus.TrialCounts
+
+    /// `heatsweep report` and `heatsweep test` write the report of a study that has ended.
+    let reportDate: Date?
+
+    init(_ status: StudyStatus, in directory: URL) {
+      let report = directory.appending(path: StudyDirectory.reportFileName)
+      generation = status.generation
+      state = status.state
+      trials = status.trials
+      reportDate = try? FileManager.default.attributesOfItem(atPath: report.path)[.modificationDate] as? Date
+    }
+  }
+
+  private let directory: URL
+
+  package init(directory: URL) {
+    self.directory = directory
+  }
+
+  /// Serves the dashboard until the process is ended.
+  /// - Parameter address: `nil` for the dashboard's previous address.
+  package func serve(at address: WebAddress?) throws -> Never {
+    guard try !StatusReader(directory: directory).statusAfterFetchingResults().isOnKubernetes else {
+      throw HeatsweepError("--web: the study is on Kubernetes; until its results are here, use --watch")
+    }
+    try waitForOtherServer(at: address)
+    let dashboard = try DashboardObserver(at: address, directory: directory)
+    defer { dashboard.page.close() }
+    var generation = try StudyDirectory.status(of: directory).generation
+    show(try dashboard.open())
+    Logger.console.info("Ctrl-C ends the dashboard, and does not affect the study")
+    var shown: Snapshot?
+    while true {
+      let status = try StudyDirectory.status(of: directory)
+      // A new coordinator may run an edited study.
+      if status.generation != generation { try dashboard.open() }
+      generation = status.generation
+      let snapshot = Snapshot(status, in: directory)
+      if status.isRunning || snapshot != shown {
+        let conclusion = try status.hasVerdict ? StudyDirectory(directory).updateDashboardConclusion() : nil
+        dashboard.page.server.publish(.conclusion(conclusion))
+        dashboard.page.server.publish(.status(status, status.state))
+      }
+      shown = snapshot
+      // If another server of this dashboard has ended, `heatsweep status` now shows the link of this one.
+      _ = try dashboard.page.registerLink()
+      sleep(1)
+    }
+  }
+
+  private func waitForOtherServer(at address: WebAddress?) throws {
+    guard let files = try PageFiles.existing(for: .study(directory)), let link = files.servedLink(at: address)
+    else { return }
+    show(link)
+    Logger.console.info("another command serves it; this one takes over when that ends")
+    while files.servedLink(at: address) != nil {
+      sleep(1)
+    }
+    // A killed process may release its lock before its port.
+    sleep(1)
+  }
+
+  private func show(_ link: PageLink) {
+    // Unlike `print`, this is not buffered.
+    try? FileHandle.standardOutput.write(contentsOf: Data("dashboard: \(link.outputText)\n".utf8))
+  }
+}

@@ -1,0 +1,44 @@
+import Cluster
+import Foundation
+import Launchers
+import StudyRuns
+
+/// The access of commands to a study that may be on Kubernetes.
+package struct KubernetesResults {
+  private let directory: URL
+
+  package init(directory: URL) {
+    self.directory = directory
+  }
+
+  private var jobs: KubernetesJobs { KubernetesJobs(directory: directory) }
+
+  /// Downloads the results if the Jobs have ended while no command was monitoring them, and writes their report.
+  package func fetchIfEnded() throws {
+    if try jobs.fetchIfEnded() { try writeReportIfComplete() }
+  }
+
+  /// Runs a command in the coordinator's pod, and prints its output.
+  /// - Returns: `false` if the study is not on Kubernetes, or has ended and was downloaded instead.
+  func forward(_ command: String, _ arguments: [String]) throws -> Bool {
+    try fetchIfEnded()
+    guard try jobs.activeName != nil else { return false }
+    print(try jobs.execute([command, PodFiles.study.path] + arguments), terminator: "")
+    return true
+  }
+
+  func writeReportIfComplete() throws {
+    guard try StudyDirectory.status(of: directory).isComplete else { return }
+    let datasets = try CacheSettings.lastUsed(in: directory).makeDatasetStore()
+    try withLocks {
+      let results = try StudyDirectory(showingProgress: directory)
+      results.runPendingExternalTests(datasets: datasets)
+      try results.writeReportShowingProgress()
+    }
+  }
+
+  /// Runs work on the downloaded results, during which other commands see the study as running.
+  func withLocks<Value>(_ work: () throws -> Value) throws -> Value {
+    try jobs.withLock { _ in try withExtendedLifetime(StudyStore.lock(directory), work) }
+  }
+}

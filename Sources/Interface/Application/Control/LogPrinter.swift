@@ -1,0 +1,77 @@
+import Cluster
+import Files
+import Foundation
+import Launchers
+import Logging
+import Studies
+import StudyRuns
+
+/// Prints the log of a study or of one of its trials, wherever the study runs.
+package struct LogPrinter {
+  private static let localPollInterval = 0.5
+  private static let remotePollInterval = 2.0
+
+  private let directory: URL
+  private let trial: Trial?
+  private let store: StudyReader
+  private let statusReader: StatusReader
+  private var log: LogReader
+  private var hasFoundLog = false
+
+  /// - Parameter trial: the ID or number of a trial; `nil` for the whole study.
+  package init(directory: URL, trial: String?) throws {
+    let study = try StudyDirectory(showingProgress: directory)
+    let logs = StudyLogs(of: directory)
+    self.directory = directory
+    self.trial = try trial.map { try study.trial($0).trial }
+    store = try StudyReader(directory: directory)
+    statusReader = StatusReader(directory: directory)
+    log = LogReader(path: self.trial.map { logs.path(ofTrial: $0.id) } ?? logs.studyPath)
+    do {
+      try KubernetesResults(directory: directory).fetchIfEnded()
+    } catch let error as KubernetesError {
+      Logger.console.warning("the log may lack its last lines: \(error)")
+    }
+  }
+
+  /// Prints the log as it is now.
+  /// - Throws: `HeatsweepError` if there is none.
+  package mutating func printCurrent() throws {
+    printNewLines()
+    guard !hasFoundLog else { return }
+    let path = directory.relativePath
+    guard try KubernetesJobs(directory: directory).activeName != nil else {
+      throw HeatsweepError("\(path): \(trial?.id ?? "the study") has no log, since it has not started")
+    }
+    Logger.console.info("no line has arrived from Kubernetes; see: heatsweep status \(path.shellWord)")
+  }
+
+  /// Prints new lines until the trial or the study ends.
+  package mutating func follow() throws {
+    var isFinished = false
+    while !isFinished {
+      let remote = printNewLines()
+      isFinished = try hasEnded() || remote?.hasTrialEnded == true
+      Thread.sleep(forTimeInterval: remote == nil ? Self.localPollInterval : Self.remotePollInterval)
+    }
+    // The last lines are written after the end is stored.
+    try printCurrent()
+  }
+
+  /// - Returns: the answer of the coordinator's pod; `nil` unless the study is on Kubernetes and that pod is reachable.
+  @discardableResult private mutating func printNewLines() -> PodProgress? {
+    // This appends the new lines of the pod's log to the local file.
+    let remote = try? KubernetesJobs(directory: directory).progress(trial: trial?.id)
+    if let bytes = log.newBytes() {
+      hasFoundLog = true
+      try? FileHandle.standardOutput.write(contentsOf: bytes)
+    }
+    return remote
+  }
+
+  private func hasEnded() throws -> Bool {
+    if try store.changedTrials().contains(where: { $0.number == trial?.number && $0.state.isFinal }) { return true }
+    guard !StudyStore.isLocked(directory) else { return false }
+    return try BatchSystem.submittedJobs(of: directory) == nil || !statusReader.statusAfterFetchingResults().isUnderway
+  }
+}

@@ -1,0 +1,78 @@
+import Cluster
+import Documents
+import Foundation
+import Launchers
+import StudyRuns
+
+/// The user's studies on this machine and on Kubernetes.
+package struct StudyList {
+  package struct Entry: JSONEncodable {
+    let directory: String
+
+    /// `nil` if the directory is not on this machine.
+    let status: StudyStatus?
+
+    let kubernetes: KubernetesInventory.Entry?
+  }
+
+  /// The running and queued studies, then the others, and last those whose directory is missing.
+  package let entries: [Entry]
+
+  /// Finds the studies. Directories that cannot be read are logged and skipped.
+  package init() throws {
+    var submissions = KubernetesInventory().entries()
+    // A study may have been submitted from another machine that shares its directory.
+    let paths = (StudyRegistry.directories.map(\.path) + submissions.map(\.directory)).uniqued()
+    var active: [Entry] = []
+    var inactive: [Entry] = []
+    for lookup in try StatusLookup.all(of: paths.map { URL(filePath: $0) }) {
+      guard let status = lookup.status() else { continue }
+      let name = (try? KubernetesJobs(directory: lookup.directory).submission)?.name
+      let submission = submissions.first { $0.submission.name == name }
+      submissions.removeAll { $0.submission.name == name }
+      let entry = Entry(directory: lookup.directory.path, status: status, kubernetes: submission)
+      if status.isUnderway {
+        active.append(entry)
+      } else {
+        inactive.append(entry)
+      }
+    }
+    entries = active + inactive + submissions.map { Entry(directory: $0.directory, status: nil, kubernetes: $0) }
+  }
+
+  /// A table of the directories and a table of the studies on Kubernetes, each unless it is empty.
+  package var text: String {
+    let directories = entries.compactMap(\.directoryRow)
+    let submissions = entries.compactMap(\.kubernetesRow)
+    var tables: [String] = []
+    if !directories.isEmpty {
+      tables.append(
+        "\(TextTable([["study", "state", "trials", "left", "directory"]] + directories, textColumns: .max))")
+    }
+    if !submissions.isEmpty {
+      let header = ["on Kubernetes", "jobs", "context", "namespace", "directory"]
+      tables.append(
+        """
+        \(TextTable([header] + submissions, textColumns: .max))
+        to fetch one that has ended, run: heatsweep status DIRECTORY; to delete one unfetched: heatsweep remove NAME
+        """)
+    }
+    return tables.joined(separator: "\n\n")
+  }
+}
+
+extension StudyList.Entry {
+  fileprivate var directoryRow: [String]? {
+    guard let status else { return nil }
+    let timeLeft = status.isRunning ? status.secondsLeft?.formattedDuration ?? "unknown" : ""
+    let trials = status.trials.progressText + status.trials.failuresText
+    return [status.study, status.state.rawValue, trials, timeLeft, directory]
+  }
+
+  fileprivate var kubernetesRow: [String]? {
+    guard let kubernetes else { return nil }
+    let kubectl = kubernetes.submission.kubectl
+    let location = status == nil ? "\(directory) (moved or deleted)" : directory
+    return [kubernetes.submission.name, kubernetes.state.rawValue, kubectl.context, kubectl.namespace, location]
+  }
+}

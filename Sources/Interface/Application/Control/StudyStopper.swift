@@ -1,0 +1,64 @@
+import Cluster
+import Files
+import Foundation
+import Launchers
+import StudyRuns
+import Terminal
+
+/// Stops a study that another process runs, so that it can be resumed, and prints the result.
+package struct StudyStopper {
+  private let directory: URL
+
+  /// - Throws: `HeatsweepError` if the directory contains no study.
+  package init(directory: URL) throws {
+    _ = try StudyDirectory.status(of: directory)
+    self.directory = directory
+  }
+
+  /// Stops the study now, and waits until its checkpoints are saved.
+  package func stop() throws {
+    guard try StudyControl(directory: directory).send(.stop) else { return try stopWithoutCoordinator() }
+    while StudyStore.isLocked(directory) {
+      usleep(50_000)
+    }
+    try BatchSystem.submittedJobs(of: directory)?.cancel()
+    print(try StudyDirectory.status(of: directory).summaryLine)
+  }
+
+  /// Asks the coordinator to stop when the running trials are finished, and returns at once.
+  package func stopAfterRunningTrials() throws {
+    if try KubernetesResults(directory: directory).forward("stop", ["--after-running"]) { return }
+    guard try StudyControl(directory: directory).send(.stopAfterRunningTrials) else {
+      return try stopWithoutCoordinator()
+    }
+    print("the study stops when the running trials are finished")
+  }
+
+  /// Stops what runs without a coordinator on this machine: the jobs of a cluster, and the workers of a dead one.
+  private func stopWithoutCoordinator() throws {
+    let hadJobs = try cancelJobs()
+    let status = try StatusReader(directory: directory).statusAfterFetchingResults()
+    guard hadJobs || status.state == .died || status.mayHaveWorkers else {
+      throw HeatsweepError(
+        "\(directory.relativePath): the study is not running (\(status.state.rawValue)); see 'heatsweep list'")
+    }
+    let failures = try StudyStore.stopWithoutCoordinator(in: directory)
+    print(try StudyDirectory.status(of: directory).summaryLine)
+    guard failures.isEmpty else {
+      throw HeatsweepError(
+        "cannot stop the workers of \(failures.joined(separator: "; ")); try again, or let them exit within ten minutes"
+      )
+    }
+  }
+
+  /// Returns whether the study had jobs or other objects on a cluster.
+  private func cancelJobs() throws -> Bool {
+    // These are read first, since cancelling downloads the results and forgets the submission.
+    let kubernetes = KubernetesJobs(directory: directory)
+    let hadSubmission = try kubernetes.submission != nil
+    let hadResultsOnVolume = try kubernetes.activeName != nil
+    let hadQueuedJobs = try BatchSystem.submittedJobs(of: directory)?.cancel() ?? false
+    if hadResultsOnVolume { try KubernetesResults(directory: directory).writeReportIfComplete() }
+    return hadQueuedJobs || hadSubmission
+  }
+}

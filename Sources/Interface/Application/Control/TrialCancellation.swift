@@ -1,0 +1,59 @@
+import Cluster
+import Coordination
+import Files
+import Foundation
+import StudyRuns
+
+/// Unfinished trials that a user wants to cancel.
+package enum TrialCancellation {
+  /// The trials with these IDs or numbers.
+  case trials([String])
+
+  /// All unfinished trials of an arm.
+  case arm(String)
+
+  /// Cancels the trials, through the coordinator if one is running, and prints what has become of each.
+  package func apply(in directory: URL) throws {
+    let control = StudyControl(directory: directory)
+    try control.requireOwner()
+    if try KubernetesResults(directory: directory).forward("cancel", arguments) { return }
+    let study = try StudyDirectory(showingProgress: directory)
+    let selected = try selectedTrials(of: study)
+    let ids = selected.map(\.id)
+    if try !control.send(.cancel(trialIDs: ids)) {
+      try withExtendedLifetime(StudyStore.lock(directory)) {
+        try StudyStore(directory: directory, sweep: study.stored.sweep).cancel(selected.map(\.number))
+      }
+    }
+    for trial in try StoredStudy(directory: directory).trials where ids.contains(trial.id) {
+      print("\(trial.id): \(trial.state == .cancelled ? "cancelled" : "has finished in the meantime")")
+    }
+  }
+
+  /// The arguments of `heatsweep cancel` for this selection.
+  private var arguments: [String] {
+    switch self {
+    case .trials(let names): ["--"] + names
+    case .arm(let arm): ["--arm=\(arm)"]
+    }
+  }
+
+  private func selectedTrials(of study: StudyDirectory) throws -> [StoredTrial] {
+    let path = study.url.relativePath
+    switch self {
+    case .trials(let names):
+      return try names.map { name in
+        let trial = study.storedTrials[try study.trial(name).trial.number]
+        guard !trial.state.isFinal else {
+          throw HeatsweepError("\(path): the trial '\(name)' has ended already (\(trial.state.rawValue))")
+        }
+        return trial
+      }
+    case .arm(let arm):
+      try study.require("arm", arm, among: study.records.map(\.trial.arm.name).uniqued())
+      let unfinished = study.storedTrials.filter { !$0.state.isFinal && study.records[$0.number].trial.arm.name == arm }
+      guard !unfinished.isEmpty else { throw HeatsweepError("\(path): all trials of '\(arm)' have ended already") }
+      return unfinished
+    }
+  }
+}

@@ -1,0 +1,110 @@
+import Files
+import Foundation
+import Logging
+import Models
+import Networks
+import StudyRuns
+import Terminal
+import TrialResults
+
+/// Writes an ensemble of a study's models as one file.
+package struct ModelExport {
+  package enum Format: String {
+    case heatsweep, onnx, safetensors
+  }
+
+  private let study: String
+  private let members: [TrialRecord]
+  private let pipeline: Pipeline
+
+  /// - Parameter members: at least one trial.
+  package init(_ members: [TrialRecord], of results: StudyDirectory) throws {
+    study = results.study.name
+    self.members = members
+    pipeline = try results.pipeline(of: members)
+  }
+
+  /// ONNX if it can represent the whole model.
+  package var defaultFormat: Format { isSingleStage && !classifiesPatients ? .onnx : .heatsweep }
+
+  /// Whether each model is one network from the image to the logits, without a localizer that crops for a second pass.
+  private var isSingleStage: Bool { pipeline.models.allSatisfy { $0.plainNetwork != nil } }
+
+  /// Whether the models have a learned aggregation of a patient's images.
+  private var classifiesPatients: Bool { pipeline.models.contains(where: \.hasPatientSteps) }
+
+  private var name: String {
+    let trial = members[0].trial
+    return members.count == 1 ? trial.id : "\(trial.experiment.name)-\(trial.arm.name)"
+  }
+
+  private var metadata: [String: String] {
+    var metadata = [
+      "study": study, "trial": members.map(\.trial.id).joined(separator: ", "),
+      "size": pipeline.preprocessing.sizeDescription,
+    ]
+    metadata["fingerprint"] = pipeline.preprocessing.fingerprint?.line
+    return metadata
+  }
+
+  /// Returns the file that was written.
+  /// - Parameter path: `nil` for a file in the current directory that is named after the study and the model.
+  package func write(as format: Format, to path: String?) throws -> URL {
+    // Trials of several studies can have the same ID, such as `mri-baseline-00`.
+    let stem = name.hasPrefix("\(study)-") ? name : "\(study)-\(name)"
+    let file = URL(filePath: path ?? "\(stem).\(format.rawValue)")
+    let unsupported = HeatsweepError(
+      "\(name): \(format.rawValue) cannot hold a model with a second pass; export it with --format heatsweep")
+    switch format {
+    case .heatsweep: try pipeline.write(to: file)
+    case .onnx:
+      guard let model = try pipeline.onnxModel(metadata: metadata) else { throw unsupported }
+      try model.write(to: file)
+      if classifiesPatients { Logger.console.notice("\(Pipeline.patientWarning)") }
+    case .safetensors:
+      guard isSingleStage else { throw unsupported }
+      try safetensors().write(to: file)
+    }
+    return file
+  }
+
+  /// PyTorch loads the weights into the architecture of one model. That can also represent the calibration and the mean
+  /// of several models if they fold into its last dense layer, without adding layers.
+  private func safetensors() throws -> Safetensors {
+    let first = pipeline.models[0].branches[0].network
+    var parameters = first.parameters
+    var metadata = try loadingMetadata(of: first.network)
+    if let mean = try pipeline.meanNetwork(), mean.network.layers.count == first.network.layers.count {
+      parameters = mean.parameters
+      metadata["positive"] = pipeline.threshold?.className
+      metadata["threshold"] = pipeline.threshold.map { "\($0.probability)" }
+      metadata["cutoffs"] = "\(pipeline.operatingPoint.cutoffs)"
+    } else if members.count == 1 {
+      Logger.console.notice("the logits are not calibrated, since the network does not end with a dense layer")
+    } else {
+      throw HeatsweepError(
+        """
+        safetensors holds one network, and the model is the mean of \(members.count); choose one with --trial \
+        \(members[0].trial.id), or export all with --format onnx
+        """)
+    }
+    if classifiesPatients {
+      Logger.console.notice("the weights classify single images; a .heatsweep file also classifies patients")
+    }
+    return parameters.pyTorchSafetensors(of: first.network, metadata: metadata)
+  }
+
+  /// Returns `metadata` with what a script needs to load the weights and to preprocess images.
+  private func loadingMetadata(of network: Network) throws -> [String: String] {
+    let preprocessing = pipeline.preprocessing
+    let normalization = network.inputNormalization ?? .inception
+    var metadata = metadata.merging(normalization.metadata) { $1 }
+    metadata.merge(pipeline.trainingImages.metadata) { $1 }
+    metadata["model"] = network.name
+    metadata["classes"] = String(decoding: try JSONEncoder().encode(pipeline.classes), as: UTF8.self)
+    metadata["preprocessing"] = normalization.expression(
+      of: preprocessing.intensityExpression, channels: network.imageChannels,
+      areGray: preprocessing.format.channels == 1)
+    return metadata
+  }
+}

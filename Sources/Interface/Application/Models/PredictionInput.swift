@@ -1,0 +1,88 @@
+import Cluster
+import DatasetSources
+import Datasets
+import Documents
+import Files
+import Foundation
+import Images
+import Logging
+import Models
+import PixelProcessing
+import Terminal
+
+/// The image files that a user wants to classify.
+package struct PredictionInput {
+  /// The number of files that are in memory at a time.
+  private static let chunkSize = 200
+
+  /// The paths of image files, folders and tables.
+  package let images: [String]
+
+  /// The paths of the masks of the images, in the same order.
+  package let masks: [String]
+
+  package var patients = PatientRule.unstated
+
+  /// Whether files are accepted whose orientation, colors or intensities do not match those of the training files.
+  package var allowsMismatch = false
+
+  package var skipsDamagedFiles = false
+
+  package init(images: [String], masks: [String]) {
+    self.images = images
+    self.masks = masks
+  }
+
+  /// Finds the files, without reading their pixels.
+  func list(for preprocessing: Preprocessing) throws -> ImageList {
+    let list = try ImageList(paths: images, masks: masks, patients: patients, for: preprocessing)
+    guard list.count > 0 || !UnusableFiles(list.unusableFiles).files.isEmpty else {
+      throw HeatsweepError("\(images.joined(separator: ", ")): contains no images")
+    }
+    if list.patientCount > 0, list.patientCount < list.count {
+      Logger.console.info("\(list.count.counted("file")) of \(list.patientCount.counted("patient"))")
+    }
+    return list
+  }
+
+  /// Reads the files in chunks, and logs their problems afterwards.
+  /// - Parameter classify: receives the images of each chunk, and a function to which it reports the finished fraction.
+  /// - Throws: `UnusableFiles` after all files have been read, unless they may be skipped.
+  func forEachChunk(
+    of list: ImageList, for pipeline: Pipeline, classify: (ImageDataset, _ progress: (Double) -> Void) throws -> Void
+  ) throws {
+    var unusable = UnusableFiles(list.unusableFiles)
+    var remarks: [FileRemark] = []
+    var warnings: [String] = []
+    var doneCount = 0
+    let progress = ProgressLine()
+    for chunk in list.chunks(ofSize: Self.chunkSize) {
+      progress.update("Reading images: \(doneCount) of \(list.count)")
+      let read = try pipeline.preprocessing.read(chunk, allowsMismatch: allowsMismatch)
+      unusable.append(read.unusableFiles)
+      // Once the command is going to fail, the remaining files are only read, so that the error names all bad ones.
+      if !unusable.areFatal(skipping: skipsDamagedFiles) {
+        remarks += read.remarks
+        if let warning = pipeline.models.viewWarning(for: read.images) { warnings.append(warning) }
+        warnings += read.warnings
+        try classify(read.images) { fraction in
+          let count = doneCount + Int((fraction * Double(chunk.count)).rounded())
+          progress.update("Classifying images: \(count) of \(list.count)")
+        }
+      }
+      doneCount += chunk.count
+    }
+    progress.update(nil)
+    try unusable.check(skipping: skipsDamagedFiles)
+    if let listing = unusable.listing { Logger.console.warning("\(listing)") }
+    for line in list.omissions + remarks.lines + Self.abridged(warnings) {
+      Logger.console.warning("\(line)")
+    }
+  }
+
+  /// Returns only the first warning, with the number of the others, since all chunks tend to have the same.
+  private static func abridged(_ warnings: [String]) -> [String] {
+    guard warnings.count > 1 else { return warnings }
+    return ["\(warnings[0]) (and \((warnings.count - 1).counted("more such warning")))"]
+  }
+}

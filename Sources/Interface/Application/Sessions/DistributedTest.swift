@@ -1,0 +1,68 @@
+import Cluster
+import Datasets
+import Files
+import Foundation
+import Launchers
+import Logging
+import Processes
+import StudyRuns
+import Terminal
+import ZeroMQ
+
+/// Runs the models of a study on an external test set, with the workers of a host file.
+package struct DistributedTest {
+  /// The test was stopped by Ctrl-C or `heatsweep stop`, and its finished chunks are stored.
+  package struct Stopped: Error {}
+
+  private let hostFile: HostFile
+  private let endpoint: Endpoint?
+  private let keys: KeyDirectory
+  private let cache: CacheSettings
+
+  /// - Parameter endpoint: the address to listen on; `nil` for any free port.
+  package init(hostFile: HostFile, endpoint: Endpoint?, keys: KeyDirectory, cache: CacheSettings) {
+    self.hostFile = hostFile
+    self.endpoint = endpoint
+    self.keys = keys
+    self.cache = cache
+  }
+
+  fileprivate func classify(_ run: ExternalRun) throws -> [[[ChunkPredictions]]] {
+    var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: try CurrentExecutable.buildID())
+    options.endpoint = endpoint
+    options.keyDirectory = keys
+    options.resumeCommand =
+      "cd \(FileManager.default.currentDirectoryPath.shellWord) && \(CurrentExecutable.commandLine)"
+    options.workload = run
+    let launcher = try SSHLauncher(
+      hostFile: hostFile, device: .cpu, cacheLimit: cache.explicitLimit, directory: run.directory, keys: keys)
+    let coordinator = try Coordinator.make(
+      for: run.sweep, in: run.directory, options: options, observers: [makeDisplay()], launcher: launcher)
+    StudyRegistry.add(run.directory)
+    guard try coordinator.run() != nil else { throw Stopped() }
+    for line in launcher.summary {
+      Logger.console.info("\(line)")
+    }
+    return try run.predictions()
+  }
+}
+
+extension StudyDirectory {
+  /// Tests the models on an external test set, and stores the results.
+  /// - Parameter hosts: `nil` to test in this process.
+  /// - Throws: `DistributedTest.Stopped` if the user stops the hosts.
+  package func test(on dataset: ExternalDataset, datasets: DatasetStore, using hosts: DistributedTest?) throws {
+    let warn = { (line: String) in Logger.console.warning("\(line)") }
+    guard let hosts else { return try test(on: dataset, datasets: datasets, warn: warn) }
+    var run: ExternalRun?
+    try test(on: dataset, datasets: datasets, warn: warn) { works in
+      // The coordinator's display replaces the progress line.
+      datasets.report(nil)
+      let started = try ExternalRun(works, of: self)
+      run = started
+      return try hosts.classify(started)
+    }
+    // The chunks are kept until the results are stored, so that an interrupted test can be resumed.
+    run?.removeDirectory()
+  }
+}

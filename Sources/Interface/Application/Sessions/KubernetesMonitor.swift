@@ -1,0 +1,121 @@
+import Cluster
+import Coordination
+import Files
+import Foundation
+import Launchers
+import Processes
+import StudyRuns
+import Terminal
+
+/// Shows the log, the queue and the progress of a study on Kubernetes, and downloads its results when it has ended.
+/// Transient errors of the cluster or of `kubectl` are shown and retried.
+final class KubernetesMonitor {
+  enum State {
+    /// The study is on the cluster. It `canDetach` once it is known to have started, or to wait for capacity.
+    case active(canDetach: Bool, nextPoll: Duration)
+
+    case ended
+  }
+
+  private let jobs: KubernetesJobs
+  private let directory: URL
+  private let name: String?
+
+  /// The number of workers of a new study, until the first one has joined.
+  private var awaitedWorkers: Int?
+
+  private var progress = ProgressLine()
+  private var log: LogReader
+  private var shownNotices: [String] = []
+
+  init(_ jobs: KubernetesJobs, in directory: URL, awaitedWorkers: Int?) throws {
+    self.jobs = jobs
+    self.directory = directory
+    self.awaitedWorkers = awaitedWorkers
+    name = try jobs.activeName
+    log = LogReader(path: StudyLogs(of: directory).studyPath)
+    // The lines of earlier runs are skipped.
+    _ = log.newBytes()
+  }
+
+  func poll() throws -> State {
+    // Another command may have downloaded the results, and even submitted the study again.
+    guard name != nil, try jobs.activeName == name else { return try end() }
+    let queue = try jobs.queue()
+    return try queue.isEmpty ? fetchResults() : showProgress(in: queue)
+  }
+
+  /// Continues in the background, with a log file in place of the terminal.
+  func detach() throws {
+    try BackgroundProcess.leaveTerminal(log: jobs.followerLogPath)
+    progress = ProgressLine()
+    shownNotices = []
+  }
+
+  func clearProgress() {
+    progress.update(nil)
+  }
+
+  private func showProgress(in queue: BatchQueue) throws -> State {
+    let status = queue.error == nil ? try? jobs.progress().status : nil
+    let isRunning = status?.isRunning == true
+    let hasWorkers = status?.workers.isEmpty == false
+    show(queue.lines)
+    showLog()
+    progress.update(isRunning ? status?.summaryLine : nil)
+    if hasWorkers { awaitedWorkers = nil }
+    // Otherwise, Kubernetes would retry workers that cannot join for about twelve minutes.
+    if isRunning, let awaitedWorkers, let reason = queue.failure(ofWorkers: awaitedWorkers) {
+      try jobs.fail(reason: "the job of the workers has failed: \(reason)")
+      return try poll()
+    }
+    return .active(canDetach: hasWorkers || queue.areWorkersUnschedulable, nextPoll: jobs.system.queryInterval)
+  }
+
+  private func fetchResults() throws -> State {
+    clearProgress()
+    do {
+      guard try jobs.fetchIfEnded() else { return .active(canDetach: false, nextPoll: jobs.system.queryInterval) }
+    } catch let error as KubernetesError {
+      show(["Kubernetes: cannot fetch the results yet: \(error.reason); retrying"])
+      // The interval is longer, since each attempt may create a Job.
+      return .active(canDetach: awaitedWorkers == nil, nextPoll: jobs.system.queryInterval * 4)
+    }
+    // The results are safe, and a failure to delete the volume has been logged as a warning.
+    try? jobs.requireEnded()
+    return try end()
+  }
+
+  private func end() throws -> State {
+    guard StudyDirectory.containsStudy(directory) else {
+      throw HeatsweepError("\(directory.path): was moved or deleted; to find its study, run: heatsweep list")
+    }
+    // The last messages arrive with the results.
+    showLog()
+    return .ended
+  }
+
+  /// Prints the notices that the previous call did not have.
+  private func show(_ notices: [String]) {
+    for notice in notices where !shownNotices.contains(notice) {
+      progress.print(notice)
+    }
+    shownNotices = notices
+  }
+
+  /// Prints the new lines of the log without their timestamps.
+  private func showLog() {
+    for line in String(decoding: log.newBytes() ?? Data(), as: UTF8.self).split(separator: "\n") {
+      progress.print(String(line.trimmingPrefix(/[\d-]{10} [\d:]{8}\s/)).firstLine)
+    }
+  }
+}
+
+extension BatchQueue {
+  /// Whether no worker runs or is starting, and all pending ones have a reason, such as a lack of nodes.
+  fileprivate var areWorkersUnschedulable: Bool {
+    let workers = entries.filter { $0.role == .workers }
+    let pending = workers.filter { $0.state == "pending" }
+    return !workers.contains { $0.state == "running" } && !pending.isEmpty && pending.allSatisfy { $0.reason != nil }
+  }
+}

@@ -1,0 +1,68 @@
+import Cluster
+import Foundation
+import Launchers
+import Processes
+import Terminal
+import ZeroMQ
+
+extension SweepSession {
+  /// Runs the trials of a study on a Kubernetes volume. The user's machine writes its report.
+  /// - Throws: the `ExitRequest` that asks for a restart after SIGTERM.
+  package func runInPod() throws {
+    let coordinator = try makeCoordinator(with: LocalWorkers(count: 0, on: .cpu, settings), observers: [makeDisplay()])
+    if try coordinator.run() == nil, coordinator.keepsExternalWorkers { throw ExitRequest(EX_TEMPFAIL) }
+  }
+
+  func makeCoordinator(
+    with workers: LocalWorkers, sshLauncher: SSHLauncher? = nil, observers: [any StudyObserver]
+  ) throws -> Coordinator {
+    let slurmJobs = settings.backend == .slurm ? SlurmJobs(directory: directory) : nil
+    var options = CoordinatorOptions(
+      localWorkers: workers.count, workerCommand: workers.command, build: try CurrentExecutable.buildID())
+    options.endpoint = launch.endpoint
+    options.advertisedAddresses = launch.advertisedAddresses
+    options.machineShare = workers.share
+    options.keyDirectory = slurmJobs?.keys ?? settings.keys
+    try studyRun.configure(&options)
+    if !settings.contains(.noSharedFeatures) {
+      options.fileSharing = studyRun.featureSharing(maxBytes: settings.cache.maxFeatureBytes)
+    }
+    let tensorBoard = settings.contains(.tensorboard) ? [TensorBoardWriter.observer(of: directory)] : []
+    return try Coordinator.make(
+      for: studyRun.sweep, in: directory, options: options, observers: observers + tensorBoard,
+      launcher: sshLauncher ?? slurmJobs.map(SlurmLauncher.init))
+  }
+}
+
+extension Coordinator {
+  /// Creates a coordinator that writes the logs of its directory.
+  ///
+  /// With a launcher and without an endpoint, it listens on the port of the directory's previous coordinator, so that
+  /// running workers can reconnect, or on any free port if that one is taken.
+  static func make(
+    for sweep: Sweep, in directory: URL, options: CoordinatorOptions, observers: [any StudyObserver],
+    launcher: (any Launcher)?
+  ) throws -> Coordinator {
+    let logs: [any StudyObserver] = [
+      PlainDisplay(write: StudyLogs(of: directory).appendToStudy), TrialLogWriter(directory: directory),
+    ]
+
+    func listen(at endpoint: Endpoint?) throws -> Coordinator {
+      var options = options
+      options.endpoint = endpoint
+      return try Coordinator(
+        sweep: sweep, directory: directory, options: options, observers: logs + observers,
+        launchers: launcher.map { [$0] } ?? [])
+    }
+
+    guard launcher != nil, options.endpoint == nil else { return try listen(at: options.endpoint) }
+    if case .listening(let previous)? = try? EndpointFile(directory: directory).read(),
+      case .tcp(_, let port)? = previous.last?.transport
+    {
+      do {
+        return try listen(at: Endpoint(.tcp(host: "0.0.0.0", port: port)))
+      } catch let error as ZeroMQError where error.kind == .portInUse {}
+    }
+    return try listen(at: Endpoint(.tcp(host: "0.0.0.0", port: 0)))
+  }
+}

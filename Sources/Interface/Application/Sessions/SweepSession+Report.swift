@@ -1,0 +1,56 @@
+import Dashboard
+import Datasets
+import Logging
+import Report
+import StudyRuns
+import ZeroMQ
+
+extension SweepSession {
+  /// Runs the pending external tests, writes the report, and logs its findings.
+  func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
+    let results = try StudyDirectory(showingProgress: directory)
+    results.runPendingExternalTests(datasets: studyRun.datasets, on: launch.distributedTest())
+    let (report, file) = try results.writeReportShowingProgress()
+    Logger.console.info("\(StudyOverview.dashboardAdvice(directory: directory.relativePath))")
+    for line in [""] + report.summary(directory: directory.relativePath, studyFile: studyRun.file) + [""] {
+      Logger.console.info("\(line)")
+    }
+    Logger.console.info("report: \(file.path)")
+    return (report, try DashboardConclusion(report.findings, report: file))
+  }
+}
+
+extension StudyDirectory {
+  /// Errors are only warnings, since the study is complete without these tests, and they can be repeated.
+  /// - Parameter hosts: `nil` to test in this process.
+  func runPendingExternalTests(datasets: DatasetStore, on hosts: @autoclosure () -> DistributedTest? = nil) {
+    for dataset in pendingExternalTests {
+      do {
+        try test(on: dataset, datasets: datasets, using: hosts())
+      } catch is DistributedTest.Stopped {
+        let command = Launch.resumeCommand(for: url)
+        Logger.console.warning("\(dataset.path): the test was stopped; to resume it, run: \(command)")
+        return
+      } catch {
+        Logger.console.warning("\(error)")
+      }
+    }
+  }
+}
+
+extension Launch {
+  /// Returns the test on the hosts that have trained the models; `nil` without a host file.
+  fileprivate func distributedTest() -> DistributedTest? {
+    guard var hostFile else { return nil }
+    do {
+      // It may have been edited during the study.
+      try hostFile.reload()
+    } catch {
+      Logger.console.warning("\(error); testing on the hosts that the study began with")
+    }
+    // A port that the user has chosen is still in use, and a firewall may block all others. Workers reach a loopback
+    // address through ssh.
+    let loopback = endpoint.map { _ in Endpoint(.tcp(host: "127.0.0.1", port: 0)) }
+    return DistributedTest(hostFile: hostFile, endpoint: loopback, keys: settings.keys, cache: settings.cache)
+  }
+}

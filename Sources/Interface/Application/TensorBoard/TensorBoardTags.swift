@@ -1,0 +1,89 @@
+import Mitigations
+import Studies
+import TensorBoard
+import TrialResults
+
+// The names and values under which results and settings appear in TensorBoard.
+
+extension EpochResult {
+  var tensorBoardScalars: [(tag: String, value: Double)] {
+    var scalars: [(tag: String, value: Double)] = [
+      ("loss/training", trainingLoss), ("loss/validation", validationLoss), ("accuracy/training", trainingAccuracy),
+      ("accuracy/validation", validationAccuracy),
+    ]
+    if let gradientNorms {
+      scalars.append(("gradient_norm/classification", gradientNorms.classification))
+      scalars.append(("gradient_norm/heatmap", gradientNorms.heatmap))
+    }
+    return scalars
+  }
+}
+
+extension TrialRecord {
+  /// The values of the metrics with their tags; empty if the model was not tested.
+  var tensorBoardMetrics: [(tag: String, value: Double)] {
+    guard let test = result?.test else { return [] }
+    let metrics = Metric.all(regions: trial.experiment.source.format.regionNames)
+    return [(tag: "test/loss", value: test.loss)]
+      + metrics.compactMap { metric in metric.value(of: self).map { (metric.tensorBoardTag, $0) } }
+  }
+}
+
+extension Metric {
+  /// The tag of the metric, such as `test/hirescam_inside`.
+  fileprivate var tensorBoardTag: String { "test/" + (self == .testAccuracy ? "accuracy" : name) }
+}
+
+extension Study {
+  /// The tags of all metrics that are defined for at least one experiment.
+  var tensorBoardMetricTags: [String] {
+    Metric.all(regions: experiments.flatMap(\.source.format.regionNames).uniqued()).filter { metric in
+      experiments.contains { experiment in
+        guard metric.isDefined(for: experiment.source) else { return false }
+        guard let method = metric.method else { return true }
+        return experiment.evaluation.methods.contains(method)
+      }
+    }.map(\.tensorBoardTag)
+  }
+}
+
+extension Trial {
+  /// Returns the hyperparameters that are always logged, and some further settings.
+  func tensorBoardHyperparameters(
+    adding settings: [SettingColumn]
+  ) -> [(name: String, value: HyperparameterValue)] {
+    let common = commonHyperparameters
+    let otherSettings = settings.filter { setting in !common.contains { $0.name == setting.name } }
+    return common
+      + otherSettings.map { setting in
+        // All values of a hyperparameter have the same type, also if the setting does not apply to a trial.
+        switch setting.value(self) {
+        case .number(let number): (setting.name, .number(number))
+        case .text(let text): (setting.name, .text(text))
+        case nil: (setting.name, setting.isNumeric ? .number(0) : .text("none"))
+        }
+      }
+  }
+
+  private var commonHyperparameters: [(name: String, value: HyperparameterValue)] {
+    [
+      ("experiment", .text(experiment.name)), ("arm", .text(arm.name)), ("replicate", .number(Double(replicate))),
+      // The seed is a string, since TensorBoard stores numbers as Float64, which cannot represent all 64-bit seeds.
+      ("seed", .text("\(seed)")), ("model", .text(arm.model.name)),
+      ("trainable_layers", .text(arm.trainableLayers.rawValue)), ("optimizer", .text(arm.optimizer.rawValue)),
+      ("learning_rate", .number(arm.learningRate)), ("epochs", .number(Double(arm.epochs))),
+      ("batch_size", .number(Double(arm.batchSize))), ("classification_loss", .text(arm.classificationLoss.rawValue)),
+      ("mitigation", .text(arm.mitigationText(\.type.name))),
+      ("mitigation_method", .text(arm.mitigationText(\.method.rawValue))),
+      ("mitigation_mask", .text(arm.mitigationText(\.mask.rawValue))),
+      ("mitigation_weight", .number(arm.mitigationWeight ?? 0)),
+    ]
+  }
+}
+
+extension Arm {
+  /// A setting of each mitigation, joined by `+`, or `none`.
+  fileprivate func mitigationText(_ setting: (MitigationSettings) -> String) -> String {
+    mitigations.isEmpty ? "none" : mitigations.map(setting).joined(separator: "+")
+  }
+}

@@ -1,0 +1,150 @@
+import Coordination
+import Documents
+import Foundation
+import Report
+import Studies
+import StudyRuns
+import TensorBoard
+import Training
+import TrialResults
+
+/// Writes TensorBoard event files: a subdirectory per trial, and the hyperparameter table in the directory itself. Only
+/// adds events that the files do not contain yet.
+package struct TensorBoardWriter {
+  package let url: URL
+  private let results: StudyDirectory
+  private let warn: (String) -> Void
+
+  /// The settings that vary in the study.
+  private let settings: [SettingColumn]
+
+  /// The checkpoint whose epochs were written last, by the ID of each running trial.
+  private var latestCheckpoints: [String: URL] = [:]
+
+  /// The running trials by number, which are polled for new checkpoints.
+  private var runningTrials: [Int: StoredTrial] = [:]
+
+  /// Returns the observer that writes the files while a study runs. Errors become warnings, and do not stop the study.
+  static func observer(of directory: URL) -> BackgroundObserver {
+    BackgroundObserver(directory: directory) { _, notify in
+      let warn = { (line: String) in notify("warning: TensorBoard: \(line)") }
+      do {
+        var writer = try TensorBoardWriter(of: StudyDirectory(directory), warn: warn)
+        return { changes, _ in writer.update(changes) }
+      } catch {
+        warn("\(error)")
+        return nil
+      }
+    }
+  }
+
+  /// - Parameter url: the subdirectory `tensorboard` of the output directory by default.
+  package init(of results: StudyDirectory, at url: URL? = nil, warn: @escaping (String) -> Void) throws {
+    self.warn = warn
+    self.url = url ?? results.url.appending(path: "tensorboard")
+    self.results = results
+    // All trials have hyperparameters with the same names, in the same order.
+    let settings = SettingColumn.varying(among: results.records.map(\.trial))
+    self.settings = settings
+    let hyperparameters = results.records.map { $0.trial.tensorBoardHyperparameters(adding: settings) }
+    let columns = (hyperparameters.first ?? []).enumerated().map { column, hyperparameter in
+      (name: hyperparameter.name, values: hyperparameters.map { $0[column].value }.uniqued())
+    }
+    try SummaryWriter(directory: self.url, startTime: .now).addExperiment(
+      name: results.study.name, hyperparameters: columns,
+      metrics: ["accuracy/validation"] + results.study.tensorBoardMetricTags, wallTime: .now)
+  }
+
+  /// Writes the results of a finished trial, or the finished epochs of a running one.
+  package mutating func write(_ record: TrialRecord) throws {
+    // The weights file is written just before a trial ends, so its modification time is about the end of the trial.
+    let attributes = try? FileManager.default.attributesOfItem(atPath: results.weightsFile(of: record.trial).path)
+    let time = attributes?[.modificationDate] as? Date ?? .now
+    switch record.state {
+    case .pending: try writeEpochs(of: record.trial, at: time)
+    // A failed trial can be retried, but TensorBoard cannot reopen a finished run.
+    case .failed, .cancelled, .unreadable: break
+    case .done, .diverged, .pruned: try writeResult(of: record, at: time)
+    }
+  }
+
+  private mutating func update(_ changes: [StoredTrial]) {
+    let trials = runningTrials.merging(changes.map { ($0.number, $0) }) { _, changed in changed }
+    for (number, stored) in trials.sorted(by: { $0.key < $1.key }) {
+      runningTrials[number] = stored.state == .leased ? stored : nil
+      // A retried trial is written when it has its new result, since TensorBoard cannot reopen a finished run.
+      guard !stored.isOutdated else { continue }
+      do {
+        try write(results.record(of: stored))
+      } catch {
+        warn("\(error)")
+        runningTrials[number] = nil
+      }
+    }
+  }
+
+  private mutating func writeEpochs(of trial: Trial, at time: Date) throws {
+    let checkpoints = Checkpoints(directory: StudyDirectory.modelDirectory(ofTrial: trial.id, in: results.url))
+    guard let latest = checkpoints.all.first, latestCheckpoints[trial.id] != latest.url else { return }
+    latestCheckpoints[trial.id] = latest.url
+    // The checkpoint may be damaged, or deleted in the meantime.
+    guard let epochs = try? latest.epochs(), !epochs.isEmpty else { return }
+    let writer = try SummaryWriter(directory: url.appending(path: trial.id), startTime: time)
+    // Hyperparameters chosen by a search are only stored in the result.
+    if !trial.awaitsSampler { try writer.addHyperparameters(of: trial, settings, at: time) }
+    try writer.add(epochs, from: time, to: time)
+  }
+
+  private mutating func writeResult(of record: TrialRecord, at end: Date) throws {
+    guard let result = record.result else { return }
+    let start = end - (result.trainingSeconds + result.evaluationSeconds)
+    let writer = try SummaryWriter(directory: url.appending(path: record.trial.id), startTime: start)
+    guard !writer.hasEnded else { return }
+    try writer.addHyperparameters(of: record.trial, settings, at: start)
+    try writer.add(result.epochs, from: start, to: end)
+    // Test metrics and heatmaps have the step of the last epoch.
+    let step = result.epochs.count
+    let metrics = record.tensorBoardMetrics
+    if let tag = metrics.first?.tag, writer.lastSteps[tag] == nil {
+      try writer.addScalars(metrics, step: step, wallTime: end)
+    }
+    for map in heatmaps(of: record) where writer.lastSteps["heatmap/\(map.className)"] == nil {
+      try writer.addImage(
+        "heatmap/\(map.className)", step: step, wallTime: end, png: map.png, width: map.format.width,
+        height: map.format.height)
+    }
+    try writer.finish(record.state == .diverged ? .failure : .success, wallTime: end)
+    latestCheckpoints[record.trial.id] = nil
+  }
+
+  private func heatmaps(of record: TrialRecord) -> [ClassHeatmap] {
+    guard record.result?.test != nil else { return [] }
+    do {
+      return try ClassHeatmap.all(of: record, in: results.modelsDirectory)
+    } catch {
+      warn("no heatmaps of \(record.trial.id): \(error)")
+      return []
+    }
+  }
+}
+
+extension SummaryWriter {
+  fileprivate func addHyperparameters(of trial: Trial, _ settings: [SettingColumn], at time: Date) throws {
+    guard !hasHyperparameters else { return }
+    let hyperparameters = trial.tensorBoardHyperparameters(adding: settings).map { ($0.name, $0.value) }
+    try addHyperparameters(Dictionary(uniqueKeysWithValues: hyperparameters), wallTime: time)
+  }
+
+  /// Writes the metrics of all epochs. Results do not contain the times of epochs, so the epochs are spread evenly
+  /// between `start` and `end`.
+  fileprivate func add(_ epochs: [EpochResult], from start: Date, to end: Date) throws {
+    let length = end.timeIntervalSince(start)
+    for (index, epoch) in epochs.enumerated() {
+      // Continues after the last epoch that the file contains.
+      let scalars = epoch.tensorBoardScalars
+      guard let tag = scalars.first?.tag, lastSteps[tag, default: 0] <= index else { continue }
+      let time = start + length * Double(index + 1) / Double(epochs.count)
+      try addScalars(scalars, step: index + 1, wallTime: time)
+    }
+  }
+}

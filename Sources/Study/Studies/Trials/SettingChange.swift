@@ -1,0 +1,31 @@
+/// A difference between two revisions of a study, such as `epochs (3, now 5)`.
+package struct SettingChange: Hashable, CustomStringConvertible {
+  package enum Detail: Hashable {
+    case unknown
+    case values(old: String, new: String)
+
+    /// The setting names files whose contents have changed, as the text describes.
+    case contents(String)
+  }
+
+  /// The path of the field in the study file, such as `data.size`.
+  package let field: String
+
+  package let detail: Detail
+
+  package init(_ field: String, _ detail: Detail = .unknown) {
+    self.field = field
+    self.detail = detail
+  }
+
+  /// The first component of `field`.
+  package var topLevelField: String { String(field.prefix { $0 != "." }) }
+
+  package var description: String {
+    switch detail {
+    case .unknown: field
+    case .values(let old, let new): "\(field) (\(old), now \(new))"
+    case .contents(let text): "\(field) (\(text))"
+    }
+  }
+}

@@ -1,0 +1,44 @@
+import Cluster
+import Coordination
+import Foundation
+import Synchronization
+
+/// Runs a `StudyWatcher` while a coordinator is running, for work that is too slow for the coordinator's thread.
+package final class BackgroundObserver: StudyObserver, Sendable {
+  /// Creates the handler from the initial status, and a function that shows a message to the user.
+  package typealias HandlerFactory =
+    @Sendable (StudyStatus, _ notify: @escaping (String) -> Void) -> StudyWatcher.ChangeHandler?
+
+  private let directory: URL
+  private let makeHandler: HandlerFactory
+  private let watcher = Mutex<StudyWatcher?>(nil)
+  private let notices = Mutex<[String]>([])
+
+  package init(directory: URL, makeHandler: @escaping HandlerFactory) {
+    self.directory = directory
+    self.makeHandler = makeHandler
+  }
+
+  package func handle(_ event: Event, status: StudyStatus) {
+    switch event {
+    case .began:
+      let started = StudyWatcher(directory) { self.makeHandler(status, self.enqueue) }
+      watcher.withLock { $0 = started }
+    case .ended:
+      // The handler's files are complete before the final report is written.
+      watcher.withLock(\.self)?.finish()
+    default: break
+    }
+  }
+
+  package func dequeueNotices() -> [String] {
+    notices.withLock { notices in
+      defer { notices = [] }
+      return notices
+    }
+  }
+
+  private func enqueue(_ notice: String) {
+    notices.withLock { $0.append(notice) }
+  }
+}

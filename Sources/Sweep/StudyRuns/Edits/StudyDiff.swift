@@ -1,0 +1,115 @@
+import Datasets
+import Documents
+import Studies
+
+/// Explains why a trial needs retraining, in terms of the user's own fields, values and images.
+package struct StudyDiff {
+  /// A trial, and the study file that planned it.
+  package struct Revision {
+    fileprivate let trial: Trial
+
+    /// The arm, the experiment and the study as they are written, in the order of precedence.
+    private let scopes: [YAMLNode]
+
+    /// - Parameter file: `nil` if the study has no file that can be read.
+    package init(_ trial: Trial, in file: StudyFile?) {
+      let study = file?.root.node
+      let experiment = study?.value(of: "experiments")?.item(named: trial.experiment.name)
+      let arm = (experiment?.value(of: "arms") ?? study?.value(of: "arms"))?.item(named: trial.arm.name)
+      self.trial = trial
+      scopes = [arm, experiment, study].compactMap(\.self)
+    }
+
+    fileprivate var dataset: CustomDataset? { trial.experiment.source.customDataset }
+
+    fileprivate func value(of field: String) -> YAMLNode? {
+      let path = field.split(separator: ".").map(String.init)
+      return scopes.compactMap { scope in path.reduce(Optional(scope)) { $0?.value(of: $1) } }.first
+    }
+  }
+
+  /// The fields other than `data` whose value is the path of a file.
+  private static let fieldsWithFiles = ["weights", "data.group"]
+
+  private let datasets: DatasetStore
+
+  /// The descriptions of changed images by their old and new digests, since a comparison reads all pixels.
+  private var imageChanges: [String: String] = [:]
+
+  package init(datasets: DatasetStore) {
+    self.datasets = datasets
+  }
+
+  /// Returns the changes that require retraining, such as `data.size ([32, 32], now [64, 64])`.
+  package mutating func changes(from old: Revision, to new: Revision) -> [SettingChange] {
+    var changes = new.trial.trainingChanges(since: old.trial)
+    if old.trial.seed != new.trial.seed { changes += Self.editsExceptSeed(from: old, to: new) }
+    if changes.contains(SettingChange("data")) {
+      // Settings that neither file has are derived from the data, such as the default of `batch_size`.
+      changes = changes.filter { change in
+        let field = change.topLevelField
+        return field == "data" || old.value(of: field) != nil || new.value(of: field) != nil
+      }
+    }
+    return changes.flatMap { $0.detail == .unknown ? details(of: $0.field, from: old, to: new) : [$0] }
+  }
+
+  /// Returns the edits of a field or, if it reads the same in both files, the changes of the files that it names.
+  private mutating func details(of input: String, from old: Revision, to new: Revision) -> [SettingChange] {
+    let field = input == "group" ? "data.group" : input
+    let edits = Self.edits(of: field, from: old.value(of: field), to: new.value(of: field))
+    guard edits.isEmpty else { return edits }
+    if field == "data", let before = old.dataset, let after = new.dataset {
+      return [SettingChange(field, .contents(imageChange(from: before, to: after)))]
+    }
+    if Self.fieldsWithFiles.contains(field), let name = new.value(of: field)?.text {
+      return [SettingChange(field, .contents("the contents of \(name) have changed"))]
+    }
+    return [SettingChange(input)]
+  }
+
+  /// Another seed also changes splits and sampled values, so only the study files show what else was edited.
+  private static func editsExceptSeed(from old: Revision, to new: Revision) -> [SettingChange] {
+    var reseeded = old.trial
+    reseeded.seed = new.trial.seed
+    reseeded.imageSeed = new.trial.imageSeed
+    return new.trial.trainingChanges(since: reseeded).filter { change in
+      old.value(of: change.topLevelField)?.flowText != new.value(of: change.topLevelField)?.flowText
+    }
+  }
+
+  private static func edits(of field: String, from old: YAMLNode?, to new: YAMLNode?) -> [SettingChange] {
+    if let oldFields = old?.fields, let newFields = new?.fields {
+      return (oldFields + newFields).compactMap(\.name.text).uniqued().flatMap { name in
+        edits(of: "\(field).\(name)", from: old?.value(of: name), to: new?.value(of: name))
+      }
+    }
+    guard old?.flowText != new?.flowText else { return [] }
+    return [SettingChange(field, .values(old: old?.flowText ?? "not set", new: new?.flowText ?? "not set"))]
+  }
+
+  private mutating func imageChange(from old: CustomDataset, to new: CustomDataset) -> String {
+    let key = old.fileDigest + new.fileDigest
+    if let known = imageChanges[key] { return known }
+    var text = "the images, labels, masks or splits in \(new.settings.name) have changed"
+    // The old images may have been evicted from the cache.
+    if let before = datasets.dataset(digest: old.fileDigest), let after = datasets.dataset(digest: new.fileDigest) {
+      let differences = after.sets.differences(from: before.sets).joined(separator: "; ")
+      text = differences.isEmpty ? "the names, patients or splits in \(new.settings.name) have changed" : differences
+    }
+    imageChanges[key] = text
+    return text
+  }
+}
+
+extension YAMLNode {
+  fileprivate func value(of field: String) -> YAMLNode? {
+    fields?.first { $0.name.text == field }?.value
+  }
+
+  /// Returns the item of a list with a name, or else the grid whose expansion has produced that name.
+  fileprivate func item(named name: String) -> YAMLNode? {
+    let items = (list ?? []).map { (name: $0.value(of: "name")?.text ?? "", node: $0) }
+    return items.filter { name.hasPrefix($0.name) }.max { $0.name.count < $1.name.count }?.node
+  }
+}

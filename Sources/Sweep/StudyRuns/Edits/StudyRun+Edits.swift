@@ -1,0 +1,46 @@
+import Cluster
+import Files
+import Studies
+
+extension StudyRun {
+  /// Applies the edits of the study file since the last run to the output directory, which must be locked. If the
+  /// process is killed meanwhile, the next run finishes the changes.
+  /// - Returns: a summary of the changes; `nil` if the study is unchanged.
+  /// - Throws: `HeatsweepError` if the directory contains another study, `EditConflict` if the settings of an arm
+  ///   with results have changed.
+  package func applyEdits() throws -> String? {
+    // The coordinator reports errors when it opens the directory.
+    guard let header = try? StoreHeader(directory: directory), differs(from: header),
+      let stored = try? StoredStudy(directory: directory)
+    else { return nil }
+    try checkSubset(of: try StudyDirectory.study(of: header, in: directory))
+    let edit = try StudyEdit(of: stored, to: self)
+    try edit.apply()
+    return hasMovedFiles ? "the files of the study were moved, and are unchanged" : edit.summary
+  }
+
+  /// Whether the output directory has exactly this study.
+  package var isStored: Bool { (try? StoreHeader(directory: directory)).map { !differs(from: $0) } ?? false }
+
+  /// Whether the output directory has exactly this study, and the results of all its trials, in all shards.
+  package func isComplete() throws -> Bool {
+    guard isStored else { return false }
+    let status = try StudyStatus(directory: directory) { _ in nil }
+    return status.state == .complete && status.trials.otherShards == 0
+  }
+
+  private func differs(from old: StoreHeader) -> Bool {
+    old.fingerprint != sweep.fingerprint || old.studyText != sweep.studyText || old.resolvedStudy != sweep.resolvedStudy
+  }
+
+  /// Throws if the output directory contains results with another value of `--images`, since such results are not
+  /// comparable.
+  private func checkSubset(of storedStudy: Study) throws {
+    guard storedStudy.name == study.name, storedStudy.subset?.imagesPerSplit != study.subset?.imagesPerSplit
+    else { return }
+    let found = storedStudy.subset.map { "a subset (\($0.description))" } ?? "the full study"
+    let expected = study.subset?.description ?? "the full study"
+    throw HeatsweepError(
+      "\(directory.path): contains results of \(found), not of \(expected); choose another directory with --output")
+  }
+}

@@ -1,0 +1,79 @@
+import Files
+import Foundation
+import Processes
+import PyTorch
+
+/// Divides the GPUs of this machine among all worker processes of a user. Each GPU has numbered slots, which are lock
+/// files, and each worker holds one.
+package struct GPUSlots: Sendable {
+  package struct Slot: Sendable {
+    package let gpu: TorchInstallation.GPU
+    fileprivate let lock: FileLock
+  }
+
+  /// The maximum number of workers per GPU. More are of no use on any GPU.
+  private static let maxSlots = 32
+
+  private let directory: URL
+
+  /// - Parameter directory: a directory that this machine's workers share, and no other machine.
+  package init(directory: URL = .temporaryDirectory.appending(path: "heatsweep-gpus-\(getuid())")) {
+    self.directory = directory
+  }
+
+  /// Takes a slot on the GPU with the fewest workers and, among those, the most free memory; `nil` if there is none,
+  /// see `reduceSharing`.
+  package func acquire(_ gpus: [TorchInstallation.GPU]) throws -> Slot? {
+    try directory.makeDirectory(mode: 0o700)
+    try requirePrivateDirectory()
+    return try FileLock.withLock(directory.appending(path: "lock").path) {
+      let candidates = gpus.map { gpu in (gpu: gpu, usedSlots: usedSlots(of: gpu)) }
+        .filter { $0.usedSlots.count < maxWorkers(on: $0.gpu, usedSlots: $0.usedSlots) }
+        .sorted { ($0.usedSlots.count, -$0.gpu.freeMemory) < ($1.usedSlots.count, -$1.gpu.freeMemory) }
+      guard let (gpu, usedSlots) = candidates.first,
+        let number = (0..<Self.maxSlots).first(where: { !usedSlots.contains($0) }),
+        let lock = try FileLock.acquire(path(gpu, "\(number)"))
+      else { return nil }
+      return Slot(gpu: gpu, lock: lock)
+    }
+  }
+
+  /// Handles an out-of-memory error. If the worker is not alone on its GPU, limits the GPU to one worker less
+  /// than now, and returns `true`: this worker has to exit.
+  package func reduceSharing(of slot: Slot) throws -> Bool {
+    try FileLock.withLock(directory.appending(path: "lock").path) {
+      var workers = usedSlots(of: slot.gpu)
+      // Another worker had the same error, and is about to exit.
+      while workers.count > maxWorkers(on: slot.gpu, usedSlots: workers) {
+        usleep(10_000)
+        workers = usedSlots(of: slot.gpu)
+      }
+      guard workers.count > 1 else { return false }
+      try Data("\(workers.count - 1)".utf8).write(to: URL(filePath: path(slot.gpu, "limit")))
+      return true
+    }
+  }
+
+  /// The name of the directory is predictable, so another user could have created it with links to this user's files.
+  private func requirePrivateDirectory() throws {
+    var status = stat()
+    guard lstat(directory.path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR, status.st_uid == geteuid() else {
+      throw HeatsweepError("\(directory.path): expected a directory of this user; remove it, or set TMPDIR")
+    }
+  }
+
+  private func maxWorkers(on gpu: TorchInstallation.GPU, usedSlots: [Int]) -> Int {
+    // The limit ends with the last worker, since later ones may train smaller models.
+    if usedSlots.isEmpty { unlink(path(gpu, "limit")) }
+    guard let limit = try? String(contentsOfFile: path(gpu, "limit"), encoding: .utf8) else { return Self.maxSlots }
+    return Int(limit) ?? Self.maxSlots
+  }
+
+  private func usedSlots(of gpu: TorchInstallation.GPU) -> [Int] {
+    (0..<Self.maxSlots).filter { FileLock.holder(path(gpu, "\($0)")) != nil }
+  }
+
+  private func path(_ gpu: TorchInstallation.GPU, _ name: String) -> String {
+    directory.appending(path: "\(gpu.id.filter { $0.isLetter || $0.isNumber || $0 == "-" }).\(name)").path
+  }
+}

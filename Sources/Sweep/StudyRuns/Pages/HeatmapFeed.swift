@@ -1,0 +1,44 @@
+import Coordination
+import Dashboard
+import Foundation
+import Report
+import TrialResults
+
+/// Turns the models that have finished last into the heatmaps of a study's dashboard.
+package struct HeatmapFeed {
+  /// Returns the example heatmaps of a model, which is in a directory of models.
+  package typealias Renderer = @Sendable (TrialRecord, _ models: URL) throws -> [ClassHeatmap]
+
+  let results: StudyDirectory
+  let render: Renderer
+
+  /// The latest models whose heatmaps have not been sent, the newest at the end.
+  var unsent: [TrialRecord] = []
+
+  var throttle = Throttle()
+
+  mutating func add(_ changes: [StoredTrial]) {
+    let trained = changes.filter(results.contains).map(results.record(of:)).filter { $0.state == .done }
+    unsent = (unsent + trained).suffix(DashboardState.maxModels)
+  }
+
+  /// Renders the unsent heatmaps, and returns an update per model.
+  mutating func flush() -> [DashboardUpdate] {
+    let start = ContinuousClock.now
+    let updates = unsent.map { DashboardUpdate.heatmaps(heatmaps(of: $0)) }
+    unsent = []
+    throttle.pause(after: .now - start)
+    return updates
+  }
+
+  private func heatmaps(of record: TrialRecord) -> [DashboardHeatmap] {
+    let trial = record.trial
+    // Files that cannot be read are skipped; the report lists them.
+    let heatmaps = (try? render(record, results.modelsDirectory)) ?? []
+    return heatmaps.map {
+      DashboardHeatmap(
+        trial: trial.id, experiment: trial.experiment.name, arm: trial.arm.name, className: $0.className,
+        fractionInside: $0.fractionInside, width: $0.format.width, height: $0.format.height, png: $0.png)
+    }
+  }
+}

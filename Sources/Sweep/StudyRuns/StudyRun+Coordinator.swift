@@ -1,0 +1,53 @@
+import Cluster
+import Coordination
+import TrialResults
+
+/// What the coordinator of a run needs to know about the study.
+extension StudyRun {
+  /// Sets the options that depend on the study.
+  package func configure(_ options: inout CoordinatorOptions) throws {
+    options.subset = study.subset?.description
+    options.workload = try StudyWorkload(self)
+    options.deviceMatching = deviceMatching
+    options.timeLimits = TimeLimits(
+      trial: study.maxTime?.trial.map { .seconds($0) }, study: study.maxTime?.study.map { .seconds($0) })
+    options.order = trials.trainingOrder
+    options.otherShards = otherShards
+  }
+
+  /// Returns the option that lets hosts share the cached features of frozen backbones.
+  package func featureSharing(maxBytes: Int) -> FileSharing {
+    let sharingTrials = Set(trials.featureKeys.keys)
+    return FileSharing(isUsed: { sharingTrials.contains($0) }, maxBytes: maxBytes)
+  }
+
+  /// Returns a warning if trials remain, and stored results come from another build than the current one.
+  package func buildMismatchWarning(current build: String) -> String? {
+    guard let counts = (try? StudyDirectory.status(of: directory))?.trials, counts.withResults < trials.count else {
+      return nil
+    }
+    let current = MachineInfo.shortened(build: build)
+    let others = TrialOrigin.all(in: directory).compactMap { $0.value.machine?.build }.filter { $0 != current }
+    guard !others.isEmpty else { return nil }
+    return """
+      another build of heatsweep (\(Set(others).sorted().joined(separator: ", "))) has trained \
+      \(others.count.counted("trial")); this one is \(current), and its results may differ. See the column \
+      worker_build of results.csv
+      """
+  }
+
+  /// With `device: auto`, all arms train a replicate on the same kind of device, since they are compared in pairs.
+  private var deviceMatching: DeviceMatching {
+    guard study.device == .auto else { return DeviceMatching(requiresGPU: study.device == .gpu) }
+    let paired = Dictionary(grouping: trials, by: \.experiment.name).mapValues { trials in
+      Dictionary(grouping: trials, by: \.replicate).mapValues { $0.map(\.number) }
+    }
+    let matches = trials.map { paired[$0.experiment.name]?[$0.replicate] ?? [] }
+    var matching = DeviceMatching(matches: { matches[$0] })
+    for (number, origin) in TrialOrigin.all(in: directory) {
+      guard let machine = origin.machine else { continue }
+      matching.usedDevices[number] = machine.gpu == nil ? .cpu : .gpu
+    }
+    return matching
+  }
+}

@@ -1,0 +1,14 @@
+/// Limits optional work to a tenth of the time, so that it does not slow down the training.
+struct Throttle {
+  private static let pauseFactor = 9
+
+  private var nextStart = ContinuousClock.now
+
+  /// Whether the pause after the previous work is over.
+  var isReady: Bool { .now >= nextStart }
+
+  /// Starts the pause that follows work of some duration.
+  mutating func pause(after duration: Duration) {
+    nextStart = .now + duration * Self.pauseFactor
+  }
+}

@@ -1,0 +1,62 @@
+import Foundation
+import Images
+import Studies
+import Training
+
+extension [Trial] {
+  /// The trial numbers in the order of training: replicate after replicate, over all experiments and arms, so that
+  /// early results are balanced.
+  ///
+  /// If the images and features of all trials exceed a worker's caches, switching between them is slow. Replicates are
+  /// then trained in blocks that double in size, and within a block, trials with the same inputs run consecutively.
+  package var trainingOrder: [Int] {
+    let featureKeys = featureKeys
+    guard Set(featureKeys.values).count > 1 || !imagesFitCache else {
+      return sorted { ($0.replicate, $0.number) < ($1.replicate, $1.number) }.map(\.number)
+    }
+    // A feature key includes the name of the experiment, which identifies the images.
+    let inputs = map { featureKeys[$0.number] ?? $0.experiment.name }
+    let firstNumbers = Dictionary(zip(inputs, map(\.number)), uniquingKeysWith: Swift.min)
+    let sortKeys = zip(self, inputs).map { trial, input in
+      let block = Int(log2(Double(trial.replicate + 1)))
+      return (block: block, inputs: firstNumbers[input, default: 0], replicate: trial.replicate, number: trial.number)
+    }
+    return sortKeys.sorted(by: <).map(\.number)
+  }
+
+  /// The cache key of each trial that trains on cached features of a frozen backbone, by trial number.
+  var featureKeys: [Int: String] {
+    // `featurePlan` builds the network, so it is evaluated once per arm, unless the arm has categorical choices.
+    var usesFeaturesByArm: [ArmID: Bool] = [:]
+    var keys: [Int: String] = [:]
+    for trial in self {
+      guard let weights = trial.arm.weights else { continue }
+      let usesFeatures = usesFeaturesByArm[trial.armID] ?? (trial.featurePlan != .recomputed)
+      if trial.arm.searchSpace.subspaces.count == 1 { usesFeaturesByArm[trial.armID] = usesFeatures }
+      guard usesFeatures else { continue }
+      keys[trial.number] = "\(trial.experiment.name) \(weights.digest) \(trial.arm.trainableLayers.rawValue)"
+    }
+    return keys
+  }
+
+  private var imagesFitCache: Bool {
+    let trials = Dictionary(grouping: self, by: \.experiment.name).values.compactMap(\.first)
+    let bytes = trials.reduce(0) { $0 + ImageSets.Source(of: $1).generatedBytes }
+    return trials.count == 1 || bytes <= ImageCache.maxBytes
+  }
+}
+
+/// Identifies an arm within a study.
+package struct ArmID: Hashable {
+  let experiment: String
+  var arm: String
+
+  package init(experiment: String, arm: String) {
+    self.experiment = experiment
+    self.arm = arm
+  }
+}
+
+extension Trial {
+  package var armID: ArmID { ArmID(experiment: experiment.name, arm: arm.name) }
+}
