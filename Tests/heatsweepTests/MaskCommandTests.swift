@@ -50,7 +50,7 @@ extension EndToEndTests {
 
     @Test func `masks are made, and corrected by clicks`() throws {
       try writePhotos(count: 36)
-      let run = try sandbox.start(["masks", "photos.yaml", "--size", "112", "--web", "0"])
+      let run = try sandbox.start(["masks", "photos.yaml", "--size", "112", "--web", "0", "--skip-damaged"])
       let page = try open(run, "correct the masks: ")
       try page.waitUntil("document.querySelectorAll('main path').length === 24")
       let outline = "document.querySelector('main path').getAttribute('d')"
@@ -71,6 +71,7 @@ extension EndToEndTests {
       #expect(try run.waitForExit() == 0, "\(run.errors)")
       #expect(
         run.output.contains("set `masks: heatsweep-masks-photos/masks` in `data` of photos.yaml"), "\(run.output)")
+      #expect(run.output.contains("heatsweep masks photos.yaml --skip-damaged --size 112 --web 8080"))
       let masks = sandbox.root.appending(path: "heatsweep-masks-photos/masks/ill")
       #expect(try FileManager.default.contentsOfDirectory(atPath: masks.path).count == 18)
     }

@@ -42,6 +42,27 @@ extension EndToEndTests {
       #expect(try sandbox.succeed(["merge", "1", "1", "--output", "half"]).errors.contains("has finished 4 trials"))
     }
 
+    @Test func `shards with other groups are refused`() throws {
+      let sandbox = try StudySandbox()
+      try sandbox.writePhotos()
+      let rows = (0..<24).map { number in
+        let label = number.isMultiple(of: 2) ? "night" : "day"
+        return "\(label)/\(number).png,\(label),s\(number / 2 % 2),c\(number / 4 % 2)\n"
+      }
+      try sandbox.write("image,label,site,camera\n" + rows.joined(), to: "photos/images.csv")
+      for (shard, group) in [("1", "site"), ("2", "camera")] {
+        try sandbox.write(
+          """
+          name: s
+          epochs: 1
+          trials_per_arm: 2
+          experiments: [{name: e, data: {table: photos/images.csv, group: \(group)}, arms: [{name: a}]}]
+          """, to: "s.yaml")
+        try sandbox.succeed(["run", "s.yaml", "--workers", "1", "--shard", "\(shard)/2", "--output", shard])
+      }
+      try expectSingleLineError(try sandbox.run("merge", "1", "2", "--output", "output"), ["in data.group;"])
+    }
+
     @Test func `shards with other settings, and Bayesian searches, are refused`() throws {
       let sandbox = try StudySandbox()
       for (shard, fields) in [("1", ""), ("2", "batch_size: 4")] {

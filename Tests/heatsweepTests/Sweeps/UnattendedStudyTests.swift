@@ -61,7 +61,10 @@ extension EndToEndTests {
 
     @Test func `command gets the error of a study that fails`() throws {
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 1))
-      let run = try sandbox.start(SmallStudy.run + ["--on-finish", "{ echo $HEATSWEEP_OUTCOME; cat; } > verdict"])
+      // The command may run the study again, so the directory must not be locked.
+      let lock = "import fcntl; fcntl.lockf(open('moved/study.lock', 'a'), fcntl.LOCK_EX | fcntl.LOCK_NB)"
+      let hook = "python3 -c \"\(lock)\" && { echo $HEATSWEEP_OUTCOME; cat; } > verdict"
+      let run = try sandbox.start(SmallStudy.run + ["--on-finish", hook])
       try sandbox.waitForTraining(of: "size-endless-00")
       try FileManager.default.moveItem(at: sandbox.output, to: sandbox.root.appending(path: "moved"))
       #expect(try run.waitForExit() == 1)
