@@ -33,6 +33,20 @@ import Testing
     }
   }
 
+  @Test func `polygon of CVAT may have spaces, but no invalid numbers`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try AnnotatedFolder(url)
+      let text = """
+        <annotations><image name="image0.jpg" width="48" height="40">
+          <polygon label="lesion" points="24,10; 40,10; 40,30; 24,30"/></image></annotations>
+        """
+      try folder.write(text, to: "cvat.xml")
+      #expect(try folder.prepare("annotations: cvat.xml").mask("image0") == AnnotatedFolder.mask([(Self.lesion, 1)]))
+      try folder.write(text.replacing("40,", with: "x,"), to: "cvat.xml")
+      #expect(folder.message("annotations: cvat.xml")?.hasSuffix("`points`: expected a number, found `x`") == true)
+    }
+  }
+
   /// Whether a pixel or one of its neighbors is inside the mask and another one is not.
   private func isAtEdge(_ pixel: Int, of mask: [Bool]) -> Bool {
     let row = pixel / AnnotatedFolder.columns
@@ -80,7 +94,8 @@ import Testing
       "annotations/classes.txt": "lesion\nruler\n",
     ],
     [
-      "annotations/image0.txt": "7 0.25 0.225 0.3333333 0.15 0.9\r\n2.00e+00 0.6666667 0.5 0.3333333 0.5 0.8\r\n",
+      "annotations/image0.txt":
+        "\u{FEFF}7 0.25 0.225 0.3333333 0.15 0.9\r\n2.00e+00 0.6666667 0.5 0.3333333 0.5 0.8\r\n",
       "data.yaml": "names:\n  2: lesion\n  7: ruler\n",
     ],
     [

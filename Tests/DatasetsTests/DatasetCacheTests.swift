@@ -81,6 +81,20 @@ private func expectEqual(
     }
   }
 
+  @Test func `change at the end of a long patient name is noticed`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, (0..<12).map { "\($0).png" })
+      let store = DatasetStore(cache: DatasetCache(url: url.appending(path: ".cache")) { "1" })
+      let prefix = String(repeating: "p", count: 50)
+      for patientCount in [12, 6] {
+        let rows = (0..<12).map { "\($0).png,\($0 % 2),\(prefix)\($0 % patientCount)\n" }
+        try folder.write("image,label,patient\n" + rows.joined(), to: "images.csv")
+        let prepared = try settings("table: images.csv", in: url).prepare(seed: 1, in: store) { _ in }
+        #expect(prepared.summary.splits.reduce(0) { $0 + $1.patientCount } == patientCount)
+      }
+    }
+  }
+
   @Test func `dataset is found by its digest after its files were deleted`() throws {
     try inTemporaryDirectory { url in
       let folder = try CachedFolder(url)

@@ -196,4 +196,14 @@ import Testing
           == "images.csv line 4: column `label`: expected a number, as `label_threshold` is set, found `high`")
     }
   }
+
+  @Test func `threshold leaves out missing labels`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, (0..<13).map { "\($0).png" })
+      let rows = (0..<12).map { "\($0).png,\($0 % 2)\n" }
+      try folder.write("image,label\n12.png,NA\n" + rows.joined(), to: "images.csv")
+      let prepared = try folder.prepare("table: images.csv\nlabel_threshold: 0.5")
+      #expect(prepared.hasWarning("Left out 1 image without a label, such as `12.png`."))
+    }
+  }
 }

@@ -153,7 +153,7 @@ struct MaskValueParser {
     let listedValues = Set(lists.flatMap { $0.list ?? [$0] }.compactMap { $0.text.flatMap { UInt8($0) } })
     unusedValues = (1...255).filter { hasAnnotations || !listedValues.contains($0) }
     self.hasAnnotations = hasAnnotations
-    hasMaskFolder = fields["masks"] != nil
+    hasMaskFolder = fields["masks"]?.isMaskFolder == true
   }
 
   mutating func values(_ field: DocumentField) throws -> [UInt8] {

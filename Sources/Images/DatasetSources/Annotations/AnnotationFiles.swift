@@ -90,7 +90,8 @@ package struct AnnotationFiles {
     case nil where path.lowercased().hasSuffix(".txt"): return
     case nil: throw DatasetError(location, "the file is empty")
     default:
-      annotations = try String(validating: data, as: UTF8.self).flatMap { try AnnotationContents.text($0).parsed() }
+      let text = String(validating: data.trimmingPrefix("\u{FEFF}".utf8), as: UTF8.self)
+      annotations = try text.flatMap { try AnnotationContents.text($0).parsed() }
     }
     guard let annotations else {
       otherFiles.append(path)

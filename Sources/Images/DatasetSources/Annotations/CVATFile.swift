@@ -40,7 +40,12 @@ struct CVATFile: AnnotationFormat {
     case "ellipse":
       return .ellipse(around: try point("cx", "cy"), radii: try point("rx", "ry"), rotatedBy: rotation)
     case "polygon":
-      let numbers = (shape.text("points") ?? "").split { ",;".contains($0) }.compactMap { Double($0) }
+      let numbers = try (shape.text("points") ?? "").split { ",;".contains($0) || $0.isWhitespace }.map { text in
+        guard let number = Double(text) else {
+          throw DatasetError("\(location): `points`", expected: "a number", found: quoted(String(text)))
+        }
+        return number
+      }
       return .polygons([try Outline.points(numbers, location: location)])
     case "mask":
       // CVAT's runs go row by row. `RunLengths`, whose order is column by column, checks their sum.

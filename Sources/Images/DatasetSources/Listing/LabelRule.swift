@@ -63,7 +63,9 @@ package enum LabelRule: Codable, Sendable, Equatable {
       }
       throw DatasetError(location(), "\(SeveralLabels.problem). \(SeveralLabels.advice(label: first))")
     }
-    guard case .threshold(let threshold) = self else { return label }
+    guard case .threshold(let threshold) = self, !ClassName.missingValues.contains(label.lowercased()) else {
+      return label
+    }
     guard let number = decimalNumber(label) else {
       throw DatasetError(location(), expected: "a number, as `label_threshold` is set", found: quoted(label))
     }

@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 
 /// The values of the field `masks` that name no folder.
@@ -7,6 +8,11 @@ package enum MaskSearch: String, Codable, Sendable {
 
   /// No masks, even if the dataset has some.
   case disabled = "none"
+}
+
+extension DocumentField {
+  /// Whether this value of the field `masks` is the path of a folder.
+  var isMaskFolder: Bool { !isPattern && node.text.flatMap(MaskSearch.init) == nil }
 }
 
 extension DatasetManifest {

@@ -67,7 +67,7 @@ private struct DatasetKeyHash {
       }
     }
     add(
-      entry.slice.map { "slice \($0)" } ?? "", entry.label, entry.patient.description, entry.split?.rawValue ?? "",
+      entry.slice.map { "slice \($0)" } ?? "", entry.label, entry.patient.name ?? "", entry.split?.rawValue ?? "",
       entry.group.map { "group \($0)" } ?? "", entry.view.map { "view \($0)" } ?? "", entry.name)
   }
 
