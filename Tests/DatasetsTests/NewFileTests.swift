@@ -118,7 +118,8 @@ import Testing
       try set.write(images: "N.png")
       let rows = LesionFolder.numbers.map { LesionFolder.path("N.png,C,", $0) + ($0 < 4 ? "NA" : "p\($0)") }
       try set.folder.write((["image,label,patient"] + rows).joined(separator: "\n"), to: "list.csv")
-      #expect(try set.folder.prepare("table: list.csv").hasWarning("Images without a patient each count as one: 4"))
+      #expect(
+        try set.folder.prepare("table: list.csv").hasWarning("Images without a patient count as separate patients: 4"))
     }
   }
 

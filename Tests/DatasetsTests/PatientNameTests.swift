@@ -13,7 +13,7 @@ import Testing
     ("123456789012345678901", "123456789012345678902", false),
   ])
   func `names are one patient if they differ only in case and zeros`(first: String, second: String, isOne: Bool) {
-    #expect((Spelling.ofPatient(first) == Spelling.ofPatient(second)) == isOne)
+    #expect((Spelling.normalizedPatient(first) == Spelling.normalizedPatient(second)) == isOne)
   }
 
   /// Runs `body` with a table of 24 images, of which the odd ones are of the class `b`.
@@ -51,7 +51,7 @@ import Testing
     try withTable(cells) { folder in
       let prepared = try folder.prepare("table: images.csv")
       #expect(prepared.summary.splits.reduce(0) { $0 + $1.patientCount } == 24)
-      #expect(prepared.hasWarning("Images without a patient each count as one: 12"))
+      #expect(prepared.hasWarning("Images without a patient count as separate patients: 12"))
     }
   }
 }

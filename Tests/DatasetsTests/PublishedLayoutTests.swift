@@ -42,7 +42,7 @@ private func expectLesions(
     }
   }
 
-  @Test func `several masks of an image are united, and a mask without an image is ignored`() throws {
+  @Test func `several masks of an image are merged, and a mask without an image is ignored`() throws {
     try LesionFolder.with { set in
       try set.write(images: "C/images/C (N).png", masks: "C/mask/C (N)_mask.png")
       try set.writeMask(11, to: "benign/mask/benign (100)_mask_1.png")
@@ -51,7 +51,7 @@ private func expectLesions(
       let united = zip(LesionFolder.mask(0), LesionFolder.mask(11)).map { max($0, $1) }
       #expect(prepared.byName["benign/images/benign (100).png"]?.mask == united)
       #expect(prepared.byName.count == 12)
-      #expect(prepared.hasWarning("Several masks of an image are united, in 1 case."))
+      #expect(prepared.hasWarning("Several masks of an image are merged, in 1 case."))
       #expect(prepared.hasWarning("Ignored masks that belong to no single image: 1"))
     }
   }

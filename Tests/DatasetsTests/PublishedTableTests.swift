@@ -188,7 +188,7 @@ import Testing
       #expect(
         folder.message("table: labels.csv")
           == """
-          labels.csv: the first row is no header. Set the columns by their numbers, such as `columns: {image: 1, \
+          labels.csv: the first row is not a header. Set the columns by their numbers, such as `columns: {image: 1, \
           label: 2}`
           """
       )

@@ -1,5 +1,5 @@
 extension Array {
-  /// Returns at most `maxCount` elements at equal distances, beginning with the first.
+  /// Returns at most `maxCount` evenly spaced elements, beginning with the first.
   package func evenSample(of maxCount: Int) -> [Element] {
     guard count > maxCount else { return self }
     return (0..<maxCount).map { self[$0 * count / maxCount] }

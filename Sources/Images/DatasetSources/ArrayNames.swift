@@ -1,7 +1,7 @@
 import Documents
 
 /// The names of the arrays in an archive (`nil` for the default), or the paths of arrays in files (`nil` for none).
-/// `images` and `masks` are count x height x width, and images also x 1 or 3. The others are strings or integers.
+/// `images` and `masks` have the shape (N, H, W), and `images` also (N, H, W, C). The others hold strings or integers.
 package struct ArrayNames: Codable, Sendable, Equatable {
   package var images: String?
   package var labels: String?

@@ -4,7 +4,7 @@ import Documents
 package enum ClassName {
   static let requirement = "a class name of 1 to 60 characters on one line"
 
-  /// The numbers of classes that a dataset may have. ImageNet has 1000.
+  /// The valid range of the number of classes. ImageNet has 1000.
   package static let allowedCount = 2...1000
 
   /// The labels that stand for a missing value, in lower case.
@@ -20,12 +20,17 @@ package enum ClassName {
     "\(names.count == 1 ? "class" : "classes") \(names.map(quoted).list("and"))"
   }
 
-  /// Returns the end of an error, with the line that leaves out some classes; empty if too few would remain.
+  /// Returns a hint to append to an error, with the setting that omits some classes; empty if too few would remain.
   package static func advice(omitting omitted: [String], of classes: [String]) -> String {
-    let others = classes.filter { !omitted.contains($0) }.map(YAMLText.scalar)
+    let others = classes.filter { !omitted.contains($0) }
     guard allowedCount.contains(others.count) else { return "" }
     let pronoun = classes.count - others.count == 1 ? "it" : "them"
-    return ". To leave \(pronoun) out, set `classes: [\(others.joined(separator: ", "))]` in `data`"
+    return ". To leave \(pronoun) out, set \(setting(others)) in `data`"
+  }
+
+  /// Returns the line of a study file that selects some classes, for messages.
+  static func setting(_ classes: some Sequence<String>) -> String {
+    "`classes: [\(classes.map(YAMLText.scalar).joined(separator: ", "))]`"
   }
 
   /// Returns the labels sorted numerically if all are integers, else as text.
@@ -39,4 +44,25 @@ package enum ClassName {
   package static func alphabetical(_ names: some Sequence<String>) -> [String] {
     names.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
   }
+
+  /// Returns the index of the positive class in a binary task: that of `positive` if it is set, else of the only name
+  /// that denotes a positive result, else 1.
+  package static func positiveClass(among names: [String], named positive: String? = nil) -> Int {
+    guard names.count == 2 else { return 1 }
+    if let positive { return names[0] == positive ? 0 : 1 }
+    return isPositive(names[0]) && !isPositive(names[1]) ? 0 : 1
+  }
+
+  /// Whether a name denotes a positive result, such as a disease.
+  private static func isPositive(_ name: String) -> Bool {
+    let words = name.lowercased().split { !$0.isLetter && !$0.isNumber }
+    let isNegated = words.contains { ["no", "non", "not", "without"].contains($0) }
+    return !isNegated && words.contains { word in positiveWords.contains { word.hasPrefix($0) } }
+  }
+
+  private static let positiveWords = [
+    "abnormal", "affected", "bad", "broken", "cancer", "carcinoma", "case", "covid", "crack", "damage", "defect",
+    "disease", "fail", "fake", "fault", "fractur", "ill", "infect", "lesion", "malignan", "melanoma", "patholog",
+    "pneumonia", "positive", "sick", "tumor", "tumour", "yes",
+  ]
 }

@@ -1,9 +1,9 @@
-/// The names under which users know the columns of a dataset: those in its table, or else those of the fields.
+/// The names that reports show for the metadata of images: the headers of the table, or else the names of the fields.
 package struct ColumnNames {
   package var group = "group"
   package var site = "site"
   package var view = "view"
 
-  /// The fields of the paths and the columns of the table that have no meaning; see `ManifestEntry.cells`.
+  /// The path fields and table columns that are not reserved; see `ManifestEntry.cells`.
   package var others: [String] = []
 }

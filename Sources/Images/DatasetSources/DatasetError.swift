@@ -2,33 +2,34 @@ import Documents
 import Foundation
 import Images
 
-/// A problem with the files of a dataset, in one line: `LOCATION: PROBLEM`, which `details` may follow.
+/// A problem with the files of a dataset, printed as `LOCATION: PROBLEM` and the lines of `details`.
 package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible, LocalizedError {
   /// The file, and the line or entry in it.
   package let location: String
 
   package let problem: String
 
-  /// The reason why one image cannot be used; `nil` if the problem is not the fault of one image. With a defect,
-  /// reading continues, and the image becomes one of the `UnusableFiles`.
+  /// The reason why one image cannot be used; `nil` if the problem concerns the whole dataset. After an error
+  /// with a defect, reading continues, and the image is added to the `UnusableFiles`.
   package private(set) var defect: FileDefect?
 
-  /// Whether the problem is that the folders of a dataset do not define its classes.
-  package private(set) var lacksClasses = false
+  /// Whether the problem is that the layout defines no classes, so that another layout may still fit the files.
+  package let lacksClasses: Bool
 
-  /// Further lines, such as how a folder was understood.
+  /// Further lines, such as the layout that was inferred for a folder.
   package private(set) var details: [String] = []
 
   package init(_ location: String, expected: String, found: String) {
     self.init(location, "expected \(expected), found \(found)")
   }
 
-  package init(_ location: String, _ problem: String) {
+  package init(_ location: String, _ problem: String, lacksClasses: Bool = false) {
+    self.lacksClasses = lacksClasses
     self.location = DocumentField.sanitized(location.unicodeScalars)
     self.problem = DocumentField.sanitized(problem.unicodeScalars)
   }
 
-  /// Wraps an error of reading a file; the location names the file.
+  /// Wraps an error that occurred while the file at `location` was read.
   package init(_ location: String, reading error: any Error) {
     switch error {
     case let error as DatasetError: self = error
@@ -41,13 +42,13 @@ package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible,
   }
 
   private init(_ location: String, file error: ImageFileError) {
-    // The decoders recognize formats by their contents, and take the others for damage.
+    // The decoders recognize formats by their contents, and report unknown formats as damaged files.
     let name = URL(filePath: error.file).lastPathComponent
     if error.cause == .damaged, let problem = ImageFileName.unsupportedFormatProblem(name) {
       self = DatasetError(location, problem).caused(by: .unsupportedFile)
       return
     }
-    // Omits the file that the error names if the location already begins with it.
+    // The path of the file is not repeated if the location already begins with it.
     self.init(location, location.hasPrefix(error.file) ? error.reason : "\(error)")
     defect =
       switch error.cause {
@@ -58,16 +59,10 @@ package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible,
       }
   }
 
-  /// Returns the error as the fault of one image.
+  /// Returns a copy of the error that concerns only one image.
   package func caused(by defect: FileDefect) -> DatasetError {
     var error = self
     error.defect = defect
-    return error
-  }
-
-  var lackingClasses: DatasetError {
-    var error = self
-    error.lacksClasses = true
     return error
   }
 
@@ -82,16 +77,11 @@ package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible,
   package var errorDescription: String? { description }
 }
 
-/// Runs `body` and adds the location to errors without a location.
+/// Runs `body` and converts its errors to a `DatasetError`, at `location` unless they have their own.
 package func withErrorLocation<Value>(_ location: String, _ body: () throws -> Value) throws -> Value {
   do {
     return try body()
   } catch {
     throw DatasetError(location, reading: error)
   }
-}
-
-/// Text from a file, truncated and on one line, for errors.
-package func quoted(_ text: String) -> String {
-  DocumentField.quoted(text)
 }

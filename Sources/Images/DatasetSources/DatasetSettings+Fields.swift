@@ -12,13 +12,13 @@ extension DatasetSettings {
     FieldDefinition(
       "positive",
       """
-      The class of two that sensitivity and the threshold refer to. By default the one whose name means a finding, \
+      The positive class of a binary task, for sensitivity and the threshold. By default the one with a name \
       such as `abnormal`, `ill` or `defective`, or else the second. It does not change the order of the classes.
       """),
     FieldDefinition(
       "masks",
       """
-      Beside `images`, a [pattern](datasets.md#patterns) of the paths of the masks. Or `auto` for the masks that are \
+      With `images`, a [pattern](datasets.md#patterns) of the paths of the masks. Or `auto` for the masks that are \
       [recognized](masks.md#how-masks-are-found) in the dataset's folder, `none` for no masks, or a folder with a mask \
       per image.
       """),
@@ -26,7 +26,7 @@ extension DatasetSettings {
       "soft_masks",
       """
       `true` if mask values are [weights](masks.md#soft-masks), `false` if they are labels. By default, heatsweep \
-      tells by the masks.
+      infers it from the masks.
       """),
     FieldDefinition(
       "counterexamples",
@@ -79,14 +79,14 @@ extension DatasetSettings {
     FieldDefinition(
       "max_resolution",
       """
-      Pixels, such as `64`, to which the longer side of all images is reduced before they get their `size`, also for \
-      predictions. Use it if the images of one class have less detail, which would reveal the class. `heatsweep run \
-      FOLDER` sets it if the files of one class are smaller.
+      Pixels, such as `64`, to which the longer side of all images is reduced before they are resized to `size`, also \
+      for predictions. Use it if the images of one class have less detail, which would reveal the class. `heatsweep \
+      run FOLDER` sets it if the files of one class are smaller.
       """),
     FieldDefinition(
       "stamp",
       """
-      The name of a class, to find out whether models [would fall for a \
+      The name of a class, to find out whether models [would learn a \
       shortcut](heatmap-losses.md#would-my-model-fall-for-a-shortcut). A letter is stamped on its training and \
       validation images, and on the test images of all other classes.
       """),
@@ -94,7 +94,7 @@ extension DatasetSettings {
       "intensities",
       """
       `full` (the range of the file's type), `{percentiles: [0.5, 99.5]}` of each image or volume, or `{range: [low, \
-      high]}`. The default is `full` for 8 bits, the [window](datasets.md#dicom) of a DICOM file that states one, and \
+      high]}`. The default is `full` for 8 bits, the [window](datasets.md#dicom) of a DICOM file that has one, and \
       otherwise these percentiles.
       """),
     FieldDefinition("color", "`gray` or `rgb`; by default that of the images."),
@@ -103,7 +103,7 @@ extension DatasetSettings {
       """
       A [pattern](datasets.md#patients) that finds `{patient}` at the end of each image's path, such as \
       `"{patient}_*"`, or a list of patterns, unless `images` or a column names the patients. `none` if each file is \
-      another patient.
+      a separate patient.
       """),
     FieldDefinition(
       "group",
@@ -115,7 +115,7 @@ extension DatasetSettings {
       "not_shortcuts",
       """
       The names of [columns](shortcuts-in-columns.md#dismissing-a-column) that are associated with the class, but are \
-      no shortcuts, such as `[lesion_size]`. Reports then leave them out.
+      not shortcuts, such as `[lesion_size]`. Reports then leave them out.
       """),
     FieldDefinition(
       "split",

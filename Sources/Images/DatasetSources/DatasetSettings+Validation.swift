@@ -2,8 +2,8 @@ import Files
 import Images
 
 extension DatasetSettings {
-  /// The reason why pixels cannot be prepared with these settings; `nil` if they can. It is for settings from the file
-  /// of a model, and allows all that a study file allows.
+  /// The reason why pixels cannot be prepared with these settings; `nil` if they can. Settings that are decoded from
+  /// a model file bypass the parser of study files, so their ranges are checked here.
   package var preparationError: String? {
     let sides = 1...PixelSize.maxSourceSide
     var errors = [
@@ -15,7 +15,8 @@ extension DatasetSettings {
       guard let size else { continue }
       errors += [size.rows, size.columns].map { sides.error(for: $0, of: field) }
     }
-    return (errors + irrelevantBoxes.map(\.rejectionReason)).firstError
+    errors += irrelevantBoxes.filter { !$0.isValid }.map { "irrelevant_boxes: invalid box \($0.sides)" }
+    return errors.firstError
   }
 }
 
@@ -30,13 +31,5 @@ extension IntensityScaling {
     case .percentiles(let low, let high): error(low, high, in: Self.allowedPercentiles)
     case .range(let low, let high): error(low, high, in: Self.allowedIntensities)
     }
-  }
-}
-
-extension PixelBox {
-  fileprivate var rejectionReason: String? {
-    let sides = [left, top, right, bottom]
-    let isValid = sides.allSatisfy((0...PixelSize.maxFileSide).contains) && left < right && top < bottom
-    return isValid ? nil : "irrelevant_boxes: invalid box \(sides)"
   }
 }

@@ -28,7 +28,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
     return path == layout?.root ? url.lastPathComponent : url.deletingPathExtension().lastPathComponent
   }
 
-  /// The field of `data` that names the images. A dataset has exactly one.
+  /// The field of `data` that locates the images. A dataset has exactly one.
   private enum Field: String, CaseIterable {
     case images, folder, table, npz, npy, acdc
 
@@ -43,11 +43,11 @@ package enum DatasetSource: Codable, Sendable, Equatable {
       case .table:
         """
         A [table](datasets.md#tables) with the columns `image` and `label`, and optionally others such as `mask` and \
-        `patient`. Beside `images`, a table with further fields, such as a row per patient.
+        `patient`. With `images`, a table with additional fields, such as a row per patient.
         """
       case .npz:
         """
-        A file of NumPy with the arrays `images` (n x rows x columns, x 3 for color) and `labels`, and optionally \
+        A NumPy archive with the arrays `images` (n x rows x columns, x 3 for color) and `labels`, and optionally \
         `masks`, `patients`, `split` and `groups`. Files of MedMNIST are read as they are.
         """
       case .npy: "The same as separate files: `{images: a.npy, labels: b.npy, masks: c.npy}`."
@@ -63,7 +63,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
     /// - Throws: `DocumentError` unless exactly one of the fields is set.
     init(in fields: DocumentFields) throws {
       var found = Self.allCases.filter { fields[$0.rawValue] != nil }
-      // Beside `images`, a table only adds columns.
+      // Together with `images`, a table only adds columns.
       if found.contains(.images) { found.removeAll { $0 == .table } }
       guard found.count == 1 else {
         throw fields.mapping.error(

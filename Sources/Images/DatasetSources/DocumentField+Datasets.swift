@@ -3,8 +3,8 @@ import Files
 import Foundation
 
 extension DocumentField {
-  /// A path. If `directory` is set, the path is resolved against it and must exist.
-  package func path(_ directory: URL?, expected: String, kind: PathKind = .file) throws -> String {
+  /// Returns a path. If `directory` is set, the path is resolved against it, and must exist and be of `kind`, if set.
+  package func path(_ directory: URL?, expected: String, kind: PathKind? = .file) throws -> String {
     let path = try nonEmptyText(expected: "the path of \(expected)")
     guard let directory else { return path }
     let expanded = UserDirectory.expandingTilde(in: path)
@@ -12,7 +12,7 @@ extension DocumentField {
     let url = absolute.standardizedFileURL
     let shown = Self.sanitized(url.path.unicodeScalars)
     guard let found = PathKind(of: url.path) else { throw error("file not found: \(shown)") }
-    guard kind == .fileOrDirectory || kind == found else {
+    guard kind == nil || kind == found else {
       throw error(expected: expected, found: "a \(found == .directory ? "directory" : "file") at \(shown)")
     }
     return url.path
@@ -27,7 +27,7 @@ extension DocumentField {
     throw error("not allowed: \(reason)")
   }
 
-  /// The items of a list of two; `expected` describes the list in errors.
+  /// Returns the items of a list of two; `expected` describes the list in errors.
   func pair(expected: String) throws -> (DocumentField, DocumentField) {
     guard let items = try? items(expected: expected), items.count == 2 else { throw error(expected: expected) }
     return (items[0], items[1])
@@ -35,7 +35,7 @@ extension DocumentField {
 }
 
 extension DocumentFields {
-  /// Rejects the first of some fields that is set.
+  /// Rejects the first of the fields that is set.
   func reject(_ names: [String], _ reason: String) throws {
     try names.compactMap { self[$0] }.first?.reject(reason)
   }

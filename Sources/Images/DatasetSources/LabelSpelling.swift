@@ -1,8 +1,8 @@
 import Documents
 
-/// A text in the column of labels, and what became of it.
+/// A distinct text in the label column of a table, and how it is interpreted.
 package struct LabelSpelling: Codable, Sendable, Equatable {
-  package enum Fate: Codable, Sendable, Hashable {
+  package enum Outcome: Codable, Sendable, Hashable, Comparable {
     case className(String)
 
     /// The label stands for a missing value.
@@ -13,7 +13,7 @@ package struct LabelSpelling: Codable, Sendable, Equatable {
   }
 
   /// Labels that often mean that the class is not known, in lower case.
-  private static let doubtfulLabels: Set = [
+  private static let placeholderLabels: Set = [
     "-", "?", "-9", "-99", "-999", "9", "99", "999", "equivocal", "indeterminate", "missing", "not available",
     "not reported", "tbd", "todo", "unclear", "uncertain", "undefined", "unk", "unknown", "unlabeled", "unsure",
   ]
@@ -23,62 +23,58 @@ package struct LabelSpelling: Codable, Sendable, Equatable {
   /// The number of images or volumes with this label.
   package let count: Int
 
-  package let fate: Fate
+  package let fate: Outcome
 
+  /// Counts the texts in the label column.
   /// - Parameter missing: the labels that stand for missing values.
   static func all(in entries: [ManifestEntry], missing: Set<String>, classes: [String]?) -> [LabelSpelling] {
-    var counts: [String: [Fate: Int]] = [:]
-    for entry in entries {
-      guard let text = entry.labelSpelling else { continue }
-      let listed: Fate = classes?.contains(entry.label) == false ? .unlisted : .className(entry.label)
-      counts[text, default: [:]][missing.contains(entry.label) ? .missing : listed, default: 0] += 1
+    func outcome(of label: String) -> Outcome {
+      if missing.contains(label) { return .missing }
+      return classes?.contains(label) == false ? .unlisted : .className(label)
     }
-    return ClassName.sorted(Set(counts.keys)).flatMap { text in
-      counts[text, default: [:]].sorted { "\($0.key)" < "\($1.key)" }.map {
-        LabelSpelling(text: text, count: $1, fate: $0)
-      }
+
+    let entriesByText = Dictionary(grouping: entries, by: \.labelSpelling)
+    return ClassName.sorted(Set(entriesByText.keys.compactMap(\.self))).flatMap { text in
+      let groups = Dictionary(grouping: entriesByText[text, default: []]) { outcome(of: $0.label) }
+      return groups.map { LabelSpelling(text: text, count: $1.count, fate: $0) }.sorted { $0.fate < $1.fate }
     }
   }
 
-  /// Says which labels commonly mean something else, each with the line that changes what becomes of it.
-  package static func conventions(among spellings: [LabelSpelling]) -> [String] {
+  /// Returns warnings about labels that other datasets use differently, each with the setting that overrides it.
+  package static func warnings(among spellings: [LabelSpelling]) -> [String] {
     let classes = spellings.filter { $0.fate == .className($0.text) }.map(\.text)
     let missing = spellings.filter { $0.fate == .missing }.map(\.text)
+    return [uncertainWarning(classes, missing), emptyWarning(classes, missing), placeholderWarning(classes)]
+      .compactMap(\.self)
+  }
 
-    func line(_ classes: [String]) -> String {
-      "`classes: [\(classes.map(YAMLText.scalar).joined(separator: ", "))]`"
-    }
+  private static func uncertainWarning(_ classes: [String], _ missing: [String]) -> String? {
+    guard let uncertain = missing.first(where: { decimalNumber($0) == -1 }) else { return nil }
+    let setting = ClassName.setting([uncertain] + classes)
+    return "The label -1 beside 0 and 1 commonly means uncertain, and is left out. If it is a class, set \(setting)."
+  }
 
-    var remarks: [String] = []
-    if let uncertain = missing.first(where: { decimalNumber($0) == -1 }) {
-      remarks.append(
-        """
-        The label -1 beside 0 and 1 commonly means uncertain, and is left out. If it is a class, set \
-        \(line([uncertain] + classes)).
-        """
-      )
-    }
-    let numbers = classes.compactMap(decimalNumber)
-    if missing.contains(""), numbers.count == classes.count, numbers.allSatisfy([0, 1].contains),
+  private static func emptyWarning(_ classes: [String], _ missing: [String]) -> String? {
+    guard missing.contains(""), classes.allSatisfy({ [0, 1].contains(decimalNumber($0)) }),
       let positive = classes.first(where: { decimalNumber($0) == 1 })
-    {
-      remarks.append(
-        """
-        Empty labels are left out. In tables of findings, as in CheXpert, they commonly mean that there is none. To \
-        count all labels except 1 as negative, set `single_label: \(YAMLText.scalar(positive))`.
-        """)
+    else { return nil }
+    return """
+      Empty labels are left out. In tables of findings, as in CheXpert, they commonly mean that there is none. To \
+      count all labels except 1 as negative, set `single_label: \(YAMLText.scalar(positive))`.
+      """
+  }
+
+  private static func placeholderWarning(_ classes: [String]) -> String? {
+    // A number that continues a sequence, such as 9 after 8, is an ordinary class.
+    let placeholders = classes.filter { placeholderLabels.contains($0.lowercased()) }.filter { label in
+      guard let number = Int(label) else { return true }
+      return !classes.contains("\(number - 1)")
     }
-    // Among the digits, 9 is a class like the others.
-    let doubtful = classes.filter {
-      doubtfulLabels.contains($0.lowercased()) && !classes.contains(Int($0).map { "\($0 - 1)" } ?? "")
-    }
-    if let first = doubtful.first, classes.count - doubtful.count > 1 {
-      remarks.append(
-        """
-        The label \(quoted(first)) is a class, but commonly means that the class is not known. To leave it out, set \
-        \(line(classes.filter { !doubtful.contains($0) })).
-        """)
-    }
-    return remarks
+    let others = classes.filter { !placeholders.contains($0) }
+    guard let first = placeholders.first, others.count > 1 else { return nil }
+    return """
+      The label \(quoted(first)) is a class, but commonly means that the class is not known. To leave it out, set \
+      \(ClassName.setting(others)).
+      """
   }
 }

@@ -10,7 +10,7 @@ package struct ManifestEntry {
 
   package var label: String
 
-  /// The patient whom the image shows. All images of a patient are in the same split.
+  /// The patient in the image. All images of a patient are in the same split.
   package var patient: Patient
 
   /// The split of the image; `nil` to assign it randomly.
@@ -18,16 +18,16 @@ package struct ManifestEntry {
 
   package var group: String?
 
-  /// The view or phase in which the image shows its patient; `nil` if it is unknown.
+  /// The view or cardiac phase of the image; `nil` if it is unknown.
   package var view: String?
 
   /// The hospital or other source of the image; `nil` if it is unknown.
   package var site: String?
 
-  /// The text for each of `ColumnNames.others`, which may have spaces around it; empty if the image has none.
+  /// The text for each of `ColumnNames.others`, not trimmed; empty if the image has none.
   package var cells: [String] = []
 
-  /// The label as a table has it; `nil` if it is not from a table.
+  /// The raw text in the label column; `nil` if it is not from a table.
   var labelSpelling: String?
 
   /// The file, line or entry that lists the image, for errors.
@@ -35,7 +35,7 @@ package struct ManifestEntry {
 
   package var name: String
 
-  /// The path of the file, or of the first file of a series, from the root of the dataset.
+  /// The path of the file, or of the first file of a series, relative to the root of the dataset.
   package var path: String
 }
 

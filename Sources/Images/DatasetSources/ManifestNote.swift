@@ -1,16 +1,21 @@
+import Documents
+
 /// A remark for the user about the files of a dataset, as one or more sentences.
 package struct ManifestNote: Sendable, ExpressibleByStringInterpolation {
   package enum Kind: Sendable {
     case remark
 
-    /// Images are left out, which results on these files must mention.
+    /// Images are left out. Results on these files must mention that.
     case omission
 
-    /// Files are taken for masks, and therefore get no prediction.
+    /// Rows of a table are left out because their images do not exist.
+    case missingImages
+
+    /// Files are treated as masks, and therefore get no prediction.
     case recognizedMasks
 
-    /// Different names are taken for one patient.
-    case spelling
+    /// Different spellings of a name are merged into one patient.
+    case mergedPatients
   }
 
   package let text: String
@@ -31,9 +36,15 @@ package struct ManifestNote: Sendable, ExpressibleByStringInterpolation {
 }
 
 extension [ManifestNote] {
-  /// Notes a number of files and the first of them, unless there are none.
+  /// Appends a note with the number of files and the first name, unless there are no files.
   mutating func add(_ text: String, _ names: [String], kind: ManifestNote.Kind = .omission) {
     guard let first = names.first else { return }
     append(ManifestNote("\(text): \(names.count), such as \(quoted(first)).", kind: kind))
+  }
+
+  /// Appends a remark such as "2 files without annotations, such as `a.txt`.", unless there are no files.
+  mutating func add(_ names: [String], noun: String, _ text: String) {
+    guard let first = names.first else { return }
+    append("\(names.count.counted(noun)) \(text), such as \(quoted(first)).")
   }
 }

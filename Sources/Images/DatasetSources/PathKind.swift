@@ -1,10 +1,10 @@
 import Foundation
 
-/// What a path leads to, or what a path in a study file has to lead to.
+/// The type of the file system entry at a path.
 package enum PathKind: Sendable {
-  case file, directory, fileOrDirectory
+  case file, directory
 
-  /// Returns `file` or `directory` after following links; `nil` if the path does not exist.
+  /// Follows links, and fails if the path does not exist.
   package init?(of path: String) {
     var isDirectory: ObjCBool = false
     guard FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) else { return nil }

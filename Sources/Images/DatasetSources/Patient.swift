@@ -1,8 +1,8 @@
-/// The patient whom an image shows.
+/// The unit by which images are grouped, so that all images of a group are in the same split.
 package enum Patient: Hashable {
   case named(String)
 
-  /// A group of copies, or of DICOM files with one identifier of a patient (see `RelatedImages`).
+  /// An inferred group: copies of an image, or DICOM files with the same patient ID (see `RelatedImages`).
   case related(String)
 
   /// The unknown patient of a file, or of an entry of an array. All slices of a file belong to one patient.

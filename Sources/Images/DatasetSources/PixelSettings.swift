@@ -1,6 +1,6 @@
 import Documents
 
-package struct PixelSize: Codable, Sendable, Equatable, Hashable, CustomStringConvertible {
+package struct PixelSize: Codable, Sendable, Hashable, CustomStringConvertible {
   package var rows: Int
   package var columns: Int
 
@@ -16,12 +16,15 @@ package struct PixelSize: Codable, Sendable, Equatable, Hashable, CustomStringCo
   /// The width divided by the height.
   package var aspectRatio: Double { Double(columns) / Double(rows) }
 
+  /// The size of an image in coordinates that are fractions of its sides.
+  static let unit = PixelSize(rows: 1, columns: 1)
+
   /// The numbers of rows and columns that networks support.
   static let allowedSides = 28...512
 
   package static let allowedSidesDescription = "\(allowedSides.lowerBound) to \(allowedSides.upperBound)"
 
-  /// The maximum number of rows or columns in memory.
+  /// The maximum number of rows or columns of a decoded image.
   package static let maxSourceSide = 16_384
 
   /// The maximum number of rows or columns in a file, as in JPEG files. Panoramas are reduced while they are decoded.
@@ -34,8 +37,8 @@ package struct PixelSize: Codable, Sendable, Equatable, Hashable, CustomStringCo
     self.init(rows: try rows.integer(in: range), columns: try columns.integer(in: range))
   }
 
-  /// The size of an image as annotations state it; `nil` if it is missing or invalid. Some tools write 0.
-  init?(statedHeight height: Double?, width: Double?) {
+  /// Creates the size that annotations declare for an image. Fails if it is missing or invalid; some tools write 0.
+  init?(declaredHeight height: Double?, width: Double?) {
     let validSides = 1...Double(Self.maxFileSide)
     guard let height, let width, validSides.contains(height), validSides.contains(width), height * width <= 0x1p30
     else { return nil }
@@ -61,8 +64,7 @@ package struct PixelSize: Codable, Sendable, Equatable, Hashable, CustomStringCo
 package struct Crop: Codable, Sendable, Equatable {
   /// The center of the window.
   package enum Center: String, Codable, Sendable, CaseIterable {
-    /// The bounding box of the relevant region in all slices of a volume. The crop of a test image then depends on its
-    /// mask.
+    /// The bounding box of the relevant region, over all slices of a volume. Test images then need a mask too.
     case mask
 
     case image
@@ -144,12 +146,16 @@ package struct PixelBox: Codable, Sendable, Equatable {
     self.bottom = bottom
   }
 
+  var sides: [Int] { [left, top, right, bottom] }
+
+  var isValid: Bool { sides.allSatisfy((0...PixelSize.maxFileSide).contains) && left < right && top < bottom }
+
   private init(_ field: DocumentField) throws {
     let expected = "left, top, right and bottom in pixels, such as [0, 0, 60, 20]"
     guard field.node.list?.count == 4 else { throw field.error(expected: expected) }
     let sides = try field.items(expected: expected).map { try $0.integer(in: 0...PixelSize.maxFileSide) }
     self.init(left: sides[0], top: sides[1], right: sides[2], bottom: sides[3])
-    guard left < right, top < bottom else {
+    guard isValid else {
       throw field.error(expected: "\(expected), with left < right and top < bottom", found: "\(sides)")
     }
   }

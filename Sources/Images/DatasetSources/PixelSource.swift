@@ -43,8 +43,7 @@ package enum PixelSource: Hashable {
     }
   }
 
-  /// Whether the file is a DICOM file by its name. Files without a known extension are images only if they are DICOM
-  /// files.
+  /// Whether the name is that of a DICOM file. An image file without a known extension is always DICOM.
   package var isDICOM: Bool {
     switch self {
     case .image(let url): [nil, "dcm", "dicom"].contains(ImageFileName(url.lastPathComponent).fileExtension)
@@ -53,7 +52,7 @@ package enum PixelSource: Hashable {
     }
   }
 
-  /// Whether both are volumes or both are images, as far as their names show. A DICOM file can be either.
+  /// Whether both are volumes or both are 2D images, judging by their file names. A DICOM file can be either.
   func canBeMask(of image: PixelSource) -> Bool {
     isVolume == image.isVolume || [self, image].contains { $0.isDICOM && !$0.isVolume }
   }

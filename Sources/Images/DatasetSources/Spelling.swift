@@ -1,72 +1,72 @@
 import Documents
 
-/// The rules by which different texts in a table or in paths stand for one value or one patient.
+/// Normalizes the texts in tables and paths, so that different spellings of a value or a patient compare equal.
 package enum Spelling {
-  /// The words for a missing value in a column, in lower case. A label can be `unknown`, and so has fewer of them.
+  /// The words for a missing value in a column, in lower case. Labels use a shorter list, as `unknown` can be a class.
   private static let missingValues = ClassName.missingValues.union([
     "?", "missing", "n.a", "n.a.", "not available", "not known", "undefined", "unk", "unknown",
   ])
 
-  /// Further words for a missing patient. In other columns, `none` and `-` are values like `no`.
+  /// Additional words for a missing patient. In other columns, `none` and `-` are ordinary values.
   private static let missingPatients: Set = ["-", "--", "-1", ".", "anonymized", "anonymous", "nil", "none"]
 
-  /// Returns a text that is equal for the spellings of one value, such as `Yes`, `yes` and `Y`, or `1` and `1.0`; `nil`
-  /// if the value is missing.
-  package static func ofValue(_ text: String) -> String? {
+  /// Returns the same text for `Yes`, `yes` and `Y`, or for `1` and `1.0`; `nil` if the value is missing.
+  package static func normalizedValue(_ text: String) -> String? {
     let content = trimmed(text).lowercased()
     guard !missingValues.contains(content) else { return nil }
-    // Separators count only between digits, as in the codes `1_12` and `11_2`.
-    let words = withoutZeros(content).split { $0 == " " || $0 == "_" }
+    // Separators are kept only between digits, as in the codes `1_12` and `11_2`.
+    let words = withoutZeroPadding(content).split { $0 == " " || $0 == "_" }
     let joined = words.reduce("") { text, word in
       text + (text.last?.isNumber == true && word.first?.isNumber == true ? " " : "") + word
     }
     return ["y": "yes", "n": "no"][joined] ?? joined
   }
 
-  /// Returns a text that is equal for the spellings of a patient's name, such as `P7` and `p007`; `nil` if the name is
-  /// missing.
-  package static func ofPatient(_ name: String) -> String? {
+  /// Returns the same text for `P7` and `p007`; `nil` if the name stands for a missing value.
+  package static func normalizedPatient(_ name: String) -> String? {
     let content = trimmed(name).lowercased()
-    return missingValues.contains(content) || missingPatients.contains(content) ? nil : withoutZeros(content)
+    return missingValues.contains(content) || missingPatients.contains(content) ? nil : withoutZeroPadding(content)
   }
 
-  /// Removes `.0` after a whole number at the end of a text, and the zeros before it. Digits after a point stay, since
+  /// Removes leading zeros and a trailing `.0` from the number at the end of a text. Other decimals are kept, since
   /// `2.1`, `2.10` and `2.01` may be different versions or codes.
-  private static func withoutZeros(_ text: String) -> String {
+  private static func withoutZeroPadding(_ text: String) -> String {
     var rest = text[...]
     if let point = text.lastIndex(of: "."), text[point...].dropFirst().allSatisfy({ $0 == "0" }),
       text[..<point].last?.isNumber == true
     {
       rest = text[..<point]
     }
-    let start = rest.lastIndex { !$0.isNumber }.map(rest.index(after:)) ?? rest.startIndex
-    guard let last = rest[start...].last, rest[..<start].last.map(".,".contains) != true else { return text }
-    return "\(rest[..<start])\(rest[start...].dropLast().drop { $0 == "0" })\(last)"
+    let digits = rest.suffix(rest.reversed().prefix(while: \.isNumber).count)
+    let prefix = rest.dropLast(digits.count)
+    guard let lastDigit = digits.last, prefix.last != ".", prefix.last != "," else { return text }
+    return "\(prefix)\(digits.dropLast().drop { $0 == "0" })\(lastDigit)"
   }
 }
 
 extension [ManifestEntry] {
-  /// Gives each patient the first spelling of their name, and the images whose patient is a missing value none.
-  /// - Returns: a sentence that says which names were taken for one patient; `nil` if each has a single spelling.
-  package mutating func unitePatients() -> String? {
+  /// Merges patients whose names differ only in case or zero padding, and clears names that stand for missing values.
+  /// - Returns: a note for the user if any names were merged.
+  package mutating func mergePatients() -> [ManifestNote] {
     var firstNames: [String: String] = [:]
-    var respelled: [(name: String, first: String)] = []
+    var renamed: [(name: String, first: String)] = []
     for index in indices {
       guard case .named(let name) = self[index].patient else { continue }
-      guard let spelling = Spelling.ofPatient(name) else {
+      guard let spelling = Spelling.normalizedPatient(name) else {
         self[index].patient = .unknown(file: self[index].name)
         continue
       }
       let first = firstNames[spelling] ?? name
       firstNames[spelling] = first
       self[index].patient = .named(first)
-      if first != name { respelled.append((name, first)) }
+      if first != name { renamed.append((name, first)) }
     }
-    guard let example = respelled.first else { return nil }
-    let count = Set(respelled.map(\.first)).count
-    return """
+    guard let example = renamed.first else { return [] }
+    let count = Set(renamed.map(\.first)).count
+    let text = """
       Names such as \(quoted(example.first)) and \(quoted(example.name)) are taken for one patient, in \
       \(count.counted("case")). If they are different people, give them names that differ in more than case or zeros.
       """
+    return [ManifestNote(text, kind: .mergedPatients)]
   }
 }

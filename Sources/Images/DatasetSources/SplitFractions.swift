@@ -14,19 +14,16 @@ package struct SplitFractions: Codable, Sendable, Equatable {
     self.test = test
   }
 
-  /// The smallest number of folds. With fewer folds, the training set would be smaller than the other two.
+  /// The minimum number of folds, one per split, and therefore also the minimum number of patients per class.
   package static let minFolds = 3
 
   package static let standard = SplitFractions(training: 0.7, validation: 0.15, test: 0.15)
 
   init(_ fields: DocumentFields) throws {
-    func fraction(_ field: DocumentField) throws -> Double {
-      try field.number(in: 0.01...0.98)
-    }
-
-    self.init(
-      training: try fraction(fields.required("training")), validation: try fraction(fields.required("validation")),
-      test: try fields["test"].map(fraction))
+    let range = 0.01...0.98
+    training = try fields.required("training").number(in: range)
+    validation = try fields.required("validation").number(in: range)
+    test = try fields["test"]?.number(in: range)
     let sum = training + validation + (test ?? 0)
     guard abs(sum - 1) < 1e-6 else {
       throw fields.mapping.error(expected: "fractions with a sum of 1", found: "\((sum * 1e6).rounded() / 1e6)")

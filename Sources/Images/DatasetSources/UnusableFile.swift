@@ -10,7 +10,7 @@ package struct UnusableFile: Codable, Sendable, Equatable {
   /// The location and the problem, in one line.
   package let message: String
 
-  /// Records an error that is the fault of one image. All other errors concern the dataset as a whole.
+  /// Records an error that concerns only one image.
   /// - Throws: the error, unless it is a `DatasetError` with a `defect`.
   package init(_ name: String, _ error: any Error) throws {
     guard let known = error as? DatasetError, let defect = known.defect else { throw error }
@@ -20,12 +20,12 @@ package struct UnusableFile: Codable, Sendable, Equatable {
   }
 }
 
-/// The reason why one image or volume cannot be used, which says nothing about the others. Such files can be skipped.
+/// The reason why one image or volume cannot be used. It does not affect other files, so the file can be skipped.
 package enum FileDefect: String, Codable, Sendable, CaseIterable {
   case missingFile
   case damagedFile
 
-  /// The file may be intact, but has a format, shape or size that is not read.
+  /// The file may be intact, but has a format, shape or size that is not supported.
   case unsupportedFile
 
   case invalidIntensities
@@ -38,11 +38,11 @@ package enum FileDefect: String, Codable, Sendable, CaseIterable {
   case maskSize
   case maskPosition
 
-  /// The file differs from the training files of a model in a way that cannot be undone.
+  /// The file is incompatible with the files on which the model was trained.
   case mismatch
 
   /// The defect of an image whose mask is a file with this defect.
-  package var inMask: FileDefect {
+  package var forMask: FileDefect {
     switch self {
     case .missingFile: .missingMask
     case .damagedFile: .damagedMask

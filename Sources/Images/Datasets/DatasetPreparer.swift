@@ -12,9 +12,9 @@ package struct DatasetPreparer {
   package init(_ settings: DatasetSettings, seed: UInt64) throws {
     var manifest = try DatasetLister(settings: settings).manifest()
     if manifest.entries.isEmpty { try UnusableFiles(manifest.unusableFiles).check(skipping: false) }
-    var assigner = MaskAssigner(settings: settings)
-    try assigner.assignMasks(in: &manifest)
-    self.settings = assigner.settings
+    var settings = settings
+    try settings.assignMasks(in: &manifest)
+    self.settings = settings
     self.manifest = manifest
     self.seed = seed
   }

@@ -58,7 +58,7 @@ package struct DatasetSurvey: Sendable {
     let hasClasses = manifest.entries.contains { !$0.label.isEmpty }
     var classes: [String] = []
     do {
-      if hasClasses { classes = try ClassFinder(settings: settings).classNames(manifest) }
+      if hasClasses { classes = try settings.classNames(in: manifest) }
     } catch {
       // Labels that are no classes yet need a line in the study file, which reading that file names.
       guard let layout = settings.source.layout, !layout.images.isEmpty, !layout.hasClassFolders else { throw error }

@@ -17,9 +17,9 @@ struct DatasetWriter {
     let labeled = try MaskClassReader(settings: settings).addingClasses(to: listed)
     manifest = labeled
     do {
-      let chosen = try ClassFinder(settings: settings).classNames(labeled)
+      let chosen = try settings.classNames(in: labeled)
       manifest.entries.removeAll { !chosen.contains($0.label) }
-      try manifest.completeSplits(classes: chosen, location: settings.source.path)
+      try manifest.ensureSplitsContain(classes: chosen, location: settings.source.path)
       classes = chosen
     } catch let error as DatasetError {
       // The images of a class may be lacking because they are unusable.
@@ -63,7 +63,9 @@ struct DatasetWriter {
         .assign(&images.samples, randomSplits: manifest.randomSplits, seed: seed)
     } catch let error as DatasetError {
       // The cause may be a wrong pattern, the files that were left out, or names that were taken for one patient.
-      let causes = [manifest.layout, images.unusableFiles.summary].compactMap(\.self) + manifest.spellingNotes
+      let causes =
+        [manifest.layoutDescription, images.unusableFiles.summary].compactMap(\.self)
+        + manifest.notes(ofKinds: .mergedPatients)
       throw error.adding(details: causes.flatMap { $0.components(separatedBy: "\n") })
     }
     related.describe(images.samples, isRandom: !manifest.randomSplits.isEmpty)

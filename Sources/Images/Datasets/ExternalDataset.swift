@@ -30,7 +30,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.
   package init(_ field: DocumentField, directory: URL?) throws {
     guard field.node.fields != nil else {
-      self.init(path: try field.path(directory, expected: "a folder of images", kind: .fileOrDirectory))
+      self.init(path: try field.path(directory, expected: "a folder of images", kind: nil))
       return
     }
     let sources = ["images", "folder", "table"]
@@ -42,7 +42,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     let source = try DatasetSource(fields, directory: directory)
     self.init(path: source.path)
     if source.layout != .table(path) { layout = source.layout }
-    patients = try PatientRule(fields["patients"])
+    patients = try fields["patients"].map(PatientRule.init) ?? .unstated
     allowsMismatch = try fields["allow_mismatch"]?.bool() ?? false
     if let masks = fields["masks"], !masks.isPattern, masks.node.text != MaskSearch.automatic.rawValue {
       maskFolder = try masks.path(directory, expected: "a folder of masks", kind: .directory)
@@ -65,7 +65,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     var table = TableSuggestion.isTable(path) ? TableSuggestion(path: path) : nil
     let stated = layout ?? table?.columns().map { .table(path, columns: $0) }
     let settings = try stated.map { DatasetSettings(source: .files($0)) } ?? DatasetSurvey(folder: path).settings
-    let classes = try ClassFinder(settings: settings).classNames(DatasetLister(settings: settings).manifest())
+    let classes = try settings.classNames(in: DatasetLister(settings: settings).manifest())
     return settings.source.layout?.table == nil ? ClassName.alphabetical(classes) : classes
   }
 
@@ -102,14 +102,15 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
   private func manifest(_ stated: DatasetLayout, for model: Preprocessing) throws -> DatasetManifest {
     var layout = stated
     let training = model.settings
-    if layout.masks != nil, !layout.namesLabel { layout.maskClass = training.source.maskClass }
+    if layout.masks != nil, !layout.hasLabelField { layout.maskClass = training.source.layout?.maskClass }
     layout.recognizesMasks = layout.recognizesMasks || (layout.masks == nil && maskFolder == nil)
     var settings = DatasetSettings(source: .files(layout))
     settings.classes = model.format.classes
     settings.phases = training.phases
     settings.maskFolder = maskFolder
     if layout.maskClass != nil { settings.maskValues = training.maskValues }
-    let listed = try DatasetLister(settings: settings).labeledImages(patients: model.patientPatterns, option: patients)
+    let listed = try DatasetLister(settings: settings).labeledImages(
+      patients: model.patientPatterns, override: patients)
     let manifest = try MaskClassReader(settings: settings).addingClasses(to: listed)
     let labels = Set(manifest.entries.map(\.label))
     guard labels.contains(where: { ClassName.matching($0, among: model.format.classes) != nil }) else {

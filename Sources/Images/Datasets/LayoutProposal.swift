@@ -45,7 +45,7 @@ package struct LayoutProposal {
   /// Makes a field or a column the class if the images have none, and nothing else could be it.
   private mutating func takeOnlyClassCandidate() {
     guard manifest.entries.allSatisfy(\.label.isEmpty), let layout = settings.source.layout,
-      let candidate = try? ImageLister(layout).onlyClassCandidate
+      let candidate = try? LabelCandidates(ImageLister(layout)).unambiguousChoice()
     else { return }
     // Columns such as `sex` and `scanner` are rarely what is to be learned.
     if let column = candidate.layout.table?.columns["label"], ColumnMeaning(name: column) != .unknown { return }
@@ -87,7 +87,7 @@ extension LayoutProposal {
     let names = layouts.map { NSString(string: $0.path).lastPathComponent }
     throw DatasetError(
       folder,
-      "several tables list images: \(TableColumns.list(names)). Name one in a study file, such as "
+      "several tables list images: \(names.quotedPrefix()). Name one in a study file, such as "
         + "`data: {table: \(YAMLText.scalar(names[0]))}`")
   }
 
@@ -118,7 +118,7 @@ extension LayoutProposal {
       }
       // The study file gets the patterns, and reading it lists what could be the class.
       let open = Self(proposal.layout, unlabeled)
-      guard !proposal.doubtsFolders, proposal.layout.table == nil else { return open }
+      guard !proposal.hasAmbiguousFolders, proposal.layout.table == nil else { return open }
       do {
         let other = try table.get() ?? classFolders()
         return other.takesStraysForClasses(beside: unlabeled) ? open : other
@@ -166,7 +166,7 @@ extension LayoutProposal {
     let counts = Dictionary(grouping: manifest.entries.map(\.label).filter { !main.contains($0) }, by: \.self)
       .values.map(\.count)
     return counts.contains { $0 < SplitFractions.minFolds }
-      || counts.reduce(0, +) * PatternProposal.minImagesPerStray < manifest.entries.count
+      || counts.reduce(0, +) * PatternProposal.minImagesPerOutlier < manifest.entries.count
   }
 
   /// Whether this has the classes of some patterns, and has more images or masks, or is as good and simpler.
@@ -220,7 +220,7 @@ extension LayoutProposal {
 
   private init(listing settings: DatasetSettings) throws {
     let manifest = try DatasetLister(settings: settings).manifest().withMasks(of: settings)
-    try ClassFinder(settings: settings).checkClassFolders(manifest)
+    try settings.checkClassFolders(manifest)
     self.init(settings, manifest)
   }
 

@@ -3,7 +3,7 @@ struct AnnotatedImage {
   /// Possible paths of the image, the most likely first.
   var paths: [String]
 
-  /// The size to which the coordinates refer; `nil` if the annotations state none.
+  /// The size to which the coordinates refer; `nil` if the annotations declare none.
   var size: PixelSize?
 
   var objects: [AnnotatedObject]
@@ -11,11 +11,8 @@ struct AnnotatedImage {
   /// The paths, also without the prefix that Label Studio gives to uploaded files, such as `3f2a1b9c-cat.jpg`.
   var imagePaths: [ImagePath] {
     let imagePaths = paths.map(ImagePath.init)
-    let withoutPrefixes = imagePaths.compactMap { path -> ImagePath? in
-      guard let match = path.name.wholeMatch(of: /[0-9a-f]{8}-(.+)/) else { return nil }
-      return ImagePath(String(match.1))
-    }
-    return imagePaths + withoutPrefixes
+    let uploads = imagePaths.compactMap { $0.name.wholeMatch(of: /[0-9a-f]{8}-(?<name>.+)/) }
+    return imagePaths + uploads.map { ImagePath(String($0.name)) }
   }
 }
 

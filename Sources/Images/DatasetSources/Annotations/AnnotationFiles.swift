@@ -1,6 +1,5 @@
 import Documents
 import Foundation
-import Images
 
 /// The annotations of a file or a folder.
 package struct AnnotationFiles {
@@ -14,7 +13,7 @@ package struct AnnotationFiles {
   var categories: [String] = []
 
   /// A sentence for each format of the files, which says how its coordinates are read.
-  private(set) var conventions: Set<String> = []
+  private(set) var formatNotes: Set<String> = []
 
   /// JSON, XML and text files without annotations.
   private(set) var otherFiles: [String] = []
@@ -75,46 +74,47 @@ package struct AnnotationFiles {
     let data = try withErrorLocation(location) {
       try DocumentFile.data(path: location, expected: "annotations", maxBytes: Self.maxBytes)
     }
-    let annotations: (any AnnotationFormat)?
-    // The format shows in the first character that is neither white space nor a byte order mark.
-    switch data.first(where: { !" \t\r\n\u{FEFF}".utf8.contains($0) }) {
-    case UInt8(ascii: "{"), UInt8(ascii: "["):
-      do {
-        annotations = try JSONDecoder().decode(JSONAnnotations.self, from: data).annotations
-      } catch {
-        throw DatasetError(location, decoding: error, in: data)
-      }
-    case UInt8(ascii: "<"):
-      annotations = try AnnotationContents.xml(XMLTree(parsing: data, file: location)).parsed()
-    // An empty text file stands for an image without objects.
-    case nil where path.lowercased().hasSuffix(".txt"): return
-    case nil: throw DatasetError(location, "the file is empty")
-    default:
-      let text = String(validating: data.trimmingPrefix("\u{FEFF}".utf8), as: UTF8.self)
-      annotations = try text.flatMap { try AnnotationContents.text($0).parsed() }
+    guard let firstByte = data.first(where: { !" \t\r\n\u{FEFF}".utf8.contains($0) }) else {
+      // An empty text file stands for an image without objects.
+      if path.lowercased().hasSuffix(".txt") { return }
+      throw DatasetError(location, "the file is empty")
     }
-    guard let annotations else {
+    guard let annotations = try Self.parse(data, firstByte: firstByte, location: location) else {
       otherFiles.append(path)
       return
     }
     let format = type(of: annotations)
-    conventions.insert("Annotations are read as \(format.name): \(format.convention) of the image as it is displayed.")
+    formatNotes.insert(
+      "Annotations are read as \(format.name): \(format.coordinateDescription) of the image as it is displayed.")
     try annotations.addImages(to: &self, path: path, location: location)
+  }
+
+  /// - Parameter firstByte: the first byte after white space and a byte order mark, which determines the syntax.
+  private static func parse(_ data: Data, firstByte: UInt8, location: String) throws -> (any AnnotationFormat)? {
+    switch firstByte {
+    case UInt8(ascii: "{"), UInt8(ascii: "["):
+      do {
+        return try JSONDecoder().decode(JSONAnnotations.self, from: data).annotations
+      } catch {
+        throw DatasetError(location, decoding: error, in: data)
+      }
+    case UInt8(ascii: "<"): return try AnnotationContents.xml(XMLTree(parsing: data, file: location)).parsed()
+    default:
+      let text = String(validating: data.trimmingPrefix("\u{FEFF}".utf8), as: UTF8.self)
+      return try text.flatMap { try AnnotationContents.text($0).parsed() }
+    }
   }
 }
 
 /// A JSON file, which is parsed only once, since it may be large.
 private struct JSONAnnotations: Decodable {
-  private struct AnyValue: Decodable {
-    init(from decoder: any Decoder) {}
-  }
-
   /// The annotations in the file; `nil` for other contents.
   let annotations: (any AnnotationFormat)?
 
   init(from decoder: any Decoder) throws {
-    // Some files contain a list of objects with the same fields.
-    let object = (try? [String: AnyValue](from: decoder)) ?? (try? [[String: AnyValue]](from: decoder))?.first ?? [:]
+    // Only the keys are needed. Some files contain a list of objects with the same keys.
+    typealias Object = [String: Lenient<String>]
+    let object = (try? Object(from: decoder)) ?? (try? [Object](from: decoder))?.first ?? [:]
     annotations = try AnnotationContents.json(decoder, fields: Set(object.keys)).parsed()
   }
 }

@@ -6,13 +6,13 @@ protocol AnnotationFormat: Sendable {
   /// The extension of the files in lower case, with its period.
   static var fileExtension: String { get }
 
-  /// The meaning of the coordinates, which other tools may write differently in files that look the same.
-  static var convention: String { get }
+  /// A phrase that tells users how coordinates are read, since other tools use similar files with other conventions.
+  static var coordinateDescription: String { get }
 
   /// - Returns: `nil` if the contents have another format.
   init?(_ contents: AnnotationContents) throws
 
-  /// - Parameter path: the path of the file in the folder of annotations; `location` is its whole path.
+  /// - Parameter path: the path of the file in the folder of annotations; `location` is its full path.
   func addImages(to annotations: inout AnnotationFiles, path: String, location: String) throws
 }
 

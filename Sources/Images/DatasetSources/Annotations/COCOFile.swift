@@ -1,7 +1,7 @@
 /// A JSON file in the format of the COCO dataset (Lin et al., 2014), which most annotation tools export.
 struct COCOFile: AnnotationFormat, Decodable {
   static let name = "COCO"
-  static let convention = "a box is left, top, width and height in pixels"
+  static let coordinateDescription = "a box is left, top, width and height in pixels"
   static let fileExtension = ".json"
 
   /// An identifier, which is usually an integer, but some tools write strings.
@@ -38,7 +38,9 @@ struct COCOFile: AnnotationFormat, Decodable {
     var box: [Double]?
 
     var segmentation: Segmentation?
-    var attributes: Attributes?
+
+    /// Each tool has its own attributes.
+    var attributes: Lenient<Attributes>?
 
     enum CodingKeys: String, CodingKey {
       case segmentation, attributes
@@ -47,7 +49,7 @@ struct COCOFile: AnnotationFormat, Decodable {
       case box = "bbox"
     }
 
-    /// The segmentation; the box if there is no segmentation; `nil` if both are missing.
+    /// Returns the segmentation, or else the box; `nil` if both are missing.
     func outline(location: String) throws -> Outline? {
       switch segmentation {
       case .runLengths(let runs): return .runs(runs)
@@ -60,22 +62,13 @@ struct COCOFile: AnnotationFormat, Decodable {
       guard let box, box.count == 4, box[2] != 0, box[3] != 0 else { return nil }
       return .rectangle(
         Outline.Point(x: box[0], y: box[1]), Outline.Point(x: box[0] + box[2], y: box[1] + box[3]),
-        rotatedBy: attributes?.rotation ?? 0)
+        rotatedBy: attributes?.value?.rotation ?? 0)
     }
   }
 
   struct Attributes: Decodable {
     /// The rotation of the box in exports of CVAT, in degrees.
     let rotation: Double?
-
-    private enum CodingKeys: CodingKey {
-      case rotation
-    }
-
-    init(from decoder: any Decoder) {
-      // Other tools have other attributes.
-      rotation = try? decoder.container(keyedBy: CodingKeys.self).decode(Double.self, forKey: .rotation)
-    }
   }
 
   enum Segmentation: Decodable {
@@ -89,13 +82,9 @@ struct COCOFile: AnnotationFormat, Decodable {
     }
 
     init(from decoder: any Decoder) throws {
-      let value = try decoder.singleValueContainer()
-      if let polygons = try? value.decode([[Double]].self) {
+      // Some tools write a single polygon without the outer list.
+      if let polygons = (try? [[Double]](from: decoder)) ?? (try? [[Double](from: decoder)]) {
         self = .polygons(polygons)
-        return
-      }
-      if let polygon = try? value.decode([Double].self) {
-        self = .polygons([polygon])
         return
       }
       let container = try decoder.container(keyedBy: CodingKeys.self)
@@ -126,8 +115,7 @@ struct COCOFile: AnnotationFormat, Decodable {
     try self.init(from: decoder)
   }
 
-  /// Adds the images that have objects. Paths may be relative to the folder of the file or to the folder of all
-  /// annotations.
+  /// Adds the images that have objects. Their paths may be relative to the file, or to the folder of all annotations.
   func addImages(to annotationFiles: inout AnnotationFiles, path: String, location: String) throws {
     annotationFiles.categories += (categories ?? []).map(\.name)
     let names = Dictionary((categories ?? []).map { ($0.id, $0.name) }, uniquingKeysWith: { first, _ in first })
@@ -140,7 +128,7 @@ struct COCOFile: AnnotationFormat, Decodable {
     }
     var objects: [Identifier: [AnnotatedObject]] = [:]
     for (index, object) in annotations.enumerated() {
-      // Skips annotations without an outline, such as captions.
+      // Annotations such as captions have no outline.
       guard let outline = try object.outline(location: "\(location): annotations[\(index)]") else { continue }
       let category = object.categoryID.map { names[$0] ?? $0.text } ?? "object"
       objects[object.imageID, default: []].append(AnnotatedObject(category: category, outline: outline))
@@ -159,7 +147,7 @@ struct COCOFile: AnnotationFormat, Decodable {
       guard let objects = objects[image.id] else { return nil }
       let paths = folder.isEmpty ? [image.fileName] : ["\(folder)/\(image.fileName)", image.fileName]
       return AnnotatedImage(
-        paths: paths, size: PixelSize(statedHeight: image.height, width: image.width), objects: objects)
+        paths: paths, size: PixelSize(declaredHeight: image.height, width: image.width), objects: objects)
     }
   }
 }

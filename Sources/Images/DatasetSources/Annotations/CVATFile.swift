@@ -1,7 +1,7 @@
 /// An XML file that the tool CVAT exports as `CVAT for images`: the shapes in all images of a task.
 struct CVATFile: AnnotationFormat {
   static let name = "CVAT"
-  static let convention = "points are x and y in pixels"
+  static let coordinateDescription = "points are x and y in pixels"
   static let fileExtension = ".xml"
   private let root: XMLTree
 

@@ -19,14 +19,8 @@ extension DatasetError {
       self.init(location, reading: error)
       return
     }
-    var path = ""
-    for key in codingPath {
-      if let index = key.intValue {
-        path += "[\(index)]"
-      } else {
-        path += path.isEmpty ? key.stringValue : ".\(key.stringValue)"
-      }
-    }
+    let steps = codingPath.map { key in key.intValue.map { "[\($0)]" } ?? ".\(key.stringValue)" }
+    let path = steps.joined().trimmingPrefix(".")
     self.init(path.isEmpty ? location : "\(location): \(path)", problem)
   }
 
@@ -38,8 +32,7 @@ extension DatasetError {
     return "expected \(expected)" + (match.map { ", found \($0.kind)" } ?? "")
   }
 
-  /// Returns a description of the position at which JSON is invalid, which `JSONDecoder` does not state; `nil` for
-  /// valid JSON.
+  /// Returns the position of a syntax error, which `JSONDecoder` does not report; `nil` for valid JSON.
   private static func syntaxProblem(in data: Data) -> String? {
     do {
       _ = try JSONSerialization.jsonObject(with: data)

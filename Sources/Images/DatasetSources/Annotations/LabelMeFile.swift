@@ -4,7 +4,7 @@ import Images
 /// A JSON file of the tool LabelMe: the shapes that were drawn on an image.
 struct LabelMeFile: AnnotationFormat, Decodable {
   static let name = "LabelMe"
-  static let convention = "points are x and y in pixels"
+  static let coordinateDescription = "points are x and y in pixels"
   static let fileExtension = ".json"
 
   struct Shape: Decodable {
@@ -39,14 +39,14 @@ struct LabelMeFile: AnnotationFormat, Decodable {
   }
 
   func addImages(to annotations: inout AnnotationFiles, path: String, location: String) throws {
-    let size = PixelSize(statedHeight: imageHeight, width: imageWidth)
+    let size = PixelSize(declaredHeight: imageHeight, width: imageWidth)
     let objects = try shapes.enumerated().compactMap { index, shape in
       try Self.outline(shape, size, location: "\(location): shapes[\(index)]").map {
         AnnotatedObject(category: shape.label, outline: $0)
       }
     }
     annotations.images.append(
-      AnnotatedImage(paths: [path, imagePath].compactMap { $0 }, size: size, objects: objects))
+      AnnotatedImage(paths: [path, imagePath].compactMap(\.self), size: size, objects: objects))
   }
 
   /// - Returns: `nil` for lines and points.
@@ -79,7 +79,7 @@ struct LabelMeFile: AnnotationFormat, Decodable {
     }
   }
 
-  /// The mask of an object, whose upper left corner is at `corner`.
+  /// Decodes the mask of an object, whose upper left corner is at `corner`.
   private static func runs(
     _ mask: String?, at corner: Outline.Point, _ size: PixelSize?, location: String
   ) throws -> RunLengths {

@@ -3,7 +3,7 @@ import Foundation
 /// A JSON file of the tool Label Studio: a list of tasks, each with an image and the regions that were marked in it.
 struct LabelStudioFile: AnnotationFormat {
   static let name = "Label Studio"
-  static let convention = "coordinates are percentages"
+  static let coordinateDescription = "coordinates are percentages"
   static let fileExtension = ".json"
 
   fileprivate struct Task: Decodable {
@@ -12,25 +12,15 @@ struct LabelStudioFile: AnnotationFormat {
     }
 
     /// The image, and other columns of the imported table.
-    var data: [String: Cell]
+    var data: [String: Lenient<String>]
 
     var annotations: [Annotation]
-  }
-
-  fileprivate struct Cell: Decodable {
-    /// The value as a text; `nil` for numbers, lists and so on.
-    let text: String?
-
-    init(from decoder: any Decoder) throws {
-      text = try? decoder.singleValueContainer().decode(String.self)
-    }
   }
 
   fileprivate struct Region: Decodable {
     struct Value: Decodable {
       // Lengths are in percent of the image's width or height, as are the x and y of each corner in `points`.
       var x: Double?
-
       var y: Double?
       var width: Double?
       var height: Double?
@@ -77,9 +67,7 @@ struct LabelStudioFile: AnnotationFormat {
   func addImages(to annotations: inout AnnotationFiles, path: String, location: String) throws {
     for (index, task) in tasks.enumerated() where !task.paths.isEmpty {
       let regions = task.annotations.flatMap(\.result)
-      let stated = regions.lazy.compactMap { PixelSize(statedHeight: $0.height, width: $0.width) }.first
-      // Without a size, coordinates are fractions of the sides.
-      let size = stated ?? PixelSize(rows: 1, columns: 1)
+      let size = regions.lazy.compactMap { PixelSize(declaredHeight: $0.height, width: $0.width) }.first ?? .unit
       let objects = try regions.compactMap { try $0.value?.object(in: size, location: "\(location): [\(index)]") }
       annotations.images.append(AnnotatedImage(paths: task.paths, size: size, objects: objects))
     }
@@ -88,7 +76,7 @@ struct LabelStudioFile: AnnotationFormat {
 
 extension LabelStudioFile.Task {
   fileprivate var paths: [String] {
-    let texts = data.sorted { $0.key < $1.key }.compactMap { $0.value.text }
+    let texts = data.sorted { $0.key < $1.key }.compactMap(\.value.value)
     let candidates = texts.map { text -> String in
       // Files on the server's disk are in a query: `/data/local-files/?d=cat/1.jpg`.
       let path = String(text.replacing("?d=", with: "/").prefix { $0 != "?" })
@@ -120,15 +108,14 @@ extension LabelStudioFile.Region.Value {
     } else if let x, let y, let radiusX, let radiusY {
       outline = .ellipse(around: point(x, y), radii: point(radiusX, radiusY), rotatedBy: rotation ?? 0)
     } else if let x, let y, let width, let height {
-      outline = .rectangle(
-        point(x, y), point(x + width, y + height), rotatedBy: rotation ?? 0, around: point(x, y))
+      outline = .rectangle(point(x, y), point(x + width, y + height), rotatedBy: rotation ?? 0, around: point(x, y))
     } else {
       return nil
     }
     return AnnotatedObject(category: category, outline: outline)
   }
 
-  /// Decodes the red, green, blue and opacity of `count` pixels, as the JavaScript package rle-pack compresses them.
+  /// Decodes `count` RGBA pixels that the JavaScript package rle-pack has compressed, and returns which have alpha > 0.
   private static func opaquePixels(_ bytes: [UInt8], count: Int) -> [Bool]? {
     var position = 0
 

@@ -10,11 +10,11 @@ package enum ACDC {
   /// The codes of the diagnoses: normal, infarction, dilated and hypertrophic cardiomyopathy, abnormal right ventricle.
   static let diagnoses = ["NOR", "MINF", "DCM", "HCM", "RV"]
 
-  /// Returns `*{patient}/{patient}_frame{frame}ENDING.*`.
-  static func pattern(ending: String) -> WildcardPattern {
+  /// Returns `*{patient}/{patient}_frame{frame}SUFFIX.*`.
+  static func pattern(suffix: String) -> WildcardPattern {
     WildcardPattern(parts: [
       .anything, .field("patient", constraint: "patient[0-9]+"), .literal("/"), .field("patient"), .literal("_frame"),
-      .field("frame", constraint: "[0-9]+"), .literal(ending + "."), .anything,
+      .field("frame", constraint: "[0-9]+"), .literal(suffix + "."), .anything,
     ])
   }
 
@@ -42,7 +42,7 @@ private struct ACDCInfo {
   /// The value of the field `Group`, which is one of `ACDC.diagnoses`; empty for a patient without a diagnosis.
   let diagnosis: String
 
-  /// The frame number of each cardiac phase, from 1.
+  /// The 1-based frame number of each cardiac phase.
   let frames: [(phase: CardiacPhase, number: Int)]
 
   init(contentsOf file: URL) throws {
@@ -53,8 +53,8 @@ private struct ACDCInfo {
     var values: [String: (text: String, line: Int)] = [:]
     for (index, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
       guard let colon = line.firstIndex(of: ":") else { continue }
-      let name = line[..<colon].trimmingCharacters(in: .whitespaces)
-      let value = line[line.index(after: colon)...].trimmingCharacters(in: .whitespaces)
+      let name = trimmed(line[..<colon])
+      let value = trimmed(line[colon...].dropFirst())
       guard values.updateValue((value, index + 1), forKey: name) == nil else {
         throw DatasetError("\(path) line \(index + 1)", "duplicate field \(quoted(name))")
       }

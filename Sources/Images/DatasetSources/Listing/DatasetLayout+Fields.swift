@@ -10,13 +10,13 @@ extension DatasetLayout {
         "columns",
         """
         The names of a table's columns, if they differ from the usual ones: `{image: img_filename, label: y, site: \
-        clinic}`. Columns without a header have numbers: `{image: 1, label: 2}`. Beside `images`, the table is joined \
+        clinic}`. Columns without a header have numbers: `{image: 1, label: 2}`. With `images`, the table is joined \
         on `image`, or else on the fields that it shares with the paths: `{patient: Id, label: Category}`.
         """),
       FieldDefinition(
         "root",
         """
-        The folder where patterns or a table's paths begin. They may then be absolute, and links may lead to other \
+        The base directory of patterns or of a table's paths. They may then be absolute, and links may lead to other \
         folders. Nothing is written there.
         """),
     ] + LabelRule.fields
@@ -25,9 +25,7 @@ extension DatasetLayout {
   static let maskFields = [
     FieldDefinition(
       "mask_table",
-      """
-      Beside a pattern in `masks`, a table with a row per mask, if only that says to which image a mask belongs.
-      """),
+      "With a pattern in `masks`, a table with a row per mask, if the paths do not identify the image of a mask."),
     FieldDefinition("mask_columns", "The column of each field in `mask_table`: `{id: Filename, mask: Mask}`."),
     MaskClass.field,
   ]
@@ -42,73 +40,71 @@ extension DatasetLayout {
     } else {
       let masks = try fields["masks"].flatMap { $0.isPattern ? try $0.pattern() : nil }
       self.init(root: root ?? "", images: try fields.required("images").patterns(), masks: masks)
-      if let directory { resolveRoot(isStated: root != nil, in: directory) }
+      if let directory { resolveRoot(explicitRoot: root, in: directory) }
     }
-    if tablePath == nil { try fields["columns"]?.reject("it describes a `table`") }
-    table = try tablePath.map { TableSource(.csv($0), columns: try columns(in: fields["columns"])) }
+    table = try tableSource(at: tablePath, columns: fields["columns"], key: "table")
     labelRule = try LabelRule(fields)
-    recognizesMasks = fields["masks"]?.node.text == MaskSearch.automatic.rawValue
-    if masks == nil { try fields["mask_table"]?.reject("it needs a pattern in `masks`") }
-    if let path = try fields["mask_table"]?.path(directory, expected: "a CSV file") {
-      maskTable = TableSource(.csv(path), columns: try columns(in: fields["mask_columns"]))
-    } else {
-      try fields["mask_columns"]?.reject("it describes a `mask_table`")
-    }
-    maskClass = try fields["label_from_mask"]?.choice(MaskClass.self)
-    if masks == nil { try fields["label_from_mask"]?.reject("it needs a pattern in `masks`") }
-    if namesLabel { try fields["label_from_mask"]?.reject("the field `label` already defines the classes") }
-    if maskClass != nil { try fields["counterexamples"]?.reject("with `label_from_mask`, only masks define classes") }
+    try readMaskFields(fields, directory: directory)
   }
 
-  private func columns(in field: DocumentField?) throws -> [String: String] {
-    let names = (pathFields + FieldTable.fileFields + Self.roles).uniqued()
+  private mutating func readMaskFields(_ fields: DocumentFields, directory: URL?) throws {
+    recognizesMasks = fields["masks"]?.node.text == MaskSearch.automatic.rawValue
+    if masks == nil { try fields.reject(["mask_table", "label_from_mask"], "it needs a pattern in `masks`") }
+    let tablePath = try fields["mask_table"]?.path(directory, expected: "a CSV file")
+    maskTable = try tableSource(at: tablePath, columns: fields["mask_columns"], key: "mask_table")
+    guard let field = fields["label_from_mask"] else { return }
+    maskClass = try field.choice(MaskClass.self)
+    if hasLabelField { try field.reject("the field `label` already defines the classes") }
+    try fields["counterexamples"]?.reject("with `label_from_mask`, only masks define classes")
+  }
+
+  /// - Parameter key: the key of the table in the study file, for errors.
+  private func tableSource(at path: String?, columns field: DocumentField?, key: String) throws -> TableSource? {
+    if path == nil { try field?.reject("it describes a `\(key)`") }
+    let names = (pathFields + FieldTable.fileFields + Self.reservedFields).uniqued()
     let known = try field?.fields(known: names)
     var columns: [String: String] = [:]
     for name in names {
-      columns[name] = try known?[name]?.text(expected: "the name of a column") { !$0.isEmpty }
+      columns[name] = try known?[name].map(DatasetSettings.columnName)
     }
-    return columns
+    return path.map { TableSource(.csv($0), columns: columns) }
   }
 
-  /// Makes `root` a folder that contains all patterns: the stated one if it does, or else the innermost one.
-  private mutating func resolveRoot(isStated: Bool, in directory: URL) {
-    let base = isStated ? URL(fileURLWithPath: root) : directory
+  /// Sets `root` to the common ancestor of all patterns and `explicitRoot`, and makes the patterns relative to it.
+  private mutating func resolveRoot(explicitRoot: String?, in directory: URL) {
+    let base = explicitRoot.map { URL(fileURLWithPath: $0) } ?? directory
 
     func absolute(_ pattern: WildcardPattern) -> WildcardPattern {
       let folder = UserDirectory.expandingTilde(in: pattern.folder)
-      let path = (folder.hasPrefix("/") ? URL(fileURLWithPath: folder) : base.appending(path: folder)).standardized.path
-      return pattern.replacingFolder(count: pattern.folder.count, by: path.hasSuffix("/") ? path : path + "/")
+      let url = folder.hasPrefix("/") ? URL(fileURLWithPath: folder) : base.appending(path: folder)
+      return pattern.replacingPrefix(pattern.folder, with: url.standardized.path.withTrailingSlash)
     }
 
-    let patterns = (images + [masks].compactMap(\.self)).map(absolute)
-    let folders = (patterns.map(\.folder) + (isStated ? [root] : [])).map { $0.split(separator: "/") }
-    let common = folders.reduce(folders[0]) { zip($0, $1).prefix { $0 == $1 }.map(\.0) }
-    root = "/" + common.joined(separator: "/")
-    let relative = patterns.map { $0.replacingFolder(count: common.isEmpty ? 1 : root.count + 1) }
-    masks = relative.dropFirst(images.count).first
-    images = Array(relative.prefix(images.count))
+    let paths = patterns.map { absolute($0).folder } + [explicitRoot].compactMap(\.self)
+    let folders = paths.map { $0.split(separator: "/") }
+    let commonPrefix = folders.reduce(folders[0]) { zip($0, $1).prefix(while: ==).map(\.0) }
+    root = "/" + commonPrefix.joined(separator: "/")
+    images = images.map { absolute($0).replacingPrefix(root.withTrailingSlash, with: "") }
+    masks = masks.map { absolute($0).replacingPrefix(root.withTrailingSlash, with: "") }
   }
 
-  /// Returns the fields of a study file that describe the layout, apart from `masks: auto`.
-  /// - Parameter path: returns how to write the path of a file or a folder.
+  /// Returns the entries of a study file for a proposed layout, which has no `labelRule`. `masks: auto` is omitted.
+  /// - Parameter path: formats the path of a file or a folder.
   package func fields(path: (String) -> String) -> [YAMLEntry] {
-    func fields(of table: TableSource?, prefix: String) -> [YAMLEntry] {
-      guard let table, let file = table.path else { return [] }
-      // The class comes last, where it is easy to find.
-      let columns = table.columns.sorted { ($0.key == "label" ? 1 : 0, $0.key) < ($1.key == "label" ? 1 : 0, $1.key) }
-      let mapping = YAMLValue.mapping(columns.map { (name: $0.key, value: .text($0.value)) })
-      return [.field(prefix + "table", .text(path(file)))]
-        + (columns.isEmpty ? [] : [.field(prefix + "columns", mapping)])
-    }
-
     guard !isFolder else { return [.field("folder", .text(path(root)))] }
-    let patterns: [YAMLEntry?] = [
-      .field("root", .text(path(root))), .field("images", YAMLValue(images)),
-      masks.map { .field("masks", .text($0.text)) },
-    ]
-    return (images.isEmpty ? [] : patterns.compactMap(\.self)) + fields(of: table, prefix: "")
-      + fields(of: maskTable, prefix: "mask_")
-      + (maskClass.map { [.field("label_from_mask", .text($0.rawValue))] } ?? [])
+    var entries: [YAMLEntry] = []
+    if !isTableOnly { entries += [.field("root", .text(path(root))), .field("images", YAMLValue(images))] }
+    if let masks { entries.append(.field("masks", .text(masks.text))) }
+    for (table, prefix) in [(table, ""), (maskTable, "mask_")] {
+      guard let table, let file = table.path else { continue }
+      entries.append(.field(prefix + "table", .text(path(file))))
+      // The label comes last, where it is easy to find.
+      let names = table.columns.keys.filter { $0 != "label" }.sorted() + ["label"]
+      let columns = names.compactMap { name in table.columns[name].map { (name: name, value: YAMLValue.text($0)) } }
+      if !columns.isEmpty { entries.append(.field(prefix + "columns", .mapping(columns))) }
+    }
+    if let maskClass { entries.append(.field("label_from_mask", .text(maskClass.rawValue))) }
+    return entries
   }
 
   /// The lines of a study file that describe patterns and tables, for messages.
@@ -129,16 +125,14 @@ extension DocumentField {
   /// Whether the value is a path with fields or `*`. Without quotation marks, YAML reads `{id}` as a mapping.
   package var isPattern: Bool { node.text.map(WildcardPattern.isPattern) ?? (node.fields != nil) }
 
-  /// A pattern, or a list of patterns.
+  /// Parses a pattern, or a list of patterns.
   func patterns() throws -> [WildcardPattern] {
     guard node.list?.isEmpty == false else { return [try pattern()] }
     return try items(expected: "patterns").map { try $0.pattern() }
   }
 
   fileprivate func pattern() throws -> WildcardPattern {
-    let text = try text(expected: #"a pattern of paths in quotation marks, such as "{label}/*.png""#) {
-      !$0.isEmpty && !$0.utf8.contains(0)
-    }
+    let text = try nonEmptyText(expected: #"a pattern of paths in quotation marks, such as "{label}/*.png""#)
     do {
       return try WildcardPattern(text)
     } catch {

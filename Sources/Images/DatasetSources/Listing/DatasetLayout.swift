@@ -1,18 +1,19 @@
 import Documents
 import Foundation
 
-/// A description of where the files of a dataset are, and where the fields of each image come from: the patterns of
-/// their paths, and tables.
+/// A description of where the files of a dataset are, and where their metadata comes from.
 ///
-/// The fields `folder`, `table` and `acdc` of a study file are shorthand for layouts. `ImageLister` reads them all.
+/// A field is a named value of an image, such as `label`. It comes from a wildcard in a path pattern, or from a table
+/// column. The keys `folder`, `table` and `acdc` of a study file are shorthand for layouts. Layouts are stored with
+/// studies and models, so the stored properties are part of those formats.
 package struct DatasetLayout: Codable, Sendable, Equatable {
-  /// The folder in which the patterns, the paths in the table, and the names of the images begin.
+  /// The base directory of the patterns, the paths in the table, and the names of the images.
   package var root: String
 
-  /// Whether links and paths may lead out of `root`. They may if the user has named that folder, and so trusts it.
+  /// Whether links and paths may lead outside `root`. A folder that the user has named is trusted.
   package var followsLinks = true
 
-  /// The patterns of the images, of which the first that matches a path counts. Empty if the table names the files.
+  /// The patterns of the images. The first one that matches a path is used.
   package var images: [WildcardPattern]
 
   package var masks: WildcardPattern?
@@ -20,11 +21,10 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   /// Whether images get the masks that are recognized below `root`, if `masks` is `nil`.
   package var recognizesMasks = false
 
-  /// A table with further fields. It is joined on the file that its column `image` names, or else on the fields that
-  /// it shares with the paths.
+  /// A table with more fields. It is joined on its column `image`, or else on the fields that it shares with the paths.
   package var table: TableSource?
 
-  /// A table that says to which image each mask belongs, if their paths do not.
+  /// A table that assigns masks to images, for paths that do not identify the image.
   package var maskTable: TableSource?
 
   /// The way in which masks define the classes; `nil` if a field is the class.
@@ -32,12 +32,12 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
 
   package var labelRule = LabelRule.name
 
-  /// The fields that have a meaning. Others pair files and rows, and are screened for shortcuts.
-  static let roles = ["label", "patient", "view", "slice", "split", "site", "group"]
+  /// The fields that heatsweep interprets. Other fields are only join keys, and are screened for shortcuts.
+  static let reservedFields = ["label", "patient", "view", "slice", "split", "site", "group"]
 
-  /// Whether a field has a meaning in any layout.
-  package static func isField(_ name: String) -> Bool {
-    (roles + FieldTable.fileFields).contains(name)
+  /// Whether a name is one of `reservedFields` or `FieldTable.fileFields`.
+  package static func isReservedField(_ name: String) -> Bool {
+    (reservedFields + FieldTable.fileFields).contains(name)
   }
 
   package init(root: String, images: [WildcardPattern], masks: WildcardPattern? = nil) {
@@ -47,20 +47,26 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   }
 
   /// Whether a pattern or `columns` has the field `label`.
-  package var namesLabel: Bool { pathFields.contains("label") || table?.columns["label"] != nil }
+  package var hasLabelField: Bool { pathFields.contains("label") || table?.columns["label"] != nil }
 
-  /// Whether the classes are folders, whatever these contain.
+  /// Whether each class is a folder, with its images at any depth.
   package var hasClassFolders: Bool {
-    images.contains { $0.text.contains("{label}/") && $0.text.hasSuffix("/*") } && table == nil
+    table == nil && images.contains { $0.hasFolder(endingWith: "label") && $0.components.last == [.anything] }
   }
+
+  /// Whether the table lists the files, instead of patterns.
+  var isTableOnly: Bool { images.isEmpty }
+
+  /// The patterns of the images, followed by that of the masks.
+  var patterns: [WildcardPattern] { images + [masks].compactMap(\.self) }
 
   var imageFields: [String] { images.flatMap(\.fields).uniqued() }
 
   /// The fields of images and masks.
-  var pathFields: [String] { (imageFields + (masks?.fields ?? [])).uniqued() }
+  var pathFields: [String] { patterns.flatMap(\.fields).uniqued() }
 
-  /// The fields of the paths that describe an image. Those of masks with a table only find their rows.
-  var recordFields: [String] { maskTable == nil ? pathFields : imageFields }
+  /// The path fields that describe an image. With a `maskTable`, the fields of masks are only its join keys.
+  var metadataFields: [String] { maskTable == nil ? pathFields : imageFields }
 
   package var withoutMasks: DatasetLayout {
     var layout = self
@@ -80,17 +86,17 @@ extension DatasetLayout {
   private static let folderPatterns = [
     [splitField, .field("label")], [.field("label"), splitField], [.field("label")],
   ]
-  .map { folders in WildcardPattern(parts: folders.flatMap { [$0, .literal("/")] } + [.anything]) }
+  .map(WildcardPattern.init(folders:))
 
-  /// A folder per class, which may be in the folders of the splits or contain them.
+  /// Returns the layout with a folder per class. Split folders may be around the class folders, or inside them.
   package static func folder(_ path: String) -> DatasetLayout {
     var layout = DatasetLayout(root: path, images: folderPatterns)
     layout.recognizesMasks = true
     return layout
   }
 
-  /// A table whose column `image` names the files.
-  /// - Parameter root: the folder in which its paths begin; `nil` for that of the table, which they must not leave.
+  /// Returns the layout of a table that lists the files in its column `image`.
+  /// - Parameter root: the base directory of the paths; `nil` for the folder of the table, which they must not leave.
   package static func table(_ path: String, columns: [String: String] = [:], root: String? = nil) -> DatasetLayout {
     var layout = DatasetLayout(root: root ?? NSString(string: path).deletingLastPathComponent, images: [])
     layout.followsLinks = root != nil
@@ -99,7 +105,7 @@ extension DatasetLayout {
   }
 
   package static func acdc(_ path: String) -> DatasetLayout {
-    var layout = DatasetLayout(root: path, images: [ACDC.pattern(ending: "")], masks: ACDC.pattern(ending: "_gt"))
+    var layout = DatasetLayout(root: path, images: [ACDC.pattern(suffix: "")], masks: ACDC.pattern(suffix: "_gt"))
     layout.followsLinks = false
     layout.table = TableSource(.acdcInfo)
     return layout
@@ -109,32 +115,6 @@ extension DatasetLayout {
 
   package var isACDC: Bool { table?.file == .acdcInfo }
 
-  /// The path of the table if it names the files, and otherwise `root`.
-  package var path: String { images.isEmpty ? table?.path ?? root : root }
-}
-
-/// A table with fields of images.
-package struct TableSource: Codable, Sendable, Equatable {
-  package enum File: Codable, Sendable, Equatable {
-    case csv(String)
-
-    /// The files `Info.cfg` below the root of the layout.
-    case acdcInfo
-  }
-
-  package var file: File
-
-  /// The name or the number of the column for each field. Columns with the name of a field need no entry.
-  package var columns: [String: String]
-
-  /// The fields that are not read, even if a column has their name.
-  package var ignoredFields: [String] = []
-
-  package init(_ file: File, columns: [String: String] = [:]) {
-    self.file = file
-    self.columns = columns
-  }
-
-  /// The path of a CSV file; `nil` for other tables.
-  package var path: String? { if case .csv(let path) = file { path } else { nil } }
+  /// The path of the table if it lists the files, and otherwise `root`.
+  package var path: String { isTableOnly ? table?.path ?? root : root }
 }

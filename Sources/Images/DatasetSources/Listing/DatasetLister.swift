@@ -22,38 +22,36 @@ package struct DatasetLister {
     return manifest
   }
 
-  /// Lists the images that have a label, or all if masks define the classes.
-  /// - Parameter patients: the patterns for images whose patient the layout does not name.
-  package func labeledImages(patients: [WildcardPattern], option: PatientRule = .unstated) throws -> DatasetManifest {
+  /// Lists the images that have a label, or all if masks define the classes. See `ImageLister.manifest`.
+  package func labeledImages(patients: [WildcardPattern], override: PatientRule = .unstated) throws -> DatasetManifest {
     var manifest =
       switch settings.source {
-      case .files(let layout):
-        try labeledImages(
-          of: ImageLister(
-            layout, patients: patients, option: option, classes: settings.classes ?? [], needsLabels: true))
+      case .files(let layout): try listFiles(of: layout, patients: patients, override: override)
       case .archive(let path, let names): try NumPyLayout.manifest(archive: path, names: names)
       case .arrays(let names): try NumPyLayout.manifest(files: names)
       }
-    if settings.source.maskClass == nil { removeUnlabeledImages(from: &manifest) }
+    if settings.source.layout?.maskClass == nil { removeUnlabeledImages(from: &manifest) }
     return manifest
   }
 
-  private func labeledImages(of lister: ImageLister) throws -> DatasetManifest {
-    let layout = lister.layout
-    var manifest = try lister.manifest()
+  private func listFiles(of layout: DatasetLayout, patients: [WildcardPattern], override: PatientRule) throws
+    -> DatasetManifest
+  {
+    let lister = try ImageLister(layout, classes: settings.classes ?? [], needsLabels: true)
+    var manifest = try lister.manifest(patients: patients, override: override)
     try layout.labelRule.requireLabel(in: manifest.entries, location: layout.path)
     if layout.isACDC { manifest.entries.removeAll { entry in !settings.phases.contains { $0.rawValue == entry.view } } }
-    if layout.hasClassFolders, let note = ClassFinder.note(onClassFoldersOf: manifest.entries) {
-      manifest.notes.append(note)
+    if layout.hasClassFolders { manifest.notes += DatasetSettings.notes(onClassFoldersOf: manifest.entries) }
+    if !lister.hasClasses {
+      // Annotations define the classes only if no field could.
+      let candidates = LabelCandidates(lister)
+      guard candidates.isEmpty, let labeled = try labeledByAnnotations(manifest) else { throw candidates.error() }
+      return labeled
     }
-    guard !lister.hasClasses else {
-      guard settings.annotations != nil, settings.maskFolder != nil else { return manifest }
+    guard settings.annotations == nil || settings.maskFolder == nil else {
       throw DatasetError(
         layout.path, "`label` defines the classes, and `masks` the masks. Remove `annotations`, which have no effect")
     }
-    guard let annotations = settings.annotations, lister.classCandidates.isEmpty,
-      try addClasses(ofAnnotations: annotations, to: &manifest)
-    else { throw lister.missingClassError }
     return manifest
   }
 
@@ -61,7 +59,7 @@ package struct DatasetLister {
   private func checkPatientPatterns(_ manifest: inout DatasetManifest) throws {
     let others = manifest.entries.filter { !$0.patient.isNamed }
     if others.count < manifest.entries.count {
-      manifest.notes.add("Images without a patient each count as one", others.map(\.name), kind: .remark)
+      manifest.notes.add("Images without a patient count as separate patients", others.map(\.name), kind: .remark)
     } else if let first = others.first, let pattern = settings.patients.patterns.first {
       throw DatasetError(
         settings.source.path,
@@ -74,7 +72,7 @@ package struct DatasetLister {
       throw DatasetError(settings.source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
     }
     let names = Set(settings.classes ?? manifest.entries.map(\.label))
-    let added = try ImageLister(.folder(folder), patients: settings.patients.patterns).manifest().entries.filter {
+    let added = try ImageLister(.folder(folder)).manifest(patients: settings.patients.patterns).entries.filter {
       settings.classes == nil || names.contains($0.label)
     }
     let counts = Dictionary(grouping: added, by: \.label).mapValues(\.count)
@@ -87,24 +85,23 @@ package struct DatasetLister {
         found: found.list("and"))
     }
     manifest.entries.set(\.group, to: CounterexampleGroup.original.name)
-    manifest.entries += added.map { entry in
-      var entry = entry
+    for var entry in added {
       entry.name = "\(CounterexampleGroup.counterexamples.name)/\(entry.name)"
       entry.group = CounterexampleGroup.counterexamples.name
       entry.split = nil
       if !entry.patient.isNamed { entry.patient = .unknown(file: entry.name) }
-      return entry
+      manifest.entries.append(entry)
     }
   }
 
   /// Leaves out images whose label stands for a missing value, unless the study file lists it as a class.
   private func removeUnlabeledImages(from manifest: inout DatasetManifest) {
-    // Every folder has a name, even `NA`.
+    // The name of a folder is never a missing value, even if it is `NA`.
     if settings.source.layout?.hasClassFolders == true { return }
     let labels = Set(manifest.entries.map(\.label))
     let numbers = Set(labels.compactMap(decimalNumber))
     let missing = labels.subtracting(settings.classes ?? []).filter { label in
-      // Beside 0 and 1, as in CheXpert, -1 means uncertain or unlabeled.
+      // Together with 0 and 1, as in CheXpert, -1 means uncertain or unlabeled.
       let isUncertain = decimalNumber(label) == -1 && numbers.isSuperset(of: [0, 1])
       return ClassName.missingValues.contains(label.lowercased()) || isUncertain
     }

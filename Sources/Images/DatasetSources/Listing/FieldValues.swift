@@ -4,9 +4,8 @@ import Documents
 struct FieldValues {
   private static let maxListed = 8
 
-  /// The maximum number of different numbers that count as classes. If there are more, they are measurements or
-  /// counters.
-  private static let maxNumberedClasses = 10
+  /// The maximum number of distinct numbers that count as classes. More suggest measurements or running indices.
+  static let maxNumberedClasses = 10
 
   /// The value of the field for each image; `nil` if it has none.
   let values: [String?]
@@ -19,14 +18,14 @@ struct FieldValues {
 
   /// Whether the values can be classes: there are several, and most have enough patients for three splits.
   /// - Parameters:
-  ///   - patients: the patient of each image; `nil` if it is unknown.
-  ///   - allowsManyNumbers: `true` for folders, and columns whose names mean the class.
-  ///   - allowsStrays: whether many rare values are acceptable if they are those of a few images, which have odd names.
-  func canBeClass(patients: [String?], allowsManyNumbers: Bool = false, allowsStrays: Bool = false) -> Bool {
+  ///   - patients: the patient of each image. Each image without one counts as a separate patient.
+  ///   - allowsManyNumbers: `true` for folders, and for columns with a name such as `label`.
+  ///   - allowsOutliers: whether to accept many rare values if they cover at most a fifth of the patients.
+  func canBeClass(patients: [String?]? = nil, allowsManyNumbers: Bool = false, allowsOutliers: Bool = false) -> Bool {
     var patientsByValue: [String: Set<String>] = [:]
     for (index, value) in values.enumerated() {
       guard let value, !value.isEmpty else { continue }
-      patientsByValue[value, default: []].insert(patients[index] ?? "image \(index)")
+      patientsByValue[value, default: []].insert(patients?[index] ?? "image \(index)")
     }
     let count = patientsByValue.count
     let areNumbers = patientsByValue.keys.allSatisfy { decimalNumber($0) != nil }
@@ -34,8 +33,9 @@ struct FieldValues {
     else { return false }
     let sizes = patientsByValue.values.map(\.count)
     let frequent = sizes.filter { $0 >= SplitFractions.minFolds }
-    let coversMost = 5 * frequent.reduce(0, +) >= 4 * sizes.reduce(0, +)
-    return frequent.count > 1 && (2 * frequent.count >= count || (allowsStrays && coversMost))
+    let areMostFrequent = 2 * frequent.count >= count
+    let hasFewOutliers = 5 * frequent.reduce(0, +) >= 4 * sizes.reduce(0, +)
+    return frequent.count > 1 && (areMostFrequent || (allowsOutliers && hasFewOutliers))
   }
 
   /// A summary of the values, such as `benign (20), malignant (22)`, or the number and the range of many values.

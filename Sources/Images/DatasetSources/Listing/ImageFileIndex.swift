@@ -1,5 +1,4 @@
-/// The image files of a dataset by name. A name matches in any Unicode form, and with its extension in any case or
-/// omitted.
+/// The image files of a dataset by name. Lookups ignore the Unicode form, and the case or absence of the extension.
 struct ImageFileIndex {
   let masks: FoundMasks
   private let filesByStem: [Substring: [String]]
@@ -13,16 +12,16 @@ struct ImageFileIndex {
     self.masks = masks
   }
 
-  /// Returns the files whose paths end with `path` or, if it begins outside the dataset, with most of its folders.
-  func files(matching path: TablePath, role: TableFileFinder.Role) -> [String] {
+  /// Returns the files whose paths end with `path` or, for an external path, share the most folders with it.
+  func files(matching path: TablePath, kind: TableFileFinder.FileKind) -> [String] {
     guard let fileName = path.components.last else { return [] }
     let candidates = files(named: ImageFileName(fileName))
     let bestCount = candidates.map(path.commonFolderCount).max() ?? 0
-    let minCount = path.beginsOutside ? bestCount : path.components.count - 1
+    let minCount = path.isExternal ? bestCount : path.components.count - 1
     let matches = candidates.filter { path.commonFolderCount(with: $0) >= minCount }
-    switch role {
+    switch kind {
     case .image:
-      // A mask whose image is missing must not be taken for that image. Others may be listed on purpose.
+      // A mask whose image is missing must not be used as that image. A paired mask may be listed deliberately.
       let excluded = matches.count == 1 ? masks.unpairedPaths : masks.paths
       return matches.filter { !excluded.contains($0) }
     case .mask:

@@ -1,97 +1,106 @@
 import Documents
-import Foundation
 
 /// Pairs images with their masks.
 extension ImageLister {
-  /// Removes the masks from the images, since the patterns of the images may match masks that have none of their own.
-  /// If the layout says so, images get these masks, and those among some other files.
+  private static let unpairedMasksNote = "Ignored masks that belong to no single image"
+
+  /// Removes the records that look like masks, which the image patterns may match if there is no mask pattern. With
+  /// `recognizesMasks`, these and the masks among the `unmatched` files are kept in `recognizedMasks`.
   /// - Returns: the paths of the masks.
-  mutating func recognizeMasks(among others: [String], classes: [String]) -> Set<String> {
-    guard layout.recognizesMasks || records.contains(where: { PathWords($0.scan.name).mentionsMask }) else { return [] }
-    let otherFiles = layout.recognizesMasks ? ImageFile.all(among: others, in: finder.folder.url) : []
-    let masks = MaskFinder.masks(among: records.map(\.scan.file) + otherFiles, classes: classes)
-    records.removeAll { masks.paths.contains($0.scan.name) }
+  mutating func recognizeMasks(among unmatched: [String], classes: [String]) -> Set<String> {
+    var masks = FoundMasks()
     if layout.recognizesMasks {
+      let files = records.map(\.scan) + Scan.files(among: unmatched, in: finder.folder.url)
+      masks = MaskFinder.masks(among: files, classes: classes)
       recognizedMasks = masks
-      notes.add("Ignored masks that belong to no single image", masks.unpairedPaths.sorted(), kind: .recognizedMasks)
-    } else {
-      notes.add("Ignored files that seem to be masks, which `masks` does not name", masks.paths.sorted(), kind: .remark)
+      draft.notes.add(Self.unpairedMasksNote, masks.unpairedPaths.sorted(), kind: .recognizedMasks)
+    } else if records.contains(where: { PathWords($0.scan.name).mentionsMask }) {
+      masks = MaskFinder.masks(among: records.map(\.scan), classes: classes)
+      let text = "Ignored files that seem to be masks, which `masks` does not name"
+      draft.notes.add(text, masks.paths.sorted(), kind: .remark)
     }
+    records.removeAll { masks.paths.contains($0.scan.name) }
     return masks.paths
   }
 
-  /// Gives each image the masks that agree with it in the fields that both have.
-  mutating func add(masks files: [Record]) throws {
+  /// Gives each image the masks that have the same values in the fields that both have.
+  mutating func pair(masks files: [Record]) throws {
     let (masks, maskFields) = try joinMaskTable(to: files)
     let shared = layout.imageFields.filter(maskFields.contains)
 
     func key(_ record: Record) -> [String] {
-      shared.map { FieldTable.key(record.values[$0] ?? "") }
+      shared.map { FieldTable.normalizedID(record.values[$0] ?? "") }
     }
 
     let masksByKey = Dictionary(grouping: masks, by: key)
     let imagesByKey = Dictionary(grouping: records, by: key)
-    var ambiguous: Set<Int> = []
-    for index in records.indices {
-      guard let own = masksByKey[key(records[index])] else { continue }
-      if own.count > 1, let images = imagesByKey[key(records[index])], images.count > 1 {
-        throw DatasetError(
-          layout.root,
-          """
-          the images \(quoted(images[0].scan.name)) and \(quoted(images[1].scan.name)) both match the masks \
-          \(quoted(own[0].scan.name)) and \(quoted(own[1].scan.name)). In `images` and `masks`, give the same name, \
-          such as `{id}`, to the part that pairs them
-          """)
-      }
-      records[index].masks += own.map(\.scan.pixels)
-      for field in maskFields where !shared.contains(field) {
-        let values = Set(own.compactMap { $0.values[field] })
-        if values.count == 1 { records[index].values[field] = values.first }
-        if values.count > 1, DatasetLayout.roles.contains(field) { ambiguous.insert(index) }
-      }
+    var conflicting: Set<Int> = []
+    for (index, key) in records.map(key).enumerated() {
+      guard let matching = masksByKey[key] else { continue }
+      try rejectManyToMany(images: imagesByKey[key, default: []], masks: matching)
+      if !records[index].add(matching, fields: maskFields.filter { !shared.contains($0) }) { conflicting.insert(index) }
     }
-    let unpaired = masks.filter { imagesByKey[key($0)] == nil }
-    guard records.contains(where: { !$0.masks.isEmpty }) else {
-      throw DatasetError(
-        layout.root,
-        """
-        no mask agrees with an image in \(shared.map { "`{\($0)}`" }.list("and")): there are masks such as \
-        \(quoted(masks[0].scan.name)), and images such as \(quoted(records[0].scan.name))
-        """)
-    }
-    let unitedCount = records.count { $0.masks.count > 1 }
-    if unitedCount > 0 { notes.append("Several masks of an image are united, in \(unitedCount.counted("case")).") }
-    notes.add(
-      "Left out images whose masks differ in the class or another field",
-      ambiguous.sorted().map { records[$0].scan.name })
-    records = records.indices.filter { !ambiguous.contains($0) }.map { records[$0] }
-    guard let first = unpaired.map(\.scan.name).min() else { return }
-    let patients = Set(unpaired.compactMap { $0.values["patient"] })
-      .subtracting(records.compactMap { $0.values["patient"] })
-    let lost = patients.isEmpty ? "" : " Of \(patients.count.counted("patient")), there are only masks."
-    notes.append("Ignored masks that belong to no single image: \(unpaired.count), such as \(quoted(first)).\(lost)")
+    try requirePair(masks: masks, sharedFields: shared)
+    if let text = FoundMasks.mergeNote(for: records.map(\.masks)) { draft.notes.append(ManifestNote(text)) }
+    let names = conflicting.sorted().map { records[$0].scan.name }
+    draft.notes.add("Left out images whose masks differ in the class or another field", names)
+    records = records.indices.filter { !conflicting.contains($0) }.map { records[$0] }
+    noteUnpaired(masks.filter { imagesByKey[key($0)] == nil })
   }
 
-  /// Adds the fields of their rows in the table of masks, if there is one. Returns the masks, each once per row, and
-  /// the names of their fields.
+  private func rejectManyToMany(images: [Record], masks: [Record]) throws {
+    guard images.count > 1, masks.count > 1 else { return }
+    let names = [images, masks].map { $0.prefix(2).map { quoted($0.scan.name) }.list("and") }
+    let advice = "In `images` and `masks`, give the same name, such as `{id}`, to the part that pairs them"
+    throw DatasetError(layout.root, "the images \(names[0]) both match the masks \(names[1]). \(advice)")
+  }
+
+  private func requirePair(masks: [Record], sharedFields: [String]) throws {
+    guard records.allSatisfy(\.masks.isEmpty) else { return }
+    let fields = sharedFields.map { "`{\($0)}`" }.list("and")
+    let examples = "masks such as \(quoted(masks[0].scan.name)), and images such as \(quoted(records[0].scan.name))"
+    throw DatasetError(layout.root, "no mask matches an image in \(fields): there are \(examples)")
+  }
+
+  private mutating func noteUnpaired(_ masks: [Record]) {
+    guard let first = masks.map(\.scan.name).min() else { return }
+    let patients = Set(masks.compactMap { $0.values["patient"] }).subtracting(values(of: "patient").counts.map(\.value))
+    let details = patients.isEmpty ? "" : " Of \(patients.count.counted("patient")), there are only masks."
+    draft.notes.append("\(Self.unpairedMasksNote): \(masks.count), such as \(quoted(first)).\(details)")
+  }
+
+  /// Joins the masks with `maskTable`, if it is set. Returns a record per mask and row, and the names of their fields.
   private mutating func joinMaskTable(to masks: [Record]) throws -> (masks: [Record], fields: [String]) {
     let fields = layout.masks?.fields ?? []
     guard let source = layout.maskTable else { return (masks, fields) }
     let table = try FieldTable(source, in: finder.folder, pathFields: fields, otherFields: layout.imageFields)
     let joined = masks.flatMap { mask in
       table.rows(for: mask.values).map { row in
-        Record(scan: mask.scan, values: mask.values.merging(table.values(of: row)) { own, _ in own })
+        Record(scan: mask.scan, values: mask.values.merging(table.values(of: row)) { ofPath, _ in ofPath })
       }
     }
     guard !joined.isEmpty else {
-      throw DatasetError(table.table.file, "no row names a mask such as \(quoted(masks[0].scan.name))")
+      throw DatasetError(table.csv.file, "no row names a mask such as \(quoted(masks[0].scan.name))")
     }
     guard layout.imageFields.contains(where: { table.columns[$0] != nil || fields.contains($0) }) else {
-      throw DatasetError(table.table.file, "`mask_columns` names no column for a field of `images`")
+      throw DatasetError(table.csv.file, "`mask_columns` names no column for a field of `images`")
     }
-    notes.add(
-      "Ignored masks that have no row in their table",
-      masks.filter { table.rows(for: $0.values).isEmpty }.map(\.scan.name), kind: .remark)
+    let unlisted = masks.filter { table.rows(for: $0.values).isEmpty }
+    draft.notes.add("Ignored masks that have no row in their table", unlisted.map(\.scan.name), kind: .remark)
     return (joined, (fields + table.columns.keys.sorted()).uniqued())
+  }
+}
+
+extension ImageLister.Record {
+  /// Adds masks, and copies those of their fields in which they all have the same value.
+  /// - Returns: `false` if the masks differ in a reserved field, such as the label.
+  fileprivate mutating func add(_ newMasks: [Self], fields: [String]) -> Bool {
+    masks += newMasks.map(\.scan.pixels)
+    for field in fields {
+      let distinct = Set(newMasks.compactMap { $0.values[field] })
+      if distinct.count > 1, DatasetLayout.reservedFields.contains(field) { return false }
+      if distinct.count == 1 { values[field] = distinct.first }
+    }
+    return true
   }
 }

@@ -6,10 +6,10 @@ package enum LabelRule: Codable, Sendable, Equatable {
   /// Every label is the name of a class.
   case name
 
-  /// Numbers below the threshold are one class, and the others another one.
+  /// Numbers below the threshold form one class, and all other numbers the second.
   case threshold(Double)
 
-  /// Images with this one among their labels are one class, and the others another one.
+  /// Images that have this label form one class, and all other images the second.
   case single(String)
 
   static let fields = [
@@ -43,8 +43,8 @@ package enum LabelRule: Codable, Sendable, Equatable {
   /// Checks that some image has the label of `single`.
   func requireLabel(in entries: [ManifestEntry], location: String) throws {
     guard let singleLabel, !entries.contains(where: { $0.label == singleLabel }) else { return }
-    let labels = Set(entries.flatMap { SeveralLabels.labels(in: $0.labelSpelling ?? "") }).sorted()
-    let known = labels.isEmpty ? "" : "; the table has \(TableColumns.list(labels))"
+    let labels = Set(entries.flatMap { MultiLabel.labels(in: $0.labelSpelling ?? "") }).sorted()
+    let known = labels.isEmpty ? "" : "; the table has \(labels.quotedPrefix())"
     throw DatasetError(location, "`single_label`: no image has the label \(quoted(singleLabel))\(known)")
   }
 
@@ -52,20 +52,19 @@ package enum LabelRule: Codable, Sendable, Equatable {
   /// - Parameter labels: the image's own label, which may be empty, followed by those in its other rows.
   func className(labels: [String], location: @autoclosure () -> String) throws -> String {
     if let singleLabel {
-      let hasLabel = labels.contains { SeveralLabels.labels(in: $0).contains(singleLabel) }
-      return SeveralLabels.classes(ofSingleLabel: singleLabel)[hasLabel ? 1 : 0]
+      let hasLabel = labels.contains { MultiLabel.labels(in: $0).contains(singleLabel) }
+      return MultiLabel.classes(ofSingleLabel: singleLabel)[hasLabel ? 1 : 0]
     }
     guard let label = labels.first, !label.isEmpty else { return "" }
     guard ClassName.isValid(label) else {
       // Lists of labels are often too long for a class.
-      guard label.contains("|"), let first = SeveralLabels.labels(in: label).first else {
+      guard label.contains("|"), let first = MultiLabel.labels(in: label).first else {
         throw DatasetError(location(), expected: ClassName.requirement, found: quoted(label))
       }
-      throw DatasetError(location(), "\(SeveralLabels.problem). \(SeveralLabels.advice(label: first))")
+      throw DatasetError(location(), "\(MultiLabel.problem). \(MultiLabel.advice(label: first))")
     }
-    guard case .threshold(let threshold) = self, !ClassName.missingValues.contains(label.lowercased()) else {
-      return label
-    }
+    let isMissing = ClassName.missingValues.contains(label.lowercased())
+    guard case .threshold(let threshold) = self, !isMissing else { return label }
     guard let number = decimalNumber(label) else {
       throw DatasetError(location(), expected: "a number, as `label_threshold` is set", found: quoted(label))
     }

@@ -2,7 +2,7 @@ import Documents
 
 /// The way in which the mask of an image defines its class: the field `label_from_mask`.
 package enum MaskClass: String, Codable, Sendable, CaseIterable {
-  /// The classes are `empty` and `marked`.
+  /// The class is `marked` if the mask has any relevant pixel, and otherwise `empty`.
   case presence
 
   /// The class is the only value that the mask has, or `empty`.
@@ -11,7 +11,7 @@ package enum MaskClass: String, Codable, Sendable, CaseIterable {
   static let field = FieldDefinition(
     "label_from_mask",
     """
-    Beside a pattern in `masks`, [takes the class from the mask](datasets.md#classes-that-only-masks-show) of each \
+    With a pattern in `masks`, [takes the class from the mask](datasets.md#classes-that-only-masks-show) of each \
     image or slice: `presence` for the classes `empty` and `marked`, or `value` for the only value that it has.
     """)
 
@@ -23,9 +23,4 @@ package enum MaskClass: String, Codable, Sendable, CaseIterable {
     case .value: return values.count == 1 ? first : nil
     }
   }
-}
-
-extension DatasetSource {
-  /// The way in which masks define the classes; `nil` if the manifest has the classes.
-  package var maskClass: MaskClass? { layout?.maskClass }
 }

@@ -1,21 +1,16 @@
 import Documents
 
-/// What is stated about the patients of images whose layout names none: the field `patients`, or the option
-/// `--patients`.
+/// The rule that finds patients if the layout has no field `patient`: the field `patients`, or the option `--patients`.
 package enum PatientRule: Codable, Sendable, Equatable {
   case unstated
 
-  /// Each file is another patient.
+  /// Each file is a separate patient.
   case eachFile
 
-  /// The first pattern that matches the end of an image's path has its `{patient}`, and possibly its `{view}`.
+  /// The first pattern that matches the end of an image's path captures its `{patient}`, and possibly its `{view}`.
   case patterns([WildcardPattern])
 
-  package init(_ field: DocumentField?) throws {
-    guard let field else {
-      self = .unstated
-      return
-    }
+  package init(_ field: DocumentField) throws {
     guard field.node.text != "none" else {
       self = .eachFile
       return

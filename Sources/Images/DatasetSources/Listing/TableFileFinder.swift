@@ -1,19 +1,18 @@
 import Foundation
 
-/// Finds the image files that the cells of a table name.
+/// Finds the image files to which the cells of a table refer.
 ///
 /// Tables are often written on another computer. So if a path does not exist, the finder tries it without its first
 /// folders, and then searches all subfolders for the file's name.
 struct TableFileFinder {
-  /// The kind of file that a column lists. The role decides between an image and a mask with the same name.
-  enum Role {
-    case image
-    case mask
+  /// The kind of file that a column lists. It decides between an image and a mask with the same name.
+  enum FileKind {
+    case image, mask
   }
 
   let folder: DatasetFolder
 
-  /// The notes about files that are left out of DICOM series, once for each cell that names the series.
+  /// The notes about files that are left out of DICOM series, once for each cell that refers to the series.
   private(set) var seriesNotes: [ManifestNote] = []
 
   private var cachedIndex: ImageFileIndex?
@@ -22,46 +21,78 @@ struct TableFileFinder {
     self.folder = folder
   }
 
-  /// Restricts the search by name to some files, which patterns have selected.
+  /// Restricts the search by name to the files that patterns have matched.
   mutating func restrict(toImages paths: [String]) {
     cachedIndex = ImageFileIndex(paths, masks: FoundMasks())
   }
 
-  /// Finds the file, or the folder of the DICOM series, that a cell names; `nil` if it is absent.
-  mutating func scan(_ path: String, role: Role, location: String) throws -> Scans.Scan? {
+  /// Finds the file, or the folder of the DICOM series, to which a cell refers; `nil` if it is missing.
+  mutating func findScan(_ path: String, kind: FileKind, location: String) throws -> Scan? {
     guard !path.isEmpty else { throw DatasetError(location, expected: "a path", found: "an empty cell") }
-    if let series = try folder.series(path, location: location, notes: &seriesNotes) {
-      let name = folder.relativePath(path)
-      return Scans.Scan(pixels: series, paths: series.files.map { "\(name)/\($0.lastPathComponent)" }, name: name)
-    }
-    guard let file = try file(path, role: role, location: location) else { return nil }
+    if let series = try series(path, location: location) { return series }
+    guard let file = try file(path, kind: kind, location: location) else { return nil }
     guard let pixels = PixelSource(file: file.url) else {
       let problem =
         ImageFileName.unsupportedFormatProblem(file.path)
         ?? "expected a \(ImageFileName.formats) file, found \(quoted(path))"
       throw DatasetError(location, problem).caused(by: .unsupportedFile)
     }
-    return Scans.Scan(pixels: pixels, paths: [file.path], name: file.path)
+    return Scan(path: file.path, pixels: pixels)
   }
 
-  /// Returns whether a path, relative to the folder, refers to a mask.
-  mutating func isMask(_ path: String) throws -> Bool {
-    try index().masks.paths.contains(path)
+  /// Returns a DICOM file; `nil` for other files, and for folders.
+  private func dicomFile(_ path: String, location: String) throws -> Scan? {
+    guard PathKind(of: folder.url(of: path).path) != .directory else { return nil }
+    let found = try folder.file(path, location: location)
+    guard FileManager.default.isReadableFile(atPath: found.path) else {
+      throw DatasetError(location, "no permission to read \(quoted(path))").caused(by: .damagedFile)
+    }
+    guard let pixels = PixelSource(file: found), pixels.isDICOM else { return nil }
+    return Scan(path: path, pixels: pixels)
   }
 
-  /// Finds a file, and its path relative to the folder; `nil` if it is absent.
-  private mutating func file(_ cell: String, role: Role, location: String) throws -> (url: URL, path: String)? {
+  /// Returns the volume in a folder of DICOM files; `nil` if the path is not a folder with a series.
+  private mutating func series(_ path: String, location: String) throws -> Scan? {
+    guard ImageFileName(path).fileExtension == nil,
+      let names = try? FileManager.default.contentsOfDirectory(atPath: folder.url(of: path).path)
+    else { return nil }
+    var files: [Scan] = []
+    var errors: [any Error] = []
+    for name in names.sorted() {
+      do {
+        if let file = try dicomFile("\(path)/\(name)", location: location) { files.append(file) }
+      } catch {
+        if !name.hasPrefix(".") { errors.append(error) }
+      }
+    }
+    let scans = Scans(files)
+    guard scans.images.contains(where: \.pixels.isVolume) else { return nil }
+    // A file that cannot be read may be a slice, without which the volume would be incomplete.
+    if let error = errors.first { throw error }
+    guard scans.images.count == 1 else {
+      throw DatasetError(
+        location, expected: "one DICOM series in \(quoted(path))",
+        found: "\(scans.images.count) series or images. Describe the files by a pattern in `images`")
+    }
+    seriesNotes += scans.notes.filter { $0.kind == .omission }
+    let name = folder.relativePath(path)
+    let pixels = scans.images[0].pixels
+    return Scan(pixels: pixels, paths: pixels.files.map { "\(name)/\($0.lastPathComponent)" }, name: name)
+  }
+
+  /// Finds a file, and its path relative to the folder; `nil` if it is missing.
+  private mutating func file(_ cell: String, kind: FileKind, location: String) throws -> (url: URL, path: String)? {
     let path = TablePath(cell, in: folder)
     let relativePath = folder.relativePath(cell)
-    let mayExist = path.origin != .otherComputer && !isFolderOfCase(relativePath)
+    let mayExist = path.origin != .missingAbsolute && !isBareFolderName(relativePath)
     if mayExist, let url = try folder.existingFile(cell, location: location) { return (url, relativePath) }
     for suffix in path.suffixes {
       if let url = try folder.existingFile(suffix, location: location) { return (url, suffix) }
     }
     guard !path.components.isEmpty else { return nil }
-    let matches = try index().files(matching: path, role: role)
+    let matches = try index().files(matching: path, kind: kind)
     guard let match = matches.first else { return nil }
-    // The file is listed in its folder, so that it is a broken link if it does not exist.
+    // The file is listed in its folder, so this fails only for a broken link.
     let url = try folder.file(match, location: location)
     guard matches.count == 1 else {
       throw DatasetError(
@@ -72,16 +103,17 @@ struct TableFileFinder {
     return (url, match)
   }
 
-  /// Whether a cell such as `case7` names a folder, which may contain the image `case7.png`.
-  private func isFolderOfCase(_ path: String) -> Bool {
+  /// Whether a cell such as `case7` is the name of a folder, which may contain the image `case7.png`.
+  private func isBareFolderName(_ path: String) -> Bool {
     guard ImageFileName(path).fileExtension == nil, !path.contains("/") else { return false }
     return PathKind(of: folder.url.appending(path: path).path) == .directory
   }
 
-  private mutating func index() throws -> ImageFileIndex {
+  /// Returns the index of all image files in the folder, which is built on first use.
+  mutating func index() throws -> ImageFileIndex {
     if let cachedIndex { return cachedIndex }
     let paths = try FileTree(below: folder.url, skipsUnreadable: true).files.filter(ImageFileName.isVisibleImage)
-    let index = ImageFileIndex(paths, masks: MaskFinder.masks(among: ImageFile.all(among: paths, in: folder.url)))
+    let index = ImageFileIndex(paths, masks: MaskFinder.masks(among: Scan.files(among: paths, in: folder.url)))
     cachedIndex = index
     return index
   }

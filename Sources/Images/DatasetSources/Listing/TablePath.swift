@@ -8,7 +8,7 @@ struct TablePath {
     case parentFolder
 
     /// The path is absolute and does not exist, such as `/kaggle/input/1.png`.
-    case otherComputer
+    case missingAbsolute
   }
 
   let origin: Origin
@@ -24,7 +24,7 @@ struct TablePath {
       origin = .parentFolder
       components = Array(names.drop { $0 == ".." })
     } else {
-      origin = relativePath.hasPrefix("/") && DatasetFolder.resolve(cell) == nil ? .otherComputer : .folder
+      origin = relativePath.hasPrefix("/") && DatasetFolder.resolve(cell) == nil ? .missingAbsolute : .folder
       components = names
     }
   }
@@ -35,8 +35,8 @@ struct TablePath {
     return starts.map { components[$0...].joined(separator: "/") }
   }
 
-  /// Whether the path begins outside the dataset's folder, as one with a drive letter does.
-  var beginsOutside: Bool { origin != .folder || components.first?.wholeMatch(of: /[A-Za-z]:/) != nil }
+  /// Whether the path starts outside the dataset's folder, as one with a drive letter does.
+  var isExternal: Bool { origin != .folder || components.first?.wholeMatch(of: /[A-Za-z]:/) != nil }
 
   /// Returns the number of folders, from the innermost one, that the path has in common with another.
   func commonFolderCount(with other: String) -> Int {

@@ -16,7 +16,7 @@ package struct WildcardPattern: Sendable, Equatable {
     package var name: String? { if case .field(let name, _) = self { name } else { nil } }
   }
 
-  /// A reason why a text is no pattern.
+  /// A reason why a text is not a valid pattern.
   package struct SyntaxError: Error, CustomStringConvertible {
     package let description: String
   }
@@ -34,6 +34,11 @@ package struct WildcardPattern: Sendable, Equatable {
       }
     }
     self.parts = joined
+  }
+
+  /// Creates a pattern that matches all files below some levels of folders.
+  init(folders: [Part]) {
+    self.init(parts: folders.flatMap { [$0, .literal("/")] } + [.anything])
   }
 
   package init(_ text: String) throws(SyntaxError) {
@@ -61,7 +66,7 @@ package struct WildcardPattern: Sendable, Equatable {
     }
   }
 
-  /// Whether a text has fields or `*`, and so is no plain path.
+  /// Whether a text has fields or `*`, and so is not a plain path.
   static func isPattern(_ text: String) -> Bool {
     text.contains { "{*".contains($0) }
   }
@@ -108,12 +113,17 @@ package struct WildcardPattern: Sendable, Equatable {
   }
 
   /// The pattern without the folders before its first wildcard.
-  package var withoutFolder: WildcardPattern { replacingFolder(count: folder.count) }
+  package var withoutFolder: WildcardPattern { replacingPrefix(folder, with: "") }
 
-  /// Returns the pattern with the first `count` characters of `folder` replaced by `beginning`.
-  func replacingFolder(count: Int, by beginning: String = "") -> WildcardPattern {
-    guard case .literal(let text)? = parts.first else { return WildcardPattern(parts: [.literal(beginning)] + parts) }
-    return WildcardPattern(parts: [.literal(beginning + text.dropFirst(count))] + parts.dropFirst())
+  /// Whether the name of some folder ends with a field that has no constraint.
+  func hasFolder(endingWith field: String) -> Bool {
+    components.dropLast().contains { $0.last == .field(field) }
+  }
+
+  /// - Parameter prefix: a prefix of `folder`.
+  func replacingPrefix(_ prefix: String, with newPrefix: String) -> WildcardPattern {
+    guard case .literal(let text)? = parts.first else { return WildcardPattern(parts: [.literal(newPrefix)] + parts) }
+    return WildcardPattern(parts: [.literal(newPrefix + text.dropFirst(prefix.count))] + parts.dropFirst())
   }
 
   func renaming(_ field: String, to newName: String) -> WildcardPattern {
@@ -127,11 +137,11 @@ package struct WildcardPattern: Sendable, Equatable {
   /// Returns the values of the fields in each path; `nil` for paths that do not match.
   package func values(in paths: [String]) -> [[String: String]?] {
     // `*` spans folders only if the path does not match otherwise.
-    let expressions = (parts.contains(.anything) ? ["[^/]*", ".*"] : [""]).compactMap(expression)
+    let expressions = (parts.contains(.anything) ? ["[^/]*", ".*"] : [".*"]).compactMap(expression)
     let fields = fields
     let ignoresExtension = partsWithoutExtension != nil
     return paths.map { original in
-      let path = Self.composed(ignoresExtension ? Self.withoutExtension(original) : original)
+      let path = Self.normalized(ignoresExtension ? Self.withoutExtension(original) : original)
       let text = NSString(string: path)
       let range = NSRange(location: 0, length: text.length)
       guard let match = expressions.lazy.compactMap({ $0.firstMatch(in: path, range: range) }).first else { return nil }
@@ -148,7 +158,7 @@ package struct WildcardPattern: Sendable, Equatable {
     return values(in: paths.map { $0.split(separator: "/").suffix(count).joined(separator: "/") })
   }
 
-  /// The parts before a final `.*`; `nil` if the pattern has another end.
+  /// The parts before a final `.*`; `nil` if the pattern ends differently.
   private var partsWithoutExtension: [Part]? {
     guard parts.last == .anything, case .literal(let text)? = parts.dropLast().last, text.hasSuffix(".") else {
       return nil
@@ -156,13 +166,14 @@ package struct WildcardPattern: Sendable, Equatable {
     return parts.dropLast(2) + [.literal(String(text.dropLast()))]
   }
 
+  /// - Parameter anything: the regular expression for `*`.
   private func expression(anything: String) -> NSRegularExpression? {
     let parts = partsWithoutExtension ?? parts
     let fields = fields
     var defined: Set<String> = []
     let pieces = parts.indices.map { index -> String in
       switch parts[index] {
-      case .literal(let text): return NSRegularExpression.escapedPattern(for: Self.composed(text))
+      case .literal(let text): return NSRegularExpression.escapedPattern(for: Self.normalized(text))
       case .anything: return anything
       case .field(let name, let constraint):
         let group = "f\(fields.firstIndex(of: name) ?? 0)"
@@ -184,8 +195,8 @@ package struct WildcardPattern: Sendable, Equatable {
       ? stem : NSString(string: path).deletingPathExtension
   }
 
-  /// Returns the text with accents composed with their letters, since macOS stores accents as separate characters.
-  private static func composed(_ text: String) -> String {
+  /// Returns the text in Unicode NFC, since macOS stores accents as separate characters.
+  private static func normalized(_ text: String) -> String {
     text.utf8.allSatisfy { $0 < 128 } ? text : text.precomposedStringWithCanonicalMapping
   }
 }

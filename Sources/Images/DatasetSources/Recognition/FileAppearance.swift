@@ -1,14 +1,14 @@
 import Foundation
 import Images
 
-/// Whether the pixels of a file look like a mask.
+/// A guess, from a sample of its pixels, of whether a file is a mask or an ordinary image.
 struct FileAppearance {
-  enum Content {
+  /// The kinds of content, in ascending order of detail.
+  enum Content: Comparable {
     /// All pixels are equal, as in the mask of an image without findings.
     case blank
 
-    case mask
-    case photograph
+    case mask, image
   }
 
   /// Large files are reduced to about this number of rows and columns.
@@ -21,14 +21,14 @@ struct FileAppearance {
 
   private static let minRows = 32
 
-  /// A mask of labels has few values, and most of its pixels equal their neighbors.
+  /// A label map has few values, and most of its pixels equal their neighbors.
   private static let maxLabels = 32
   private static let maxEdgePercent = 30
 
   /// Resizing and compression move few pixels of a binary mask into this range.
   private static let gray: ClosedRange<Float> = 0.125...0.75
 
-  /// A row of a gaze map crosses few fixations on average, and a row of a photograph many details.
+  /// A row of a gaze map crosses few fixations on average, while a row of a natural image has many peaks.
   private static let maxPeaksPerRow = 3
 
   /// Resizing rounds the sides, which changes their ratio a little.
@@ -39,7 +39,6 @@ struct FileAppearance {
 
   let content: Content
 
-  /// The number of columns divided by the number of rows.
   private let aspectRatio: Double
 
   /// Fails if the file cannot be read.
@@ -47,22 +46,22 @@ struct FileAppearance {
     guard let (values, size) = try? Self.read(source), let minimum = values.min(), let maximum = values.max() else {
       return nil
     }
-    aspectRatio = Double(size.columns) / Double(size.rows)
+    aspectRatio = size.aspectRatio
     guard minimum < maximum else {
       content = .blank
       return
     }
     let scaled = values.map { ($0 - minimum) / (maximum - minimum) }
-    let isMask = Self.hasRegions(scaled) || Self.isBlackAndWhite(scaled) || Self.fades(scaled, width: size.columns)
-    content = isMask ? .mask : .photograph
+    let isMask = Self.isLabelMap(scaled) || Self.isBlackAndWhite(scaled) || Self.isHeatmap(scaled, width: size.columns)
+    content = isMask ? .mask : .image
   }
 
-  func hasShape(of other: FileAppearance) -> Bool {
+  func hasAspectRatio(of other: FileAppearance) -> Bool {
     abs(aspectRatio / other.aspectRatio - 1) < Self.aspectRatioTolerance
   }
 
-  /// Whether there are few values, each in areas of its own, as in a mask of labels.
-  private static func hasRegions(_ values: [Float]) -> Bool {
+  /// Whether there are few distinct values, which form contiguous areas.
+  private static func isLabelMap(_ values: [Float]) -> Bool {
     var labels: Set<Float> = []
     var edgeCount = 0
     for (previous, value) in zip(values, values.dropFirst()) where previous != value {
@@ -83,8 +82,8 @@ struct FileAppearance {
     return grayCount < min(tenth, brightCount) && darkCount > tenth
   }
 
-  /// Whether values rise from a background and fall again without any texture, as in an eye-gaze map.
-  private static func fades(_ values: [Float], width: Int) -> Bool {
+  /// Whether values rise smoothly from a background and fall again, as in an eye-gaze map.
+  private static func isHeatmap(_ values: [Float], width: Int) -> Bool {
     let backgroundCount = values.count { $0 <= noise }
     guard backgroundCount > values.count / 10 else { return false }
     let rows = stride(from: 0, to: values.count, by: width).map { values[$0..<$0 + width] }
@@ -98,9 +97,9 @@ struct FileAppearance {
     var isRising = false
     var extreme: Float = 0
     for value in row {
-      let progress = isRising ? value - extreme : extreme - value
-      let reverses = progress < -noise
-      if progress > 0 || reverses { extreme = value }
+      let delta = isRising ? value - extreme : extreme - value
+      let reverses = delta < -noise
+      if delta > 0 || reverses { extreme = value }
       if reverses { isRising.toggle() }
       if reverses, isRising { count += 1 }
     }
@@ -112,29 +111,27 @@ struct FileAppearance {
     switch source {
     case .image(let url):
       let image = try ImageDecoder.readMask(url, minSize: (side, side))
-      let values = someRows(of: [image.values], length: image.width * image.channels)
-      let brightest = stride(from: 0, to: values.count, by: image.channels).map { start in
+      let values = sampledRows(of: [image.values], length: image.width * image.channels)
+      let brightest = stride(from: 0, to: values.count, by: image.channels).map { (start: Int) -> Float in
         image.channels == 1 ? values[start] : max(values[start], values[start + 1], values[start + 2])
       }
       return (brightest, PixelSize(rows: image.height, columns: image.width))
     case .series(let urls): return try read(.image(urls[urls.count / 2]))
     case .array(let url):
       let array = try NumPyArray(contentsOf: url)
-      guard !array.isString, array.shape.count >= 2, array.shape.count <= 3, !array.shape.contains(0) else {
-        return nil
-      }
-      let values = someRows(of: [try array.numbers()], length: array.shape[1]).map { Float($0) }
+      guard !array.isString, (2...3).contains(array.shape.count), !array.shape.contains(0) else { return nil }
+      let values = sampledRows(of: [try array.numbers()], length: array.shape[1]).map { Float($0) }
       return (values, PixelSize(rows: array.shape[0], columns: array.shape[1]))
     case .volume(let url):
       let volume = try Volume(contentsOf: url)
       guard volume.frameCount > 0 else { return nil }
       let slices = Array(0..<volume.sliceCount).evenSample(of: maxSlices).map { volume.slice($0, frame: 0) }
-      return (someRows(of: slices, length: volume.width), PixelSize(rows: volume.height, columns: volume.width))
+      return (sampledRows(of: slices, length: volume.width), PixelSize(rows: volume.height, columns: volume.width))
     case .arrayEntry: return nil
     }
   }
 
-  private static func someRows<Value>(of slices: [[Value]], length: Int) -> [Value] {
+  private static func sampledRows<Value>(of slices: [[Value]], length: Int) -> [Value] {
     let rows = slices.flatMap { slice in stride(from: 0, to: slice.count, by: length).map { slice[$0..<$0 + length] } }
     return rows.evenSample(of: max(maxPixels / length, minRows)).reduce(into: []) { $0 += $1 }
   }

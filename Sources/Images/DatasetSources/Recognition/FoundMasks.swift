@@ -8,43 +8,42 @@ struct FoundMasks {
   /// The paths of the masks without an image.
   private(set) var unpairedPaths: Set<String> = []
 
-  private var masksByImage: [PixelSource: [ImageFile]] = [:]
+  private(set) var masksByImage: [PixelSource: [Scan]] = [:]
 
-  /// The first path in each series of masks, of those that have an image.
+  /// The first paired mask of each group, for the note.
   private var examples: [String] = []
 
   /// - Parameter masks: each with its image, if it has one.
-  mutating func addSeries(_ masks: [(mask: ImageFile, image: ImageFile?)]) {
+  mutating func addGroup(_ masks: [(mask: Scan, image: Scan?)]) {
     for (mask, image) in masks {
-      paths.insert(mask.path)
+      paths.insert(mask.name)
       if let image, mask.pixels.canBeMask(of: image.pixels) {
         masksByImage[image.pixels, default: []].append(mask)
       } else {
-        unpairedPaths.insert(mask.path)
+        unpairedPaths.insert(mask.name)
       }
     }
-    if let example = masks.map(\.mask.path).filter({ !unpairedPaths.contains($0) }).min() { examples.append(example) }
+    if let example = masks.map(\.mask.name).filter({ !unpairedPaths.contains($0) }).min() { examples.append(example) }
   }
 
-  func masks(of image: PixelSource) -> [ImageFile] {
-    masksByImage[image] ?? []
-  }
-
-  /// Gives their masks to the images that have none yet, and notes which files these are.
+  /// Assigns the masks to the entries that have none yet, and adds a note with examples.
   /// - Returns: whether any image got a mask.
   @discardableResult
   func add(to manifest: inout DatasetManifest) -> Bool {
-    var isAdded = false
+    guard manifest.entries.contains(where: { $0.mask == nil && masksByImage[$0.pixels] != nil }) else { return false }
     for (index, entry) in manifest.entries.enumerated() where entry.mask == nil {
-      guard let masks = masksByImage[entry.pixels] else { continue }
-      manifest.entries[index].mask = MaskSource(masks.map(\.pixels), of: entry.pixels, location: entry.location)
-      isAdded = true
+      let masks = masksByImage[entry.pixels, default: []].map(\.pixels)
+      manifest.entries[index].mask = MaskSource(masks, of: entry.pixels, location: entry.location)
     }
-    guard isAdded else { return false }
     let names = examples.prefix(3).map(quoted).list("and")
-    let unitedCount = masksByImage.values.count { $0.count > 1 }
-    let united = unitedCount > 0 ? " Several masks of an image are united, in \(unitedCount.counted("case"))." : ""
-    manifest.notes.append(ManifestNote("Files such as \(names) are read as masks.\(united)", kind: .recognizedMasks))
+    let merged = Self.mergeNote(for: masksByImage.values).map { " \($0)" } ?? ""
+    manifest.notes.append(ManifestNote("Files such as \(names) are read as masks.\(merged)", kind: .recognizedMasks))
     return true
+  }
+
+  /// Returns a sentence that counts the images with several masks; `nil` if there are none.
+  static func mergeNote(for masksOfImages: some Sequence<some Collection>) -> String? {
+    let count = masksOfImages.count { $0.count > 1 }
+    return count > 0 ? "Several masks of an image are merged, in \(count.counted("case"))." : nil
   }
 }

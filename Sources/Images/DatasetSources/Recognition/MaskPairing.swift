@@ -3,14 +3,13 @@ struct MaskPairing {
   private struct KeyInFolder: Hashable {
     var key: [String]
 
-    /// The folder of the masks; `nil` for all folders.
+    /// The words of a folder in the path; `nil` for all folders.
     var folder: [String]?
   }
 
   private let paths: [PathWords]
 
-  /// The images by key and by folder. The folder is needed since each of thousands of patients may have a file with the
-  /// same name.
+  /// The images by key and folder. The key alone is too coarse if thousands of patients have files of the same name.
   private var images: [KeyInFolder: [Int]] = [:]
 
   private var imageFolders: Set<[String]> = []
@@ -21,7 +20,7 @@ struct MaskPairing {
     for index in images {
       let path = paths[index]
       self.images[KeyInFolder(key: path.key, folder: nil), default: []].append(index)
-      for folder in Self.folders(of: path) {
+      for folder in path.allFolders {
         self.images[KeyInFolder(key: path.key, folder: folder), default: []].append(index)
         imageFolders.insert(folder)
       }
@@ -31,25 +30,19 @@ struct MaskPairing {
   /// Returns the index of a mask's image; `nil` if there is none, or if several fit equally well.
   func image(ofMask index: Int) -> Int? {
     // `masks/cat/1.png` does not belong to `dog/1.png`, even if `cat/1.png` is missing.
-    let required = Self.folders(of: paths[index]).intersection(imageFolders)
+    let required = paths[index].allFolders.intersection(imageFolders)
     for key in paths[index].imageKeys {
       let candidates = images(key: key, inAll: required)
-      guard let minDepth = candidates.map({ paths[$0].places.count }).min() else { continue }
-      let nearest = candidates.filter { paths[$0].places.count == minDepth }
+      guard let minDepth = candidates.map({ paths[$0].identifyingFolders.count }).min() else { continue }
+      let nearest = candidates.filter { paths[$0].identifyingFolders.count == minDepth }
       return nearest.count == 1 ? nearest[0] : nil
     }
     return nil
   }
 
   private func images(key: [String], inAll folders: Set<[String]>) -> [Int] {
-    let lists = folders.map { images[KeyInFolder(key: key, folder: $0)] ?? [] }
-    guard let shortest = lists.min(by: { $0.count < $1.count }) else {
-      return images[KeyInFolder(key: key, folder: nil)] ?? []
-    }
-    return shortest.filter { Self.folders(of: paths[$0]).isSuperset(of: folders) }
-  }
-
-  private static func folders(of path: PathWords) -> Set<[String]> {
-    Set(path.folders + path.places)
+    let lists = ([nil] + Array(folders)).map { images[KeyInFolder(key: key, folder: $0)] ?? [] }
+    let shortest = lists.min { $0.count < $1.count } ?? []
+    return shortest.filter { paths[$0].allFolders.isSuperset(of: folders) }
   }
 }

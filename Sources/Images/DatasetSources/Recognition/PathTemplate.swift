@@ -11,7 +11,7 @@ struct PathTemplate {
     /// Whether it first occurs in the name of a folder.
     var isInFolder = false
 
-    /// A regular expression, if the text after the field does not show where it ends.
+    /// A regular expression, if the text after the field does not delimit it.
     var constraint: String?
   }
 
@@ -44,11 +44,11 @@ struct PathTemplate {
       parts.append(.literal("/"))
     }
     add(components.map { ($0.last ?? "").prefix { $0 != "*" } }, isFolder: false)
-    let endings = Set(zip(paths, names).map { String($0[$1.stem.endIndex...]) })
+    let extensions = Set(zip(paths, names).map { String($0[$1.stem.endIndex...]) })
     if hasSeries {
       parts.append(.anything)
     } else {
-      parts += endings.count == 1 ? endings.map(Part.literal) : [.literal("."), .anything]
+      parts += extensions.count == 1 ? extensions.map(Part.literal) : [.literal("."), .anything]
     }
   }
 
@@ -62,58 +62,57 @@ struct PathTemplate {
         case .anything: return .anything
         case .field(let index):
           guard let name = names[index] else { return .anything }
-          guard defined.insert(index).inserted else { return .field(name, constraint: nil) }
-          let isCut = isCutShort(index, before: parts[(position + 1)...].prefix(2), names: names)
-          return .field(name, constraint: fields[index].constraint ?? (isCut ? "[^/]+" : nil))
+          guard defined.insert(index).inserted else { return .field(name) }
+          let isGreedy = needsGreedyMatch(index, before: parts[(position + 1)...].prefix(2), names: names)
+          return .field(name, constraint: fields[index].constraint ?? (isGreedy ? "[^/]+" : nil))
         }
       })
   }
 
-  /// Whether a field would end within its values, as `{label}_*` does within `pit_bull_7`.
-  private func isCutShort(_ index: Int, before next: ArraySlice<Part>, names: [Int: String]) -> Bool {
+  /// Whether a lazy match would end too early, as `{label}_*` does after `pit` in `pit_bull_7`.
+  private func needsGreedyMatch(_ index: Int, before next: ArraySlice<Part>, names: [Int: String]) -> Bool {
     guard case .literal(let separator)? = next.first, case .field(let other)? = next.last else { return false }
     return names[other] == nil && fields[index].values.contains { $0.contains(separator) }
   }
 
   /// Adds the parts of a name or a folder, from left to right.
   private mutating func add(_ names: [Substring], isFolder: Bool) {
-    var rests = names
+    // The name of a folder is a single part, unless it contains a known field.
+    var isAtomic = isFolder && !fields.contains { field in zip(names, field.values).allSatisfy { $0.contains($1) } }
+    var remainders = names
     var prefix = ""
-
-    func consume(_ texts: [some StringProtocol]) {
-      rests = zip(rests, texts).map { $0.dropFirst($1.count) }
-    }
-
-    let keepsWhole = isFolder && !fields.contains { field in zip(names, field.values).allSatisfy { $0.contains($1) } }
-    while !rests.allSatisfy(\.isEmpty) {
-      guard !rests.contains(where: \.isEmpty) else { return parts.append(.anything) }
-      if let index = knownField(beginning: rests) {
-        if !parts.contains(.field(index)) {
-          fields[index].prefix = prefix
-          fields[index].isInFolder = isFolder
-        }
-        parts.append(.field(index))
-        consume(fields[index].values)
-        prefix = ""
-        continue
-      }
-      let isWhole = keepsWhole && rests[0] == names[0]
-      let (texts, constraint) = isWhole ? (Self.withoutRole(rests), nil) : Self.nextPart(of: rests)
-      if texts.allSatisfy({ $0 == texts[0] }) {
-        parts.append(.literal(String(texts[0])))
-        prefix += texts[0].lowercased()
+    while !remainders.contains(where: \.isEmpty) {
+      let lengths: [Int]
+      if let index = knownField(atStartOf: remainders) {
+        lengths = fields[index].values.map(\.count)
+        addField(at: index, prefix: prefix, isFolder: isFolder)
       } else {
-        parts.append(.field(fields.count))
-        fields.append(
-          Field(values: texts.map(String.init), prefix: prefix, isInFolder: isFolder, constraint: constraint))
-        prefix = ""
+        let (texts, constraint) = isAtomic ? (Self.withoutTypeSuffix(remainders), nil) : Self.nextPart(of: remainders)
+        lengths = texts.map(\.count)
+        if texts.allSatisfy({ $0 == texts[0] }) {
+          parts.append(.literal(String(texts[0])))
+        } else {
+          fields.append(Field(values: texts.map(String.init), constraint: constraint))
+          addField(at: fields.count - 1, prefix: prefix, isFolder: isFolder)
+        }
       }
-      consume(texts)
+      prefix = if case .literal(let text) = parts.last { prefix + text.lowercased() } else { "" }
+      remainders = zip(remainders, lengths).map { $0.dropFirst($1) }
+      isAtomic = false
     }
+    if !remainders.allSatisfy(\.isEmpty) { parts.append(.anything) }
   }
 
-  /// The index of the longest field with whose values the texts begin.
-  private func knownField(beginning texts: [Substring]) -> Int? {
+  private mutating func addField(at index: Int, prefix: String, isFolder: Bool) {
+    if !parts.contains(.field(index)) {
+      fields[index].prefix = prefix
+      fields[index].isInFolder = isFolder
+    }
+    parts.append(.field(index))
+  }
+
+  /// Returns the index of the longest field whose values are prefixes of the texts.
+  private func knownField(atStartOf texts: [Substring]) -> Int? {
     fields.indices.filter { index in
       zip(texts, fields[index].values).allSatisfy { text, value in
         guard text.hasPrefix(value), let last = value.last else { return false }
@@ -127,55 +126,67 @@ struct PathTemplate {
     separators.contains(first) || separators.contains(second) || first.isNumber != second.isNumber
   }
 
-  /// The names of folders without a common ending such as `_images`.
-  private static func withoutRole(_ names: [Substring]) -> [Substring] {
+  /// Returns the names of folders without a common suffix such as `_images`.
+  private static func withoutTypeSuffix(_ names: [Substring]) -> [Substring] {
     guard let index = names[0].lastIndex(where: separators.contains) else { return names }
-    let ending = names[0][index...]
-    let isRole = PathWords.isRole(ending.dropFirst().lowercased())
-    guard isRole, names.allSatisfy({ $0.hasSuffix(ending) && $0 != ending }) else { return names }
-    return names.map { $0.dropLast(ending.count) }
+    let suffix = names[0][index...]
+    let isTypeWord = PathWords.isTypeWord(suffix.dropFirst().lowercased())
+    guard isTypeWord, names.allSatisfy({ $0.hasSuffix(suffix) && $0 != suffix }) else { return names }
+    return names.map { $0.dropLast(suffix.count) }
   }
 
-  /// The beginnings of some texts that form a literal or a field. None of them is empty.
+  /// Returns the prefixes of some texts that form the next literal or field. None of them is empty.
   private static func nextPart(of texts: [Substring]) -> (texts: [Substring], constraint: String?) {
-    let tokens = texts.map { text in text.prefix(1 + zip(text, text.dropFirst()).prefix { !isBoundary($0, $1) }.count) }
+    // For `cat01_a`, the first token is `cat`, and the first word is `cat01`.
+    let tokens = texts.map(firstToken)
     let words = texts.map { $0.prefix { !separators.contains($0) } }
     if tokens.allSatisfy({ $0 == tokens[0] }) {
-      // The name of a patient is `case07`, since another dataset may have `patient07`.
-      return (PatientWords.people.contains(tokens[0].lowercased()) ? words : tokens, nil)
+      // The ID of a patient is `case07` rather than `07`, since another dataset may have `patient07`.
+      return (PatientWords.persons.contains(tokens[0].lowercased()) ? words : tokens, nil)
     }
     guard !words.contains(where: \.isEmpty) else { return (texts, nil) }
+    let suffixes = zip(words, tokens).map { $0.dropFirst($1.count) }
     // The field may be the letters before a number, as in `cat01` and `dog01`.
-    let areLetters = zip(words, tokens).allSatisfy { word, token in
-      word != token && token.allSatisfy(\.isLetter) && word.dropFirst(token.count).allSatisfy(\.isNumber)
-    }
-    if areLetters, hasFewValues(tokens) { return (tokens, "[^0-9/]+") }
-    // All words may have the same ending, as in `01mask`.
-    if Set(zip(words, tokens).map { $0.dropFirst($1.count) }).count == 1, words[0] != tokens[0] { return (tokens, nil) }
-    let forms = Set(texts.map { $0.filter(separators.contains) })
-    guard forms.count > 1 else { return (words, nil) }
-    // The texts have different numbers of words. Only the first one, and the last ones that all have, can be told
-    // apart.
-    guard let form = forms.first, let first = form.first else { return (texts, nil) }
-    let heads = withoutSharedWords(texts, forms: forms)
+    let areNumbered = suffixes.allSatisfy { !$0.isEmpty && $0.allSatisfy(\.isNumber) }
+    if areNumbered, tokens.joined().allSatisfy(\.isLetter), canBeClass(tokens) { return (tokens, "[^0-9/]+") }
+    // All words may have the same suffix, as in `01mask`.
+    if Set(suffixes).count == 1, !suffixes[0].isEmpty { return (tokens, nil) }
+    return nextField(of: texts, firstWords: words)
+  }
+
+  /// Returns the first words if all texts have the same separators. Otherwise their words cannot be aligned, except
+  /// for the first one and for the last ones that all texts have.
+  private static func nextField(of texts: [Substring], firstWords: [Substring]) -> ([Substring], String?) {
+    let sequences = Set(texts.map { $0.filter(separators.contains) })
+    guard sequences.count > 1 else { return (firstWords, nil) }
+    let prefixes = withoutAlignedWords(texts, separatorSequences: sequences)
     // The field may have several words, as in `pit_bull_7` and `pug_8`.
-    if !heads.joined().contains(where: \.isNumber), hasFewValues(heads) { return (heads, nil) }
-    guard forms.allSatisfy({ $0.count > 1 && $0.first == first }), hasFewValues(words) else { return (heads, nil) }
-    return (words, "[^/\(first == "_" || first == " " ? "" : "\\")\(first)]+")
+    if !prefixes.joined().contains(where: \.isNumber), canBeClass(prefixes) { return (prefixes, nil) }
+    guard let separator = sequences.first?.first, sequences.allSatisfy({ $0.count > 1 && $0.first == separator }),
+      canBeClass(firstWords)
+    else { return (prefixes, nil) }
+    let escape = "_ ".contains(separator) ? "" : #"\"#
+    return (firstWords, "[^/\(escape)\(separator)]+")
   }
 
-  /// Returns the texts without as many of their last words as have the same separators in all texts.
-  /// - Parameter forms: the separators of the texts.
-  private static func withoutSharedWords(_ texts: [Substring], forms: Set<String>) -> [Substring] {
-    let reversed = forms.map { String($0.reversed()) }
+  /// Returns the text up to its first boundary.
+  private static func firstToken(of text: Substring) -> Substring {
+    let innerPairs = zip(text, text.dropFirst()).prefix { !isBoundary($0, $1) }
+    return text.prefix(innerPairs.count + 1)
+  }
+
+  /// Returns the texts without the last words, as far as these follow the same separators in all texts.
+  private static func withoutAlignedWords(_ texts: [Substring], separatorSequences: Set<String>) -> [Substring] {
+    let reversed = separatorSequences.map { String($0.reversed()) }
     let count = reversed.reduce(reversed[0]) { $0.commonPrefix(with: $1) }.count
-    let heads = texts.map { text in
-      text[..<(text.indices.filter { separators.contains(text[$0]) }.suffix(count).first ?? text.endIndex)]
+    let prefixes = texts.map { text in
+      let end = text.indices.filter { separators.contains(text[$0]) }.suffix(count).first
+      return text[..<(end ?? text.endIndex)]
     }
-    return heads.contains(where: \.isEmpty) ? texts : heads
+    return prefixes.contains(where: \.isEmpty) ? texts : prefixes
   }
 
-  private static func hasFewValues(_ texts: [Substring]) -> Bool {
-    FieldValues(values: texts.map(String.init)).canBeClass(patients: texts.map { _ in nil })
+  private static func canBeClass(_ texts: [Substring]) -> Bool {
+    FieldValues(values: texts.map(String.init)).canBeClass()
   }
 }

@@ -6,13 +6,13 @@ struct PathWords {
     "segmentationobject", "segmentations", "segs", "truth",
   ]
 
-  /// Other words that tell the role of a file, but not which image it belongs to. `lesion` can also be a class.
-  private static let otherRoleWords: Set = [
+  /// Other type words, which describe the type of a file, but do not identify an image. `lesion` can also be a class.
+  private static let otherTypeWords: Set = [
     "ground", "image", "images", "img", "imgs", "jpegimages", "lesion", "lesions",
   ]
 
   /// The maximum number of words and numbers by which the name of a mask is longer than the name of its image.
-  private static let maxEndingLength = 4
+  private static let maxSuffixLength = 4
 
   /// The words of each folder, outermost first.
   let folders: [[String]]
@@ -20,7 +20,7 @@ struct PathWords {
   /// The words of the file's name, without the extension.
   let name: [String]
 
-  /// The words except those for roles, which are equal for `img_07.png` and `07_mask.png`.
+  /// The words that identify the image: `name` without type words. They are equal for `img_07.png` and `07_mask.png`.
   let key: [String]
 
   let fileExtension: String
@@ -30,34 +30,36 @@ struct PathWords {
     let fileName = ImageFileName(String(components.last ?? ""))
     folders = components.dropLast().map(Self.words)
     name = Self.words(in: fileName.stem)
-    key = name.filter { !Self.isRole($0) }
+    key = name.filter { !Self.isTypeWord($0) }
     fileExtension = fileName.fileExtension ?? ""
   }
 
   /// Whether the file's name or one of its folders has a word such as `mask`.
   var mentionsMask: Bool { (name + folders.joined()).contains(where: Self.isMaskWord) }
 
-  /// The words for roles in the file's name.
-  var roles: [String] { name.filter(Self.isRole) }
+  /// The words in the file's name that describe its type, such as `img` and `mask`.
+  var typeWords: [String] { name.filter(Self.isTypeWord) }
 
-  /// The beginnings of `key`, longest first: `case7` for `case7_tumor`.
+  /// The prefixes of `key`, longest first: `case7` for `case7_tumor`.
   var shorterKeys: [[String]] {
-    key.indices.dropFirst().suffix(Self.maxEndingLength).reversed().map { Array(key[..<$0]) }
+    key.indices.dropFirst().suffix(Self.maxSuffixLength).reversed().map { Array(key[..<$0]) }
   }
 
   /// The possible keys of the file's image if the file is a mask, the most likely first.
   var imageKeys: [[String]] {
     let keys = [key] + shorterKeys
-    let ending = Array(name.dropFirst().suffix(2))
-    guard ending.count == 2, Self.isMaskWord(ending[0]), Self.isNumber(ending[1]) else { return keys }
-    // `7_mask_1` is a further mask of `7`, even if there is an image `7_1`.
+    let suffix = Array(name.dropFirst().suffix(2))
+    guard suffix.count == 2, Self.isMaskWord(suffix[0]), Self.isNumber(suffix[1]) else { return keys }
+    // `7_mask_1` is another mask of `7`, even if there is an image `7_1`.
     return [Array(key.dropLast())] + keys
   }
 
-  /// The folders without words for roles: equal for `p7/p7_image` and `p7/p7_mask`, or for `cat` and `masks/cat`.
-  var places: [[String]] {
-    folders.map { $0.filter { !Self.isRole($0) } }.filter { !$0.isEmpty }
+  /// The folders without type words: equal for `p7/p7_image` and `p7/p7_mask`, or for `cat` and `masks/cat`.
+  var identifyingFolders: [[String]] {
+    folders.map { $0.filter { !Self.isTypeWord($0) } }.filter { !$0.isEmpty }
   }
+
+  var allFolders: Set<[String]> { Set(folders + identifyingFolders) }
 
   /// The folders without their numbers and identifiers: equal for the folders of all patients.
   var folderPattern: [[String]] {
@@ -75,8 +77,8 @@ struct PathWords {
     maskWords.contains(word) || word.hasSuffix("mask") || word.hasSuffix("masks")
   }
 
-  static func isRole(_ word: String) -> Bool {
-    isMaskWord(word) || otherRoleWords.contains(word)
+  static func isTypeWord(_ word: String) -> Bool {
+    isMaskWord(word) || otherTypeWords.contains(word)
   }
 
   /// Returns the runs of letters and the runs of digits, in lower case.

@@ -1,15 +1,15 @@
-/// The words that announce the number of a patient or of a series of images, as in `patient07` and `video_3`.
+/// The words that precede the ID of a patient, or of another unit that groups images, as in `patient07` and `video_3`.
 package enum PatientWords {
-  static let people: Set = [
+  static let persons: Set = [
     "patient", "pat", "pt", "subject", "subj", "sub", "person", "participant", "donor", "volunteer", "case",
   ]
 
-  package static let all = people.union([
+  package static let all = persons.union([
     "animal", "mouse", "rat", "specimen", "biopsy", "study", "session", "video", "vid", "clip", "movie", "series",
     "sequence", "seq", "slide", "track",
   ])
 
-  /// The words for numbers that are no patients.
+  /// The words that precede the number of a slice.
   package static let slices = ["slice", "slc", "frame", "z"]
 
   package static let sites = ["site", "center", "centre", "hospital", "institution", "clinic"]
@@ -20,8 +20,8 @@ package enum PatientWords {
     return text.prefix { !$0.isNumber }.split { !$0.isLetter }.last?.lowercased() ?? ""
   }
 
-  /// Whether the first number in a text follows one of the words.
-  static func announceNumber(in text: some StringProtocol) -> Bool {
+  /// Whether the first number in a text follows a word in `all`.
+  static func hasIDPrefix(_ text: some StringProtocol) -> Bool {
     all.contains(wordBeforeNumber(in: text))
   }
 
@@ -29,6 +29,6 @@ package enum PatientWords {
   static func isPatient(folder: some StringProtocol) -> Bool {
     let number = folder.drop { !$0.isNumber }
     let isNumbered = folder.count - number.count <= 2 && number.count > 1 && number.allSatisfy(\.isNumber)
-    return isNumbered || announceNumber(in: folder)
+    return isNumbered || hasIDPrefix(folder)
   }
 }

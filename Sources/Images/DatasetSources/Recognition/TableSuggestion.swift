@@ -1,17 +1,17 @@
 import Documents
 import Foundation
 
-/// Proposes the columns of a table that names files, by their names and by their cells.
+/// Proposes the columns of a table that lists files, by their names and by their cells.
 package struct TableSuggestion {
   /// The number of rows that are sampled. It is large, since only a few of the listed images may have been downloaded.
   private static let sampleSize = 200
 
-  /// The table, with the first row among its rows, since it may be no header.
+  /// The table, with the first row among its rows, since it may not be a header.
   private let table: CSVTable
 
   private var files: TableFileFinder
 
-  /// Fails if the file is no table.
+  /// Fails if the file is not a table.
   package init?(path: String) {
     guard let table = try? FieldTable.read(path, isHeader: { _ in false }), !table.rows.isEmpty else { return nil }
     self.table = table
@@ -29,11 +29,11 @@ package struct TableSuggestion {
     (try? FieldTable.read(path))?.seemsToHaveBoxes == true
   }
 
-  /// The columns of a table with common names for images and labels, wherever its images are; `nil` for other tables.
+  /// Returns `columns` for a table with common names for images and labels, without looking for its files; else `nil`.
   package static func commonColumns(in path: String) -> [String: String]? {
     guard var table = try? FieldTable.read(path) else { return nil }
-    table.joinBoxColumns(stated: [:])
-    table.joinClassColumns(stated: [:])
+    table.mergeBoxColumns()
+    table.mergeOneHotColumns()
     let names = table.columns
     guard let image = TableColumns.suggestion(for: "image", among: names),
       names.count == 2 || TableColumns.suggestion(for: "label", among: names) != nil
@@ -41,7 +41,7 @@ package struct TableSuggestion {
     return TableColumns.suggestions(for: names, image: image)
   }
 
-  /// The layout of a table with common column names; `nil` if its first row names no existing image.
+  /// Returns the layout of a table with common column names; `nil` if the image in its first row does not exist.
   package static func layout(withCommonNamesIn path: String) -> DatasetLayout? {
     guard var suggestion = TableSuggestion(path: path), let columns = suggestion.columnsByName() else { return nil }
     return .table(path, columns: columns)
@@ -51,12 +51,12 @@ package struct TableSuggestion {
   package var header: [String] { table.rows[0].cells.map(trimmed) }
 
   /// Returns the field `columns` of a study file: by common names, or else with the image column inferred from the
-  /// cells. It is `nil` if no column names images, and may lack the label.
+  /// cells. It is `nil` if no column lists images, and may lack the label.
   package mutating func columns() -> [String: String]? {
     if let columns = columnsByName() { return columns }
-    let counts = header.indices.map { fileCount(inColumn: $0, role: .image) }
+    let counts = header.indices.map { fileCount(inColumn: $0, kind: .image) }
     guard let maxCount = counts.max(), maxCount > 0, let image = counts.firstIndex(of: maxCount) else { return nil }
-    guard FieldTable.isData(header) || namesFile(header[image], role: .image) else {
+    guard FieldTable.containsImageName(header) || refersToFile(header[image], kind: .image) else {
       return addingMaskColumn(to: TableColumns.suggestions(for: header, image: image))
     }
     // Without a header, a study file numbers the columns from 1. Of two columns, the other one has the labels.
@@ -66,18 +66,18 @@ package struct TableSuggestion {
   private mutating func columnsByName() -> [String: String]? {
     guard let columns = Self.commonColumns(in: table.file), table.rows.count > 1,
       let image = TableColumns.index(of: columns["image"] ?? "image", among: header),
-      (try? files.scan(trimmed(table.rows[1].cells[image]), role: .image, location: table.file)) != nil
+      (try? files.findScan(trimmed(table.rows[1].cells[image]), kind: .image, location: table.file)) != nil
     else { return nil }
     return addingMaskColumn(to: columns)
   }
 
-  /// Adds a column such as `mask_filename` if the table has no other masks, and all its sampled cells name files.
+  /// Adds a column such as `mask_filename` if the table has no other masks, and all its sampled cells refer to files.
   private mutating func addingMaskColumn(to columns: [String: String]) -> [String: String] {
-    let names = header
-    guard !names.contains(where: { ["mask", "box"].contains($0.lowercased()) }) else { return columns }
-    for (index, name) in names.enumerated() where name.lowercased().contains("mask") && !columns.values.contains(name) {
+    guard !header.contains(where: { ["mask", "box"].contains($0.lowercased()) }) else { return columns }
+    for (index, name) in header.enumerated() where name.lowercased().contains("mask") && !columns.values.contains(name)
+    {
       let cellCount = sample(ofColumn: index).count
-      guard cellCount > 1, fileCount(inColumn: index, role: .mask) == cellCount else { continue }
+      guard cellCount > 1, fileCount(inColumn: index, kind: .mask) == cellCount else { continue }
       return columns.merging(["mask": name]) { $1 }
     }
     return columns
@@ -89,13 +89,13 @@ package struct TableSuggestion {
     return Set(rows.map { trimmed($0.cells[index]) }).subtracting([""])
   }
 
-  private mutating func fileCount(inColumn index: Int, role: TableFileFinder.Role) -> Int {
-    sample(ofColumn: index).count { namesFile($0, role: role) }
+  private mutating func fileCount(inColumn index: Int, kind: TableFileFinder.FileKind) -> Int {
+    sample(ofColumn: index).count { refersToFile($0, kind: kind) }
   }
 
-  /// Whether a cell names an image file. Masks are no images, even if the cell has their exact path.
-  private mutating func namesFile(_ cell: String, role: TableFileFinder.Role) -> Bool {
-    guard let scan = try? files.scan(cell, role: role, location: table.file) else { return false }
-    return role == .mask || (try? files.isMask(scan.name)) == false
+  /// Whether a cell refers to a file of some kind. A mask never counts as an image, even if its exact path is listed.
+  private mutating func refersToFile(_ cell: String, kind: TableFileFinder.FileKind) -> Bool {
+    guard let scan = try? files.findScan(cell, kind: kind, location: table.file) else { return false }
+    return kind == .mask || (try? files.index().masks.paths.contains(scan.name)) == false
   }
 }

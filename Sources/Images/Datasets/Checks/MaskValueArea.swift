@@ -52,7 +52,7 @@ package struct MaskValueArea: Codable, Sendable, Equatable {
 extension DatasetChecks {
   /// Says which mask values and labels commonly mean something else than what became of them.
   func checkConventions() {
-    for remark in LabelSpelling.conventions(among: manifest.labelSpellings) {
+    for remark in LabelSpelling.warnings(among: manifest.labelSpellings) {
       warn(remark)
     }
     let values = images.masks.presentValues

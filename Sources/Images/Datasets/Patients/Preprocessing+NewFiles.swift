@@ -34,7 +34,9 @@ extension Preprocessing {
     let training = settings.source.layout
     var suggestion = TableSuggestion(path: path)
     let header = suggestion?.header ?? []
-    let known = (training?.table?.columns ?? [:]).filter { DatasetLayout.isField($0.key) && header.contains($0.value) }
+    let known = (training?.table?.columns ?? [:]).filter {
+      DatasetLayout.isReservedField($0.key) && header.contains($0.value)
+    }
     let suggested = (suggestion?.columns() ?? [:]).filter { !known.values.contains($0.value) || $0.key == "image" }
     var layout = DatasetLayout.table(path, columns: suggested.merging(known) { $1 })
     layout.labelRule = training?.labelRule ?? .name

@@ -82,19 +82,17 @@ package struct ImageList {
       let files = Array(rest.prefix { PathKind(of: $0) != .directory && !TableSuggestion.isTable($0) })
       rest = rest.dropFirst(max(files.count, 1))
       if !files.isEmpty {
-        add(
-          try ImageLister(DatasetLayout(root: "", images: []), files: files, patients: patterns, option: patients)
-            .manifest())
+        add(try ImageLister(files: files).manifest(patients: patterns, override: patients))
       } else if PathKind(of: path) == .directory {
         add(try Self.manifest(ofFolder: path, patients, preprocessing), in: path)
       } else {
         var layout = preprocessing.layout(ofTable: path)
         layout.followsLinks = true
-        add(try ImageLister(layout.withoutLabels, patients: patterns, option: patients).manifest(), in: layout.root)
+        add(try ImageLister(layout.withoutLabels).manifest(patients: patterns, override: patients), in: layout.root)
       }
     }
     // A patient may have files in several of the paths.
-    if let note = entries.unitePatients() { omissions.append(note) }
+    omissions += entries.mergePatients().map(\.text)
     guard masks.isEmpty || masks.count == entries.count else {
       throw HeatsweepError("--mask: expected one per image, found \(masks.count) for \(entries.count)")
     }
@@ -145,13 +143,13 @@ package struct ImageList {
     ofFolder path: String, _ patients: PatientRule, _ preprocessing: Preprocessing
   ) throws -> DatasetManifest {
     let patterns = preprocessing.patientPatterns
-    let all = try ImageLister(.allImages(in: path), patients: patterns, option: patients).manifest()
+    let all = try ImageLister(.allImages(in: path)).manifest(patients: patterns, override: patients)
     guard preprocessing.format.patients.problem(with: all.entries) != nil,
       let layout = preprocessing.settings.source.layout, layout.table != nil
     else { return all }
     // Without such a table, the error says how to name the patients.
     let moved = layout.moved(to: path).withoutMasks.withoutLabels
-    return (try? ImageLister(moved, patients: patterns, option: patients).manifest()) ?? all
+    return (try? ImageLister(moved).manifest(patients: patterns, override: patients)) ?? all
   }
 
   /// - Parameter folder: the prefix for the names of the images.
@@ -159,13 +157,13 @@ package struct ImageList {
     let prefix = folder.isEmpty || folder.hasSuffix("/") ? folder : folder + "/"
     unusableFiles += manifest.unusableFiles
     switch purpose {
-    case .test: omissions += manifest.omissionNotes
+    case .test: omissions += manifest.notes(ofKinds: .omission, .missingImages)
     case .prediction:
-      omissions += manifest.omissionNotes.filter { $0 != manifest.absenceNote }
-      omissions += manifest.notes.filter { $0.kind == .recognizedMasks }.map(\.text)
-      unusableFiles += manifest.absentFiles
+      omissions += manifest.notes(ofKinds: .omission)
+      omissions += manifest.notes(ofKinds: .recognizedMasks)
+      unusableFiles += manifest.missingFiles
     }
-    omissions += manifest.spellingNotes
+    omissions += manifest.notes(ofKinds: .mergedPatients)
     entries += manifest.entries.map { listed in
       var entry = listed
       if !listed.name.hasPrefix("/") { entry.name = prefix + listed.name }

@@ -106,7 +106,7 @@ extension TargetFormat {
     maskValues: MaskValues, markedValue: UInt8
   )? {
     let marksIrrelevantRegion = format.masksMarkIrrelevantRegion
-    // If masks consist only of ignored boxes, `MaskAssigner` makes them mark the irrelevant region.
+    // If masks consist only of ignored boxes, `assignMasks` makes them mark the irrelevant region.
     let hasOnlyBoxes =
       !settings.irrelevantBoxes.isEmpty && marksIrrelevantRegion && !settings.maskValues.marksIrrelevantRegion
     let region = marksIrrelevantRegion ? Region.marker : .inside

@@ -29,7 +29,7 @@ struct DatasetBuilder {
     var format = ImageFormat(
       height: stored.size.rows, width: stored.size.columns, channels: stored.channels, bits: stored.bits,
       classes: classes, segments: segments)
-    format.positiveClass = ClassFinder.positiveClass(among: classes, named: settings.positive)
+    format.positiveClass = ClassName.positiveClass(among: classes, named: settings.positive)
     format.hasSoftMasks = images.maskEncoding == .weights
     format.patients = PatientFormat(manifest.entries, settings)
     format.ctWindow = settings.ctWindow
@@ -117,7 +117,7 @@ struct DatasetBuilder {
   }
 
   private func checkGroupCount() throws {
-    let count = Set(images.samples.map { $0.group.flatMap(Spelling.ofValue) }).count
+    let count = Set(images.samples.map { $0.group.flatMap(Spelling.normalizedValue) }).count
     guard count > ColumnCoding.maxGroupCount else { return }
     throw DatasetError(
       settings.source.path, expected: "at most \(ColumnCoding.maxGroupCount) groups", found: "\(count)")
@@ -149,7 +149,7 @@ struct DatasetBuilder {
       fingerprint: DatasetFingerprint(images, settings), warnings: [])
     if properties.classCount < classes.count { summary.propertyClassCount = properties.classCount }
     summary.unusableFiles = images.unusableFiles
-    summary.layout = manifest.layout
+    summary.layout = manifest.layoutDescription
     summary.labels = manifest.labelSpellings
     summary.maskValues = MaskValueArea.all(in: images, settings)
     summary.screening = screening

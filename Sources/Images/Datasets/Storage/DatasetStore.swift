@@ -46,7 +46,7 @@ package final class DatasetStore: Sendable {
   package func dataset(
     _ settings: DatasetSettings, seed: UInt64, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
-    let request = Request(settings: settings.withoutColumnChoices, seed: seed)
+    let request = Request(settings: settings.withoutColumnSettings, seed: seed)
     if let known = opened.withLock({ $0.first { $0.request == request }?.dataset }) {
       return try known.choosingColumns(of: settings)
     }

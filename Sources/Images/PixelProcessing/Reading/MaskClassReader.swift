@@ -13,7 +13,7 @@ package struct MaskClassReader {
   /// Reads the masks if they define the classes, and returns the manifest with an entry for each image or slice whose
   /// mask shows one class.
   package func addingClasses(to manifest: DatasetManifest) throws -> DatasetManifest {
-    guard let maskClass = settings.source.maskClass else { return manifest }
+    guard let maskClass = settings.source.layout?.maskClass else { return manifest }
     let masked = manifest.entries.filter { $0.mask != nil }
     let results = concurrentMap(masked.count, threads: AvailableCores.count) { index in
       Result { try slices(of: masked[index], maskClass) }

@@ -117,7 +117,7 @@ package enum StackReader {
     do {
       if let mask = entry.mask { try stack.readMasks(mask, maskValues, location: entry.location) }
     } catch let error as DatasetError {
-      throw error.defect.map { error.caused(by: $0.inMask) } ?? error
+      throw error.defect.map { error.caused(by: $0.forMask) } ?? error
     }
     // Masks without a position have the voxel order of the file, and so they are read first.
     stack.cutAlongSliceAxis()

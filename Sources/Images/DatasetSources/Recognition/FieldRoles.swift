@@ -1,9 +1,8 @@
 import Images
 
-/// Tells what the fields of paths mean, by their values and the words before them.
-struct FieldNames {
-  /// The smallest number of values that a field of patients has. With fewer values, a field is rather a class, a view
-  /// or a site.
+/// Infers the roles of path fields, such as `patient`, from their values and the words before them.
+struct FieldRoles {
+  /// The minimum number of distinct patients. A field with fewer values is more likely a class, a view or a site.
   private static let minPatients = 5
 
   private static let maxViews = 8
@@ -12,7 +11,7 @@ struct FieldNames {
   private let hasVolumes: Bool
   private let hasMasks: Bool
 
-  /// The names of the fields whose meaning is clear, by their index.
+  /// The names of the fields whose role is clear, by their index.
   private(set) var names: [Int: String] = [:]
 
   /// The indices of the other fields that can be the class.
@@ -24,50 +23,51 @@ struct FieldNames {
     self.hasVolumes = hasVolumes
     self.hasMasks = hasMasks
     names = known
-    name("split") { $0.isSplit($1) }
-    name("site") { $0.isSite($1) }
-    name("patient") { $0.isPatient($1) }
-    name("view") { $0.isView($1) }
-    name("slice") { $0.isSlice($1) }
+    assign("split", to: fields.indices.filter(isSplit))
+    assign("site", to: fields.indices.filter { PatientWords.sites.contains(word(before: $0)) })
+    assign("patient", to: fields.indices.filter(isPatient))
+    if let patientField { assign("view", to: fields.indices.filter { isView($0, of: patientField) }) }
+    assign("slice", to: fields.indices.filter(isSlice))
     classCandidates = fields.indices.filter { names[$0] == nil && canBeClass($0) }
   }
 
-  /// The patient for each path; `nil` if it is unknown.
-  var patients: [String?] {
-    patientField.map { fields[$0].values } ?? (fields.first?.values ?? []).map { _ in nil }
+  /// The patient of each path; `nil` if no field is the patient.
+  var patients: [String]? { patientField.map { fields[$0].values } }
+
+  /// Whether the patients are folders, or several levels of folders can be the class.
+  var hasAmbiguousFolders: Bool {
+    patientField.map { fields[$0].isInFolder } == true || classCandidates.count { fields[$0].isInFolder } > 1
   }
 
-  /// The only folder that can be the class, apart from those that divide it further.
+  /// The outermost folder field that can be the class, provided that the other such fields only subdivide it.
   var classFolder: Int? {
     let folders = classCandidates.filter { fields[$0].isInFolder }
     guard let outer = folders.first, folders.allSatisfy({ determines($0, outer) }) else { return nil }
-    // A folder `images` beside `test_images` says what its files are, not what they show.
-    guard Set(fields[outer].values.map { $0.lowercased() }).isDisjoint(with: ImagePath.imageFolders) else { return nil }
+    let values = Set(fields[outer].values)
+    // A folder such as `images` next to `test_images` is named after a type of files, not a class.
+    if values.contains(where: { ImagePath.imageFolders.contains($0.lowercased()) }) { return nil }
     // Names such as `group00041` are serial numbers, unlike `grade2`, or `n01443537` in ImageNet.
-    guard !Set(fields[outer].values).allSatisfy({ $0.wholeMatch(of: /[A-Za-z]{2,}[ _-]?[0-9]{4,}/) != nil }) else {
-      return nil
-    }
-    // Folders that each have their own splits and masks are as often collections from several sources as classes.
+    if values.allSatisfy({ $0.wholeMatch(of: /[A-Za-z]{2,}[ _-]?[0-9]{4,}/) != nil }) { return nil }
+    // Folders that each have their own splits and masks are as likely source datasets as classes.
     let containsSplits = names.contains { $0.value == "split" && $0.key > outer }
     return hasMasks && containsSplits ? nil : outer
   }
 
   private var patientField: Int? { names.first { $0.value == "patient" }?.key }
 
-  /// Gives a name to the first field without one that meets a condition.
-  private mutating func name(_ name: String, where condition: (FieldNames, Int) -> Bool) {
-    guard !names.values.contains(name) else { return }
-    if let index = fields.indices.first(where: { names[$0] == nil && condition(self, $0) }) { names[index] = name }
+  /// Gives a role to the first of the candidates that has none, unless a field has that role already.
+  private mutating func assign(_ role: String, to candidates: [Int]) {
+    if !names.values.contains(role), let index = candidates.first(where: { names[$0] == nil }) { names[index] = role }
   }
 
-  /// The last word before the first number of a field, such as `case` for `case_07` and `Case07`.
+  /// Returns the last word before the first number of a field, such as `case` for `case_07` and `Case07`.
   private func word(before index: Int) -> String {
     let starts = Set(fields[index].values.map { $0.prefix { !$0.isNumber }.lowercased() })
     let text = fields[index].prefix + (starts.count == 1 ? starts.joined() : "")
     return String(text.split { !$0.isLetter }.last ?? "")
   }
 
-  /// Whether paths that agree in one field also agree in another one.
+  /// Whether the value of the first field determines that of the second.
   private func determines(_ first: Int, _ second: Int) -> Bool {
     pairCount(first, second) == Set(fields[first].values).count
   }
@@ -78,7 +78,7 @@ struct FieldNames {
 
   private func canBeClass(_ index: Int) -> Bool {
     FieldValues(values: fields[index].values).canBeClass(
-      patients: patients, allowsManyNumbers: fields[index].isInFolder, allowsStrays: !fields[index].isInFolder)
+      patients: patients, allowsManyNumbers: fields[index].isInFolder, allowsOutliers: !fields[index].isInFolder)
   }
 
   private func isSplit(_ index: Int) -> Bool {
@@ -86,34 +86,29 @@ struct FieldNames {
     return !splits.contains(nil) && splits.contains(.training)
   }
 
-  private func isSite(_ index: Int) -> Bool {
-    PatientWords.sites.contains(word(before: index))
-  }
-
   private func isPatient(_ index: Int) -> Bool {
     let values = Set(fields[index].values)
     let pathCount = fields[index].values.count
     // Numbers that restart in each class, site or split belong to different patients.
     guard values.count >= Self.minPatients, (0..<index).allSatisfy({ determines(index, $0) }) else { return false }
-    // A name that only one file has says nothing about patients, and may recur in another folder of new files.
+    // A value that is unique per file groups nothing, and may recur in another folder of new files.
     guard fields[index].isInFolder || values.count < pathCount else { return false }
-    if PatientWords.people.contains(word(before: index)) { return true }
+    if PatientWords.persons.contains(word(before: index)) { return true }
+    // Names without numbers are patients only if each has exactly one volume.
     guard values.allSatisfy({ $0.contains(where: \.isNumber) }) else { return hasVolumes && values.count == pathCount }
     guard fields[index].isInFolder else {
+      // A number in a file name is a patient if a slice or a view follows it.
       let later = fields.indices[(index + 1)...]
       return later.contains { PatientWords.slices.contains(word(before: $0)) || isView($0, of: index) }
     }
     // Classes can have numbers, too, as in ImageNet. But they have many images, and rarely masks.
     let hasSeveralNumbers = values.allSatisfy { $0.split { !$0.isNumber }.count > 1 }
-    let isCrowded = values.count > 10 && (hasMasks || hasVolumes || hasSeveralNumbers)
-    return isCrowded || pathCount < SplitFractions.minFolds * values.count
+    let hasManyValues = values.count > FieldValues.maxNumberedClasses
+    let hasFewImagesPerValue = pathCount < SplitFractions.minFolds * values.count
+    return hasFewImagesPerValue || (hasManyValues && (hasMasks || hasVolumes || hasSeveralNumbers))
   }
 
-  private func isView(_ index: Int) -> Bool {
-    patientField.map { isView(index, of: $0) } ?? false
-  }
-
-  /// Whether a field has a few words, of which nearly every patient has each.
+  /// Whether a field has a few non-numeric values, and at least 90 % of their combinations with patients occur.
   private func isView(_ index: Int, of patient: Int) -> Bool {
     let values = Set(fields[index].values)
     let pairs = pairCount(patient, index)
@@ -125,9 +120,8 @@ struct FieldNames {
   }
 
   private func isSlice(_ index: Int) -> Bool {
-    guard !hasVolumes, !fields[index].isInFolder, fields[index].values.allSatisfy({ UInt($0) != nil }) else {
-      return false
-    }
+    let areNumbers = fields[index].values.allSatisfy { UInt($0) != nil }
+    guard areNumbers, !hasVolumes, !fields[index].isInFolder else { return false }
     if PatientWords.slices.contains(word(before: index)) { return true }
     guard let patient = patientField else { return false }
     return pairCount(patient, index) > 2 * Set(fields[patient].values).count

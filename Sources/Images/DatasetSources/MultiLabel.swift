@@ -1,28 +1,28 @@
 import Documents
 
-/// The ways in which tables give an image several labels, which models cannot be trained on.
-enum SeveralLabels {
+/// The handling of tables that give an image several labels. Models are trained on one class per image.
+enum MultiLabel {
   /// The characters between the labels in a cell, as in `Effusion|Infiltration`.
   static let separators: [Character] = ["|", ";", ","]
 
-  /// The beginning of errors, before the advice.
+  /// The description of the problem in errors.
   static let problem = "several labels per image are not supported"
 
-  /// The advice for labels in one column.
+  /// Returns a hint on how to train one label against the rest.
   static func advice(label: String) -> String {
     "To train one label against its absence, set `single_label: \(YAMLText.scalar(label))`"
   }
 
   static func labels(in cell: String) -> [String] {
-    cell.split(whereSeparator: separators.contains).map { trimmed(String($0)) }
+    cell.split(whereSeparator: separators.contains).map(trimmed)
   }
 
-  /// The two classes of the field `single_label`, the positive one last.
+  /// Returns the two classes of the field `single_label`, the positive one last.
   static func classes(ofSingleLabel label: String) -> [String] {
     ["no \(label)", label]
   }
 
-  /// Rejects a table with a column of 0 and 1 per label if a row has several.
+  /// Rejects a table whose labels are multi-hot encoded, with one column per label.
   static func rejectColumns(of table: CSVTable) throws {
     // In tables such as CheXpert's, -1 and empty cells stand for unknown findings.
     let columns = table.columns.indices.filter { column in

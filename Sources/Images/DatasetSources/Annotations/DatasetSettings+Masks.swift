@@ -1,0 +1,70 @@
+import Documents
+import Images
+
+extension DatasetSettings {
+  /// Gives the images their masks from `maskFolder` or `annotations`, and adds the values in use to `maskValues`.
+  package mutating func assignMasks(in manifest: inout DatasetManifest) throws {
+    if maskSearch == .disabled { manifest.entries.set(\.mask, to: nil) }
+    if maskSearch == .automatic, !manifest.hasMasks {
+      throw DatasetError(
+        source.path,
+        "`masks: auto`: no file looks like a mask and has the name of an image. Set `masks` to their folder")
+    }
+    if let folder = maskFolder {
+      removeListedMasks(from: &manifest, replacedBy: "masks")
+      try manifest.addMasks(in: folder)
+      try maskValues.readLabelMap(ofMasksIn: folder)
+    } else if let path = annotations {
+      removeListedMasks(from: &manifest, replacedBy: "annotations")
+      try addObjects(of: path, to: &manifest)
+    }
+    if !irrelevantBoxes.isEmpty { maskValues.addIrrelevantBoxes(hasMasks: manifest.hasMasks) }
+  }
+
+  private func removeListedMasks(from manifest: inout DatasetManifest, replacedBy field: String) {
+    let count = manifest.entries.count { $0.mask != nil }
+    if count > 0, source.layout?.recognizesMasks != true {
+      manifest.notes.append("`\(field)` replaces the masks that the dataset lists for \(count.counted("image")).")
+    }
+    manifest.entries.set(\.mask, to: nil)
+  }
+
+  private mutating func addObjects(of path: String, to manifest: inout DatasetManifest) throws {
+    let files = try AnnotationFiles(path: path)
+    try maskValues.requireLabels(among: files.categories, location: path)
+    let values = maskValues.assignValues(to: files.categories)
+    let matched = try MatchedAnnotations(files, entries: manifest.entries, location: path)
+    let shapesByImage = matched.shapesByImage(values: values)
+    guard !shapesByImage.isEmpty else {
+      let names = maskValues.labels.map { quoted($0.name) }.joined(separator: " or ")
+      throw DatasetError(path, "no image of the dataset has an object of \(names); found \(matched.objectCounts)")
+    }
+    // Objects can overlap. Irrelevant objects are drawn last, over relevant objects.
+    let regions = maskValues.regions
+    let drawingOrder = [.inside] + maskValues.namedRegions.map { Region.named($0.name) } + [.marker]
+    for (image, shapes) in shapesByImage {
+      guard !manifest.entries[image.entryIndices[0]].pixels.isVolume else {
+        throw DatasetError(path, expected: "annotations of images", found: "some of the volume \(quoted(image.name))")
+      }
+      let sorted = drawingOrder.flatMap { region in shapes.filter { regions[Int($0.value)] == region } }
+      manifest.setMask(.shapes(sorted), of: image)
+    }
+    try matched.reportProblems(in: &manifest)
+  }
+}
+
+extension DatasetManifest {
+  mutating func setMask(_ mask: MaskSource, of image: ImageMatcher.Image) {
+    for index in image.entryIndices {
+      entries[index].mask = mask
+    }
+  }
+
+  /// Returns the manifest with the masks that some settings select, for callers that need no mask values.
+  package func withMasks(of settings: DatasetSettings) throws -> DatasetManifest {
+    var manifest = self
+    var settings = settings
+    try settings.assignMasks(in: &manifest)
+    return manifest
+  }
+}

@@ -1,0 +1,61 @@
+import Documents
+
+/// Annotations, and the images of a dataset to which they belong.
+struct MatchedAnnotations {
+  private let files: AnnotationFiles
+  private let matcher: ImageMatcher
+  private let location: String
+
+  /// Each annotated image, with the image of the dataset if there is one.
+  private let pairs: [(annotated: AnnotatedImage, image: ImageMatcher.Image?)]
+
+  /// - Throws: `DatasetError` if no annotated image is in the dataset.
+  init(_ files: AnnotationFiles, entries: [ManifestEntry], location: String) throws {
+    self.files = files
+    self.location = location
+    matcher = ImageMatcher(entries)
+    pairs = Array(zip(files.images, try matcher.images(for: files.images.map(\.imagePaths), location: location)))
+    guard pairs.allSatisfy({ $0.image == nil }) else { return }
+    let examples = "the annotations name \(quoted(files.images[0].paths[0])), the dataset \(matcher.exampleName)"
+    throw DatasetError(location, "no annotated image is in the dataset: \(examples)")
+  }
+
+  /// The numbers of objects in the most frequent categories, for messages.
+  var objectCounts: String {
+    let objects = pairs.filter { $0.image != nil }.flatMap(\.annotated.objects)
+    let counts = Dictionary(grouping: objects, by: \.category).mapValues(\.count)
+    let mostFrequent = counts.sorted { (-$0.value, $0.key) < (-$1.value, $1.key) }.prefix(10)
+    return mostFrequent.map { "\($0.value) of \(quoted($0.key))" }.joined(separator: ", ")
+  }
+
+  /// Returns the objects whose categories have a mask value, for each image that has any.
+  func shapesByImage(values: [String: UInt8]) -> [(image: ImageMatcher.Image, shapes: [MaskShape])] {
+    var shapes: [ImageMatcher.Image: [MaskShape]] = [:]
+    for case (let annotated, let image?) in pairs {
+      for object in annotated.objects {
+        guard let value = values[object.category] else { continue }
+        shapes[image, default: []].append(MaskShape(value: value, outline: object.outline, imageSize: annotated.size))
+      }
+    }
+    return matcher.images.compactMap { image in shapes[image].map { (image, $0) } }
+  }
+
+  /// Marks the masks whose files are damaged, and adds notes about formats and about unmatched images and files.
+  func reportProblems(in manifest: inout DatasetManifest) throws {
+    for (file, error) in files.damagedFiles {
+      // A file with the name of an image affects only that image. Any other file may have objects of all images.
+      guard let image = try matcher.images(for: [[ImagePath(file)]], location: location)[0] else { throw error }
+      manifest.setMask(.unusable(error.caused(by: .damagedMask)), of: image)
+    }
+    let lines = [manifest.layoutDescription].compactMap(\.self) + files.formatNotes.sorted()
+    manifest.layoutDescription = lines.joined(separator: "\n")
+    let count = Set(pairs.compactMap(\.image)).count
+    if count < matcher.images.count {
+      let total = matcher.images.count.counted("image")
+      manifest.notes.append("Objects are annotated in \(count) of \(total): \(objectCounts).")
+    }
+    let unmatched = pairs.filter { $0.image == nil }.map(\.annotated.paths[0])
+    manifest.notes.add(unmatched, noun: "annotated image", "not in the dataset")
+    manifest.notes.add(files.otherFiles, noun: "file", "in \(location) without annotations")
+  }
+}

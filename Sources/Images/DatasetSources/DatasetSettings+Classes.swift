@@ -1,0 +1,91 @@
+import Documents
+
+/// Finds the classes among the labels of a dataset, and rejects labels that cannot be classes.
+extension DatasetSettings {
+  /// The minimum number of distinct numeric labels that are treated as a continuous quantity.
+  private static let minContinuousValues = 4
+
+  /// Returns the class names. Each class has at least one image.
+  package func classNames(in manifest: DatasetManifest) throws -> [String] {
+    let labels = Set(manifest.entries.map(\.label))
+    if classes == nil {
+      try checkClassFolders(manifest)
+      try rejectLists(labels, manifest)
+      try rejectSpellings(labels)
+      if manifest.hasLabelColumn { try rejectContinuous(labels) }
+    }
+    let available = manifest.classOrder.map { $0.filter(labels.contains) } ?? ClassName.sorted(labels)
+    let classes = classes ?? available
+    let missing = classes.filter { !labels.contains($0) }
+    guard missing.isEmpty else {
+      throw classError("no images of \(ClassName.phrase(missing)); the dataset has \(available.quotedPrefix())")
+    }
+    guard ClassName.allowedCount.contains(classes.count) else {
+      // Missing images may be the cause. Unlike a note, an error does not end with a period.
+      let cause = manifest.notes(ofKinds: .missingImages).map { ". \($0.dropLast())" }.joined()
+      throw classError("expected 2 to 1000 classes, found \(classes.count): \(classes.quotedPrefix(5))\(cause)")
+    }
+    try checkPositive(among: classes)
+    return classes
+  }
+
+  /// Rejects labels that seem to be a continuous quantity: many different numbers, not all of which are integers.
+  private func rejectContinuous(_ labels: Set<String>) throws {
+    guard labels.count >= Self.minContinuousValues, labels.allSatisfy({ decimalNumber($0) != nil }),
+      let nonInteger = labels.sorted().first(where: { decimalNumber($0)?.rounded() != decimalNumber($0) })
+    else { return }
+    throw classError(
+      """
+      the labels are \(labels.count) different numbers, such as \(quoted(nonInteger)). Set `label_threshold` to \
+      divide them into two classes, or list the classes in `classes`
+      """)
+  }
+
+  /// Rejects different spellings of a class, such as `cat` and `Cat` or `1` and `1.0`, which would be two classes.
+  private func rejectSpellings(_ labels: Set<String>) throws {
+    let spellings = Dictionary(grouping: labels.sorted()) { label in
+      let words = label.lowercased().split { $0.isWhitespace || $0 == "_" || $0 == "-" }.joined(separator: " ")
+      return decimalNumber(label).map { "\($0)" } ?? words
+    }
+    let groups = spellings.values.filter { $0.count > 1 }.map { $0.map(quoted).list("and") }.sorted()
+    guard let first = groups.first else { return }
+    let others = groups.dropFirst().map { "; so are \($0)" }.joined()
+    throw classError(
+      "\(first) are probably the same class\(others). Write each class in one way, or list all in `classes`")
+  }
+
+  /// Rejects labels that list several classes, such as `Effusion|Infiltration`: each combination would become a class.
+  private func rejectLists(_ labels: Set<String>, _ manifest: DatasetManifest) throws {
+    func isList(_ label: String) -> Bool {
+      MultiLabel.separators.contains { separator in
+        let parts = label.split(separator: separator).map(trimmed)
+        guard parts.count > 1 else { return false }
+        // Commas and semicolons also occur in class names. They are separators only if every part is a label.
+        return separator == "|" ? parts.contains(where: labels.contains) : parts.allSatisfy(labels.contains)
+      }
+    }
+
+    guard let entry = manifest.entries.first(where: { isList($0.label) }) else { return }
+    let classes = ClassName.sorted(labels.filter { !isList($0) }).prefix(2)
+    var advice = ""
+    if manifest.hasLabelColumn, let label = MultiLabel.labels(in: entry.label).first {
+      advice = "\(MultiLabel.advice(label: label)). "
+    }
+    throw DatasetError(
+      entry.location,
+      """
+      the label \(quoted(entry.label)) lists several classes, but \(MultiLabel.problem). \(advice)To keep only \
+      images with a single class, list the classes, such as \(ClassName.setting(classes))
+      """)
+  }
+
+  private func checkPositive(among names: [String]) throws {
+    guard let positive else { return }
+    guard names.contains(positive) else { throw classError("`positive`: expected one of \(names.quotedPrefix())") }
+    guard names.count == 2 else { throw classError("`positive` applies only to two classes, found \(names.count)") }
+  }
+
+  private func classError(_ problem: String) -> DatasetError {
+    DatasetError(source.path, problem)
+  }
+}

@@ -1,0 +1,31 @@
+import Images
+
+extension DatasetSplit {
+  /// The split names that tables and arrays may contain, for errors.
+  static let expectedNames = "`training`, `validation` or `test`, or all of 0, 1 and 2"
+
+  /// Parses the name of a split or of its folder; `nil` for other names.
+  package init?(name: String) {
+    switch name.lowercased() {
+    case "training", "train": self = .training
+    case "validation", "valid", "val": self = .validation
+    case "testing", "test": self = .test
+    default: return nil
+    }
+  }
+
+  /// Maps the values of a column or array to splits. They are names, or 0 for training, 1 for validation and 2 for
+  /// test. Numbers are valid only if all three occur, since 0 and 1 alone can also mean no and yes.
+  package static func splits(named values: Set<String>) -> [String: DatasetSplit] {
+    // pandas writes 1 as 1.0 in a column that has had empty cells.
+    let splitsByNumber: [Double?: DatasetSplit] = [0: .training, 1: .validation, 2: .test]
+    let areNumbered = Set(values.map(decimalNumber)).isSuperset(of: splitsByNumber.keys)
+    var splits: [String: DatasetSplit] = [:]
+    for value in values {
+      splits[value] = DatasetSplit(name: value) ?? (areNumbered ? splitsByNumber[decimalNumber(value)] : nil)
+    }
+    return splits
+  }
+
+  package var index: Int { Self.allCases.firstIndex(of: self) ?? 0 }
+}

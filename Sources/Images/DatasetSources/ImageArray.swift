@@ -1,0 +1,62 @@
+import Images
+
+/// An array of images or masks. It is a class, so that thousands of manifest entries share one array.
+package final class ImageArray: Sendable, Hashable {
+  package let array: NumPyArray
+
+  /// The file, and the array in it, for errors.
+  package let location: String
+
+  package let count: Int
+  package let channels: Int
+  package let size: PixelSize
+
+  package var isUInt8: Bool { array.isUInt8 }
+
+  /// - Parameter allowsColor: whether three channels are valid, too.
+  package init(_ array: NumPyArray, location: String, allowsColor: Bool) throws {
+    let shape = array.shape
+    let expected =
+      "a numeric array, images x rows x columns" + (allowsColor ? " or images x rows x columns x 1 or 3" : "")
+    let allowedChannels = allowsColor ? [1, 3] : [1]
+    let isValid = shape.count == 3 || (shape.count == 4 && allowedChannels.contains(shape[3]))
+    guard !array.isString, isValid, shape[0] >= 1 else {
+      throw DatasetError(location, expected: expected, found: array.contents).caused(by: .unsupportedFile)
+    }
+    let sides = 1...PixelSize.maxSourceSide
+    guard sides.contains(shape[1]), sides.contains(shape[2]) else {
+      throw DatasetError(location, expected: "1 to \(PixelSize.maxSourceSide) rows and columns", found: array.contents)
+        .caused(by: .unsupportedFile)
+    }
+    guard shape[0] <= DatasetManifest.maxImages else {
+      throw DatasetError(location, expected: "at most \(DatasetManifest.maxImages) images", found: "\(shape[0])")
+    }
+    self.array = array
+    self.location = location
+    count = shape[0]
+    channels = shape.count == 4 ? shape[3] : 1
+    size = PixelSize(rows: shape[1], columns: shape[2])
+  }
+
+  package static func description(of shape: [Int]) -> String {
+    "(" + shape.map(String.init).joined(separator: ", ") + ")"
+  }
+
+  /// Returns the values of an entry, height x width x channels.
+  package func values(at index: Int) throws -> [Float] {
+    try withErrorLocation("\(location)[\(index)]") { try array.numbers(at: index) }
+  }
+
+  package static func == (first: ImageArray, second: ImageArray) -> Bool {
+    first === second
+  }
+
+  package func hash(into hasher: inout Hasher) {
+    hasher.combine(ObjectIdentifier(self))
+  }
+}
+
+extension NumPyArray {
+  /// A description of the contents, for errors.
+  package var contents: String { isString ? "strings" : "the shape \(ImageArray.description(of: shape))" }
+}

@@ -1,0 +1,120 @@
+import Documents
+import Foundation
+import Images
+
+/// Stacks the DICOM files of each series into volumes, ordered by their position along the normal of the slices.
+struct VolumeAssembler {
+  private typealias Slice = (file: Scans.File, header: DICOMHeader, plane: VoxelAffine)
+
+  private struct SeriesKey: Hashable {
+    var groupID: AnyHashable?
+    var folder: String
+    var series: String
+    var size: PixelSize
+  }
+
+  /// The slices of each volume, and a group of one file for each image that is not in a volume. They are unordered.
+  private(set) var groups: [[Scans.File]] = []
+
+  /// The files that are left out because another file of their series has the same position.
+  private var repeatedFiles: [Scans.File] = []
+
+  /// The first file of each series whose numbers of files per position are too uneven for volumes.
+  private var irregularSeries: [Scans.File] = []
+
+  init(_ files: [Scans.File], groupIDs: [String: AnyHashable]) {
+    var series: [SeriesKey: [Slice]] = [:]
+    for file in files {
+      guard let header = file.header, header.frames.count == 1, let plane = header.frames[0].plane,
+        !header.series.isEmpty
+      else {
+        groups.append([file])
+        continue
+      }
+      let size = PixelSize(rows: header.rows, columns: header.columns)
+      let key = SeriesKey(groupID: groupIDs[file.image.path], folder: file.folder, series: header.series, size: size)
+      series[key, default: []].append((file, header, plane))
+    }
+    for stack in series.values.flatMap(Self.groupedByOrientation) {
+      addVolumes(of: stack)
+    }
+  }
+
+  var notes: [ManifestNote] {
+    let repeated = "Left out DICOM files that repeat a position of their series:"
+    let irregular = "Some DICOM series are read as single images, since their numbers of files per position are uneven:"
+    return [Self.note(repeated, repeatedFiles), Self.note(irregular + " those of", irregularSeries)].compactMap(\.self)
+  }
+
+  private static func note(_ text: String, _ files: [Scans.File]) -> ManifestNote? {
+    guard !files.isEmpty else { return nil }
+    // `quoted` would cut off the file names, which are at the ends of the paths.
+    let listed = files.sorted { $0.index < $1.index }.prefix(10)
+    var items = listed.map { "`\(DocumentField.sanitized($0.image.path.unicodeScalars))`" }
+    if files.count > listed.count { items.append("\(files.count - listed.count) more") }
+    return .omission("\(text) \(items.list("and")).")
+  }
+
+  private static func groupedByOrientation(_ slices: [Slice]) -> [[Slice]] {
+    var stacks: [[Slice]] = []
+    for slice in slices {
+      let index = stacks.firstIndex { $0[0].plane.hasSteps(of: slice.plane) } ?? stacks.count
+      if index == stacks.count { stacks.append([]) }
+      stacks[index].append(slice)
+    }
+    return stacks
+  }
+
+  private static func groupedByPosition(_ stack: [Slice]) -> [[Slice]] {
+    let plane = stack[0].plane
+    var positions: [[Slice]] = []
+    var previousOffset = -Double.infinity
+    for slice in stack.sorted(by: { plane.height(of: $0.plane) < plane.height(of: $1.plane) }) {
+      let offset = plane.height(of: slice.plane)
+      if positions.isEmpty || offset - previousOffset > plane.tolerance { positions.append([]) }
+      positions[positions.count - 1].append(slice)
+      previousOffset = offset
+    }
+    return positions
+  }
+
+  /// Adds one volume per complete repetition of the positions, as in a cine series, and leaves out surplus files.
+  private mutating func addVolumes(of stack: [Slice]) {
+    let slicesByPosition = Self.groupedByPosition(stack)
+    guard slicesByPosition.count > 1 else {
+      groups += stack.map { [$0.file] }
+      return
+    }
+    let positions = slicesByPosition.map(Self.distinctFiles)
+    let volumeCount = positions.map(\.count).min() ?? 0
+    let volumes = (0..<volumeCount).map { volume in positions.map { $0[volume] } }
+    let used = Set(volumes.joined().map(\.index))
+    // Volumes that lack half of the files would not represent the series.
+    if 2 * used.count > positions.joined().count {
+      groups += volumes
+      repeatedFiles += stack.map(\.file).filter { !used.contains($0.index) }
+    } else {
+      groups += stack.map { [$0.file] }
+      irregularSeries.append(stack[0].file)
+    }
+  }
+
+  /// Returns the files at one position in the order of their instance numbers, without copies.
+  private static func distinctFiles(_ slices: [Slice]) -> [Scans.File] {
+    let sorted = slices.sorted { ($0.header.instanceNumber, $0.file.index) < ($1.header.instanceNumber, $1.file.index) }
+    var distinct: [Slice] = []
+    for slice in sorted where !distinct.contains(where: { isCopy(slice, of: $0) }) {
+      distinct.append(slice)
+    }
+    return distinct.map(\.file)
+  }
+
+  private static func isCopy(_ slice: Slice, of other: Slice) -> Bool {
+    guard slice.header.instanceNumber == other.header.instanceNumber,
+      slice.header.frames[0].id == other.header.frames[0].id
+    else { return false }
+    // Some programs give all files the same identifiers, so the contents are compared too.
+    let paths = [slice, other].map { $0.file.image.pixels.files[0].resolvingSymlinksInPath().path }
+    return FileManager.default.contentsEqual(atPath: paths[0], andPath: paths[1])
+  }
+}
