@@ -97,7 +97,7 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   /// The accuracy of a property that does not reveal the class.
   var propertyChance: Double { 1 / Double(propertyClassCount ?? classes.count) }
 
-  /// A description of the dataset's layout; see `DatasetManifest.layout`.
+  /// A description of the dataset's layout; see `DatasetManifest.layoutDescription`.
   package var layout: String?
 
   /// The spellings of the labels; empty unless a table has the labels.
