@@ -7,7 +7,7 @@ import Foundation
 func datasetKey(_ settings: DatasetSettings, _ manifest: DatasetManifest, seed: UInt64, build: String) -> String {
   var hash = DatasetKeyHash()
   // Settings can always be encoded: they are sent to workers as JSON.
-  let json = (try? JSONEncoder.stable.encode(settings.withoutColumnChoices)) ?? Data()
+  let json = (try? JSONEncoder.stable.encode(settings.withoutColumnSettings)) ?? Data()
   hash.add(build, "\(seed)", String(decoding: json, as: UTF8.self))
   var manifestWithoutEntries = manifest
   manifestWithoutEntries.entries = []
@@ -67,7 +67,7 @@ private struct DatasetKeyHash {
       }
     }
     add(
-      entry.slice.map { "slice \($0)" } ?? "", entry.label, entry.patient.description, entry.split?.rawValue ?? "",
+      entry.slice.map { "slice \($0)" } ?? "", entry.label, entry.patient.name ?? "", entry.split?.rawValue ?? "",
       entry.group.map { "group \($0)" } ?? "", entry.view.map { "view \($0)" } ?? "", entry.name)
   }
 
