@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 import Report
 import Studies
@@ -74,7 +75,7 @@ import Testing
     ("mean: 0.796", "mean: 79.6", "treatment.mean"),
   ])
   func `published result that does not fit the study is rejected`(old: String, new: String, reason: String) {
-    let error = #expect(throws: StudyFileError.self) {
+    let error = #expect(throws: DocumentError.self) {
       try StudyFile.parse(text: Self.studyText.replacing(old, with: new), name: "study.yaml")
     }
     #expect(error.map { "\($0)".contains(reason) } == true, "\(String(describing: error))")

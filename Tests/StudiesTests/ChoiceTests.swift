@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 import Search
 import Studies
@@ -124,13 +125,13 @@ struct ChoiceTests {
     ),
   ])
   func `invalid searches are reported with field and fix`(fields: String, message: String) throws {
-    let error = try #require(throws: StudyFileError.self) { try study(fields) }
+    let error = try #require(throws: DocumentError.self) { try study(fields) }
     #expect(error.description.contains(message), "\(error)")
   }
 
   @Test func `pruner is refused beside a baseline, and in shards`() throws {
     let search = "{name: b, pruner: asha, ema_decay: {low: 0.5, high: 0.9}}"
-    #expect(throws: StudyFileError.self) { try study("", arms: "[{name: a}, \(search)]") }
+    #expect(throws: DocumentError.self) { try study("", arms: "[{name: a}, \(search)]") }
     #expect(Shard.indivisibility(of: try study("", arms: "[\(search)]").trials())?.contains("has a pruner") == true)
   }
 }

@@ -1,5 +1,6 @@
 import Autodiff
 import Datasets
+import Documents
 import Foundation
 import Images
 import Mitigations
@@ -62,13 +63,13 @@ import Training
   ])
   func `adjustment needs a group that some images contradict`(data: String, message: String) throws {
     let folder = try NoiseFolder()
-    let error = #expect(throws: StudyFileError.self) { try folder.study(data: data) }
+    let error = #expect(throws: DocumentError.self) { try folder.study(data: data) }
     #expect(error?.description.contains(message) == true, "\(error?.description ?? "")")
   }
 
   @Test func `adjustment refuses the mean squared error`() throws {
     let folder = try NoiseFolder()
-    let error = #expect(throws: StudyFileError.self) {
+    let error = #expect(throws: DocumentError.self) {
       try folder.study(data: "group: marks", settings: "classification_loss: mse")
     }
     #expect(error?.description.contains("set `classification_loss: cross_entropy`") == true)

@@ -1,4 +1,5 @@
 import Attribution
+import Documents
 import Files
 import Foundation
 import Images
@@ -63,7 +64,7 @@ import TrialResults
     #expect(try arm == Self.arm("[background_exchange]"))
     let json = String(decoding: try JSONEncoder.stable.encode(arm), as: UTF8.self)
     #expect(json.contains(#""type":"background_exchange""#), "\(json)")
-    #expect(throws: StudyFileError.self) { try Self.arm("counterexamples") }
+    #expect(throws: DocumentError.self) { try Self.arm("counterexamples") }
     let list = try Self.arm("[{type: energy}, recommended]")
     #expect(try JSONDecoder().decode(Arm.self, from: JSONEncoder().encode(list)) == list)
   }

@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 import Kernels
 import ModelExchange
@@ -111,7 +112,7 @@ import TrialResults
     let unread = try StudyFile.parse(text: text("model: {onnx: network.onnx}"), name: "study.yaml")
     #expect(unread.experiments[0].arms[0].model.name == "network")
     try Data("no model".utf8).write(to: directory.url.appending(path: "network.onnx"))
-    let error = #expect(throws: StudyFileError.self) { try StudyFile.load(path: file.path) }
+    let error = #expect(throws: DocumentError.self) { try StudyFile.load(path: file.path) }
     #expect(error?.description.contains("model: the model does not fit images of 105 x 135 pixels: ") == true)
   }
 

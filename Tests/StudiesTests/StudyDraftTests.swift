@@ -1,5 +1,6 @@
 import DatasetSources
 import Datasets
+import Documents
 import Foundation
 import Images
 import Studies
@@ -157,7 +158,7 @@ import Testing
       #expect(study.experiments[0].source.format.groups == ["counterexamples", "original"])
 
       let text = draft.text.replacing("counterexamples: reversed ", with: "color: gray ")
-      let error = #expect(throws: StudyFileError.self) {
+      let error = #expect(throws: DocumentError.self) {
         try StudyFile.parse(text: text, name: "photos.yaml", directory: directory)
       }
       #expect(error?.description.contains("set `counterexamples` in `data`") == true)
@@ -298,7 +299,7 @@ import Testing
         folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
       #expect(try study(draft, directory).experiments[0].source.format.height == 32)
       let small = draft.text.replacing("size: [32, 32]", with: "size: [28, 28]")
-      let error = #expect(throws: StudyFileError.self) {
+      let error = #expect(throws: DocumentError.self) {
         try StudyFile.parse(text: small, name: "photos.yaml", directory: directory)
       }
       #expect(error?.description.contains("Set a `size` of at least [32, 32] in `data`") == true)

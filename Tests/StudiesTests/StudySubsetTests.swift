@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 import Studies
 import StudyTestKit
@@ -89,7 +90,7 @@ import Testing
   }
 
   @Test func `options cannot be combined with the field`() {
-    let error = #expect(throws: StudyFileError.self) {
+    let error = #expect(throws: DocumentError.self) {
       try load("subset: {trials_per_arm: 1}\n" + StudySamples.valid, trials: 2)
     }
     #expect(
@@ -104,7 +105,7 @@ import Testing
   ])
   func `options need a file in block style`(text: String) throws {
     #expect(StudySamples.failure(text) == nil)
-    let error = #expect(throws: StudyFileError.self) { try load(text, trials: 1) }
+    let error = #expect(throws: DocumentError.self) { try load(text, trials: 1) }
     #expect(error?.description.contains("need a file in block style") == true)
   }
 }

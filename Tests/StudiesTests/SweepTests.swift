@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 import Studies
 import StudyTestKit
@@ -184,7 +185,7 @@ struct SweepTests {
     ("max_time: {trial: 90}", "s.yaml:4: max_time.trial: expected a time of at least a second with its unit"),
   ])
   func `invalid sweeps are reported with field and value`(fields: String, message: String) throws {
-    let error = try #require(throws: StudyFileError.self) { try study(fields) }
+    let error = try #require(throws: DocumentError.self) { try study(fields) }
     #expect(error.description.contains(message), "\(error)")
   }
 

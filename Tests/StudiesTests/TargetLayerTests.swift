@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 import Networks
 import Studies
@@ -26,7 +27,7 @@ import Training
     ("", "{type: contrastive, target_class: predicted}", "compares the maps of all classes"),
   ])
   func `loss without an effect is refused`(fields: String, mitigation: String, reason: String) {
-    let error = #expect(throws: StudyFileError.self) { try experiment(fields, mitigation: mitigation) }
+    let error = #expect(throws: DocumentError.self) { try experiment(fields, mitigation: mitigation) }
     #expect(error.map { "\($0)".contains(reason) } == true, "\(String(describing: error))")
   }
 

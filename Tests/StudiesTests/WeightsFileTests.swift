@@ -1,3 +1,4 @@
+import Documents
 import Files
 import Foundation
 import Networks
@@ -85,7 +86,7 @@ import TrialResults
     let configuration = #"{"architecture": "tf_efficientnet_b0", "pretrained_cfg": {"mean": [0.5], "std": [0.5]}}"#
     try Data(configuration.utf8).write(to: directory.appending(path: "config.json"))
     let study = text("trained.safetensors") + "model: efficientnet_b0\n"
-    let error = #expect(throws: StudyFileError.self) {
+    let error = #expect(throws: DocumentError.self) {
       try StudyFile.parse(text: study, name: "study.yaml", directory: directory)
     }
     let message = "study.yaml:1: weights: these are weights of tf_efficientnet_b0, and the model is efficientnet_b0; "

@@ -26,10 +26,10 @@ package struct ArmSetting: Sendable {
   let numbers: [NumericSetting]
 
   /// Throws if a field is not a value of this setting.
-  let check: @Sendable (StudyField) throws -> Void
+  let check: @Sendable (DocumentField) throws -> Void
 
   /// Sets the property to the value of a field.
-  private(set) var read: @Sendable (inout Arm, StudyField) throws -> Void = { _, _ in }
+  private(set) var read: @Sendable (inout Arm, DocumentField) throws -> Void = { _, _ in }
 
   /// Returns an error message if a value that did not come from a study file is out of range; otherwise `nil`.
   private(set) var rangeError: @Sendable (Arm) -> String? = { _ in nil }
@@ -47,7 +47,7 @@ package struct ArmSetting: Sendable {
   /// - Parameter text: the description in the manual.
   init(
     _ name: String, _ property: Property<some Stored>, _ text: String, columns: [SettingColumn],
-    numbers: [NumericSetting] = [], checkedBy check: @escaping @Sendable (StudyField) throws -> Any?
+    numbers: [NumericSetting] = [], checkedBy check: @escaping @Sendable (DocumentField) throws -> Any?
   ) {
     definition = FieldDefinition(name, text)
     self.property = property
@@ -62,7 +62,7 @@ package struct ArmSetting: Sendable {
   /// Creates a setting whose value is read from its field alone.
   init<Parsed: Stored>(
     _ name: String, _ property: WritableProperty<Parsed>, _ text: String, columns: [SettingColumn],
-    numbers: [NumericSetting] = [], parsedBy parse: @escaping @Sendable (StudyField) throws -> Parsed
+    numbers: [NumericSetting] = [], parsedBy parse: @escaping @Sendable (DocumentField) throws -> Parsed
   ) {
     self.init(name, property, text, columns: columns, numbers: numbers, checkedBy: { try parse($0) })
     read = { $0[keyPath: property] = try parse($1) }

@@ -41,7 +41,7 @@ extension ClassWeights {
 
   /// Reads the field `class_weights` of a study file.
   /// - Parameter classes: the classes that a mapping can name; empty if the images have not been read.
-  init(_ field: StudyField, classes: [String] = []) throws {
+  init(_ field: DocumentField, classes: [String] = []) throws {
     switch field.node.text {
     case "none": self = .equal
     case "balanced": self = .balanced
@@ -60,7 +60,7 @@ extension ClassWeights {
   }
 
   /// - Parameter classCount: `nil` if it is unknown, since the files that define it have not been read.
-  func check(_ field: StudyField, classCount: Int?, batchSize: Int) throws {
+  func check(_ field: DocumentField, classCount: Int?, batchSize: Int) throws {
     if case .values(let values) = self, let classCount, values.count != classCount {
       throw field.error(expected: "one number for each of the \(classCount) classes", found: "\(values.count)")
     }

@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 
 /// A linear warm-up, in which the moment estimates of Adam improve, then a constant learning rate or a decay to zero.
@@ -38,7 +39,7 @@ package struct LearningRateSchedule: Codable, Sendable, Equatable {
     }
   }
 
-  init(_ field: StudyField) throws {
+  init(_ field: DocumentField) throws {
     if field.node.text == "constant" {
       self = .constant
       return

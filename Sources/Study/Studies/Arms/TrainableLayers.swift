@@ -28,7 +28,7 @@ package enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
     }
   }
 
-  init(_ field: StudyField) throws {
+  init(_ field: DocumentField) throws {
     let text = try field.text(expected: "`all`, `head` or the name of a layer, such as `layer4`") {
       (1...100).contains($0.count)
     }
@@ -52,7 +52,7 @@ package enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
     let blocks = network.layers.filter { !$0.parameterDeclarations.isEmpty }
       .map { layer in String(layer.name.prefix { $0 != "." }) }.uniqued()
     let suggestion = SpellingSuggestion.text(for: layer, among: ["all", "head"] + blocks)
-    return "\(network.name) has no layer \(StudyField.quoted(layer)) with weights"
+    return "\(network.name) has no layer \(DocumentField.quoted(layer)) with weights"
       + (suggestion.isEmpty ? "; expected `all`, `head` or a layer, such as `\(blocks.last ?? "")`" : suggestion)
   }
 }
@@ -69,7 +69,7 @@ package struct LearningRateMultiplier: Codable, Sendable, Equatable {
 
   package static let range = 1e-6...1e6
 
-  package static func list(_ field: StudyField) throws -> [LearningRateMultiplier] {
+  package static func list(_ field: DocumentField) throws -> [LearningRateMultiplier] {
     try field.entries(expected: "multipliers by layer, such as `{all: 0.1, head: 1}`").map { name, factor in
       LearningRateMultiplier(layers: try TrainableLayers(name), factor: try factor.number(in: range))
     }

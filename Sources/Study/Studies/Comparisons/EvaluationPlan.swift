@@ -1,4 +1,5 @@
 import Attribution
+import Documents
 import Files
 import Networks
 
@@ -43,7 +44,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
       .map { "`\($0.rawValue)` needs \($0.type.requirement ?? "another network"), unlike \(network.name)" }
   }
 
-  package init(_ field: StudyField) throws {
+  package init(_ field: DocumentField) throws {
     let fields = try field.fields(known: [
       "methods", "slow_method_images", "robustness", "swap_test", "variants", "sensitivity",
     ])

@@ -21,7 +21,7 @@ package struct PlannedComparison: Codable, Sendable, Hashable {
   private static let maxCount = 200
 
   /// Reads an item of the list `comparisons`: each of its arms is compared with the reference by each of its metrics.
-  private static func comparisons(_ field: StudyField, in experiments: [Experiment]) throws -> [PlannedComparison] {
+  private static func comparisons(_ field: DocumentField, in experiments: [Experiment]) throws -> [PlannedComparison] {
     let fields = try field.fields(known: ["experiment", "metrics", "reference", "arms"])
     let experiment = try fields["experiment"]?.name(
       expected: "an experiment of the study", among: experiments.map(\.name))
@@ -54,7 +54,7 @@ package struct PlannedComparison: Codable, Sendable, Hashable {
   }
 
   /// Reads the list `comparisons`.
-  package static func list(_ field: StudyField, in experiments: [Experiment]) throws -> [PlannedComparison] {
+  package static func list(_ field: DocumentField, in experiments: [Experiment]) throws -> [PlannedComparison] {
     var all: [PlannedComparison] = []
     for item in try field.items(expected: "comparisons") {
       for comparison in try comparisons(item, in: experiments) {
@@ -73,7 +73,7 @@ package struct PlannedComparison: Codable, Sendable, Hashable {
 }
 
 extension Metric {
-  init(_ field: StudyField) throws {
+  init(_ field: DocumentField) throws {
     let name = field.node.text ?? ""
     guard let metric = Metric(name: name) else {
       throw field.error(
@@ -84,7 +84,7 @@ extension Metric {
   }
 }
 
-extension StudyField {
+extension DocumentField {
   fileprivate func name(expected: String, among names: [String]) throws -> String {
     guard let name = node.text, names.contains(name) else {
       throw error(expected: expected, suggestion: SpellingSuggestion.text(for: node.text ?? "", among: names))

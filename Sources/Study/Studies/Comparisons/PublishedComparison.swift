@@ -29,7 +29,7 @@ package struct PublishedComparison: Codable, Sendable, Equatable {
 
 extension PublishedComparison {
   /// Reads an item of the list `published`.
-  init(_ field: StudyField, in experiments: [Experiment]) throws {
+  init(_ field: DocumentField, in experiments: [Experiment]) throws {
     let fields = try field.fields(known: ["experiment", "metric", "reference", "treatment", "u", "p"])
     let name = try fields.required("experiment").choice(among: experiments.map(\.name))
     let chosen = experiments.filter { $0.name == name }
@@ -47,7 +47,7 @@ extension PublishedComparison {
 }
 
 extension PublishedComparison.Group {
-  fileprivate init(_ field: StudyField, _ arms: [String], _ metric: Metric) throws {
+  fileprivate init(_ field: DocumentField, _ arms: [String], _ metric: Metric) throws {
     let fields = try field.fields(known: ["arm", "models", "mean", "median"])
     self.init(
       arm: try fields.required("arm").choice(among: arms),

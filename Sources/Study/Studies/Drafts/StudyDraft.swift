@@ -1,5 +1,6 @@
 import DatasetSources
 import Datasets
+import Documents
 import Files
 import Foundation
 import Networks
@@ -106,7 +107,7 @@ package struct StudyDraft: Sendable {
   }
 
   package static func name(of folder: URL) -> String {
-    let name = StudyField.validName(for: folder.standardizedFileURL.lastPathComponent)
+    let name = DocumentField.validName(for: folder.standardizedFileURL.lastPathComponent)
     return name.isEmpty ? "images" : name
   }
 

@@ -1,5 +1,6 @@
 import DatasetSources
 import Datasets
+import Documents
 import Files
 import Images
 
@@ -121,7 +122,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
 extension CustomDataset {
   /// Reads the field `data`.
   /// - Parameter files: `nil` to read no files. The format then has no classes, and the counts are the maximum.
-  init(_ field: StudyField, seed: UInt64, files: StudyFile.Context?) throws {
+  init(_ field: DocumentField, seed: UInt64, files: StudyFile.Context?) throws {
     var settings = try DatasetSettings(field, directory: files?.directory)
     guard let files else {
       let side = ImageFormat.allowedSides.lowerBound

@@ -116,7 +116,7 @@ extension ImageSource: Codable {
 
 extension ImageSource {
   /// Throws an error about a field of the study file that needs masks, such as `mitigation`, if no image has one.
-  func requireMasks(for name: String, at field: StudyField) throws {
+  func requireMasks(for name: String, at field: DocumentField) throws {
     guard !mayHaveMasks else { return }
     throw field.error(
       """

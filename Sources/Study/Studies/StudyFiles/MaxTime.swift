@@ -1,3 +1,5 @@
+import Documents
+
 /// The field `max_time`: the times after which unfinished trials are cancelled.
 package struct MaxTime: Codable, Sendable, Equatable {
   /// The limit for each trial in seconds; `nil` for no limit.
@@ -10,9 +12,9 @@ package struct MaxTime: Codable, Sendable, Equatable {
 extension MaxTime {
   private static let secondsPerUnit: [Substring: Double] = ["s": 1, "min": 60, "h": 3600, "d": 86_400]
 
-  init(_ field: StudyField) throws {
+  init(_ field: DocumentField) throws {
     if let text = field.node.text {
-      let value = StudyField.truncated(text)
+      let value = DocumentField.truncated(text)
       throw field.error("specify whether the limit is per trial or study: `{trial: \(value)}` or `{study: \(value)}`")
     }
     let fields = try field.fields(known: ["trial", "study"])
@@ -20,7 +22,7 @@ extension MaxTime {
     study = try fields["study"].map(Self.seconds)
   }
 
-  private static func seconds(_ field: StudyField) throws -> Int {
+  private static func seconds(_ field: DocumentField) throws -> Int {
     guard let match = field.node.text?.wholeMatch(of: /(\d{1,6}(?:\.\d+)?) ?([a-z]+)/), let count = Double(match.1),
       let unit = secondsPerUnit[match.2], count * unit >= 1
     else {

@@ -1,4 +1,5 @@
 import Datasets
+import Documents
 import Images
 import Kernels
 
@@ -140,7 +141,7 @@ package struct ImageCounts: Codable, Sendable, Equatable {
   package static let maxCount = 100_000
 
   /// - Parameter divisor: see `ImageSource.imageCountDivisor`.
-  package init(_ field: StudyField, divisor: Int = 1) throws {
+  package init(_ field: DocumentField, divisor: Int = 1) throws {
     let fields = try field.fields(known: ["training", "validation", "test"])
 
     func count(_ name: String) throws -> Int {

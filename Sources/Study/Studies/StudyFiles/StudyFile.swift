@@ -23,7 +23,7 @@ package struct StudyFile {
   /// The settings without what other files contain: datasets have no classes, and digests are empty.
   package let unresolved: Study
 
-  package let root: StudyField
+  package let root: DocumentField
 
   /// The context for reading the files that a study names.
   struct Context {
@@ -33,17 +33,17 @@ package struct StudyFile {
   }
 
   /// Parses and validates the text of a study file.
-  /// - Throws: `StudyFileError` with the line and the field.
+  /// - Throws: `DocumentError` with the line and the field.
   package init(text: String, name: String, directory: URL = URL(filePath: ".")) throws {
     guard text.utf8.count <= Self.maxBytes else {
-      throw StudyFileError(
+      throw DocumentError(
         file: name, "the file is too large (\(text.utf8.count) bytes); the limit is \(Self.maxBytes)")
     }
     self.name = name
     self.text = text
     // Without the hint, paths would be resolved against the parent.
     self.directory = URL(filePath: directory.path, directoryHint: .isDirectory)
-    root = try StudyField(document: text, file: name, expected: "a study")
+    root = try DocumentField(document: text, file: name, expected: "a study")
     unresolved = try Study(root, files: nil)
   }
 
@@ -57,7 +57,7 @@ package struct StudyFile {
   /// Returns the study with the formats and digests of its images and weights, and with the defaults that depend on
   /// them. Reading images can take minutes.
   /// - Parameter skipsDamagedFiles: whether `UnusableFiles` are left out, also of external test sets.
-  /// - Throws: `StudyFileError` if a setting does not fit the files; `DatasetError`.
+  /// - Throws: `DocumentError` if a setting does not fit the files; `DatasetError`.
   package func resolved(with datasets: DatasetStore, skippingDamagedFiles skipsDamagedFiles: Bool = false) throws
     -> Study
   {
@@ -67,7 +67,7 @@ package struct StudyFile {
   /// Returns an experiment with the format and digest of its images, but without its arms, which may need masks or
   /// weights that do not exist yet.
   /// - Parameter experiment: the name of the experiment; `nil` for the first one.
-  /// - Throws: `StudyFileError` if there is no such experiment; `DatasetError`.
+  /// - Throws: `DocumentError` if there is no such experiment; `DatasetError`.
   package func resolvedImages(
     of experiment: String?, with datasets: DatasetStore, skippingDamagedFiles skipsDamagedFiles: Bool
   ) throws -> Experiment {
@@ -75,7 +75,7 @@ package struct StudyFile {
     let wanted = experiment ?? names[0]
     guard let index = names.firstIndex(of: wanted) else {
       let hint = SpellingSuggestion.text(for: wanted, among: names)
-      throw StudyFileError(file: name, "has no experiment `\(wanted)`; it has \(names.joined(separator: ", "))\(hint)")
+      throw DocumentError(file: name, "has no experiment `\(wanted)`; it has \(names.joined(separator: ", "))\(hint)")
     }
     let fields = try root.fields(known: Study.topLevelNames)
     let field = try fields.required("experiments").items(expected: "experiments")[index]
@@ -84,12 +84,6 @@ package struct StudyFile {
       withoutArms: Experiment.ownFields(of: field), in: fields, seed: unresolved.seed, files: context)
   }
 }
-
-/// An error in a study file, in the form `FILE:LINE: FIELD: PROBLEM`.
-package typealias StudyFileError = DocumentError
-
-package typealias StudyField = DocumentField
-package typealias StudyFields = DocumentFields
 
 extension Study {
   static let maxTrials = 100_000
@@ -140,7 +134,7 @@ extension Study {
 
   fileprivate static let topLevelNames = fields.names + Experiment.fieldNames + Experiment.sourceFields.names
 
-  init(_ field: StudyField, files: StudyFile.Context?) throws {
+  init(_ field: DocumentField, files: StudyFile.Context?) throws {
     let fields = try field.fields(known: Self.topLevelNames)
     for name in Experiment.sourceFields.names {
       guard let field = fields[name] else { continue }
@@ -170,13 +164,13 @@ extension Study {
         throw experimentsField.error("too many trials; the limit is \(Self.maxTrials) per study")
       }
       guard !experiments.contains(where: { $0.name.lowercased() == experiment.name.lowercased() }) else {
-        throw item.error("duplicate experiment \(StudyField.quoted(experiment.name))")
+        throw item.error("duplicate experiment \(DocumentField.quoted(experiment.name))")
       }
       // Trial IDs join the names of experiment and arm: `a-b` with arm `c` would clash with `a` and arm `b-c`.
       let ids = experiment.arms.map { "\(experiment.name)-\($0.name)".lowercased() }
       if let id = ids.first(where: takenIDs.contains) {
         throw item.error(
-          "trials of another experiment are named \(StudyField.quoted(id)) too; rename the experiment or arm")
+          "trials of another experiment are named \(DocumentField.quoted(id)) too; rename the experiment or arm")
       }
       takenIDs.formUnion(ids)
       experiments.append(experiment)

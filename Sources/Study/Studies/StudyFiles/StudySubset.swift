@@ -34,7 +34,7 @@ extension Study {
     return experiments.map(\.source.imageCountDivisor).first { !count.isMultiple(of: $0) }.map(ImageCounts.multiple)
   }
 
-  mutating func applySubset(_ field: StudyField) throws {
+  mutating func applySubset(_ field: DocumentField) throws {
     let fields = try field.fields(known: ["trials_per_arm", "images_per_split"])
     let trials = try fields["trials_per_arm"]?.integer(in: 1...Self.maxTrials)
     let images = try fields["images_per_split"].map { field in
@@ -61,11 +61,11 @@ extension StudyFile {
   package func subset(trials: Int?, images: Int?) throws -> StudyFile {
     guard trials != nil || images != nil else { return self }
     guard unresolved.subset == nil else {
-      throw StudyFileError(
+      throw DocumentError(
         file: name, field: "subset", "cannot be combined with --trials or --images; remove the field or the options")
     }
     if let images, let condition = unresolved.violatedCondition(imagesPerSplit: images) {
-      throw StudyFileError(file: name, "--images: expected \(condition), found \(images)")
+      throw DocumentError(file: name, "--images: expected \(condition), found \(images)")
     }
     let limits = [("trials_per_arm", trials), ("images_per_split", images)].compactMap { name, limit in
       limit.map { (name: name, value: YAMLValue.number($0)) }
@@ -75,10 +75,10 @@ extension StudyFile {
       return try StudyFile(text: text + entries.yaml, name: name, directory: directory)
     } catch {
       // A file in flow style, or with an end marker, cannot take another field at its end.
-      guard (try? StudyField(document: text + entries.yaml, file: name, expected: "a study")) == nil else {
+      guard (try? DocumentField(document: text + entries.yaml, file: name, expected: "a study")) == nil else {
         throw error
       }
-      throw StudyFileError(
+      throw DocumentError(
         file: name, "--trials and --images need a file in block style; write each top-level field on its own line")
     }
   }

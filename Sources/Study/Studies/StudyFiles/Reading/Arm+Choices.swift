@@ -6,7 +6,7 @@ extension Arm {
   /// defaults follow the chosen values, and `heatsweep check` finds every mistake.
   /// - Parameter read: reads fields without distributions. It also gets the ranges whose upper bounds they have.
   init(
-    _ armFields: ArmFields, readingAlternativesWith read: (StudyFields, [SearchDimension]) throws -> Arm
+    _ armFields: ArmFields, readingAlternativesWith read: (DocumentFields, [SearchDimension]) throws -> Arm
   ) throws {
     var alternatives: [(arm: Arm, sampled: [SampledField])] = []
     var seen: Set<SettingValues> = []

@@ -9,14 +9,14 @@ extension Arm {
   package static let fields = ArmSetting.all.map(\.definition)
 
   /// Returns the own fields of each arm in the field `arms`. Finds errors even if no experiment uses an arm.
-  static func list(_ field: StudyField) throws -> [StudyFields] {
+  static func list(_ field: DocumentField) throws -> [DocumentFields] {
     // Names are unique even if case is ignored, as some file systems do.
     var names: Set<String> = []
     return try field.items(expected: "arms").map { item in
       let fields = try item.fields(known: ["name"] + Self.fields.names)
       let name = try fields.required("name").name()
       guard names.insert(name.lowercased()).inserted else {
-        throw try fields.required("name").error("duplicate arm \(StudyField.quoted(name))")
+        throw try fields.required("name").error("duplicate arm \(DocumentField.quoted(name))")
       }
       try check(fields)
       return fields
@@ -24,7 +24,7 @@ extension Arm {
   }
 
   /// Throws if a setting of arms has an invalid value, also within a list or a choice.
-  static func check(_ fields: StudyFields) throws {
+  static func check(_ fields: DocumentFields) throws {
     for setting in ArmSetting.all {
       guard let field = fields[setting.name] else { continue }
       for listed in try FieldVariant.all(of: field, setting: setting.name, expanding: ListedValue.expand) {
@@ -37,7 +37,7 @@ extension Arm {
 
   /// Reads the settings of an arm, resolves its defaults, and checks it against its network and images.
   /// - Parameter ranges: the ranges whose upper bounds the fields have.
-  init(name: String, _ fields: StudyFields, ranges: [SearchDimension], model: ArmModel, in experiment: Experiment)
+  init(name: String, _ fields: DocumentFields, ranges: [SearchDimension], model: ArmModel, in experiment: Experiment)
     throws
   {
     try self.init(name: name, trainedInStepsBy: fields, model: model, in: experiment)
@@ -58,7 +58,8 @@ extension Arm {
   }
 
   /// Creates the arm as it is trained by gradient descent.
-  private init(name: String, trainedInStepsBy fields: StudyFields, model: ArmModel, in experiment: Experiment) throws {
+  private init(name: String, trainedInStepsBy fields: DocumentFields, model: ArmModel, in experiment: Experiment) throws
+  {
     // The defaults of the other settings depend on the trained layers and the mitigations.
     let isPretrained = model.weights != nil
     let layers = try fields["trainable_layers"].map { try TrainableLayers($0) } ?? .all
@@ -87,7 +88,7 @@ extension Arm {
     }
   }
 
-  private mutating func read(_ settings: [ArmSetting], from fields: StudyFields, model: ArmModel) throws {
+  private mutating func read(_ settings: [ArmSetting], from fields: DocumentFields, model: ArmModel) throws {
     self.model = model.kind
     targetLayers = model.targetLayers
     weights = model.weights
@@ -99,7 +100,7 @@ extension Arm {
 
   /// Returns whether the head is a linear probe: if the study file says so, or if that is possible and the file does
   /// not ask for steps.
-  private func usesLinearProbe(_ fields: StudyFields, in experiment: Experiment, backbone: Network) throws -> Bool {
+  private func usesLinearProbe(_ fields: DocumentFields, in experiment: Experiment, backbone: Network) throws -> Bool {
     // Studies set `last_layer_init` for all their arms, of which only some are trained by gradient descent.
     let stepSettings = ArmSetting.all.filter { $0.requiresSteps && $0.property != \Arm.lastLayerInit }
     // In a sweep over the strength of an augmentation, the arm with 0 is trained like the others.
@@ -118,7 +119,7 @@ extension Arm {
 
   /// Returns this arm as a linear probe. The fields that configure steps are meant for other arms, and
   /// are ignored.
-  private func linearProbe(_ fields: StudyFields, model: ArmModel) throws -> Arm {
+  private func linearProbe(_ fields: DocumentFields, model: ArmModel) throws -> Arm {
     var arm = Arm(
       name: name, mitigations: mitigations, optimizer: .lbfgs, learningRate: 0, epochs: 1, batchSize: 1)
     arm.recommendation = recommendation
@@ -129,7 +130,7 @@ extension Arm {
 
   /// Throws if the settings do not fit each other, the network or the images.
   /// - Parameter network: `nil` if it is unknown, since the files that define it have not been read.
-  private func check(_ fields: StudyFields, network: Network?, in experiment: Experiment) throws {
+  private func check(_ fields: DocumentFields, network: Network?, in experiment: Experiment) throws {
     let field = fields.mapping
     let source = experiment.source
     // Without classes, the images have not been read, and the recommendation may still change.
@@ -172,7 +173,7 @@ extension Arm {
 
 extension ImageSource {
   /// Throws unless the images have groups that some images contradict.
-  fileprivate func requireGroups(for name: String, at field: StudyField) throws {
+  fileprivate func requireGroups(for name: String, at field: DocumentField) throws {
     // Without classes, the images have not been read.
     guard !format.classes.isEmpty else { return }
     guard let group = customDataset?.group, format.groups != CounterexampleGroup.names else {
@@ -181,7 +182,7 @@ extension ImageSource {
     guard group.determinesClass else { return }
     throw field.error(
       """
-      `\(name)` needs training images that contradict the group, but \(StudyField.quoted(group.name)) has a single \
+      `\(name)` needs training images that contradict the group, but \(DocumentField.quoted(group.name)) has a single \
       value in each class, or a single class for each value; set `group` in `data` to another column
       """)
   }

@@ -8,12 +8,12 @@ struct ArmFields {
   private static let maxNameLength = 80
 
   let name: String
-  let fields: StudyFields
+  let fields: DocumentFields
   let sweep: ArmSweep?
 
   /// Returns the arms of an experiment. Without the field `arms`, they are the combinations of the experiment's own
   /// lists of values.
-  static func all(of experiment: StudyFields) throws -> [ArmFields] {
+  static func all(of experiment: DocumentFields) throws -> [ArmFields] {
     guard let list = experiment["arms"] else {
       let arms = try combinations(of: experiment, baseName: "")
       guard arms[0].sweep != nil else {
@@ -27,7 +27,7 @@ struct ArmFields {
     return try requiringUniqueNames(arms)
   }
 
-  private static func combinations(of fields: StudyFields, baseName: String) throws -> [ArmFields] {
+  private static func combinations(of fields: DocumentFields, baseName: String) throws -> [ArmFields] {
     var arms: [ArmFields] = []
     var seen: Set<[ArmSweep.Value]> = []
     for variant in try FieldVariant.ofArm(fields, expanding: ListedValue.expand) {
@@ -61,7 +61,7 @@ struct ArmFields {
     for arm in arms where !names.insert(arm.name.lowercased()).inserted {
       throw arm.fields.mapping.error(
         """
-        two arms would be named \(StudyField.quoted(arm.name)) after their values; remove one if they are equal, or \
+        two arms would be named \(DocumentField.quoted(arm.name)) after their values; remove one if they are equal, or \
         write them as arms with names
         """)
     }
@@ -69,7 +69,7 @@ struct ArmFields {
   }
 }
 
-extension StudyFields {
+extension DocumentFields {
   /// Returns the settings that do not apply to the value of another one, and are meant for its other values.
   /// - Parameter settings: the settings whose values are from a list or a choice.
   func settingsInactive(forOneOfSeveralValuesOf settings: [String]) -> [String] {

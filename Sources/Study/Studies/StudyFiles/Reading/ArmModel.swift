@@ -19,7 +19,7 @@ struct ArmModel {
   private(set) var network: Network?
 
   /// - Parameter directory: the base of relative paths; `nil` to read no files.
-  init(_ fields: StudyFields, in experiment: Experiment, directory: URL?) throws {
+  init(_ fields: DocumentFields, in experiment: Experiment, directory: URL?) throws {
     targetLayers = try fields["target_layers"]?.layerNames() ?? []
     inputNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
     try readNetwork(fields, for: experiment, directory: directory)
@@ -34,7 +34,7 @@ struct ArmModel {
   }
 
   /// Sets the kind of model, its network, and the weights that its ONNX file contains.
-  private mutating func readNetwork(_ fields: StudyFields, for experiment: Experiment, directory: URL?) throws {
+  private mutating func readNetwork(_ fields: DocumentFields, for experiment: Experiment, directory: URL?) throws {
     let field = fields["model"]
     let format = experiment.source.format
     do {
@@ -53,7 +53,7 @@ struct ArmModel {
   }
 
   /// Sets the defaults for the network of another program, and notes which of them are guesses.
-  private mutating func assumeConventions(_ field: StudyField, statesLoss: Bool, for source: ImageSource) throws {
+  private mutating func assumeConventions(_ field: DocumentField, statesLoss: Bool, for source: ImageSource) throws {
     guard let foreign = try weights?.foreignNetwork(for: source.format, normalization: inputNormalization) else {
       return
     }
@@ -79,7 +79,7 @@ struct ArmModel {
     inputNormalization = stated ?? foreign.conventions.normalization
   }
 
-  private func check(_ network: Network, _ fields: StudyFields, for experiment: Experiment) throws {
+  private func check(_ network: Network, _ fields: DocumentFields, for experiment: Experiment) throws {
     if let error = experiment.evaluation.unsupportedMethod(of: network) {
       throw fields.mapping.error("evaluation: \(error)")
     }
@@ -97,7 +97,7 @@ struct ArmModel {
   }
 }
 
-extension StudyField {
+extension DocumentField {
   /// Reads the name of a layer, or a list of names.
   func layerNames() throws -> [String] {
     try itemOrItems(expected: "layer names").map { try $0.name() }
@@ -111,7 +111,7 @@ extension InputNormalization {
     try self.init(root.fields(known: ["preprocessing"]).required("preprocessing"))
   }
 
-  init(_ field: StudyField) throws {
+  init(_ field: DocumentField) throws {
     guard field.node.fields != nil else {
       let name = try field.choice(among: Self.named.map(\.key))
       self = Self.named.first { $0.key == name }?.value ?? .inception

@@ -20,13 +20,13 @@ extension Augmentation {
   package static let fields = settings.map(\.definition)
 
   /// Reads the field `augmentation`: a mapping, or `none`.
-  init(_ field: StudyField) throws {
+  init(_ field: DocumentField) throws {
     self.init()
     guard field.node.text != "none" else { return }
     try field.fields(known: Self.fields.names).read(Self.settings, into: &self)
   }
 
-  private mutating func readFlips(_ field: StudyField) throws {
+  private mutating func readFlips(_ field: DocumentField) throws {
     for item in try field.itemOrItems(expected: "horizontal, vertical or both") {
       let flip = try item.choice(Flip.self)
       guard !flips.contains(flip) else { throw item.error("duplicate direction `\(flip.rawValue)`") }

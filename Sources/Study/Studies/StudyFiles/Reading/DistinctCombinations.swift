@@ -9,13 +9,13 @@ struct DistinctCombinations {
 
   /// Throws if an earlier combination of the same arm has the same settings.
   /// - Parameter arm: with all files read on which its settings depend.
-  mutating func insert(_ arm: Arm, readFrom fields: StudyFields) throws {
+  mutating func insert(_ arm: Arm, readFrom fields: DocumentFields) throws {
     guard let sweep = arm.sweep,
       let earlier = sweepsBySettings.updateValue(
         sweep, forKey: try JSONEncoder.stable.encode(arm.alternatives.map(\.canonicalForm))),
       let (value, earlierValue) = zip(sweep.values, earlier.values).first(where: { $0 != $1 })
     else { return }
-    let texts = [value, earlierValue].map { StudyField.quoted($0.text) }
+    let texts = [value, earlierValue].map { DocumentField.quoted($0.text) }
     throw (fields[SettingPath(value.setting).root] ?? fields.mapping).error(
       "\(texts[0]) gives the same arm as \(texts[1]); remove one of them")
   }

@@ -95,7 +95,7 @@ extension Experiment {
     minValidationAccuracy: 0, arms: [])
 
   /// Finds errors in the settings of a study, even if all experiments and arms override them.
-  static func check(_ fields: StudyFields) throws {
+  static func check(_ fields: DocumentFields) throws {
     var experiment = defaults
     try fields.read(settings, into: &experiment)
     try Arm.check(fields)
@@ -104,18 +104,19 @@ extension Experiment {
   /// - Parameters:
   ///   - study: the fields of the study, which the experiment inherits.
   ///   - files: `nil` to read no other files.
-  init(_ field: StudyField, in study: StudyFields, seed: UInt64, files: StudyFile.Context?) throws {
+  init(_ field: DocumentField, in study: DocumentFields, seed: UInt64, files: StudyFile.Context?) throws {
     let ownFields = try Self.ownFields(of: field)
     try self.init(withoutArms: ownFields, in: study, seed: seed, files: files)
     try readArms(ownFields.inheriting(study), directory: files?.directory)
     completeRounds()
   }
 
-  static func ownFields(of field: StudyField) throws -> StudyFields {
+  static func ownFields(of field: DocumentField) throws -> DocumentFields {
     try field.fields(known: ["name"] + sourceFields.names + fieldNames)
   }
 
-  init(withoutArms ownFields: StudyFields, in study: StudyFields, seed: UInt64, files: StudyFile.Context?) throws {
+  init(withoutArms ownFields: DocumentFields, in study: DocumentFields, seed: UInt64, files: StudyFile.Context?) throws
+  {
     self = .defaults
     name = try ownFields.required("name").name()
     try Self.check(ownFields)
@@ -134,7 +135,7 @@ extension Experiment {
     trialsPerArm += foldCount - trialsPerArm % foldCount
   }
 
-  private mutating func readArms(_ fields: StudyFields, directory: URL?) throws {
+  private mutating func readArms(_ fields: DocumentFields, directory: URL?) throws {
     let allFields = try ArmFields.all(of: fields)
     var models: [[String?]: ArmModel] = [:]
     var combinations = DistinctCombinations()
@@ -167,7 +168,7 @@ extension Experiment {
   }
 
   private mutating func readImages(
-    _ ownFields: StudyFields, _ fields: StudyFields, seed: UInt64, files: StudyFile.Context?
+    _ ownFields: DocumentFields, _ fields: DocumentFields, seed: UInt64, files: StudyFile.Context?
   ) throws {
     if let data = ownFields["data"] {
       if let other = ["scenario", "shortcut_strength", "dataset", "images"].compactMap({ ownFields[$0] }).first {
@@ -185,8 +186,8 @@ extension Experiment {
   }
 }
 
-extension StudyFields {
-  fileprivate func requiredSetting(_ name: String) throws -> StudyField {
+extension DocumentFields {
+  fileprivate func requiredSetting(_ name: String) throws -> DocumentField {
     guard let field = self[name] else {
       throw mapping.error("missing field `\(name)`; set it for the experiment or the study")
     }

@@ -4,7 +4,7 @@ import Mitigations
 
 extension MitigationKind {
   /// Reads the field `formula` among the fields of a mitigation; `nil` if there is none.
-  static func formula(in mitigation: StudyField) throws -> MitigationKind? {
+  static func formula(in mitigation: DocumentField) throws -> MitigationKind? {
     let entries = try mitigation.entries(expected: "fields")
     guard let field = entries.first(where: { $0.name.node.text == "formula" })?.value else { return nil }
     if let type = entries.first(where: { $0.name.node.text == "type" })?.value {

@@ -13,7 +13,7 @@ struct ListedValue {
   ]
 
   /// Returns a variant for each value that a field lists; see `FieldVariant.Expansion`.
-  static func expand(_ field: StudyField, setting: String) throws -> [FieldVariant<ListedValue>]? {
+  static func expand(_ field: DocumentField, setting: String) throws -> [FieldVariant<ListedValue>]? {
     guard !SampledField.isDistribution(field.node, setting: setting) else { return [FieldVariant(field: field)] }
     guard let items = try items(of: field, setting: setting) else { return nil }
     var variants: [FieldVariant<ListedValue>] = []
@@ -32,7 +32,7 @@ struct ListedValue {
   }
 
   /// Returns the values that a field lists; `nil` if it has a single value.
-  private static func items(of field: StudyField, setting: String) throws -> [StudyField]? {
+  private static func items(of field: DocumentField, setting: String) throws -> [DocumentField]? {
     if field.node[entry: "grid"] != nil {
       return try field.fields(known: ["grid"]).required("grid").items(expected: "values")
     }

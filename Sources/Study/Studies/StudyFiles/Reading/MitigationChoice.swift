@@ -9,7 +9,7 @@ enum MitigationChoice: Equatable {
   case stated(MitigationSettings)
 
   /// Reads the field `mitigation`: one mitigation, a list, or `none`, which overrides an outer setting.
-  static func list(_ field: StudyField) throws -> [MitigationChoice] {
+  static func list(_ field: DocumentField) throws -> [MitigationChoice] {
     guard field.node.list != nil else { return field.node.text == "none" ? [] : [try MitigationChoice(field)] }
     var list: [MitigationChoice] = []
     for item in try field.items(expected: "mitigations") {
@@ -26,7 +26,7 @@ enum MitigationChoice: Equatable {
     return list
   }
 
-  private init(_ field: StudyField) throws {
+  private init(_ field: DocumentField) throws {
     if field.node.fields != nil {
       self = .stated(try MitigationSettings(field))
       return

@@ -4,7 +4,7 @@ import Mitigations
 
 extension MitigationSettings {
   /// Reads a mapping with the fields of a mitigation.
-  init(_ field: StudyField) throws {
+  init(_ field: DocumentField) throws {
     // The formula is read first, since the rest of a formula without quotes looks like an unknown field.
     let formula = try MitigationKind.formula(in: field)
     let fields = try field.fields(known: Self.fields.names)
@@ -76,7 +76,7 @@ extension MitigationSettings {
     },
   ]
 
-  private mutating func readWeight(_ field: StudyField) throws {
+  private mutating func readWeight(_ field: DocumentField) throws {
     weight = try field.number(in: StudyLimits.mitigationWeight)
     guard type.weightMeaning != .fractionOfImages || weight <= 1 else {
       throw field.error(expected: "a fraction of the images from 0 to 1", found: "\(weight)")
@@ -123,7 +123,7 @@ extension MitigationSettings {
   }
 }
 
-extension StudyField {
+extension DocumentField {
   fileprivate func lossMethod() throws -> AttributionMethodKind {
     let method = try choice(AttributionMethodKind.self)
     guard [.hirescam, .gradcam].contains(method) else {

@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 import Images
 import ModelExchange
@@ -11,10 +12,10 @@ enum ModelSetting {
   /// A list of layers in the syntax of `Network.sequential`.
   case layers([String])
 
-  init(_ field: StudyField) throws {
+  init(_ field: DocumentField) throws {
     guard field.node.fields != nil else {
       if let text = field.node.text, text.hasSuffix(".onnx") {
-        throw field.error("write `{onnx: \(StudyField.truncated(text))}` for a model in a file")
+        throw field.error("write `{onnx: \(DocumentField.truncated(text))}` for a model in a file")
       }
       if let advice = field.node.text.flatMap(ImportedNetwork.exportAdvice) { throw field.error(advice) }
       if let weights = field.node.text.flatMap(HubWeights.init) {

@@ -21,7 +21,7 @@ struct SampledField {
   }
 
   /// Returns the variants of a field without lists of values; see `FieldVariant.Expansion`.
-  static func expand(_ field: StudyField, setting: String) throws -> [FieldVariant<SampledField>]? {
+  static func expand(_ field: DocumentField, setting: String) throws -> [FieldVariant<SampledField>]? {
     if field.node[entry: "choice"] != nil { return try variants(ofChoice: field, setting: setting) }
     if field.node.fields != nil, let number = NumericSetting(named: setting) {
       return [try variant(ofRange: field, of: number, setting: setting)]
@@ -38,7 +38,7 @@ struct SampledField {
   }
 
   private static func variant(
-    ofRange field: StudyField, of number: NumericSetting, setting: String
+    ofRange field: DocumentField, of number: NumericSetting, setting: String
   ) throws -> FieldVariant<SampledField> {
     if field.node[entry: "values"] != nil {
       throw field.error("write the values as a list, for an arm each, or as `{choice: [...]}`, for one per trial")
@@ -56,7 +56,7 @@ struct SampledField {
     return FieldVariant(field: highField, origins: [origin])
   }
 
-  private static func variants(ofChoice field: StudyField, setting: String) throws -> [FieldVariant<SampledField>] {
+  private static func variants(ofChoice field: DocumentField, setting: String) throws -> [FieldVariant<SampledField>] {
     guard !["sampler", "pruner"].contains(setting) else {
       throw field.error("applies to all trials of an arm, and cannot be sampled; set one value")
     }
@@ -73,7 +73,7 @@ struct SampledField {
 
   /// Returns the values of the items of a choice. They are without the fields that are sampled in turn, unless only
   /// these tell two items apart.
-  private static func values(of items: [StudyField], setting: String) throws -> [SettingValue] {
+  private static func values(of items: [DocumentField], setting: String) throws -> [SettingValue] {
     var values: [SettingValue] = []
     for item in items {
       guard !isDistribution(item.node, setting: setting) else {
@@ -94,7 +94,7 @@ struct SampledField {
 }
 
 extension NumericSetting {
-  fileprivate func read(_ field: StudyField) throws -> Double {
+  fileprivate func read(_ field: DocumentField) throws -> Double {
     guard isInteger else { return try field.number(in: limits) }
     return Double(try field.integer(in: Int(limits.lowerBound)...Int(limits.upperBound)))
   }

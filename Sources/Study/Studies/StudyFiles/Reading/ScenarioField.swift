@@ -31,7 +31,7 @@ extension ImageSource {
 
   /// Reads the fields `scenario`, `shortcut_strength` and `dataset`.
   /// - Parameter directory: the base of relative paths; `nil` to read no files.
-  init(scenarioIn fields: StudyFields, images: ImageCounts, directory: URL?) throws {
+  init(scenarioIn fields: DocumentFields, images: ImageCounts, directory: URL?) throws {
     guard let field = fields["scenario"] else {
       throw fields.mapping.error("missing field `scenario`, or `data` for your own images")
     }

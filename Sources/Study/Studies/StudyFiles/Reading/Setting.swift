@@ -3,10 +3,10 @@ import Documents
 /// A field of a study file, and how it is read into a property of `Root`.
 struct Setting<Root>: Sendable {
   let definition: FieldDefinition
-  let read: @Sendable (inout Root, StudyField) throws -> Void
+  let read: @Sendable (inout Root, DocumentField) throws -> Void
 
   /// - Parameter text: see `FieldDefinition.text`.
-  init(_ name: String, _ text: String, read: @escaping @Sendable (inout Root, StudyField) throws -> Void) {
+  init(_ name: String, _ text: String, read: @escaping @Sendable (inout Root, DocumentField) throws -> Void) {
     definition = FieldDefinition(name, text)
     self.read = read
   }
@@ -14,7 +14,7 @@ struct Setting<Root>: Sendable {
   var name: String { definition.name }
 }
 
-extension StudyFields {
+extension DocumentFields {
   /// Reads the fields that are set.
   func read<Root>(_ settings: [Setting<Root>], into value: inout Root) throws {
     for setting in settings {

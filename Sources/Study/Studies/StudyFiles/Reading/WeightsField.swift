@@ -1,7 +1,8 @@
+import Documents
 import Foundation
 import Networks
 
-extension StudyField {
+extension DocumentField {
   /// The value of the field `weights`: `auto`, `none`, a path, or a name on the Hugging Face Hub.
   func weightsName() throws -> String {
     guard let text = node.text, !text.isEmpty, !text.utf8.contains(0) else {
@@ -19,7 +20,7 @@ extension WeightsFile {
   ///     ONNX file.
   ///   - directory: the base of relative paths; `nil` to read no files.
   static func named(
-    by field: StudyField?, for model: ModelKind, _ network: Network?, directory: URL?, modelWeights: WeightsFile?
+    by field: DocumentField?, for model: ModelKind, _ network: Network?, directory: URL?, modelWeights: WeightsFile?
   ) throws -> WeightsFile? {
     let name = try field?.weightsName() ?? "auto"
     guard let field, name != "auto" else { return modelWeights }
@@ -63,7 +64,7 @@ extension WeightsFile {
   }
 
   /// The URL of a file, of the file `model.safetensors` in a folder, or of downloaded weights.
-  private static func url(_ path: String, relativeTo directory: URL, _ field: StudyField) throws -> URL {
+  private static func url(_ path: String, relativeTo directory: URL, _ field: DocumentField) throws -> URL {
     let url = URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL
     var isDirectory: ObjCBool = false
     if FileManager.default.fileExists(atPath: url.path, isDirectory: &isDirectory) {
