@@ -103,7 +103,7 @@ import Testing
       }
       #expect(DraftStamp(in: draft.text, command: "heatsweep run photos --epochs 3") == nil)
       #expect(stamp("name: photos\n") == nil)
-      draft = draft.screened(.failed)
+      draft.screening = .failed
       #expect(stamp(draft.text)?.isEdited == false && stamp(draft.text)?.isProvisional == true)
     }
   }
@@ -178,9 +178,8 @@ import Testing
       var draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
       #expect(draft.dependsOnColumns)
       let plain = try study(draft, directory)
-      draft = draft.screened(
-        .done(
-          backgroundPredictsClass: false, group: StudyDraft.Group(column: "Marks", canBeAdjustedFor: true)))
+      draft.screening = .done(
+        backgroundPredictsClass: false, group: StudyDraft.Group(column: "Marks", canBeAdjustedFor: true))
       let adjusted = try study(draft, directory)
       let arm = try #require(adjusted.experiments[0].arms.last)
       #expect(arm.name == "adjusted" && !arm.isRecommended)
@@ -244,7 +243,7 @@ import Testing
       var frozen = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
       let harmless = StudyDraft.Screening.done(backgroundPredictsClass: false, group: nil)
       for screening in [harmless, .done(backgroundPredictsClass: true, group: nil), .failed] {
-        frozen = frozen.screened(screening)
+        frozen.screening = screening
         let isRevealed = screening != harmless
         let experiment = try StudyFile.parse(text: frozen.text, name: "photos.yaml").experiments[0]
         let names = ["baseline", "recommended", "heatmap_loss"] + (isRevealed ? ["exchange"] : [])

@@ -77,10 +77,11 @@ struct FolderStudy {
       // A missing connection should show before the images have taken minutes.
       try WeightsDownload.fetchMissing([draft.architecture.pretrainedWeights].compactMap(\.self))
       do {
-        draft = draft.screened(try screening(for: draft, datasets: datasets))
+        draft.screening = try screening(for: draft, datasets: datasets)
       } catch {
         // The remedy may be a setting, for which the user needs the file.
-        try DurableFile.write(Data(draft.screened(.failed).text.utf8), to: path)
+        draft.screening = .failed
+        try DurableFile.write(Data(draft.text.utf8), to: path)
         throw error
       }
     }

@@ -1,12 +1,12 @@
 import Files
 import Foundation
 
-/// The last line of a study file that heatsweep has written for a folder of images.
+/// The checksum line at the end of a study file that heatsweep has generated for a folder of images.
 ///
-/// It has a digest of the command, by which the same command finds the file again, and one of the other lines, which
-/// shows whether the user has edited them. An edited file is never replaced.
+/// A digest of the command lets the same command find the file again. A digest of the other lines shows whether the
+/// user has edited them. An edited file is never replaced.
 package struct DraftStamp {
-  /// Whether the file was written without the images, which could not be prepared.
+  /// Whether the file was written without checking the images for confounders, since they could not be prepared.
   package let isProvisional: Bool
 
   /// Whether the file differs from what was written.

@@ -3,7 +3,7 @@ import Documents
 import Files
 import Foundation
 
-/// The record that `heatsweep masks` leaves beside its masks, by which `heatsweep run FOLDER` finds them.
+/// The record that `heatsweep masks` leaves beside its masks, so that `heatsweep run FOLDER` finds them.
 package struct PseudoMasks: Codable, Sendable, Equatable {
   package static let fileName = "masks.json"
 
@@ -15,7 +15,7 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
     /// A folder with a mask for each file of an image.
     case folder(String)
 
-    /// A table of masks and of copies of the images, which are not files of their own.
+    /// A table of masks and of copies of the images, if the originals are stored in arrays or volumes.
     case table(String)
   }
 
@@ -49,18 +49,18 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
       PseudoMasks.self, at: directory.appending(path: fileName), fix: "delete it, and run `heatsweep masks` again")
   }
 
-  /// Returns the latest masks for the files of a folder, of those in a directory; `nil` if there are none.
+  /// Returns the latest masks in `directory` that were predicted for `folder`; `nil` if there are none.
   /// - Throws: `HeatsweepError` if a record is damaged.
   package static func latest(for folder: URL, in directory: URL) throws -> PseudoMasks? {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
     let all = try names.filter { $0.hasPrefix(directoryPrefix) }.compactMap {
       try read(in: directory.appending(path: $0))
     }
-    let fitting = all.filter { masks in
+    let matching = all.filter { masks in
       guard case .folder(let path) = masks.files else { return false }
       return masks.source == folder.standardizedFileURL.path && FileManager.default.fileExists(atPath: path)
     }
-    return fitting.max { $0.time < $1.time }
+    return matching.max { $0.time < $1.time }
   }
 
   package func write(to directory: URL) throws {
@@ -105,7 +105,7 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
     settings.source = .files(layout)
     settings.maskFolder = path
     settings.maskSearch = nil
-    // Beside patterns, annotations may define the classes.
+    // Annotations are kept if the images are given by patterns, since they may then define the classes.
     if layout.images.isEmpty { settings.annotations = nil }
     settings.maskValues.marker = irrelevantValues
     settings.maskValues.marksIrrelevantRegion = !irrelevantValues.isEmpty

@@ -1,16 +1,17 @@
 import DatasetSources
 import Foundation
 
-/// The dataset of the study.
 extension StudyDraft {
-  /// The seed of the study.
   package static let seed: UInt64 = 1
 
-  /// The side of a square image with as many pixels as pretrained networks need.
+  /// The input size of pretrained networks, as the side of a square.
   private static let pretrainedSide = 224.0
 
+  /// The maximum side of the images for a network that is trained from scratch.
+  private static let maxScratchSide = 128.0
+
   /// The maximum number of images for a cross-validation. Larger datasets get a single holdout split.
-  private static let maxFoldedImages = 5_000
+  private static let maxCrossValidationImages = 5_000
 
   /// The settings that the field `data` of the study file describes.
   package var dataset: DatasetSettings {
@@ -27,18 +28,15 @@ extension StudyDraft {
 
   /// The number of folds. Linear probes are fitted so fast that a cross-validation is affordable.
   package var foldCount: Int? {
-    guard isPretrained, !survey.definesSplits, survey.imageCount <= Self.maxFoldedImages else {
-      return nil
-    }
+    guard isPretrained, !survey.definesSplits, survey.imageCount <= Self.maxCrossValidationImages else { return nil }
     // With masks or a heatmap loss, each fold takes longer.
-    return hasMasks || (canFindObjects && survey.isInColor) ? 5 : 10
+    return hasMasks || usesAttention ? 5 : 10
   }
 
-  /// The size of the prepared images: as many pixels as pretrained networks need, or else the median size, reduced to
-  /// at most 128 pixels per side.
+  /// The size of the prepared images: the input size of pretrained networks, or else the median size, up to a limit.
   var size: PixelSize {
-    guard !isPretrained else { return size(likeSquareOf: Self.pretrainedSide) }
-    let scale = 128 / Double(max(survey.size.rows, survey.size.columns))
+    guard !isPretrained else { return size(withAreaOfSquare: Self.pretrainedSide) }
+    let scale = Self.maxScratchSide / Double(max(survey.size.rows, survey.size.columns))
 
     func side(_ length: Int) -> Int {
       // Sides are rounded to multiples of 4. The network `compact` halves images five times, and so needs 32 pixels.
@@ -48,8 +46,8 @@ extension StudyDraft {
     return PixelSize(rows: side(survey.size.rows), columns: side(survey.size.columns))
   }
 
-  /// Returns the size in the shape of the images that has about as many pixels as a square, and suits the network.
-  func size(likeSquareOf side: Double) -> PixelSize {
+  /// Returns a size with about the area of a square and the images' aspect ratio, in multiples of the network's stride.
+  func size(withAreaOfSquare side: Double) -> PixelSize {
     let unit = Double(architecture.sizeUnit)
     let ratio = min(max(Double(survey.size.rows) / Double(survey.size.columns), 0.5), 2)
 
@@ -60,21 +58,25 @@ extension StudyDraft {
     return PixelSize(rows: rounded(side * ratio.squareRoot()), columns: rounded(side / ratio.squareRoot()))
   }
 
+  /// The ratio between the image sizes of two classes above which their difference in blur is noticeable.
+  private static let visibleSizeRatio = 1.25
+
   /// The side in pixels to which all images should be downsampled, so that the blur of a class with smaller images
   /// does not reveal it; `nil` if no class has such images.
   var resolution: Int? {
     let (smallest, largest) = survey.sides
-    let isEnlarged = (8..<max(size.rows, size.columns)).contains(smallest)
-    return isEnlarged && Double(largest) > 1.25 * Double(smallest) ? smallest : nil
+    let minResolution = 8
+    let isUpsampled = (minResolution..<size.longerSide).contains(smallest)
+    return isUpsampled && Double(largest) > Self.visibleSizeRatio * Double(smallest) ? smallest : nil
   }
 
-  /// Returns whether a resolution is at least half of that which the largest images would have without it.
+  /// Returns whether a resolution is at least half of what the largest images would have otherwise.
   func keepsEnoughDetail(_ resolution: Int) -> Bool {
     resolution >= min(survey.sides.largest, size.longerSide) / 2
   }
 
   /// Remarks for the user on how the folder is read.
-  package var notes: [String] { survey.notes + [resolutionNote, reductionNote].compactMap(\.self) }
+  package var notes: [String] { survey.notes + [resolutionNote, downsamplingNote].compactMap(\.self) }
 
   private var resolutionNote: String? {
     guard let resolution else { return nil }
@@ -87,13 +89,13 @@ extension StudyDraft {
     return "one class has images of only \(resolution) pixels; \(consequence)"
   }
 
-  /// The factor of reduction from which thin lines and small spots fade.
-  private static let strongReduction = 6
+  /// The downsampling factor from which thin lines and small spots fade.
+  private static let lossyDownsamplingFactor = 6
 
-  private var reductionNote: String? {
+  private var downsamplingNote: String? {
     let side = max(survey.sides.largest, survey.size.longerSide)
     let factor = side / size.longerSide
-    guard factor >= Self.strongReduction else { return nil }
+    guard factor >= Self.lossyDownsamplingFactor else { return nil }
     return """
       images of \(side) pixels are reduced to \(size.longerSide); if details of less than \(factor) pixels matter, set \
       a larger `size`, or `crop`

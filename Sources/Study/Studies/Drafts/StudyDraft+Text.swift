@@ -4,14 +4,14 @@ import Files
 
 /// The study file of a draft, with comments that explain how to continue.
 extension StudyDraft {
-  /// The side of a square image with as many pixels as the smaller images that the file suggests to save time.
-  private static let fastSide = 140.0
+  /// The reduced input size that the file suggests to save time, as the side of a square.
+  private static let reducedSide = 140.0
 
   /// The contents of the study file, which end with a `DraftStamp`.
   package var text: String {
     let classes = survey.classes.isEmpty ? "whose class is not clear" : "of \(survey.classes.count) classes"
     let experiment: [YAMLEntry] = [
-      .field("name", .text(name)), .field("data", .block(data)), .field("arms", .block(arms + adjustedArm)),
+      .field("name", .text(name)), .field("data", .block(data)), .field("arms", .block(arms)),
     ]
     var entries: [YAMLEntry] = [
       .comment("Written by `\(command)` for \(survey.imageCount) images \(classes)."),
@@ -39,7 +39,8 @@ extension StudyDraft {
     ]
     fields += model
     if let epochs = options.epochs { fields.append(.field("epochs", .number(epochs))) }
-    fields.append(.field("trials_per_arm", .number(foldCount ?? 3), comment: "models per arm"))
+    fields.append(
+      .field("trials_per_arm", .number(foldCount ?? Experiment.defaults.trialsPerArm), comment: "models per arm"))
     return fields
   }
 
@@ -52,7 +53,7 @@ extension StudyDraft {
     let sides: YAMLValue = [.number(size.rows), .number(size.columns)]
     fields.append(.field("size", sides, comment: "rows and columns to which images are resized"))
     if isPretrained {
-      let smaller = size(likeSquareOf: Self.fastSide)
+      let smaller = size(withAreaOfSquare: Self.reducedSide)
       let cost = "takes less than half of the time, but can cost much accuracy."
       fields.append(.comment("The size [\(smaller.rows), \(smaller.columns)] \(cost)"))
     }
@@ -76,7 +77,7 @@ extension StudyDraft {
     return fields + masks(of: dataset)
   }
 
-  private var adjustedArm: [YAMLEntry] {
+  private var groupAdjustmentArm: [YAMLEntry] {
     guard screening.group?.canBeAdjustedFor == true else { return [] }
     let mitigation: YAMLValue = hasMasks ? ["recommended", "group_adjustment"] : "group_adjustment"
     return [
@@ -91,33 +92,33 @@ extension StudyDraft {
     if options.counterexamples != nil {
       arms.append(.item(["name": "retrained", "mitigation": "last_layer_retraining"]))
     }
+    return arms + regionArms + groupAdjustmentArm
+  }
+
+  /// The arms whose mitigations use regions. Those that are slow or unlikely to help are commented out.
+  private var regionArms: [YAMLEntry] {
     let recommended = YAMLEntry.item(["name": "recommended", "mitigation": "recommended"])
     let loss = YAMLEntry.item(["name": "heatmap_loss", "mitigation": "cam_variance"])
     let exchange = YAMLEntry.item(["name": "exchange", "mitigation": "background_exchange"])
-    if canFindObjects {
-      let reason =
-        survey.isInColor
-        ? "Classifies the objects that the network’s attention finds, and keeps its map flat around them:"
-        : "Left out for gray images, since the network’s attention has found nothing useful in X-rays:"
-      arms += [.comment(reason), survey.isInColor ? loss : .disabled(loss)]
-      let cost = "These use the same regions, but send the images through the network again, which is slow:"
-      return arms + [.comment(cost), .disabled(recommended), .disabled(exchange)]
-    }
-    guard hasMasks else { return arms + [.disabled(recommended)] }
-    arms.append(recommended)
-    // For a network that is trained as a whole, and for artifacts, `recommended` is background exchange.
-    guard dependsOnBackground else { return arms }
-    arms.append(loss)
-    switch screening {
-    case .done(backgroundPredictsClass: true, _):
-      return arms + [.comment("The background of the masks predicts the class:"), exchange]
-    case .notRun, .done(backgroundPredictsClass: false, _):
-      let reason = "Left out, since it is slow, and helps only if the background predicts the class:"
-      return arms + [.comment(reason), .disabled(exchange)]
-    case .failed:
-      return arms + [
-        .comment("Needed if the background of the masks predicts the class, which is not known:"), exchange,
+    if dependsOnBackground {
+      return [
+        recommended, loss, .comment(exchangeReason), screening.needsBackgroundExchange ? exchange : .disabled(exchange),
       ]
+    }
+    // For a network that is trained as a whole, and for artifacts, `recommended` is background exchange.
+    guard canFindObjects else { return [hasMasks ? recommended : .disabled(recommended)] }
+    let benefit = "Classifies the objects that the network’s attention finds, and keeps its map flat around them:"
+    let objection = "Left out for gray images, since the network’s attention has found nothing useful in X-rays:"
+    let cost = "These use the same regions, but send the images through the network again, which is slow:"
+    let lossArm: [YAMLEntry] = usesAttention ? [.comment(benefit), loss] : [.comment(objection), .disabled(loss)]
+    return lossArm + [.comment(cost), .disabled(recommended), .disabled(exchange)]
+  }
+
+  private var exchangeReason: String {
+    switch screening {
+    case .done(backgroundPredictsClass: true, _): "The background of the masks predicts the class:"
+    case .notRun, .done: "Left out, since it is slow, and helps only if the background predicts the class:"
+    case .failed: "Needed if the background of the masks predicts the class, which is not known:"
     }
   }
 
@@ -133,13 +134,11 @@ extension StudyDraft {
   }
 
   private var evaluation: YAMLEntry {
-    switch screening {
-    case .notRun where dependsOnBackground, .done(backgroundPredictsClass: false, _) where dependsOnBackground:
-      .field(
-        "evaluation", ["methods": ["hirescam"], "robustness": .boolean(false)], comment: "`true` adds `robust_accuracy`"
-      )
-    default: .field("evaluation", ["methods": ["hirescam"]])
+    guard dependsOnBackground, !screening.needsBackgroundExchange else {
+      return .field("evaluation", ["methods": ["hirescam"]])
     }
+    let withoutRobustness: YAMLValue = ["methods": ["hirescam"], "robustness": .boolean(false)]
+    return .field("evaluation", withoutRobustness, comment: "`true` adds `robust_accuracy`")
   }
 
   private func path(_ path: String) -> YAMLValue {
@@ -147,7 +146,7 @@ extension StudyDraft {
   }
 
   private func source(of dataset: DatasetSettings) -> [YAMLEntry] {
-    // A survey always has a layout.
+    // The scan of a folder always finds a layout.
     guard let layout = dataset.source.layout else { return [] }
     var fields = layout.fields(path: directory.abbreviating)
     if !layout.isFolder, !layout.images.isEmpty {
@@ -188,6 +187,6 @@ extension StudyDraft {
       Without masks, the study cannot measure whether models rely on a region, such as the background. To measure
       it, and to train against it, remove the `#` before the arm `recommended` and before one of these lines:
       """
-    return [.comment(canFindObjects && survey.isInColor ? replacement : explanation)] + examples.map(YAMLEntry.disabled)
+    return [.comment(usesAttention ? replacement : explanation)] + examples.map(YAMLEntry.disabled)
   }
 }

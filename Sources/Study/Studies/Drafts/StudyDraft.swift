@@ -7,8 +7,8 @@ import Networks
 
 /// The study that heatsweep proposes for a folder of images. It trains a few models within minutes.
 ///
-/// A draft begins with a survey of the folder, and `text` is its study file. If it `needsImages`, the caller prepares
-/// those of `dataset`, and refines the draft with `screened(_:)`.
+/// A draft begins with a scan of the folder's files, and `text` is its study file. If it `needsImages`, the caller
+/// prepares those of `dataset`, checks them for confounders, and sets `screening`.
 package struct StudyDraft: Sendable {
   package struct Options: Sendable, Equatable {
     /// The name of an architecture, or one of `StudyDraft.namedChoices`; `nil` for `best`.
@@ -27,7 +27,7 @@ package struct StudyDraft: Sendable {
     }
   }
 
-  /// What the prepared images show, on which the arms depend.
+  /// The result of checking the prepared images for confounders, on which the arms depend.
   package enum Screening: Sendable, Equatable {
     /// The images have not been prepared.
     case notRun
@@ -42,6 +42,9 @@ package struct StudyDraft: Sendable {
     case failed
 
     var group: Group? { if case .done(_, let group) = self { group } else { nil } }
+
+    /// Whether the background predicts the class, or the check has failed to rule that out.
+    var needsBackgroundExchange: Bool { if case .done(let predicts, _) = self { predicts } else { self == .failed } }
   }
 
   /// A column whose values become the groups of the images.
@@ -57,8 +60,8 @@ package struct StudyDraft: Sendable {
     }
   }
 
-  /// The most accurate models on images of different kinds (`pretrained.md` in the manual); `small` takes a third of
-  /// the time.
+  /// Aliases of models. `best` is the most accurate one on images of different kinds (see `pretrained.md` in the
+  /// manual), and `small` takes a third of its time.
   package static let namedChoices = ["best": "dinov2_small", "small": "resnet18"]
 
   package static func architecture(named model: String) -> Architecture? {
@@ -79,9 +82,9 @@ package struct StudyDraft: Sendable {
   /// The masks that `heatsweep masks` has predicted for the folder, which replace its own; `nil` for none.
   package var pseudoMasks: PseudoMasks?
 
-  private(set) var screening = Screening.notRun
+  package var screening = Screening.notRun
 
-  /// Surveys a folder.
+  /// Scans a folder.
   /// - Parameters:
   ///   - folder: contains a folder per class, or a table that lists images.
   ///   - name: the study's name; `nil` to use the folder's name.
@@ -97,13 +100,6 @@ package struct StudyDraft: Sendable {
     self.directory = directory
     self.options = options
     self.architecture = architecture
-  }
-
-  /// Returns the draft whose arms suit what the prepared images show.
-  package func screened(_ screening: Screening) -> StudyDraft {
-    var draft = self
-    draft.screening = screening
-    return draft
   }
 
   package static func name(of folder: URL) -> String {
@@ -126,7 +122,7 @@ package struct StudyDraft: Sendable {
   /// Whether the study has an arm that helps only if the background predicts the class.
   package var dependsOnBackground: Bool { hasMasks && !marksArtifacts && isPretrained }
 
-  /// Whether the images can have a `group`. Counterexamples are groups already.
+  /// Whether the images can have a `group`. Counterexamples would define the groups themselves.
   package var dependsOnColumns: Bool { survey.hasColumns && options.counterexamples == nil }
 
   var isPretrained: Bool { architecture.pretrainedWeights != nil }
@@ -142,4 +138,7 @@ package struct StudyDraft: Sendable {
       imageHeight: size.rows, imageWidth: size.columns, imageChannels: 3, classCount: 2)
     return network?.hasAttentionOverFeatureMap == true
   }
+
+  /// Whether the study relies on that attention, which is not reliable in gray images.
+  var usesAttention: Bool { canFindObjects && survey.isInColor }
 }
