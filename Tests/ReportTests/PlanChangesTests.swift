@@ -1,6 +1,7 @@
 import Foundation
 import Report
 import Studies
+import StudyTestKit
 import Testing
 
 /// Comparisons that were added or removed when their results were known.

@@ -1,6 +1,7 @@
 import Foundation
 import Report
 import Studies
+import StudyTestKit
 import Testing
 
 @Suite struct SummaryTests {

@@ -100,7 +100,7 @@ struct SyntheticStudy {
       number: number, id: "\(experiment.name)-\(arm.name)-\(suffix)", replicate: index,
       seed: 1_000_003 &* UInt64(index + 1), imageSeed: 99, experiment: only, arm: own)
     for name in own.searchSpace.dimensions.map(\.name) {
-      trial.sampledValues[name] = SettingColumn(field: name)?.value(trial)
+      trial.sampledValues[name] = SettingColumn(field: name)?.valueInArm(trial.arm)
     }
     switch arm.name == "dice" && index % 2 == 0 ? 17 : number % 37 {
     case 17: records.append(diverged(trial))

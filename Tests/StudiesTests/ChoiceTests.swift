@@ -62,7 +62,7 @@ struct ChoiceTests {
     for trial in search.trials() {
       let isInactive = trial.value(of: choice) == choice.distribution.choices[0]
       #expect((trial.sampledValues[setting] == nil) == isInactive && trial.rejectionReason == nil)
-      if !isInactive { #expect(SettingColumn(field: setting)?.value(trial) == trial.sampledValues[setting]) }
+      if !isInactive { #expect(SettingColumn(field: setting)?.valueInArm(trial.arm) == trial.sampledValues[setting]) }
     }
   }
 

@@ -124,7 +124,8 @@ import Training
       return try file.encoded()
     }
     let data = try #require(candidates.first { $0.first == 0x80 })
-    #expect(try WeightsFile.weights(of: .compact, data: data, path: "w.safetensors")["conv1/kernel"] != nil)
+    let weightsFile = WeightsFile(path: "w.safetensors", digest: "")
+    #expect(try weightsFile.weights(for: .compact, in: data)["conv1/kernel"] != nil)
   }
 
   /// Frozen layers are computed once, unless the images change.

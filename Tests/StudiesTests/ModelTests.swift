@@ -1,3 +1,4 @@
+import DatasetSources
 import Documents
 import Foundation
 import Kernels
@@ -59,6 +60,37 @@ import TrialResults
     let wrong = failure("model: {layers: [conv 5x5x8, dense 3]}")
     #expect(wrong.contains("the last layer has 3 units for 4 classes"))
     #expect(failure("model: {layers: [conv 5x5, dense 4]}").contains("layer `conv 5x5`: expected `conv 3x3x16`"))
+  }
+
+  @Test func `layers are not checked against a size before the images are read`() throws {
+    func parse(_ layers: String) throws -> StudyFile {
+      let experiments = "experiments: [{name: e, data: {folder: photos}, arms: [{name: a}]}]"
+      return try StudyFile(text: "name: s\nmodel: {layers: [\(layers)]}\n\(experiments)", name: "study.yaml")
+    }
+
+    _ = try parse("conv 3x3x8, pool, pool, pool, pool, pool, dense 2")
+    let error = #expect(throws: (any Error).self) { try parse("conv 3x3x8, pool 32, dense two") }
+    #expect(error.map { "\($0)" }?.contains("layer `dense two`: expected") == true)
+  }
+
+  @Test func `batch size must fit the smallest fold`() throws {
+    let folder = try NoiseFolder()
+    // The first fold trains on most of the 30 images of site b, and the second one on most of the 10 of site a.
+    let rows = (0..<40).map { "\($0).png,\($0 % 2),\($0 < 10 ? "a" : "b")\n" }
+    try Data(("image,label,site\n" + rows.joined()).utf8).write(to: folder.directory.url.appending(path: "images.csv"))
+    let error = #expect(throws: (any Error).self) { try folder.study("batch_size: 16", data: "split: {folds: site}") }
+    #expect(error.map { "\($0)" }?.contains("batch_size 16 is larger than the") == true)
+  }
+
+  @Test func `renamed folder whose old name has a period is relocated`() throws {
+    let folder = try NoiseFolder()
+    var study = try folder.study("")
+    var dataset = try #require(study.experiments[0].source.customDataset)
+    dataset.settings.source = .files(DatasetLayout(root: "/missing/scans.v2", images: []))
+    study.experiments[0].source = .custom(dataset)
+    let url = folder.directory.url.standardizedFileURL
+    let moved = FileRelocation(near: url, namedFolder: url).relocated(study)
+    #expect(moved.experiments[0].source.customDataset?.settings.source.layout?.root == url.path)
   }
 
   /// Checkpoints include running statistics and the randomness of dropout.

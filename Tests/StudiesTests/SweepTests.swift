@@ -23,7 +23,7 @@ struct SweepTests {
 
   private func values(of field: String, in trials: [Trial]) throws -> [Double] {
     let setting = try #require(SettingColumn(field: field))
-    return trials.compactMap { setting.value($0).flatMap { Double($0.description) } }
+    return trials.compactMap { setting.valueInArm($0.arm).flatMap { Double($0.description) } }
   }
 
   @Test func `lists make an arm of each combination, named after its values`() throws {
@@ -159,6 +159,12 @@ struct SweepTests {
     let single = planned.replacing("reference: a, arms: [b]", with: "reference: a-epochs_1, arms: [a]")
     #expect(try pairs(study(single, arms: arms)) == ["a-epochs_1 a-epochs_2"])
     #expect(try pairs(study("epochs: [1, 2, 3]", arms: nil)) == ["epochs_1 epochs_2", "epochs_1 epochs_3"])
+  }
+
+  @Test func `comparison that two items plan is tested once`() throws {
+    let item = "reference: a, arms: [b], metrics: [test_accuracy]"
+    let planned = try study("comparisons: [{\(item)}, {experiment: e, \(item)}]", arms: "[{name: a}, {name: b}]")
+    #expect(planned.plannedComparisons.count == 1)
   }
 
   @Test(arguments: [

@@ -23,6 +23,13 @@ struct TrialValidationTests {
     #expect(try Self.trial().rejectionReason == nil)
   }
 
+  @Test func `trial with a layer that its mitigation does not support is rejected`() throws {
+    var trial = try Self.trial()
+    trial.arm.model = .named("efficientnet_b0")
+    trial.arm.mitigation?.type = .cdep
+    #expect(trial.rejectionReason?.hasPrefix("`cdep` does not support layer") == true)
+  }
+
   private static let changes: [(String, @Sendable (inout Trial) -> Void)] = [
     ("images.training", { $0.experiment.images.training = -1 }),
     ("images.training", { $0.experiment.images.training = 0 }),
@@ -32,12 +39,12 @@ struct TrialValidationTests {
     ("batch_size", { $0.arm.batchSize = 65 }),
     ("batch_size", { $0.arm.batchSize = -5 }), ("learning_rate", { $0.arm.learningRate = -1 }),
     ("learning_rate", { $0.arm.learningRate = .nan }), ("learning_rate", { $0.arm.learningRate = .infinity }),
-    ("warmup_ratio", { $0.arm.learningRateSchedule.warmupRatio = 2 }),
-    ("warmup_ratio", { $0.arm.learningRateSchedule.warmupRatio = .nan }),
-    ("target_layers", { $0.arm.mitigation?.targetLayers = ["conv9"] }),
-    ("target_layers", { $0.arm.mitigation?.targetLayers = ["conv5", "conv5"] }),
+    ("lr_schedule.warmup_ratio", { $0.arm.learningRateSchedule.warmupRatio = 2 }),
+    ("lr_schedule.warmup_ratio", { $0.arm.learningRateSchedule.warmupRatio = .nan }),
+    ("mitigation", { $0.arm.mitigation?.targetLayers = ["conv9"] }),
+    ("mitigation", { $0.arm.mitigation?.targetLayers = ["conv5", "conv5"] }),
     (
-      "target_layers",
+      "mitigation",
       {
         $0.arm.model = .vgg16
         $0.arm.mitigation?.targetLayers = ["conv5"]
@@ -60,18 +67,12 @@ struct TrialValidationTests {
     ),
     ("label_smoothing", { $0.arm.labelSmoothing = 2 }),
     ("slow_method_images", { $0.experiment.evaluation.slowMethodImages = .max }),
-    ("mask_fraction", { $0.arm.mitigation?.maskFraction = .nan }),
-    ("delay_epochs", { $0.arm.mitigation?.delayEpochs = -1 }),
+    ("mitigation.mask_fraction", { $0.arm.mitigation?.maskFraction = .nan }),
+    ("mitigation.delay_epochs", { $0.arm.mitigation?.delayEpochs = -1 }),
     ("fill", { $0.arm.mitigation?.type = .backgroundExchange }),
     ("class_weights", { $0.arm.classWeights = .values([1, 2]) }),
     ("class_weights", { $0.arm.classWeights = .values([1, 2, .nan, 4]) }),
-    (
-      "mitigation",
-      {
-        $0.arm.model = .named("efficientnet_b0")
-        $0.arm.mitigation?.type = .cdep
-      }
-    ), ("weight", { $0.arm.mitigation?.weight = -.infinity }), ("number", { $0.number = -1 }),
+    ("mitigation.weight", { $0.arm.mitigation?.weight = -.infinity }), ("number", { $0.number = -1 }),
     ("replicate", { $0.replicate = .max }),
   ]
 

@@ -84,3 +84,11 @@ extension Arm {
     set { mitigations = newValue.map { [$0] } ?? [] }
   }
 }
+
+extension Metric {
+  package static let gradcamInside = Metric(.gradcam, .inside)
+}
+
+extension ModelKind {
+  package static let vgg16 = ModelKind.named("vgg16")
+}

@@ -19,7 +19,7 @@ extension DocumentField {
   }
 
   /// Returns text that is not empty and has no null characters.
-  func nonEmptyText(expected: String) throws -> String {
+  package func nonEmptyText(expected: String) throws -> String {
     try text(expected: expected) { !$0.isEmpty && !$0.utf8.contains(0) }
   }
 

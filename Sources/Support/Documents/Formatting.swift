@@ -32,3 +32,11 @@ extension Sequence where Element: Hashable {
     return filter { seen.insert($0).inserted }
   }
 }
+
+extension Sequence {
+  /// Returns the first element that has the same key as an earlier one; `nil` if all keys differ.
+  package func firstDuplicate<Key: Hashable>(by key: (Element) throws -> Key) rethrows -> Element? {
+    var seen: Set<Key> = []
+    return try first { try !seen.insert(key($0)).inserted }
+  }
+}

@@ -49,7 +49,7 @@ package final class WeightsCache: Sendable {
     } catch let error as WeightsError {
       guard let data = try remoteData(file.name)?.contents(), sha256(data) == file.digest else { throw error }
       contents = Contents(
-        weights: try WeightsFile.weights(of: network, data: data, path: file.path),
+        weights: try file.weights(for: network, in: data),
         trainingImages: try file.trainingImages(in: data))
     }
     latest.withLock { $0 = (key, contents) }

@@ -52,7 +52,8 @@ extension Network {
     layers.filter { $0.grid != nil && !$0.localParameterDeclarations.isEmpty }.map(\.name)
   }
 
-  private static let minMapSize = 5
+  /// Maps with fewer rows or columns are too coarse to localize a region.
+  package static let minMapSize = 5
 
   var defaultAttributionLayer: String {
     let affectsLogits = layersWhosePixelsAffectLogits

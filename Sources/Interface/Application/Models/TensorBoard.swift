@@ -172,7 +172,7 @@ extension Trial {
     return usual
       + otherSettings.map { setting in
         // All values of a hyperparameter have the same type, also if the setting does not apply to a trial.
-        switch setting.value(self) {
+        switch setting.valueInArm(arm) {
         case .number(let number): (setting.name, .number(number))
         case .text(let text): (setting.name, .text(text))
         case nil: (setting.name, setting.isNumeric ? .number(0) : .text("none"))

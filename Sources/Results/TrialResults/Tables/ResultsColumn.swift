@@ -207,7 +207,7 @@ extension [ResultsColumn] {
     let taken = Set(map { $0.name.lowercased() })
     let added = SettingColumn.varying(among: trials).filter { !listed.contains($0.name) }.map { setting in
       ResultsColumn(taken.contains(setting.name) ? "setting_\(setting.name)" : setting.name) {
-        $0.trial.awaitsSampler ? nil : setting.value($0.trial)?.description
+        $0.trial.awaitsSampler ? nil : setting.valueInArm($0.trial.arm)?.description
       }
     }
     return self[..<position] + added + self[position...]

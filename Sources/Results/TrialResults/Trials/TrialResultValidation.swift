@@ -1,3 +1,4 @@
+import Images
 import Statistics
 import Studies
 
@@ -62,7 +63,7 @@ extension TrialResult {
     }
     guard Set(testByClass.keys).isSubset(of: classNames) else { return "testByClass: unknown class" }
     // All names that `ImageDataset.groupNames` can contain.
-    let variants = ImageSource.allVariants
+    let variants = ImageVariant.builtIn
     let groupNames = experiment.source.format.groups ?? variants.flatMap { [true, false].map($0.region.groupName) }
     guard Set(predictionMetrics?.byClass.keys.map(\.self) ?? []).isSubset(of: classNames),
       Set(predictionMetrics?.byGroup.keys.map(\.self) ?? []).isSubset(of: groupNames)

@@ -12,7 +12,7 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The name, which is unique within the experiment.
   package var name: String
 
-  /// The combination of listed values that the arm was made from; `nil` if its settings have no lists of values.
+  /// The grid point that the arm stands for; `nil` if its settings have no lists of values.
   package var sweep: ArmSweep?
 
   /// The settings that are sampled for each trial. In `Trial.arm`, they have the sampled values. Otherwise, they have
@@ -111,6 +111,8 @@ package struct Arm: Codable, Sendable, Equatable {
 extension Arm {
   package var isPretrained: Bool { weights != nil }
 
+  var trainsPretrainedHead: Bool { isPretrained && trainableLayers == .head }
+
   /// Whether the model is a linear probe: a logistic regression on frozen features that L-BFGS fits to convergence.
   /// Learning rates and epochs then have no effect; for seeds, see `isDeterministic`.
   package var isLinearProbe: Bool { optimizer == .lbfgs }
@@ -118,19 +120,20 @@ extension Arm {
   /// Whether all models that learn from the same images are identical.
   package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !usesCounterexamples }
 
-  /// Whether the arm has the mitigation that heatsweep recommends, under that name or as the region ensemble,
-  /// and no adjustment for a group, which may be a true sign of the class.
+  /// Whether the arm has the mitigation that heatsweep recommends, under that name or as the region ensemble. Group
+  /// logit adjustment is never recommended, since the group may be a genuine feature of the class.
   package var isRecommended: Bool {
     let isNamed = recommendation != nil || mitigations.map(\.type) == [.regionEnsemble]
     return isNamed && !adjustsForGroups && otherAlternatives.allSatisfy(\.isRecommended)
   }
 
-  /// Whether the models pool or crop the region that they predict, so that their heatmaps lie in it without any loss.
+  /// Whether the models pool or crop a predicted region, which confines their heatmaps to it without a heatmap loss.
   package var classifiesRegions: Bool { mitigations.contains(where: \.type.predictsRegions) }
 
-  /// Whether a mitigation uses the groups of the images, whatever the arm's choices.
+  /// Whether the arm uses group logit adjustment in all its `alternatives`.
   package var adjustsForGroups: Bool {
-    mitigationsWithoutAdjustment.count < mitigations.count && otherAlternatives.allSatisfy(\.adjustsForGroups)
+    mitigations.contains { $0.implementation.requirement == .groups }
+      && otherAlternatives.allSatisfy(\.adjustsForGroups)
   }
 
   /// The mitigations that do not use the groups of the images.
@@ -145,29 +148,5 @@ extension Arm {
   var usesCounterexamples: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }
 
   /// The mitigation that needs a linear probe; `nil` if none does.
-  var headPenalty: MitigationKind? { mitigations.map(\.type).first(where: \.penalizesHead) }
-
-  /// An error message if two settings contradict each other; otherwise `nil`.
-  var combinationError: String? {
-    if labelSmoothing != 0, classificationLoss != .crossEntropy {
-      return """
-        `label_smoothing` applies to `classification_loss: cross_entropy`, found `\(classificationLoss.rawValue)`; set \
-        it to 0
-        """
-    }
-    if adjustsForGroups, classificationLoss == .meanSquaredError {
-      return """
-        `group_adjustment` needs a loss on the probabilities of all classes together, found `classification_loss: \
-        \(classificationLoss.rawValue)`; set `classification_loss: cross_entropy`
-        """
-    }
-    if let headPenalty, !isLinearProbe {
-      return
-        "`\(headPenalty.name)` needs a linear probe, found `optimizer: \(optimizer.rawValue)`; set `optimizer: lbfgs`"
-    }
-    if weightDecay != 0, optimizer == .adam {
-      return "`weight_decay` does not apply to `optimizer: adam`; set `optimizer: adamw`"
-    }
-    return nil
-  }
+  var mitigationRequiringLinearProbe: MitigationKind? { mitigations.map(\.type).first(where: \.penalizesHead) }
 }

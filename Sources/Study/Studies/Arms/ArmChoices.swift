@@ -14,7 +14,7 @@ package enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
 /// The initial weights of the layer that computes the logits. Both kinds are the same random numbers, on another scale.
 package enum LastLayerInit: String, Codable, Sendable, CaseIterable {
   /// Weights within ±0.0001. A heatmap loss that ignores the scale of maps then has a far larger gradient than the
-  /// classification loss at first, and moves the maps into position before the classes are learned.
+  /// classification loss at first, and aligns the maps with the masks before the classes are learned.
   case nearZero = "near_zero"
 
   /// Weights within ±1 / sqrt(inputs), as in PyTorch.
@@ -41,7 +41,7 @@ package enum OptimizerKind: String, Codable, Sendable, CaseIterable {
   /// Stochastic gradient descent with momentum 0.9.
   case sgd
 
-  /// A quasi-Newton method that fits a linear probe on frozen features: one "epoch" without steps.
+  /// A quasi-Newton method that fits a linear probe on all frozen features at once. It counts as one epoch.
   case lbfgs
 
   /// The weight decay if the study sets none, as in PyTorch.

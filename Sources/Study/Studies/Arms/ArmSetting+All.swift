@@ -3,11 +3,16 @@ import Mitigations
 import Networks
 
 extension ArmSetting {
-  /// All settings of arms. A study file may set them for the study, an experiment or an arm. 0 and `none` switch a
-  /// setting off, so that an arm can override an outer value.
+  /// All settings of arms. A study file may set them for the study, an experiment or an arm. Optional features have
+  /// a value that switches them off, such as `none`, so that an arm can override an inherited value.
   ///
   /// This is their order in the manual, in tables, and in the names of swept arms.
   package static let all = modelSettings + lossSettings + optimizationSettings + searchSettings
+
+  static let forGradientDescent = all.filter(\.requiresGradientDescent)
+
+  static let learningRateName = "learning_rate"
+  static let mitigationName = "mitigation"
 
   private static let modelSettings: [ArmSetting] = [
     ArmSetting(
@@ -16,24 +21,24 @@ extension ArmSetting {
       A [network](networks.md): `compact` (default), `resnet18` and others by name, `{onnx: network.onnx}`, or \
       `{layers: [...]}`.
       """,
-      columns: [.text("model") { $0.model.name }], checkedBy: { try ModelSetting($0) }),
+      columns: [.text("model") { $0.model.name }], checkedBy: { _ = try ModelSetting($0) }),
     ArmSetting(
-      "target_layers", \.targetLayers,
+      "target_layers", \.targetLayers, title: "heatmap layers",
       """
       The [layer](networks.md#target-layers) or list of layers whose class activation maps are used for losses and \
       evaluation; several maps are averaged. By default, the last layer of at least 5 x 5 pixels.
       """,
-      columns: [.list("target_layers", ifEmpty: "default") { $0.targetLayers }], checkedBy: { try $0.layerNames() }
-    ).titled("heatmap layers"),
+      columns: [.list("target_layers", ifEmpty: "default") { $0.targetLayers }],
+      checkedBy: { _ = try $0.layerNames() }),
     ArmSetting(
-      "weights", \.weights,
+      "weights", \.weights, title: "initial weights",
       """
       [Pretrained weights](pretrained.md) from the Hugging Face Hub, such as `timm/resnet18.a1_in1k`, a safetensors \
       file, or a folder with `model.safetensors`. `none` means random weights. `auto` (default) is the weights of the \
       model's ONNX file, if it is one, and otherwise `none`. The dense layers at the end are initialized randomly.
       """,
-      columns: [.text("weights") { $0.weights?.title ?? "random" }], checkedBy: { try $0.weightsName() }
-    ).titled("initial weights").identified { $0.weights?.digest },
+      columns: [.text("weights") { $0.weights?.title ?? "random" }], identity: { $0.weights?.digest },
+      checkedBy: { _ = try $0.weightsName() }),
     ArmSetting(
       "preprocessing", \.inputNormalization,
       """
@@ -45,7 +50,7 @@ extension ArmSetting {
       columns: [
         .list("preprocessing.mean") { ($0.inputNormalization ?? .inception).mean.map { "\($0)" } },
         .list("preprocessing.std") { ($0.inputNormalization ?? .inception).standardDeviation.map { "\($0)" } },
-      ], checkedBy: { try InputNormalization($0) }),
+      ], checkedBy: { _ = try InputNormalization($0) }),
     ArmSetting(
       "augmentation", \.augmentation,
       "Random changes of the training images and their masks in each epoch: the fields below, or `none` (default).",
@@ -56,9 +61,9 @@ extension ArmSetting {
         .number("augmentation.noise") { $0.augmentation.noise },
       ],
       numbers: [
-        NumericSetting("augmentation.shift", in: StudyLimits.shift) { $0.augmentation.shift = $1 },
-        NumericSetting("augmentation.rotation", in: StudyLimits.rotation) { $0.augmentation.rotation = $1 },
-        NumericSetting("augmentation.noise", in: StudyLimits.fraction) { $0.augmentation.noise = $1 },
+        NumericSetting("augmentation.shift", \.augmentation.shift, in: StudyLimits.shift),
+        NumericSetting("augmentation.rotation", \.augmentation.rotation, in: StudyLimits.rotation),
+        NumericSetting("augmentation.noise", \.augmentation.noise, in: StudyLimits.fraction),
       ], parsedBy: { try Augmentation($0) }),
   ]
 
@@ -73,19 +78,17 @@ extension ArmSetting {
       order of the classes. The default is `balanced` with `lbfgs`, and otherwise `none`. As in PyTorch, the loss is \
       the weighted mean over each batch. Validation and test losses are not weighted.
       """,
-      columns: [.list("class_weights") { $0.classWeights.fieldValues }], parsedBy: { try ClassWeights($0) }),
-    .number(
+      columns: [.list("class_weights") { $0.classWeights.fieldValues }], checkedBy: { _ = try ClassWeights($0) }),
+    .hyperparameter(
       "label_smoothing", \.labelSmoothing, in: StudyLimits.fraction,
-      "For `cross_entropy`, the fraction of each label that is distributed over all classes; 0 by default."
-    ).requiringSteps(),
+      "For `cross_entropy`, the fraction of each label that is distributed over all classes; 0 by default."),
     ArmSetting(
-      "mitigation", \.mitigations,
+      mitigationName, \.mitigations,
       """
       The method against shortcuts: `none` (default), [`recommended`](mitigations.md), the name of a \
       [type](reference-mitigations.md), the fields below, or a list of these, which are applied together.
       """,
-      columns: MitigationSettings.columns, numbers: MitigationSettings.numbers(at: 0),
-      checkedBy: { try MitigationChoice.list($0) }),
+      columns: MitigationSettings.columns, checkedBy: { _ = try MitigationChoice.list($0) }),
   ]
 
   private static let optimizationSettings: [ArmSetting] = [
@@ -97,13 +100,12 @@ extension ArmSetting {
       """,
       columns: [.text("trainable_layers") { $0.trainableLayers.rawValue }], parsedBy: { try TrainableLayers($0) }),
     .choice(
-      "last_layer_init", \.lastLayerInit,
+      "last_layer_init", \.lastLayerInit, title: "last-layer initialization", requiresGradientDescent: true,
       """
       The initial weights of the layer that computes the logits: `near_zero`, or `uniform` as in PyTorch. The default \
       is `uniform` with formulas and the losses `contrastive`, `energy`, `l1` and `dice`, and otherwise `near_zero`. \
       Set it for the whole study, so that arms differ only in their losses.
-      """
-    ).titled("last-layer initialization").requiringSteps(),
+      """),
     .choice(
       "batch_norm", \.batchNorm,
       """
@@ -117,22 +119,17 @@ extension ArmSetting {
       is the default for such a head, unless a field for gradient descent, such as `epochs`, is set. Otherwise, the \
       default is `adam` if `learning_rate` is set, or else `adamw`.
       """),
-    .number(
+    .hyperparameter(
       "weight_decay", \.weightDecay, in: StudyLimits.weightDecay,
       """
       For `adamw` and `sgd`, as in PyTorch. The default is 0 for `sgd` and 0.01 for `adamw`, or 0.1 for the head of a \
       pretrained network with the default learning rate.
-      """
-    ).requiringSteps(),
+      """),
+    .hyperparameter(
+      learningRateName, \.learningRate, in: StudyLimits.learningRate,
+      "The default is 1e-3 for random weights, 3e-4 for fine-tuning, and 2e-2 for the head of a pretrained network."),
     ArmSetting(
-      "learning_rate", \.learningRate,
-      "The default is 1e-3 for random weights, 3e-4 for fine-tuning, and 2e-2 for the head of a pretrained network.",
-      columns: [.number("learning_rate") { $0.learningRate }],
-      numbers: [NumericSetting("learning_rate", in: StudyLimits.learningRate) { $0.learningRate = $1 }],
-      parsedBy: { try $0.number(in: StudyLimits.learningRate) }
-    ).requiringSteps(),
-    ArmSetting(
-      "lr_multipliers", \.learningRateMultipliers,
+      "lr_multipliers", \.learningRateMultipliers, title: "learning rate by layer", requiresGradientDescent: true,
       """
       Factors of the learning rate, such as `{all: 0.1, layer4: 0.3, head: 1}`. Each applies from its layer to the \
       next one that is listed.
@@ -141,10 +138,9 @@ extension ArmSetting {
         .list("lr_multipliers", ifEmpty: "none") { arm in
           arm.learningRateMultipliers.map { "\($0.layers.rawValue):\($0.factor)" }
         }
-      ], parsedBy: { try LearningRateMultiplier.list($0) }
-    ).titled("learning rate by layer").requiringSteps(),
+      ], parsedBy: { try LearningRateMultiplier.list($0) }),
     ArmSetting(
-      "lr_schedule", \.learningRateSchedule,
+      "lr_schedule", \.learningRateSchedule, title: "learning rate schedule", requiresGradientDescent: true,
       """
       `constant`, or `{warmup_ratio: 0.1, decay: linear}`, which is the default unless `learning_rate` is set. \
       `warmup_ratio` is the fraction of the steps in which the rate rises linearly; 0 if the mapping leaves it \
@@ -155,55 +151,49 @@ extension ArmSetting {
         .text("lr_schedule.decay") { $0.learningRateSchedule.decay.rawValue },
       ],
       numbers: [
-        NumericSetting("lr_schedule.warmup_ratio", in: StudyLimits.fraction) {
-          $0.learningRateSchedule.warmupRatio = $1
-        }
-      ], parsedBy: { try LearningRateSchedule($0) }
-    ).titled("learning rate schedule").requiringSteps(),
-    .number(
-      "max_grad_norm", \.maxGradientNorm, in: StudyLimits.gradientNorm,
-      "Larger gradients are scaled to this norm; 0 (default) for no limit."
-    ).titled("maximum gradient norm").requiringSteps(),
-    .number(
-      "ema_decay", \.averageDecay, in: StudyLimits.fraction,
+        NumericSetting("lr_schedule.warmup_ratio", \.learningRateSchedule.warmupRatio, in: StudyLimits.fraction)
+      ], parsedBy: { try LearningRateSchedule($0) }),
+    .hyperparameter(
+      "max_grad_norm", \.maxGradientNorm, in: StudyLimits.gradientNorm, title: "maximum gradient norm",
+      "Larger gradients are scaled to this norm; 0 (default) for no limit."),
+    .hyperparameter(
+      "ema_decay", \.averageDecay, in: StudyLimits.fraction, title: "decay of the weights’ moving average",
       """
       The decay of an exponential moving average of the weights, such as `0.999`; 0 (default) for none. The averaged \
       weights are evaluated and saved.
-      """
-    ).titled("decay of the weights’ moving average").requiringSteps(),
-    .integer(
+      """),
+    .hyperparameter(
       "epochs", \.epochs, in: StudyLimits.epochs,
-      "The number of epochs. The default depends on the weights and on the number of images."
-    ).requiringSteps(),
+      "The number of epochs. The default depends on the weights and on the number of images."),
     ArmSetting(
-      "patience", \.patience,
+      "patience", \.patience, requiresGradientDescent: true,
       """
       Ends the training after this number of epochs without a higher accuracy, as for `keep`; `none` by default. \
       `lr_schedule` still refers to all `epochs`.
       """,
       columns: [.number("patience") { Double($0.patience ?? 0) }],
-      numbers: [NumericSetting("patience", integersIn: StudyLimits.epochs) { $0.patience = $1 }],
-      parsedBy: { try $0.node.text == "none" ? nil : $0.integer(in: StudyLimits.epochs) }
-    ).requiringSteps(),
+      numbers: [
+        NumericSetting(
+          name: "patience", limits: 1...Double(StudyLimits.epochs.upperBound), isInteger: true,
+          value: { $0.patience.map(Double.init) }, apply: { $0.patience = Int($1) })
+      ], parsedBy: { try $0.node.text == "none" ? nil : $0.integer(in: StudyLimits.epochs) }),
     .choice(
-      "keep", \.keep,
+      "keep", \.keep, title: "tested epoch", requiresGradientDescent: true,
       """
       The epoch whose weights are tested and saved: `last` (default), or `best`, the one with the highest accuracy on \
       validation images. With masks, this is the robust accuracy.
-      """
-    ).titled("tested epoch").requiringSteps(),
-    .integer(
+      """),
+    .hyperparameter(
       "batch_size", \.batchSize, in: StudyLimits.batchSize,
-      "Images per step. The default depends on the weights and on the number of images."
-    ).requiringSteps(),
-    .flag(
-      "refit", \.refit,
+      "Images per step. The default depends on the weights and on the number of images."),
+    ArmSetting(
+      "refit", \.refit, title: "learns from validation images",
       """
       Whether the head is trained again before the test, on the training and validation images together. This needs a \
       linear probe (`optimizer: lbfgs`), and a cross-validation. It is the default if all arms meet \
       these conditions, so that all arms learn from the same images.
-      """
-    ).titled("learns from validation images"),
+      """,
+      columns: [.text("refit") { "\($0.refit)" }], parsedBy: { try $0.bool() }),
   ]
 
   private static let searchSettings: [ArmSetting] = [
@@ -212,8 +202,7 @@ extension ArmSetting {
       """
       The way in which trials get their values from [ranges and choices](searching.md): `random` (default), `sobol` \
       (evenly spaced), or `bayesian` (learns from finished trials).
-      """
-    ).identified { $0.isAdaptive },
+      """, identity: { $0.isAdaptive }),
     .choice(
       "pruner", \.pruner, "`asha` [stops the weak trials](searching.md#pruning) of a search early; `none` by default."),
   ]

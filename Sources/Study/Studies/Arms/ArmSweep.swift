@@ -1,6 +1,8 @@
-/// The origin of an arm that is one combination of the listed values of some settings.
+import Search
+
+/// A point of a grid search: the values that one arm has taken from the lists in the study file.
 package struct ArmSweep: Codable, Sendable, Equatable {
-  /// One of the listed values of a setting.
+  /// A grid value. Different spellings of a number are equal.
   package struct Value: Codable, Sendable, Hashable {
     /// A field of the study file, such as `batch_size` or `mitigation.weight`.
     package var setting: String
@@ -8,19 +10,13 @@ package struct ArmSweep: Codable, Sendable, Equatable {
     /// The value as it is written in the study file.
     package var text: String
 
-    /// The text, in which all spellings of a number are the same.
-    private var canonicalText: String {
-      // Adding 0 turns -0 into 0.
-      Double(text).map { "\($0 + 0)" } ?? text
-    }
-
     package static func == (first: Value, second: Value) -> Bool {
-      first.setting == second.setting && first.canonicalText == second.canonicalText
+      first.setting == second.setting && SettingValue(parsing: first.text) == SettingValue(parsing: second.text)
     }
 
     package func hash(into hasher: inout Hasher) {
       hasher.combine(setting)
-      hasher.combine(canonicalText)
+      hasher.combine(SettingValue(parsing: text))
     }
   }
 
@@ -32,7 +28,7 @@ package struct ArmSweep: Codable, Sendable, Equatable {
 }
 
 extension Arm {
-  /// The name in the study file, which the arms of all combinations share.
+  /// The name in the study file, which the arms of all grid points share.
   package var baseName: String { sweep?.baseName ?? name }
 
   /// Whether the settings that are swept in both arms have the same values.
@@ -41,5 +37,13 @@ extension Arm {
       guard let otherValue = other.sweep?.values.first(where: { $0.setting == value.setting }) else { return true }
       return otherValue == value
     }
+  }
+}
+
+extension SettingValue {
+  /// Creates a number if the text is a finite one, and otherwise a text.
+  init(parsing text: String) {
+    // Adding 0 turns -0 into 0.
+    self = Double(text).flatMap { $0.isFinite ? .number($0 + 0) : nil } ?? .text(text)
   }
 }

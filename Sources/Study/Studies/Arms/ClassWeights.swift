@@ -19,17 +19,12 @@ package enum ClassWeights: Codable, Sendable, Equatable {
     case .equal: return Array(repeating: 1, count: classCount)
     case .values(let values): return values
     case .balanced:
-      var counts = [Int](repeating: 0, count: classCount)
-      for index in classIndices {
-        counts[index] += 1
-      }
+      let counts = Dictionary(grouping: classIndices, by: \.self).mapValues(\.count)
       // The weight of a class without training images is never used.
-      return counts.map { Double(classIndices.count) / Double(classCount * max($0, 1)) }
+      return (0..<classCount).map { Double(classIndices.count) / Double(classCount * counts[$0, default: 1]) }
     }
   }
-}
 
-extension ClassWeights {
   /// The value as a study file has it: a name, or a number per class.
   var fieldValues: [String] {
     switch self {
@@ -59,12 +54,15 @@ extension ClassWeights {
     }
   }
 
-  /// - Parameter classCount: `nil` if it is unknown, since the files that define it have not been read.
-  func check(_ field: DocumentField, classCount: Int?, batchSize: Int) throws {
+  /// Throws if the weights do not fit the classes, or would have no effect.
+  /// - Parameters:
+  ///   - classCount: `nil` if it is unknown, since the files that define it have not been read.
+  ///   - batchSize: `nil` if the loss is computed over all images at once.
+  func check(_ field: DocumentField, classCount: Int?, batchSize: Int?) throws {
     if case .values(let values) = self, let classCount, values.count != classCount {
       throw field.error(expected: "one number for each of the \(classCount) classes", found: "\(values.count)")
     }
-    guard batchSize > 1 else {
+    if batchSize == 1 {
       throw field.error(
         """
         class weights have no effect with `batch_size: 1`, since they weight the images of a batch; set a larger \

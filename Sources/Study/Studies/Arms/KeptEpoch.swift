@@ -1,4 +1,4 @@
-/// The epoch whose weights are tested and saved: the field `keep`.
+/// The checkpoint whose weights are tested and saved: the field `keep`.
 package enum KeptEpoch: String, Codable, Sendable, CaseIterable {
   case last
 
@@ -7,6 +7,6 @@ package enum KeptEpoch: String, Codable, Sendable, CaseIterable {
 }
 
 extension Arm {
-  /// Whether epochs are compared with each other, so that each needs the accuracy that selects models.
+  /// Whether epochs are compared with each other, so that `EpochResult.selectionAccuracy` is needed after each.
   package var comparesEpochs: Bool { keep == .best || patience != nil }
 }

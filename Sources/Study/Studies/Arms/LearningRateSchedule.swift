@@ -23,10 +23,10 @@ package struct LearningRateSchedule: Codable, Sendable, Equatable {
 
   package static let constant = LearningRateSchedule(warmupRatio: 0, decay: .none)
 
-  /// The schedule of the default learning rates.
+  /// A short warm-up and a linear decay, for which the default learning rates were chosen.
   package static let standard = LearningRateSchedule(warmupRatio: 0.1, decay: .linear)
 
-  /// The factor of the trial's learning rate in a step, above 0 and at most 1. Steps are counted over all epochs.
+  /// Returns the factor of the learning rate in a step, above 0 and at most 1. Steps are counted over all epochs.
   package func factor(step: Int, of stepCount: Int) -> Double {
     let warmupSteps = Int((warmupRatio * Double(stepCount)).rounded())
     if step < warmupSteps { return Double(step + 1) / Double(warmupSteps + 1) }

@@ -1,6 +1,6 @@
 import Mitigations
 
-/// The parts of the setting `mitigation`, as columns of tables and as numbers that can be sampled.
+/// The parts of the setting `mitigation`, as columns of tables and as numeric hyperparameters.
 extension MitigationSettings {
   static let columns: [SettingColumn] = [
     .list("mitigation", ifEmpty: "none") { $0.mitigations.map(\.type.name) },
@@ -17,14 +17,12 @@ extension MitigationSettings {
     .number("mitigation.delay_epochs") { $0.mitigations.map { Double($0.delayEpochs) }.max() },
   ]
 
-  /// Returns the numbers of the mitigation at an index of an arm's list.
+  /// Returns the numeric hyperparameters of the mitigation at an index of an arm's list.
   static func numbers(at index: Int) -> [NumericSetting] {
     [
-      NumericSetting("mitigation.weight", in: StudyLimits.mitigationWeight) { $0.mitigations[index].weight = $1 },
-      NumericSetting("mitigation.mask_fraction", in: StudyLimits.fraction) { $0.mitigations[index].maskFraction = $1 },
-      NumericSetting("mitigation.delay_epochs", integersIn: 0...StudyLimits.epochs.upperBound) {
-        $0.mitigations[index].delayEpochs = $1
-      },
+      NumericSetting("mitigation.weight", \.mitigations[index].weight, in: StudyLimits.mitigationWeight),
+      NumericSetting("mitigation.mask_fraction", \.mitigations[index].maskFraction, in: StudyLimits.fraction),
+      NumericSetting("mitigation.delay_epochs", \.mitigations[index].delayEpochs, in: StudyLimits.delayEpochs),
     ]
   }
 

@@ -13,11 +13,6 @@ package struct SettingColumn: Sendable {
   /// The name of the column, such as `mitigation_weight`.
   package var name: String { field.replacing(".", with: "_") }
 
-  /// Returns the value that a trial is trained with; `nil` if the setting does not apply to the trial.
-  package func value(_ trial: Trial) -> SettingValue? {
-    valueInArm(trial.arm)
-  }
-
   static func number(_ field: String, _ number: @escaping @Sendable (Arm) -> Double?) -> SettingColumn {
     SettingColumn(field: field, isNumeric: true) { number($0).map(SettingValue.number) }
   }

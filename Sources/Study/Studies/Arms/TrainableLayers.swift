@@ -44,7 +44,16 @@ package enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
     }
   }
 
-  /// The reason why a network has no such layers, and how to fix it.
+  /// Returns the index of the first layer; `nil` for the head.
+  func firstIndex(in network: Network) -> Int? {
+    switch self {
+    case .all: 0
+    case .head: nil
+    case .from(let layer): network.firstIndex(ofLayer: layer)
+    }
+  }
+
+  /// Returns an error message if a network has no such layers; otherwise `nil`.
   package func error(for network: Network) -> String? {
     guard parameterNames(of: network).isEmpty else { return nil }
     guard case .from(let layer) = self else { return "\(network.name) has no dense layers at its end; set `all`" }
@@ -77,24 +86,9 @@ package struct LearningRateMultiplier: Codable, Sendable, Equatable {
 }
 
 extension [LearningRateMultiplier] {
-  /// The factors by parameter, else 1. Of several ranges that contain a layer, the shortest one applies.
+  /// Returns the factors by the names of parameters. If several ranges contain a layer, the shortest one applies.
   package func factors(for network: Network) -> [String: Double] {
-    let ranges = map { (names: $0.layers.parameterNames(of: network), factor: $0.factor) }
-    var factors: [String: Double] = [:]
-    for range in ranges.sorted(by: { $0.names.count > $1.names.count }) {
-      for name in range.names {
-        factors[name] = range.factor
-      }
-    }
-    return factors
-  }
-}
-
-extension Arm {
-  /// The reason why the network lacks layers that the settings name, and how to fix it.
-  func layerError(in network: Network) -> String? {
-    if let error = trainableLayers.error(for: network) { return "trainable_layers: \(error)" }
-    let errors = learningRateMultipliers.lazy.compactMap { $0.layers.error(for: network) }
-    return errors.first.map { "lr_multipliers: \($0)" }
+    let ranges = map { multiplier in multiplier.layers.parameterNames(of: network).map { ($0, multiplier.factor) } }
+    return Dictionary(ranges.sorted { $0.count > $1.count }.joined()) { _, ofShorterRange in ofShorterRange }
   }
 }

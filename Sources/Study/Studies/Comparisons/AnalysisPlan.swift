@@ -4,11 +4,11 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
   struct Entry: Codable, Sendable, Equatable {
     var comparison: PlannedComparison
 
-    /// Seconds since 1970 if the comparison was added when both arms had results; `nil` if it was planned before.
+    /// The time of a post hoc addition, when both arms had results, in seconds since 1970; `nil` if it was planned.
     var lateAddition: Double?
   }
 
-  /// The settings of an experiment that affect p-values.
+  /// The sample size and inclusion criteria of an experiment, which affect p-values.
   package struct Criteria: Codable, Sendable, Equatable {
     package var trialsPerArm: Int
     package var minValidationAccuracy: Double
@@ -32,6 +32,7 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
     criteria = study.plannedCriteria
   }
 
+  /// Records the changes in an edited study.
   /// - Parameters:
   ///   - newName: returns the new name of an arm, given its experiment and its old name.
   ///   - hasResults: whether any trial of an arm has a result, given its experiment and its new name.
@@ -40,39 +41,39 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
     hasResults: (_ experiment: String, _ arm: String) -> Bool, time: Double
   ) {
     func hasKnownResult(_ comparison: PlannedComparison) -> Bool {
-      hasResults(comparison.experiment ?? "", comparison.reference)
-        && hasResults(comparison.experiment ?? "", comparison.arm)
+      guard let experiment = comparison.experiment else { return false }
+      return hasResults(experiment, comparison.reference) && hasResults(experiment, comparison.arm)
     }
 
-    for index in entries.indices {
-      let comparison = entries[index].comparison
-      let experiment = comparison.experiment ?? ""
-      entries[index].comparison.reference = newName(experiment, comparison.reference)
-      entries[index].comparison.arm = newName(experiment, comparison.arm)
+    for (index, entry) in entries.enumerated() {
+      guard let experiment = entry.comparison.experiment else { continue }
+      entries[index].comparison.reference = newName(experiment, entry.comparison.reference)
+      entries[index].comparison.arm = newName(experiment, entry.comparison.arm)
     }
     let comparisons = study.plannedComparisons
     entries.removeAll { !comparisons.contains($0.comparison) && !hasKnownResult($0.comparison) }
     for comparison in comparisons where !entries.contains(where: { $0.comparison == comparison }) {
       entries.append(Entry(comparison: comparison, lateAddition: hasKnownResult(comparison) ? time : nil))
     }
+    // The criteria of an experiment follow the study file until its first result arrives.
     for (name, newCriteria) in study.plannedCriteria {
       let arms = study.experiments.first { $0.name == name }?.arms ?? []
       if criteria[name] == nil || !arms.contains(where: { hasResults(name, $0.name) }) { criteria[name] = newCriteria }
     }
   }
 
-  /// Seconds since 1970 if a comparison was added when its result was known; `nil` if it was planned.
+  /// Returns when a comparison was added post hoc, in seconds since 1970; `nil` if it was planned.
   package func lateAddition(of comparison: PlannedComparison) -> Double? {
     entries.first { $0.comparison == comparison }?.lateAddition
   }
 
-  /// The comparisons that were removed from the study file when their results were known.
+  /// Returns the comparisons that were removed from the study file when their results were known.
   package func removedComparisons(from study: Study) -> [PlannedComparison] {
     let comparisons = Set(study.plannedComparisons)
     return entries.map(\.comparison).filter { !comparisons.contains($0) }
   }
 
-  /// The settings when the first result arrived, if they have changed since then.
+  /// Returns the criteria at the time of the first result; `nil` unless they have changed since then.
   package func earlierCriteria(of experiment: String, in study: Study) -> Criteria? {
     guard let earlier = criteria[experiment], earlier != study.plannedCriteria[experiment] else { return nil }
     return earlier

@@ -1,9 +1,8 @@
 import Attribution
 import Documents
-import Files
 import Networks
 
-/// The attribution methods that the trained models of an experiment are evaluated with.
+/// The attribution methods and tests with which the trained models of an experiment are evaluated.
 package struct EvaluationPlan: Codable, Sendable, Equatable {
   package var methods: [AttributionMethodKind]
 
@@ -38,7 +37,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   /// The default: these methods reuse the forward pass of the classification.
   package static let activationMaps = EvaluationPlan(methods: [.hirescam, .gradcam], slowMethodImages: 0)
 
-  /// The method that the network does not support, with the reason; `nil` if it supports all.
+  /// Returns an error message about the first method that a network does not support; `nil` if it supports all.
   package func unsupportedMethod(of network: Network) -> String? {
     methods.first { !$0.type.isSupported(by: network) }
       .map { "`\($0.rawValue)` needs \($0.type.requirement ?? "another network"), unlike \(network.name)" }
@@ -48,29 +47,40 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
     let fields = try field.fields(known: [
       "methods", "slow_method_images", "robustness", "swap_test", "variants", "sensitivity",
     ])
-    let list = fields["methods"] ?? field
-    if fields["methods"] == nil {
-      methods = Self.activationMaps.methods
-    } else if list.node.text != nil {
-      // Throws for any other text than `all`.
-      _ = try list.text(expected: "`all` or a list of methods") { $0 == "all" }
-      methods = AttributionMethodKind.forAllNetworks
-    } else {
-      methods = []
-      for item in try list.items(expected: "methods") {
-        let method = try item.choice(AttributionMethodKind.self)
-        guard !methods.contains(method) else { throw item.error("duplicate method `\(method.rawValue)`") }
-        methods.append(method)
-      }
-    }
+    methods = try fields["methods"].map(Self.methods(in:)) ?? Self.activationMaps.methods
     slowMethodImages = try fields["slow_method_images"]?.integer(in: 0...ImageCounts.maxCount) ?? 0
     skipsRobustness = try fields["robustness"]?.bool() == false
     swapTest = try fields["swap_test"]?.choice(SwapPolicy.self) ?? .auto
     skipsVariants = try fields["variants"]?.bool() == false
     sensitivity = try fields["sensitivity"]?.number(in: 0.01...1)
     if let slow = methods.first(where: \.isSlow), slowMethodImages == 0 {
-      throw list.error(
+      throw try fields.required("methods").error(
         "`\(slow.rawValue)` is slow; set `slow_method_images`, the test images per class for such methods")
     }
+  }
+
+  private static func methods(in field: DocumentField) throws -> [AttributionMethodKind] {
+    if let text = field.node.text {
+      guard text == "all" else { throw field.error(expected: "`all` or a list of methods") }
+      return AttributionMethodKind.forAllNetworks
+    }
+    return try field.items(expected: "methods").distinctChoices(called: "method")
+  }
+}
+
+extension Experiment {
+  /// Returns whether the trials of the experiment compute a metric.
+  package func evaluates(_ metric: Metric) -> Bool {
+    guard metric.isDefined(for: source) else { return false }
+    let quantity = metric.quantity
+    if let method = metric.method {
+      let isSlow = method.isSlow || quantity.isSlow
+      return evaluation.methods.contains(method) && (!isSlow || evaluation.slowMethodImages > 0)
+    }
+    if quantity.variant != nil { return !evaluation.skipsVariants }
+    if quantity.changesMaskedRegions { return !evaluation.skipsRobustness }
+    guard quantity.isOfSwapTest else { return true }
+    let mayBeInColor = source.format.channels == 3 || !source.format.isResolved
+    return evaluation.swapTest == .always || (evaluation.swapTest == .auto && mayBeInColor)
   }
 }

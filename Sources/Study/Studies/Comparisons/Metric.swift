@@ -2,6 +2,7 @@ import Attribution
 
 /// A metric of a trained model on the test images, by which arms (training configurations) are compared.
 package struct Metric: Sendable, Hashable {
+  /// What is measured, regardless of the attribution method and the test set.
   package let quantity: Quantity
 
   /// The method that computes the maps; `nil` for metrics of predictions.
@@ -42,7 +43,6 @@ package struct Metric: Sendable, Hashable {
   /// The metric of the paper (see `README.md`).
   package static let hirescamInside = Metric(.hirescam, .inside)
 
-  package static let gradcamInside = Metric(.gradcam, .inside)
   package static let testAccuracy = Metric(.testAccuracy)
   package static let robustAccuracy = Metric(.robustAccuracy)
   package static let swapAccuracy = Metric(.swapAccuracy)
@@ -58,10 +58,10 @@ package struct Metric: Sendable, Hashable {
 
   /// Returns the metrics of the study's own test images, for a dataset with some named regions.
   package static func all(regions: [String]) -> [Metric] {
-    let ofMaps = AttributionMethodKind.allCases.flatMap { method in
+    let mapMetrics = AttributionMethodKind.allCases.flatMap { method in
       Quantity.mapQuantities(regions: regions).map { Metric(method, $0) }
     }
-    return Quantity.all.filter { !$0.needsMap }.map { Metric($0) } + ofMaps
+    return Quantity.all.filter { !$0.needsMap }.map { Metric($0) } + mapMetrics
   }
 
   /// The name in study files, `results.csv` and `summary.json`, such as `hirescam_inside` or `external_auroc`.
@@ -73,12 +73,12 @@ package struct Metric: Sendable, Hashable {
   }
 
   package init?(name: String) {
-    guard let metric = Self.byName[name] ?? Self.ofRegion(name) else { return nil }
+    guard let metric = Self.byName[name] ?? Self.regionMetric(named: name) else { return nil }
     self = metric
   }
 
   /// Returns the metric with a name such as `hirescam_on_hair`. `isDefined(for:)` says if a dataset has that region.
-  private static func ofRegion(_ name: String) -> Metric? {
+  private static func regionMetric(named name: String) -> Metric? {
     guard let match = name.wholeMatch(of: /(\w+)_on_([a-z][a-z0-9]*)/) else { return nil }
     let method = AttributionMethodKind.allCases.first { $0.rawValue == match.1 }
     return method.map { Metric($0, .onRegion(String(match.2))) }
@@ -86,12 +86,13 @@ package struct Metric: Sendable, Hashable {
 
   private static let byName = Dictionary(uniqueKeysWithValues: (all + scoped).map { ($0.name, $0) })
 
+  /// Returns whether the images have what the metric needs, such as masks.
   package func isDefined(for source: ImageSource) -> Bool {
     if let region = quantity.regionName { return source.regions.contains(.named(region)) }
     // Study files may plan the same comparisons for scenarios with different variants.
     if quantity.variant != nil { return !source.variants.isEmpty }
     return switch quantity {
-    // No classes are known if the study file was parsed without reading files. The metrics then count as defined.
+    // These also count as defined if the images have not been read, since the format then has no classes.
     case .sensitivity, .specificity: source.format.classes.count <= 2
     case .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded: source.mayHaveIrrelevantRegions
     case .swapAccuracy, .swapControlAccuracy: source.customDataset != nil && !source.format.masksMarkIrrelevantRegion
@@ -101,17 +102,10 @@ package struct Metric: Sendable, Hashable {
 }
 
 /// A metric is encoded as its name.
-extension Metric: Codable {
-  package init(from decoder: any Decoder) throws {
-    let container = try decoder.singleValueContainer()
-    let name = try container.decode(String.self)
-    guard let metric = Metric(name: name) else {
-      throw DecodingError.dataCorruptedError(in: container, debugDescription: "unknown metric '\(name)'")
-    }
-    self = metric
+extension Metric: RawRepresentable, Codable {
+  package init?(rawValue: String) {
+    self.init(name: rawValue)
   }
 
-  package func encode(to encoder: any Encoder) throws {
-    try name.encode(to: encoder)
-  }
+  package var rawValue: String { name }
 }

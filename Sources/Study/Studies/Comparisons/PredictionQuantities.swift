@@ -6,7 +6,7 @@ extension Metric {
 }
 
 extension Quantity {
-  package static let all = predictionQuantities + interventionQuantities + variantQuantities + mapQuantities
+  package static let all = predictionQuantities + robustnessQuantities + variantQuantities + mapQuantities
 
   /// The quantities in `PredictionMetrics`.
   package static let predictionQuantities: [Quantity] = [
@@ -14,16 +14,16 @@ extension Quantity {
     .brierScore,
   ]
 
-  /// Accuracies after changes to the test images, and the lowest ones.
-  private static let interventionQuantities: [Quantity] = [
+  /// Accuracies after changes to the test images, and worst-case accuracies.
+  private static let robustnessQuantities: [Quantity] = [
     .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded, .swapAccuracy, .swapControlAccuracy,
     .worstClassAccuracy, .worstGroupAccuracy,
   ]
 
-  private static let variantQuantities = ofVariants(ImageSource.allVariants)
+  private static let variantQuantities = quantities(for: ImageVariant.builtIn)
 
-  /// Returns the accuracies on some variants of the test images, and the flip rates of those that mislead.
-  package static func ofVariants(_ variants: [ImageVariant]) -> [Quantity] {
+  /// Returns the accuracies on some variants of the test images, and the flip rates on the bias-conflicting ones.
+  private static func quantities(for variants: [ImageVariant]) -> [Quantity] {
     variants.map(accuracy) + variants.filter(\.isMisleading).map(flipRate)
   }
 
@@ -31,27 +31,29 @@ extension Quantity {
   package var variant: ImageVariant? { Self.variantsByQuantity[self] }
 
   /// Whether the quantity is the flip rate on its `variant`, and not the accuracy.
-  package var isFlipRate: Bool { rawValue.hasPrefix("flip_rate_") }
+  package var isFlipRate: Bool { variant.map(Self.flipRate)?.rawValue == rawValue }
 
   private static let variantsByQuantity = Dictionary(
-    uniqueKeysWithValues: ImageSource.allVariants.flatMap { variant in ofVariants([variant]).map { ($0, variant) } })
+    uniqueKeysWithValues: ImageVariant.builtIn.flatMap { variant in quantities(for: [variant]).map { ($0, variant) } })
 
+  /// Whether the quantity is computed from heatmaps.
   package var needsMap: Bool { value != nil }
 
-  /// The name after a prefix such as `external_`, which says what is tested.
+  /// The name as it follows a prefix such as `external_`, which replaces the `test_` of `test_accuracy`.
   package var nameAfterPrefix: String { self == .testAccuracy ? "accuracy" : rawValue }
 
-  var needsMask: Bool { needsMap && !isSlow || changesMaskedRegions }
+  /// Whether the quantity needs masks. Of the quantities of maps, only the slow ones, deletion and insertion, do not.
+  var needsMask: Bool { (needsMap && !isSlow) || changesMaskedRegions }
 
-  /// The irrelevant regions are known from the masks.
+  /// Whether the quantity is measured on images whose irrelevant regions are edited.
   package var changesMaskedRegions: Bool {
     self == .robustAccuracy || self == .accuracyRegionRemoved || self == .accuracyRegionAdded
   }
 
   package var isOfSwapTest: Bool { self == .swapAccuracy || self == .swapControlAccuracy }
 
-  /// The accuracy on the images of fewer patients is mostly noise. Such a cell of class and value takes no part in the
-  /// mean over the cells, and is never the worst group.
+  /// The minimum size of a subgroup: a combination of a class and a value of a column. The accuracy of a smaller one is
+  /// mostly noise, so that it is left out of the mean over the subgroups, and is never the worst group.
   package static let minPatientsPerCell = 3
 
   private static let classNote =

@@ -40,14 +40,15 @@ extension PublishedComparison {
       throw metricField.error("experiment `\(name)` does not evaluate `\(metric.name)`; choose another metric")
     }
     self.init(
-      experiment: name, metric: metric, reference: try Group(fields.required("reference"), arms, metric),
-      treatment: try Group(fields.required("treatment"), arms, metric), u: try fields["u"]?.number(in: 0...1e10),
+      experiment: name, metric: metric, reference: try Group(fields.required("reference"), among: arms, metric: metric),
+      treatment: try Group(fields.required("treatment"), among: arms, metric: metric),
+      u: try fields["u"]?.number(in: 0...1e10),
       p: try fields.required("p").number(in: StudyLimits.fraction))
   }
 }
 
 extension PublishedComparison.Group {
-  fileprivate init(_ field: DocumentField, _ arms: [String], _ metric: Metric) throws {
+  fileprivate init(_ field: DocumentField, among arms: [String], metric: Metric) throws {
     let fields = try field.fields(known: ["arm", "models", "mean", "median"])
     self.init(
       arm: try fields.required("arm").choice(among: arms),

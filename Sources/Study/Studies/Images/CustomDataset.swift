@@ -9,10 +9,12 @@ import Images
 /// A study file can also be parsed without reading images, to find its errors early. The dataset is then not
 /// `isResolved`, and has nothing but its settings.
 package struct CustomDataset: Codable, Sendable, Equatable {
+  /// The ratio of the largest class to the smallest one up to which classes count as balanced.
+  private static let maxBalancedRatio = 2
+
   package var settings: DatasetSettings
   package var seed: UInt64
 
-  /// The format of all images.
   package var format: ImageFormat
 
   package var counts: ImageCounts
@@ -20,7 +22,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// The numbers of images in each fold of a cross-validation, of which `counts` is the first; `nil` without folds.
   package var foldCounts: [ImageCounts]?
 
-  /// Whether some classes have so few test images that accuracy hides errors in them.
+  /// Whether the test set is so imbalanced that accuracy hides errors in its small classes.
   package var hasRareClasses = false
 
   /// Statistics of the files, against which new files are checked.
@@ -57,23 +59,22 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     fileDigest = digest
   }
 
-  init(settings: DatasetSettings, seed: UInt64, _ images: PreparedDataset) {
-    func counts(_ sets: ImageSets) -> ImageCounts {
-      ImageCounts(training: sets.training.count, validation: sets.validation.count, test: sets.test.count)
-    }
-
+  private init(settings: DatasetSettings, seed: UInt64, _ images: PreparedDataset) {
     let first = images.sets.fold(0, of: images.foldCount ?? 1)
     self.init(
-      settings: settings, seed: seed, format: first.training.format, counts: counts(first), digest: images.digest)
+      settings: settings, seed: seed, format: first.training.format, counts: ImageCounts(of: first),
+      digest: images.digest)
     fileDigest = images.fileDigest
     group = images.group.map { column in
       let screened = images.summary.screening.columns.first { $0.name == column.name }
       return Group(name: column.name, digest: column.digest, determinesClass: screened?.determinesClass == true)
     }
     fingerprint = images.summary.fingerprint
-    foldCounts = images.foldCount.map { count in (0..<count).map { counts(images.sets.fold($0, of: count)) } }
+    foldCounts = images.foldCount.map { count in (0..<count).map { ImageCounts(of: images.sets.fold($0, of: count)) } }
     let classSizes = Dictionary(grouping: first.test.classIndices, by: \.self).values.map(\.count)
-    hasRareClasses = classSizes.max() ?? 0 > 2 * (classSizes.min() ?? 0)
+    if let smallest = classSizes.min(), let largest = classSizes.max() {
+      hasRareClasses = largest > Self.maxBalancedRatio * smallest
+    }
   }
 
   /// Returns the prepared images.
@@ -94,22 +95,12 @@ package struct CustomDataset: Codable, Sendable, Equatable {
       else { throw ImageError("images of \(settings.name): received data in another format") }
       return try dataset.choosingColumns(of: settings)
     }
-    if isResolved, let path = FileRelocation.missingPath(in: settings) {
-      throw ImageError(
-        "\(path): no longer exists; if the images were moved, run: heatsweep run OUTPUT --data FOLDER")
+    guard isResolved else { return try store.dataset(settings, seed: seed, progress: progress) }
+    if let path = FileRelocation.missingPath(in: settings) {
+      throw ImageError("\(path): no longer exists; if the images were moved, run: heatsweep run OUTPUT --data FOLDER")
     }
     let dataset = try store.dataset(settings, seed: seed, progress: progress)
-    guard !isResolved || dataset.digest == digest else {
-      throw ImageError(
-        """
-        the images have changed since the study began; restore their files and the version of heatsweep, or start a \
-        new study (expected SHA-256 \(digest), found \(dataset.digest))
-        """)
-    }
-    guard !isResolved || dataset.fileDigest == fileDigest else {
-      throw ImageError(
-        "the columns of \(settings.name) have changed since the study was last run; run its study file again")
-    }
+    try verify(dataset)
     return dataset
   }
 
@@ -117,11 +108,25 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   package func load(from store: DatasetStore) throws -> PreparedDataset {
     try load(from: store, remoteData: { nil }, progress: store.report)
   }
+
+  private func verify(_ dataset: PreparedDataset) throws {
+    guard dataset.digest == digest else {
+      throw ImageError(
+        """
+        the images have changed since the study began; restore their files and the version of heatsweep, or start a \
+        new study (expected SHA-256 \(digest), found \(dataset.digest))
+        """)
+    }
+    guard dataset.fileDigest == fileDigest else {
+      throw ImageError(
+        "the columns of \(settings.name) have changed since the study was last run; run its study file again")
+    }
+  }
 }
 
 extension CustomDataset {
   /// Reads the field `data`.
-  /// - Parameter files: `nil` to read no files. The format then has no classes, and the counts are the maximum.
+  /// - Parameter files: `nil` to read no files. The format and the counts are then placeholders.
   init(_ field: DocumentField, seed: UInt64, files: StudyFile.Context?) throws {
     var settings = try DatasetSettings(field, directory: files?.directory)
     guard let files else {
@@ -136,6 +141,11 @@ extension CustomDataset {
     let images = try files.datasets.dataset(settings, seed: seed, progress: files.datasets.report)
     self.init(settings: settings, seed: seed, images)
   }
+}
+
+extension ImageFormat {
+  /// Whether this is the format of real images, and not the placeholder of a `CustomDataset` that has not been read.
+  var isResolved: Bool { !classes.isEmpty }
 }
 
 /// An error in the images of a trial.

@@ -26,7 +26,7 @@ extension ImageSets {
       }
     }
 
-    /// The images as `RemoteData` of other machines, and the file that contains them, if any.
+    /// Returns the images as `RemoteData` of other machines, and the file that contains them, if any.
     package func encodedImages(from store: DatasetStore) throws -> (bytes: Data, path: String?) {
       guard let dataset = imageSource.customDataset else { return (try ImageSets(self, from: store).encoded, nil) }
       let prepared = try dataset.load(from: store)
@@ -45,7 +45,7 @@ extension ImageSets {
     }
   }
 
-  /// The images of a prepared dataset, or the first ones if `source` has fewer.
+  /// Selects the fold of a prepared dataset, and only its first images if `source` has fewer.
   package init(_ dataset: PreparedDataset, _ source: Source) {
     let sets = dataset.sets.fold(source.fold ?? 0, of: dataset.foldCount ?? 1)
     let counts = source.counts
@@ -80,7 +80,7 @@ extension ImageSets {
 }
 
 extension ImageDataset {
-  /// The first `count` images, or all if there are fewer.
+  /// Returns the first `count` images, or all if there are fewer.
   fileprivate func prefix(_ count: Int) -> ImageDataset {
     count >= self.count ? self : subset(0..<count)
   }

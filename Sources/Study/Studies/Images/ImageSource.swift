@@ -1,7 +1,7 @@
 import DatasetSources
 import Datasets
 import Demos
-import Documents
+import Foundation
 import Images
 
 /// The source of an experiment's images.
@@ -43,23 +43,22 @@ package enum ImageSource: Sendable {
   /// The accuracy of guessing.
   package var chanceAccuracy: Double { 1 / Double(max(format.classes.count, 2)) }
 
-  /// The metric that stands for accuracy. With rare classes, the mean accuracy over the classes says more than the
-  /// accuracy.
+  /// The main metric of accuracy: balanced accuracy if the classes are imbalanced.
   package var accuracyMetric: Metric {
     customDataset?.hasRareClasses == true ? Metric(.balancedAccuracy) : .testAccuracy
   }
 
-  /// The class whose training images have a planted letter; `nil` for none.
+  /// The class whose training images have a letter stamped on them as a test shortcut; `nil` for none.
   package var stampedClass: String? { customDataset?.settings.stampedClass }
 
   package var regions: Set<Region> { generator?.regions ?? format.regions }
 
-  /// Whether any image has a mask; `true` if the study file was parsed without reading files.
-  var mayHaveMasks: Bool { format.classes.isEmpty || !format.segments.isEmpty }
+  /// Whether any image has a mask; also `true` if the images have not been read.
+  var mayHaveMasks: Bool { !format.isResolved || !format.segments.isEmpty }
 
-  /// Whether masks can mark an irrelevant region; `true` if the study file was parsed without reading files.
+  /// Whether masks can mark an irrelevant region; also `true` if the images have not been read.
   package var mayHaveIrrelevantRegions: Bool {
-    guard !format.classes.isEmpty else { return true }
+    guard format.isResolved else { return true }
     // If the background (mask value 0) is relevant, another mask value has to mark an irrelevant region.
     let isBackgroundInside = format.membership(of: .inside)[0]
     return !format.segments.isEmpty && !(isBackgroundInside && format.regions == [.inside])
@@ -73,12 +72,26 @@ package enum ImageSource: Sendable {
 
   package var misleadingVariants: [ImageVariant] { variants.filter(\.isMisleading) }
 
-  /// The fraction of a heatmap on the shortcut; `nil` unless the masks mark it.
+  /// The metric for the fraction of a heatmap that is on the shortcut; `nil` unless the masks mark the shortcut.
   package var shortcutFraction: Metric.Quantity? { description.shortcutRegion.map { .onRegion($0.name) } }
 
   /// The steps that turn an image file into the input of a model.
   package var preprocessing: Preprocessing {
     Preprocessing(customDataset?.settings, format: format, fingerprint: customDataset?.fingerprint)
+  }
+
+  /// Returns an error message about a setting or metric that needs masks, if no image has one; otherwise `nil`.
+  func missingMasksError(for name: String) -> String? {
+    guard !mayHaveMasks else { return nil }
+    return """
+      `\(name)` needs masks, and no image has one. Add `masks` (`auto` or a folder), `annotations` or \
+      `irrelevant_boxes` to `data`, or remove `\(name)`
+      """
+  }
+
+  /// Returns the file of each image; see `DatasetLister.imageFiles`.
+  package func imageFiles() throws -> [String: URL]? {
+    try customDataset.flatMap { try DatasetLister(settings: $0.settings).imageFiles() }
   }
 }
 
@@ -111,18 +124,5 @@ extension ImageSource: Codable {
     case .generated(let generator): try Stored.generated(StoredGenerator(generator)).encode(to: encoder)
     case .custom(let dataset): try Stored.custom(dataset).encode(to: encoder)
     }
-  }
-}
-
-extension ImageSource {
-  /// Throws an error about a field of the study file that needs masks, such as `mitigation`, if no image has one.
-  func requireMasks(for name: String, at field: DocumentField) throws {
-    guard !mayHaveMasks else { return }
-    throw field.error(
-      """
-      `\(name)` needs masks, and no image has one. Add `masks` (`auto` or a folder), `annotations` or \
-      `irrelevant_boxes` to `data`, or remove `\(name)`
-      """
-    )
   }
 }

@@ -1,7 +1,6 @@
 import Documents
-import Images
 
-/// Warnings that are each given once, however many arms of a sweep they apply to.
+/// A list of warnings that merges equal ones, and names the arms to which each applies.
 struct ArmWarnings {
   private static let maxNamedArms = 3
 

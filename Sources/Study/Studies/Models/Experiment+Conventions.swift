@@ -1,40 +1,66 @@
 import DatasetSources
 import Datasets
 import Documents
-import Foundation
 import Images
-import ModelExchange
 import Models
 import Networks
 import PixelProcessing
 
 extension WeightsFile {
-  /// Returns the network for images of a format; `nil` unless this is the ONNX file of another program.
+  /// Returns the network for images of a format; `nil` unless this is a third-party ONNX file.
   func foreignNetwork(
     for format: ImageFormat, normalization: InputNormalization?
   ) throws -> ForeignNetwork? {
-    guard isONNX, !digest.isEmpty else { return nil }
+    guard isONNX, isResolved else { return nil }
     let data = try contents()
     guard !Pipeline.isExport(onnx: data) else { return nil }
     var options = Conventions.Options()
     options.size = PixelSize(rows: format.height, columns: format.width)
     options.normalization = normalization
-    // A backbone has other classes.
-    return try (try? ForeignNetwork(data, name: path, options: options) { format.classes })
-      ?? ForeignNetwork(data, name: path, options: options)
+    let classifier = try? ForeignNetwork(data, name: path, options: options) { format.classes }
+    // Otherwise, the network may be a backbone, whose outputs are not the classes of these images.
+    return try classifier ?? ForeignNetwork(data, name: path, options: options)
+  }
+}
+
+extension ForeignNetwork {
+  /// Returns an error message if the network cannot be trained on images of a format; otherwise `nil`.
+  func trainingError(for format: ImageFormat) -> String? {
+    guard conventions.activation != .identity else {
+      return "the network computes probabilities, but training needs logits; export it without that step"
+    }
+    guard conventions.classes.count == format.classes.count, let statedClasses else { return nil }
+    let isPermuted = statedClasses != format.classes && Set(statedClasses) == Set(format.classes)
+    return isPermuted ? "its outputs are in another order; set `\(conventions.field(of: .classes))` in `data`" : nil
+  }
+
+  /// Returns the conventions that are guessed, since neither the network's file nor the study file declares them.
+  func assumptions(for source: ImageSource, isNormalizationKnown: Bool, isLossKnown: Bool) -> [Conventions.Kind] {
+    let settings = source.customDataset?.settings
+    // The outputs matter only if the classifier is kept, which needs one for each class.
+    let keepsUnnamedOutputs = conventions.classes.count == source.format.classes.count && statedClasses == nil
+    return Conventions.Kind.allCases.filter { kind in
+      switch kind {
+      case .classes: keepsUnnamedOutputs && settings?.classes == nil
+      case .size: statedSize != conventions.size && settings != nil && settings?.size == nil
+      case .preprocessing: !isNormalizationKnown
+      case .activation: keepsUnnamedOutputs && !isLossKnown
+      }
+    }
   }
 }
 
 extension Experiment {
-  /// Returns the line that says what is assumed about the network of an arm; `nil` if nothing is.
-  func assumptionLine(for arm: Arm) -> String? {
+  /// Returns a warning that lists the guessed conventions of an arm's network; `nil` if there are none.
+  func assumptionsWarning(for arm: Arm) -> String? {
     guard let file = arm.weights, !file.assumptions.isEmpty else { return nil }
     let conventions = Conventions(
       classes: source.format.classes, size: PixelSize(rows: source.format.height, columns: source.format.width),
       normalization: arm.inputNormalization ?? .inception,
       activation: arm.classificationLoss == .crossEntropy ? .softmax : .sigmoid)
     let phrases = file.assumptions.map { kind in
-      "\(conventions.phrase(of: kind)) (`\(conventions.field(of: kind).prefix { $0 != ":" })`)"
+      let fieldName = conventions.field(of: kind).prefix { $0 != ":" }
+      return "\(conventions.phrase(of: kind)) (`\(fieldName)`)"
     }
     return "\(file.title): assuming \(phrases.joined(separator: "; "))"
   }
@@ -55,17 +81,15 @@ extension Experiment {
         let size = PixelSize(rows: preprocessing.height, columns: preprocessing.width)
         return training.resized(sample, to: size, channels: training.format.channels)
       }
-      return finding.map { DatasetWarning(of: $0, file: file.title) }
+      return finding.map { Self.warning(about: $0, file: file.title) }
     }
   }
-}
 
-extension DatasetWarning {
-  fileprivate init(of finding: ConventionCheck.Finding, file: String) {
+  private static func warning(about finding: ConventionCheck.Finding, file: String) -> DatasetWarning {
     let fields = finding.changes.map { "`\(finding.conventions.field(of: $0))`" }.list("and")
     let better = Int((100 * finding.accuracy).rounded())
     let assumed = Int((100 * finding.assumedAccuracy).rounded())
-    self.init(
+    return DatasetWarning(
       "\(file) probably needs \(fields): it then gets \(better) % of a sample right, instead of \(assumed) %.",
       details: "These are \(finding.imageCount) training images, before any training. The study keeps its settings.",
       canOverturnConclusion: true)

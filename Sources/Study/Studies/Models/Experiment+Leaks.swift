@@ -11,17 +11,17 @@ extension Experiment {
   package func leaks(test: [ImageDataset], validation: [ImageDataset]) throws -> [DatasetWarning] {
     let arms = alternatives
     return try arms.compactMap(\.weights).uniqued().compactMap { file -> DatasetWarning? in
-      let learned = try file.trainingImages()
+      let trainingImages = try file.trainingImages()
 
-      func phrase(_ folds: [ImageDataset], _ noun: String) -> String? {
-        let count = folds.reduce(0) { $0 + learned.indices(in: $1).count }
+      func overlap(with folds: [ImageDataset], noun: String) -> String? {
+        let count = folds.reduce(0) { $0 + trainingImages.indices(in: $1).count }
         return count > 0 ? "\(count) of the \(folds.reduce(0) { $0 + $1.count }.counted(noun))" : nil
       }
 
-      let users = arms.filter { $0.weights == file }.map { $0.baseName.isEmpty ? $0.name : $0.baseName }.uniqued()
+      let armNames = arms.filter { $0.weights == file }.map { $0.baseName.isEmpty ? $0.name : $0.baseName }.uniqued()
       let isShared = arms.allSatisfy { $0.weights == file }
-      let weights = "the initial weights \(file.title)\(isShared ? "" : " of \(users.list("and"))")"
-      if let images = phrase(test, "test image") {
+      let weights = "the initial weights \(file.title)\(isShared ? "" : " of \(armNames.list("and"))")"
+      if let images = overlap(with: test, noun: "test image") {
         return DatasetWarning(
           "The results may be far too good: \(weights) were trained on \(images).",
           details: """
@@ -29,7 +29,7 @@ extension Experiment {
             other weights.
             """, canOverturnConclusion: true)
       }
-      return phrase(validation, "validation image").map { images in
+      return overlap(with: validation, noun: "validation image").map { images in
         DatasetWarning(
           "Probabilities may be too confident: \(weights) were trained on \(images).",
           details: """

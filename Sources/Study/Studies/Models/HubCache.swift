@@ -20,14 +20,14 @@ package struct HubCache {
     directory = path("HF_HUB_CACHE") ?? path("HUGGINGFACE_HUB_CACHE") ?? home.appending(path: "hub")
   }
 
-  /// Returns the folder of the revision `main` or, if none has that name, of the only one; `nil` without such a one.
+  /// Returns the folder of the revision `main` or, if none has that name, of the only one; `nil` if there is neither.
   package func snapshot(of weights: HubWeights) -> URL? {
     let name = "models--" + weights.repository.replacing("/", with: "--")
     let repository = directory.lastPathComponent == name ? directory : directory.appending(path: name)
     let snapshots = repository.appending(path: "snapshots")
     let revisions = (try? FileManager.default.contentsOfDirectory(atPath: snapshots.path)) ?? []
     let main = try? String(contentsOf: repository.appending(path: "refs/main"), encoding: .utf8)
-    let fitting = revisions.filter { main == nil || $0 == main?.trimmingCharacters(in: .whitespacesAndNewlines) }
-    return fitting.count == 1 ? snapshots.appending(path: fitting[0]) : nil
+    let matching = revisions.filter { main == nil || $0 == main?.trimmingCharacters(in: .whitespacesAndNewlines) }
+    return matching.count == 1 ? snapshots.appending(path: matching[0]) : nil
   }
 }

@@ -1,3 +1,4 @@
+import DatasetSources
 import Files
 import Foundation
 import Networks
@@ -16,6 +17,11 @@ package struct HubWeights: Sendable {
     self.repository = repository
   }
 
+  /// Recovers the repository from the path of a `file` on any machine, which ends with `OWNER/NAME/FILE`.
+  init?(downloadedTo path: String) {
+    self.init(repository: path.split(separator: "/").dropLast().suffix(2).joined(separator: "/"))
+  }
+
   /// The architecture's name in timm: `resnet18` for `timm/resnet18.a1_in1k`.
   var architecture: String {
     let name = repository.split(separator: "/").last ?? ""
@@ -24,76 +30,77 @@ package struct HubWeights: Sendable {
 
   package var directory: URL { UserDirectory.data.appending(path: "weights").appending(path: repository) }
 
-  /// The downloaded weights. The file `config.json` next to them states the preprocessing of images.
+  /// The downloaded weights. The file `config.json` next to them declares the preprocessing of images.
   package var file: URL { directory.appending(path: Self.weightsFileName) }
 
   package var isDownloaded: Bool { FileManager.default.fileExists(atPath: file.path) }
 
   package static let weightsFileName = "model.safetensors"
 
-  /// Downloads the weights and their configuration. If an error is thrown, the directory is unchanged.
+  /// Downloads the weights and their configuration. If a download fails or is invalid, the directory is unchanged.
   package func fetch(download: (_ file: String, _ target: URL) throws -> Void) throws {
-    let draft = directory.deletingLastPathComponent().appending(path: ".\(UUID().uuidString)")
-    try FileManager.default.createDirectory(at: draft, withIntermediateDirectories: true)
-    defer { try? FileManager.default.removeItem(at: draft) }
-    // The small file is downloaded first, to find wrong names early.
-    let weights = draft.appending(path: Self.weightsFileName)
+    let staging = directory.deletingLastPathComponent().appending(path: ".\(UUID().uuidString)")
+    try FileManager.default.createDirectory(at: staging, withIntermediateDirectories: true)
+    defer { try? FileManager.default.removeItem(at: staging) }
 
-    func downloadToDraft(_ file: String) throws {
-      try download(file, draft.appending(path: file))
+    func stage(_ file: String) throws {
+      try download(file, staging.appending(path: file))
     }
 
-    try downloadToDraft("config.json")
-    // Repositories of the library transformers state the preprocessing in a file of its own.
-    if TimmConfiguration.read(beside: weights) == nil { try? downloadToDraft(ImageProcessorConfiguration.fileName) }
-    try downloadToDraft(Self.weightsFileName)
+    // The small file is downloaded first, to find wrong names early.
+    try stage(WeightsConfiguration.timmFileName)
+    let weights = staging.appending(path: Self.weightsFileName)
+    // Repositories of the library transformers declare the preprocessing in a file of its own.
+    if WeightsConfiguration.read(beside: weights) == nil { try? stage(WeightsConfiguration.transformersFileName) }
+    try stage(Self.weightsFileName)
     let name = "\(repository)/\(Self.weightsFileName)"
-    // Throws an error if the file is invalid.
+    // Parsing the header rejects an invalid file.
     _ = try Safetensors(data: Safetensors.contents(of: weights), name: name) { _ in false }
     try? FileManager.default.removeItem(at: directory)
-    try FileManager.default.moveItem(at: draft, to: directory)
+    try FileManager.default.moveItem(at: staging, to: directory)
+  }
+
+  /// Returns a network with these weights, which must have been downloaded.
+  package func model(
+    _ architecture: Architecture, size: PixelSize, channels: Int
+  ) throws -> (network: Network, parameters: Parameters) {
+    var network = try architecture.network(
+      imageHeight: size.rows, imageWidth: size.columns, imageChannels: channels, classCount: 2)
+    let weights = try WeightsFile(contentsOf: file, for: network)
+    network.inputNormalization = weights.declaredNormalization(for: network)
+    return (network, network.initialParameters(seed: 0, pretrained: try weights.read(for: network)))
   }
 }
 
-/// The preprocessing that the library transformers publishes with its weights.
-struct ImageProcessorConfiguration: Decodable {
-  static let fileName = "preprocessor_config.json"
-
-  private let imageMean: [Double]
-  private let imageStd: [Double]
-
-  static func read(beside weights: URL) -> Self? {
-    configuration(fileName, beside: weights)
-  }
-
-  var normalization: InputNormalization { InputNormalization(mean: imageMean, standardDeviation: imageStd) }
-}
-
-/// The file `config.json` that timm publishes with its weights.
-struct TimmConfiguration: Decodable {
+/// The JSON files that the libraries timm and transformers publish in the folder of their weights.
+struct WeightsConfiguration: Decodable {
   private struct Pretraining: Decodable {
     let mean: [Double]
     let std: [Double]
   }
 
-  /// The name of the architecture, such as `resnet18`; `nil` in configurations that other programs write.
+  static let timmFileName = "config.json"
+  static let transformersFileName = "preprocessor_config.json"
+
+  /// The name of the architecture in timm, such as `resnet18`; `nil` in configurations that other programs write.
   let architecture: String?
 
-  private let pretrainedCfg: Pretraining
+  private let pretrainedCfg: Pretraining?
+  private let imageMean: [Double]?
+  private let imageStd: [Double]?
 
-  static func read(beside weights: URL) -> Self? {
-    configuration("config.json", beside: weights)
+  var normalization: InputNormalization? {
+    guard let mean = pretrainedCfg?.mean ?? imageMean, let std = pretrainedCfg?.std ?? imageStd else { return nil }
+    return InputNormalization(mean: mean, standardDeviation: std)
   }
 
-  var normalization: InputNormalization {
-    InputNormalization(mean: pretrainedCfg.mean, standardDeviation: pretrainedCfg.std)
+  /// Returns the first of the files that declares a normalization; `nil` if none does.
+  static func read(beside weights: URL) -> WeightsConfiguration? {
+    let decoder = JSONDecoder()
+    decoder.keyDecodingStrategy = .convertFromSnakeCase
+    let files = [timmFileName, transformersFileName].map { weights.deletingLastPathComponent().appending(path: $0) }
+    return files.compactMap { try? decoder.decode(Self.self, from: Data(contentsOf: $0)) }.first {
+      $0.normalization != nil
+    }
   }
-}
-
-/// The contents of a JSON file in the folder of some weights; `nil` if there is none.
-private func configuration<Contents: Decodable>(_ name: String, beside weights: URL) -> Contents? {
-  let file = weights.deletingLastPathComponent().appending(path: name)
-  let decoder = JSONDecoder()
-  decoder.keyDecodingStrategy = .convertFromSnakeCase
-  return (try? Data(contentsOf: file)).flatMap { try? decoder.decode(Contents.self, from: $0) }
 }

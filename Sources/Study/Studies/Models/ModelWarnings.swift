@@ -1,4 +1,5 @@
 import Foundation
+import Mitigations
 import ModelExchange
 import Networks
 
@@ -6,38 +7,15 @@ extension Study {
   /// Warnings about models that would be trained in another way than expected, one line each.
   package var modelWarnings: [String] {
     var warnings = ArmWarnings()
-    for (experiment, arm) in experiments.flatMap({ experiment in experiment.alternatives.map { (experiment, $0) } }) {
-      warnings.add(experiment.zeroMapWarning(for: arm))
-      // A study with a recommended arm follows the advice of this warning already.
-      if !experiment.arms.contains(where: \.isRecommended) {
-        warnings.add(experiment.receptiveFieldWarning(for: arm), about: arm)
-      }
-      if arm.mitigations.contains(where: { ($0.weight == 0 && !$0.type.penalizesHead) || $0.maskFraction == 0 }) {
-        warnings.add("the mitigation is switched off, since its `weight` or `mask_fraction` is 0", about: arm)
-      }
-      guard let file = arm.weights else {
-        if arm.batchNorm == .frozen {
-          warnings.add(
-            "`batch_norm: frozen` without pretrained weights switches the normalization off; set `batch_norm: batch`",
-            about: arm)
+    for experiment in experiments {
+      for arm in experiment.alternatives {
+        experiment.addMitigationWarnings(for: arm, to: &warnings)
+        if let weights = arm.weights {
+          experiment.addWarnings(for: weights, of: arm, to: &warnings)
+        } else {
+          experiment.addRandomWeightWarnings(for: arm, to: &warnings)
         }
-        if arm.trainableLayers != .all, experiment.arms.contains(where: \.isPretrained) {
-          warnings.add("the layers that are not trained keep random weights; set `trainable_layers: all`", about: arm)
-        }
-        continue
       }
-      guard !file.digest.isEmpty else { continue }
-      let name = file.title
-      warnings.add(experiment.assumptionLine(for: arm))
-      if arm.inputNormalization == nil {
-        warnings.add(
-          """
-          \(name) does not state the preprocessing of its images, which range from -1 to 1; set `preprocessing: \
-          imagenet` for weights of torchvision and most of timm, `raw` for pixels from 0 to 255, or `inception` to \
-          keep this range
-          """)
-      }
-      if arm.trainableLayers != .head { warnings.add(file.foldedNormalizationWarning(name: name)) }
     }
     return warnings.lines + prunerWarnings
   }
@@ -55,14 +33,89 @@ extension Study {
   }
 }
 
+extension Experiment {
+  fileprivate func addMitigationWarnings(for arm: Arm, to warnings: inout ArmWarnings) {
+    warnings.add(zeroMapWarning(for: arm))
+    // A study with a recommended arm follows the advice of this warning already.
+    if !arms.contains(where: \.isRecommended) { warnings.add(receptiveFieldWarning(for: arm), about: arm) }
+    // A mitigation that penalizes the head still pools by regions at the weight 0.
+    let hasZeroWeight = arm.mitigations.contains { $0.weight == 0 && !$0.type.penalizesHead }
+    if hasZeroWeight || arm.mitigations.contains(where: { $0.maskFraction == 0 }) {
+      warnings.add("the mitigation is switched off, since its `weight` or `mask_fraction` is 0", about: arm)
+    }
+  }
+
+  fileprivate func addRandomWeightWarnings(for arm: Arm, to warnings: inout ArmWarnings) {
+    if arm.batchNorm == .frozen {
+      warnings.add(
+        "`batch_norm: frozen` without pretrained weights switches the normalization off; set `batch_norm: batch`",
+        about: arm)
+    }
+    if arm.trainableLayers != .all, arms.contains(where: \.isPretrained) {
+      warnings.add("the layers that are not trained keep random weights; set `trainable_layers: all`", about: arm)
+    }
+  }
+
+  fileprivate func addWarnings(for weights: WeightsFile, of arm: Arm, to warnings: inout ArmWarnings) {
+    guard weights.isResolved else { return }
+    warnings.add(assumptionsWarning(for: arm))
+    if arm.inputNormalization == nil {
+      warnings.add(
+        """
+        \(weights.title) does not state the preprocessing of its images, which range from -1 to 1; set \
+        `preprocessing: imagenet` for weights of torchvision and most of timm, `raw` for pixels from 0 to 255, or \
+        `inception` to keep this range
+        """)
+    }
+    if arm.trainableLayers != .head { warnings.add(weights.foldedNormalizationWarning) }
+  }
+
+  /// Returns a warning if the HiResCAM maps that metrics and figures use are zero, except for rounding errors.
+  private func zeroMapWarning(for arm: Arm) -> String? {
+    guard let network = try? arm.backbone(for: source.format),
+      let layer = arm.targetLayers.first(where: network.normalizesPixels)
+    else { return nil }
+    return """
+      the HiResCAM maps of layer `\(layer)` show only rounding errors, since a normalization follows it; use the \
+      metrics of `gradcam`, or set `target_layers` to another layer
+      """
+  }
+
+  /// The warnings about receptive fields, each once, with the arms to which it applies.
+  package var receptiveFieldWarnings: [String] {
+    var warnings = ArmWarnings()
+    for arm in arms {
+      warnings.add(receptiveFieldWarning(for: arm), about: arm)
+    }
+    return warnings.lines
+  }
+
+  /// Returns a warning if the receptive fields of an arm's heatmaps cover the whole image, and therefore any shortcut.
+  /// A model can then satisfy the loss by reading the shortcut from the positions inside the mask.
+  private func receptiveFieldWarning(for arm: Arm) -> String? {
+    guard let network = try? arm.backbone(for: source.format) else { return nil }
+    let layers = arm.mitigations.flatMap { $0.mapLayers(in: network) }
+    guard let layer = layers.first,
+      layers.allSatisfy({ network.mapGeometry(ofLayer: $0)?.receptiveFieldCoversImage == true })
+    else { return nil }
+    let remedy =
+      arm.frozenBackbonePlan == nil
+      ? "`target_layers` to an earlier layer that is trained" : "`mitigation: cam_variance`"
+    return """
+      the cells of layer `\(layer)` can see the whole image, so that a heatmap loss may only move the \
+      map while a shortcut still decides. Set \(remedy), or compare the arm with `mitigation: recommended`
+      """
+  }
+}
+
 extension WeightsFile {
-  fileprivate func foldedNormalizationWarning(name: String) -> String? {
+  fileprivate var foldedNormalizationWarning: String? {
     guard isONNX, let data = try? Safetensors.contents(of: URL(fileURLWithPath: path)) else { return nil }
     let count = ONNXMetadata(data).foldedNormalizationCount
     guard count > 0 else { return nil }
     return
       """
-      \(name): the exporter has merged \(count) batch normalizations into other layers, so that training runs without \
+      \(title): the exporter has merged \(count) batch normalizations into other layers, so that training runs without \
       them, and may fail; export the model with `heatsweep-export-model`, or with `torch.onnx.export(model, (images,), \
       file, dynamo=False, training=torch.onnx.TrainingMode.PRESERVE)`
       """

@@ -9,13 +9,12 @@ package enum PrunerKind: String, Codable, Sendable, CaseIterable {
 }
 
 extension Arm {
-  /// The first epoch, counted from 1, after which the warm-up has ended and all mitigations have been trained with. It
-  /// is `nil` without a pruner, and if a mitigation or a branch of the model is trained only after the last epoch.
+  /// The first epoch, counted from 1, after which the warm-up has ended and all mitigations have been applied. It
+  /// is `nil` without a pruner, and if a mitigation or a member of an ensemble is trained only after the last epoch.
   package var firstComparableEpoch: Int? {
-    guard pruner != .none, !isLinearProbe, !usesCounterexamples, mitigations.allSatisfy(\.type.branches.isEmpty) else {
-      return nil
-    }
-    // The product may be rounded to just above an integer.
+    let trainsAfterLastEpoch = usesCounterexamples || mitigations.contains(where: \.isEnsemble)
+    guard pruner != .none, !isLinearProbe, !trainsAfterLastEpoch else { return nil }
+    // The epsilon absorbs floating-point error, which would otherwise add an epoch.
     let warmupEpochs = Int((learningRateSchedule.warmupRatio * Double(epochs) - 1e-9).rounded(.up))
     return max(warmupEpochs, (mitigations.map(\.delayEpochs).max() ?? 0) + 1)
   }
@@ -27,8 +26,8 @@ extension Arm {
 }
 
 extension Experiment {
-  /// Returns why the trials of an arm must not be pruned; `nil` if they may be.
-  func obstacleToPruning(_ arm: Arm) -> String? {
+  /// Returns an error message if pruning the trials of an arm would bias the results; otherwise `nil`.
+  func pruningError(_ arm: Arm) -> String? {
     guard arms.count == 1 else {
       return """
         the trials of the \(arms.count) arms of experiment `\(name)` are the replicates of a comparison, which \

@@ -1,4 +1,3 @@
-import Documents
 import Search
 
 /// The way in which the trials of an arm get their points in its search space.
@@ -16,8 +15,8 @@ extension Arm {
   /// Whether the values of a trial depend on the results of others, so that they are unknown until it begins.
   package var isAdaptive: Bool { sampler == .bayesian && !searchSpace.isEmpty }
 
-  /// The arm as it is in each subspace of `searchSpace`: one arm for each combination of choices. Without choices, that
-  /// is only the arm itself.
+  /// One arm for each combination of the categorical choices, in the order of the subspaces of `searchSpace`. Without
+  /// choices, that is only the arm itself.
   package var alternatives: [Arm] { (0...otherAlternatives.count).map(alternative) }
 
   /// Makes the same change to all `alternatives`.
@@ -49,18 +48,32 @@ extension Arm {
   /// Returns the dimensions of a field and of the fields within it.
   /// - Parameter field: a path such as `lr_schedule` or `mitigation.weight`. It stands for all mitigations of a list.
   package func dimensions(within field: String) -> [SearchDimension] {
-    searchSpace.dimensions.filter { "\(SettingPath($0.name).withoutNumber).".hasPrefix(field + ".") }
+    searchSpace.dimensions.filter { dimension in
+      let path = SettingPath(dimension.name).withoutIndex
+      return path == field || path.hasPrefix(field + ".")
+    }
   }
 
-  /// Whether a replicate has the same values of the settings that both arms sample.
-  func hasSameSamples(as other: Arm) -> Bool {
-    let shared = searchSpace.dimensions.map(\.name).filter(other.searchSpace.contains)
-    guard !shared.isEmpty else { return true }
+  /// The learning rate; `nil` if it is sampled.
+  fileprivate var fixedLearningRate: Double? { searchSpace.contains(ArmSetting.learningRateName) ? nil : learningRate }
+
+  /// Returns whether a replicate has the same values of the settings that both arms sample.
+  fileprivate func hasSameSamples(as other: Arm) -> Bool {
+    let own = searchSpace.dimensions.enumerated().filter { other.searchSpace.contains($0.element.name) }
+    let others = other.searchSpace.dimensions.enumerated().filter { searchSpace.contains($0.element.name) }
+    guard !own.isEmpty else { return true }
     guard sampler == other.sampler else { return false }
     // A random value depends on the name of its setting, and that of a Sobol sequence on the index of its dimension.
-    let dimensions = [self, other].map { $0.searchSpace.dimensions.enumerated().filter { shared.contains($1.name) } }
-    return dimensions[0].elementsEqual(dimensions[1]) {
-      $0.element == $1.element && (sampler == .random || $0.offset == $1.offset)
-    }
+    return own.elementsEqual(others) { $0.element == $1.element && (sampler == .random || $0.offset == $1.offset) }
+  }
+}
+
+extension Experiment {
+  /// Returns whether the trials of two arms are matched pairs: trial k has the same seed, learning rate and, if both
+  /// sample them, other settings. Adaptive searches are never matched, since their values depend on the results.
+  package func areMatched(_ first: Arm, _ second: Arm) -> Bool {
+    guard !first.isAdaptive, !second.isAdaptive, first.hasSameSamples(as: second) else { return false }
+    // A linear probe has no learning rate.
+    return first.isLinearProbe || second.isLinearProbe || first.fixedLearningRate == second.fixedLearningRate
   }
 }

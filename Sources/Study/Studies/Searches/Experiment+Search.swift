@@ -5,56 +5,62 @@ extension Experiment {
   /// The arms with each combination of their choices: all ways in which models may be trained.
   package var alternatives: [Arm] { arms.flatMap(\.alternatives) }
 
-  /// Whether the experiment looks for good settings.
+  /// Whether the experiment is a hyperparameter search.
   package var isSearch: Bool {
     arms.contains { !isOptional($0) && ($0.sweep != nil || searches($0)) }
   }
 
-  /// Returns whether the trials of an arm have settings to choose from.
+  /// Returns whether an arm tunes hyperparameters by sampling them.
   package func searches(_ arm: Arm) -> Bool {
-    arm.searchSpace.dimensions.contains { !onlyVariesReplicates($0, of: arm) }
+    arm.searchSpace.dimensions.contains { !isJitter($0, of: arm) }
   }
 
-  /// Returns whether a dimension has no settings to choose from. That is so if the experiment compares arms whose
-  /// learning rates are random within less than a factor of ten, as the paper does. Arms that take no part in the
-  /// verdict do not count.
-  func onlyVariesReplicates(_ dimension: SearchDimension, of arm: Arm) -> Bool {
-    guard dimension.name == "learning_rate", arm.sampler == .random, let rates = dimension.distribution.bounds
+  /// The ratio of the bounds below which a range of learning rates counts as narrow: just under one decade.
+  private static let maxJitterRatio = 9.99
+
+  /// Returns whether a dimension only adds variance between replicates, and is not tuned. That holds for a narrow range
+  /// of random learning rates if several arms are compared, as in the paper.
+  func isJitter(_ dimension: SearchDimension, of arm: Arm) -> Bool {
+    guard dimension.name == ArmSetting.learningRateName, arm.sampler == .random,
+      let rates = dimension.distribution.bounds
     else { return false }
-    return rates.upperBound < 9.99 * rates.lowerBound && arms.count { !isOptional($0) } > 1
+    return rates.upperBound < Self.maxJitterRatio * rates.lowerBound && arms.count { !isOptional($0) } > 1
   }
 
-  /// Returns the sampled settings in which the configurations of an arm differ. The folds of a cross-validation make up
+  /// Returns the tuned settings, in which the configurations of an arm differ. The folds of a cross-validation make up
   /// one model, even if each has its own learning rate.
   package func distinguishingSettings(of arm: Arm) -> [String] {
-    arm.searchSpace.dimensions.filter { source.foldCount == nil || !onlyVariesReplicates($0, of: arm) }.map(\.name)
+    arm.searchSpace.dimensions.filter { source.foldCount == nil || !isJitter($0, of: arm) }.map(\.name)
   }
 
-  /// The listed settings and then the sampled ones, each with the values that it has in all arms together. They are the
-  /// columns of the trials, and the axes of plots.
+  /// The hyperparameters that vary, those of grids before the sampled ones, each with its values in all arms together.
+  /// They are the columns of the trials, and the axes of plots.
   package var sweptSettings: [SearchDimension] {
-    let listed = arms.flatMap { $0.sweep?.values ?? [] }.map(\.setting)
-    let sampled = arms.flatMap(\.searchSpace.dimensions)
-    return (listed + sampled.map(\.name)).uniqued().map { setting in
-      let distributions = sampled.filter { $0.name == setting }.map(\.distribution)
-      let choices = arms.compactMap { $0.listedValue(of: setting) } + distributions.flatMap(\.choices)
-      let bounds = distributions.compactMap(\.bounds).flatMap { [$0.lowerBound, $0.upperBound] }
-      let numbers = bounds + choices.compactMap(\.number)
-      guard !bounds.isEmpty, let low = numbers.min(), let high = numbers.max() else {
-        return SearchDimension(setting, Distribution(choices: choices.uniqued()))
-      }
-      return SearchDimension(setting, .float(low: low, high: high))
+    let gridSettings = arms.flatMap { $0.sweep?.values ?? [] }.map(\.setting)
+    let sampledSettings = arms.flatMap(\.searchSpace.dimensions).map(\.name)
+    return (gridSettings + sampledSettings).uniqued().map { SearchDimension($0, combinedDistribution(of: $0)) }
+  }
+
+  /// Returns the range that covers the values of a setting in all arms or, if no arm samples a range, these values.
+  private func combinedDistribution(of setting: String) -> Distribution {
+    let distributions = arms.flatMap(\.searchSpace.dimensions).filter { $0.name == setting }.map(\.distribution)
+    let choices = arms.compactMap { $0.gridValue(of: setting) } + distributions.flatMap(\.choices)
+    let bounds = distributions.compactMap(\.bounds).flatMap { [$0.lowerBound, $0.upperBound] }
+    let numbers = bounds + choices.compactMap(\.number)
+    guard !bounds.isEmpty, let low = numbers.min(), let high = numbers.max() else {
+      return Distribution(choices: choices.uniqued())
     }
+    return .float(low: low, high: high)
   }
 }
 
 extension Arm {
-  /// Returns the arm's value of a listed setting; `nil` if it has none, or samples it.
-  fileprivate func listedValue(of setting: String) -> SettingValue? {
-    guard let listed = sweep?.values.first(where: { $0.setting == setting }), !searchSpace.contains(setting) else {
+  /// Returns the arm's value of a setting with a grid; `nil` if it has none, or samples it.
+  fileprivate func gridValue(of setting: String) -> SettingValue? {
+    guard let value = sweep?.values.first(where: { $0.setting == setting }), !searchSpace.contains(setting) else {
       return nil
     }
-    guard let column = SettingColumn(field: setting), column.isNumeric else { return .text(listed.text) }
+    guard let column = SettingColumn(field: setting), column.isNumeric else { return .text(value.text) }
     return column.valueInArm(self)
   }
 }
@@ -63,12 +69,12 @@ extension Trial {
   /// Returns the trial's value of one of `Experiment.sweptSettings`; `nil` if its arm does not sweep the setting, if it
   /// is inactive, or if the sampler has yet to choose it.
   package func value(of setting: SearchDimension) -> SettingValue? {
-    sampledValues[setting.name] ?? arm.listedValue(of: setting.name)
+    sampledValues[setting.name] ?? arm.gridValue(of: setting.name)
   }
 }
 
 extension Study {
-  /// A line for each cross-validation that has more trials than it asks for, or fewer configurations than trials.
+  /// A note for each cross-validation whose trials were rounded up, or whose search has several per configuration.
   package var foldNotes: [String] {
     fullExperiments.compactMap { experiment -> String? in
       guard let foldCount = experiment.source.foldCount else { return nil }

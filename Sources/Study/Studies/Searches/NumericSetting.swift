@@ -1,37 +1,43 @@
 import Mitigations
 
-/// A number in a study file that may be a range instead.
+/// A numeric hyperparameter, which a study file may give as a range to sample from.
 package struct NumericSetting: Sendable {
-  package static let all = ArmSetting.all.flatMap(\.numbers)
-
   /// The path of the field, such as `lr_schedule.warmup_ratio`.
   package let name: String
 
   let limits: ClosedRange<Double>
   let isInteger: Bool
 
-  /// Sets the number in an arm.
+  /// Returns the value in an arm; `nil` if the setting is switched off.
+  let value: @Sendable (Arm) -> Double?
+
   let apply: @Sendable (inout Arm, Double) -> Void
+}
 
-  init(_ name: String, in limits: ClosedRange<Double>, apply: @escaping @Sendable (inout Arm, Double) -> Void) {
-    self.name = name
-    self.limits = limits
-    isInteger = false
-    self.apply = apply
+extension NumericSetting {
+  package static let all = all(mitigationCount: 1)
+
+  static func all(mitigationCount: Int) -> [NumericSetting] {
+    ArmSetting.all.flatMap(\.numbers) + (0..<mitigationCount).flatMap(MitigationSettings.numbers(at:))
   }
 
-  init(_ name: String, integersIn limits: ClosedRange<Int>, apply: @escaping @Sendable (inout Arm, Int) -> Void) {
-    self.name = name
-    self.limits = Double(limits.lowerBound)...Double(limits.upperBound)
-    isInteger = true
-    self.apply = { apply(&$0, Int($1)) }
+  init(_ name: String, _ property: ArmSetting.WritableProperty<Double>, in limits: ClosedRange<Double>) {
+    self.init(
+      name: name, limits: limits, isInteger: false, value: { $0[keyPath: property] },
+      apply: { $0[keyPath: property] = $1 })
   }
 
-  /// Creates the number with a `SettingPath`; `nil` if there is none.
+  init(_ name: String, _ property: ArmSetting.WritableProperty<Int>, in limits: ClosedRange<Int>) {
+    self.init(
+      name: name, limits: Double(limits.lowerBound)...Double(limits.upperBound), isInteger: true,
+      value: { Double($0[keyPath: property]) }, apply: { $0[keyPath: property] = Int($1) })
+  }
+
+  /// Looks up the numeric setting at a `SettingPath`; `nil` if there is none.
   init?(named name: String) {
     let path = SettingPath(name)
     let candidates = path.index == 0 ? Self.all : MitigationSettings.numbers(at: path.index)
-    guard let setting = candidates.first(where: { $0.name == path.withoutNumber }) else { return nil }
+    guard let setting = candidates.first(where: { $0.name == path.withoutIndex }) else { return nil }
     self = setting
   }
 }

@@ -24,6 +24,7 @@ package enum SearchQuery: Equatable, Sendable {
     } else {
       self = .trial
     }
+    // This checks the keyword and the trial, and admits only one spelling of each query.
     guard text == self.text(trialID: trialID) else { return nil }
   }
 }

@@ -7,13 +7,13 @@ struct SettingPath {
   /// The position in a list, from 0.
   let index: Int
 
-  /// The path as if the list had a single item.
-  let withoutNumber: String
+  /// The path without the position, such as `mitigation.weight`.
+  let withoutIndex: String
 
   init(_ path: String) {
     let rest = path.drop { $0 != "." && !$0.isNumber }
     root = String(path[..<rest.startIndex])
     index = Int(rest.prefix(while: \.isNumber)).map { $0 - 1 } ?? 0
-    withoutNumber = root + rest.drop(while: \.isNumber)
+    withoutIndex = root + rest.drop(while: \.isNumber)
   }
 }

@@ -1,4 +1,5 @@
 import Datasets
+import Files
 import Foundation
 
 /// Finds the images and weights of a stored study that were moved. It only proposes paths: the files are compared with
@@ -7,7 +8,10 @@ package struct FileRelocation: Sendable {
   /// The maximum number of levels above the output directory at which files are searched for.
   private static let maxLevels = 3
 
+  /// The folders that are searched.
   private let folders: [URL]
+
+  /// The folder that the user has given with `--data`; `nil` if there is none.
   private let namedFolder: URL?
 
   /// - Parameters:
@@ -33,63 +37,68 @@ package struct FileRelocation: Sendable {
     return study
   }
 
-  /// A folder that the user names is the new location of the study's own images, and never that of a test set.
+  /// Returns a test set at its new location. It is not searched for in `namedFolder`, which has the study's own images.
   package func relocated(_ dataset: ExternalDataset) -> ExternalDataset {
     namedFolder == nil ? replacingPaths(in: dataset) : dataset
   }
 
   private func relocated(_ experiment: Experiment) -> Experiment {
     var experiment = experiment
-    experiment.source = replacingPaths(in: experiment.source)
+    let root = experiment.source.customDataset?.settings.source.layout?.root
+    experiment.source = replacingPaths(in: experiment.source, root: root)
     experiment.arms = experiment.arms.map(relocated)
     return experiment
   }
 
   private func relocated(_ arm: Arm) -> Arm {
     var arm = arm
-    arm.updateAlternatives { $0.weights = $0.weights.map(replacingPaths) }
+    arm.updateAlternatives { alternative in
+      alternative.weights = alternative.weights.map { replacingPaths(in: $0) }
+    }
     return arm
   }
 
-  /// The first path in a value that leads to no file; `nil` if there is none.
+  /// Returns the first path in a value that does not exist; `nil` if all exist.
   package static func missingPath(in value: some Encodable) -> String? {
-    missingPaths(in: json(value)).first?.path
+    missingPaths(inJSON: json(value)).first
   }
 
-  /// Works on the encoded value, since each layout of datasets has other fields with paths.
-  private func replacingPaths<Value: Codable>(in value: Value) -> Value {
+  /// Returns a value with the new locations of its missing files. It is edited as JSON, since each layout of datasets
+  /// keeps its paths in other properties.
+  /// - Parameter root: the folder of the images, if the value has one.
+  private func replacingPaths<Value: Codable>(in value: Value, root: String? = nil) -> Value {
     let original = Self.json(value)
     var json = original
-    for (literal, path) in Self.missingPaths(in: original) {
-      if let found = newPath(for: path) { json.replace(literal, with: Self.json(found)) }
+    for path in Self.missingPaths(inJSON: original) {
+      // A path that no longer exists cannot be examined, so that the name has to tell whether it was a folder.
+      let wasFolder = path == root || URL(filePath: path).pathExtension.isEmpty
+      guard let newPath = search(for: path) ?? (wasFolder ? namedFolder?.path : nil) else { continue }
+      json.replace(Self.json(path), with: Self.json(newPath))
     }
     guard json != original else { return value }
     return (try? JSONDecoder().decode(Value.self, from: Data(json.utf8))) ?? value
   }
 
-  /// The path with the longest end in common with the old one; `nil` if there is none.
-  private func newPath(for path: String) -> String? {
+  /// Returns the existing path in `folders` that has the longest common suffix with a path; `nil` if there is none.
+  private func search(for path: String) -> String? {
     let components = path.split(separator: "/")
     let candidates = components.indices.lazy.flatMap { start in
       folders.map { $0.appending(path: components[start...].joined(separator: "/")).path }
     }
-    if let existing = candidates.first(where: { FileManager.default.fileExists(atPath: $0) }) { return existing }
-    let isFolder = URL(filePath: path).pathExtension.isEmpty
-    return isFolder ? namedFolder?.path : nil
+    return candidates.first { FileManager.default.fileExists(atPath: $0) }
   }
 
-  private static func missingPaths(in json: String) -> [(literal: Substring, path: String)] {
-    // Most datasets are generated, and have no paths.
+  /// Returns the strings in a JSON text that are absolute paths, as all stored paths are, and do not exist.
+  private static func missingPaths(inJSON json: String) -> [String] {
+    // Most generated datasets have no paths, which saves the slow regular expression for each of their trials.
     guard json.contains("\"/") else { return [] }
-    return json.matches(of: /"(?:[^"\\]|\\.)*"/).map(\.output).filter { $0.hasPrefix("\"/") }.compactMap { literal in
-      guard let path = try? JSONDecoder().decode(String.self, from: Data(literal.utf8)) else { return nil }
-      return FileManager.default.fileExists(atPath: path) ? nil : (literal, path)
-    }
+    let stringLiteral = /"(?:[^"\\]|\\.)*"/
+    return json.matches(of: stringLiteral).map(\.output).filter { $0.hasPrefix("\"/") }
+      .compactMap { try? JSONDecoder().decode(String.self, from: Data($0.utf8)) }
+      .filter { !FileManager.default.fileExists(atPath: $0) }
   }
 
   private static func json(_ value: some Encodable) -> String {
-    let encoder = JSONEncoder()
-    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-    return String(decoding: (try? encoder.encode(value)) ?? Data(), as: UTF8.self)
+    String(decoding: (try? JSONEncoder.stable.encode(value)) ?? Data(), as: UTF8.self)
   }
 }

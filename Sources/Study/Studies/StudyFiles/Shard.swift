@@ -19,7 +19,8 @@ package struct Shard: Sendable, Equatable, CustomStringConvertible {
 
   package var description: String { "\(number)/\(count)" }
 
-  /// The numbers of the trials that belong to other shards. Throws `HeatsweepError` if the study cannot be divided.
+  /// Returns the numbers of the trials that belong to other shards.
+  /// - Throws: `HeatsweepError` if the study cannot be divided.
   package func otherTrials(among trials: [Trial]) throws -> Set<Int> {
     if let reason = Self.indivisibility(of: trials) { throw HeatsweepError("--shard \(self): \(reason)") }
     let others = trials.filter { $0.replicate % count != number - 1 }
@@ -31,13 +32,12 @@ package struct Shard: Sendable, Equatable, CustomStringConvertible {
     return Set(others.map(\.number))
   }
 
-  /// The reason why the trials cannot be trained independently of each other; `nil` if they can.
+  /// Returns why the trials cannot be trained independently of each other; `nil` if they can.
   package static func indivisibility(of trials: [Trial]) -> String? {
     if let arm = trials.first(where: \.arm.isAdaptive)?.arm {
       return "arm `\(arm.name)` has a Bayesian search, whose trials depend on each other; use the sampler `sobol`"
     }
-    return trials.first { $0.arm.pruner != .none }.map {
-      "arm `\($0.arm.name)` has a pruner, which compares its trials with each other; remove `pruner`"
-    }
+    guard let arm = trials.first(where: { $0.arm.pruner != .none })?.arm else { return nil }
+    return "arm `\(arm.name)` has a pruner, which compares its trials with each other; remove `pruner`"
   }
 }

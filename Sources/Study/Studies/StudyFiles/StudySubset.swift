@@ -27,8 +27,8 @@ extension Study {
 
   package var fullTrialCount: Int { fullExperiments.reduce(0) { $0 + $1.trialsPerArm * $1.arms.count } }
 
-  /// The condition that a subset with `count` images per split violates; `nil` for a valid subset.
-  fileprivate func violatedCondition(imagesPerSplit count: Int) -> String? {
+  /// Returns what is expected of the number of images per split, such as `a multiple of 4`; `nil` if `count` is valid.
+  fileprivate func unmetRequirement(imagesPerSplit count: Int) -> String? {
     let largestBatchSize = experiments.flatMap(\.alternatives).map(\.batchSize).max() ?? 1
     guard count >= largestBatchSize else { return "at least the largest batch size, \(largestBatchSize)" }
     return experiments.map(\.source.imageCountDivisor).first { !count.isMultiple(of: $0) }.map(ImageCounts.multiple)
@@ -39,7 +39,7 @@ extension Study {
     let trials = try fields["trials_per_arm"]?.integer(in: 1...Self.maxTrials)
     let images = try fields["images_per_split"].map { field in
       let count = try field.integer(in: 1...ImageCounts.maxCount)
-      if let condition = violatedCondition(imagesPerSplit: count) { throw field.error(expected: condition) }
+      if let requirement = unmetRequirement(imagesPerSplit: count) { throw field.error(expected: requirement) }
       return count
     }
     guard trials != nil || images != nil else {
@@ -64,22 +64,19 @@ extension StudyFile {
       throw DocumentError(
         file: name, field: "subset", "cannot be combined with --trials or --images; remove the field or the options")
     }
-    if let images, let condition = unresolved.violatedCondition(imagesPerSplit: images) {
-      throw DocumentError(file: name, "--images: expected \(condition), found \(images)")
+    if let images, let requirement = unresolved.unmetRequirement(imagesPerSplit: images) {
+      throw DocumentError(file: name, "--images: expected \(requirement), found \(images)")
     }
     let limits = [("trials_per_arm", trials), ("images_per_split", images)].compactMap { name, limit in
       limit.map { (name: name, value: YAMLValue.number($0)) }
     }
     let entries: [YAMLEntry] = [.emptyLine, .comment("A subset of the study."), .field("subset", .mapping(limits))]
-    do {
-      return try StudyFile(text: text + entries.yaml, name: name, directory: directory)
-    } catch {
-      // A file in flow style, or with an end marker, cannot take another field at its end.
-      guard (try? DocumentField(document: text + entries.yaml, file: name, expected: "a study")) == nil else {
-        throw error
-      }
+    let extended = text + entries.yaml
+    // A file in flow style, or with an end marker, cannot take another field at its end.
+    guard (try? DocumentField(document: extended, file: name, expected: "a study")) != nil else {
       throw DocumentError(
         file: name, "--trials and --images need a file in block style; write each top-level field on its own line")
     }
+    return try StudyFile(text: extended, name: name, directory: directory)
   }
 }

@@ -1,22 +1,20 @@
 import Mitigations
 import Networks
 
-/// The outputs of frozen layers that a trial computes before its training, so that no training step runs these layers.
+/// The way in which a trial caches the outputs of its frozen layers, so that no training step runs these layers.
 package enum FeaturePlan: Sendable {
-  /// Nothing is stored, and each training step runs the whole network.
+  /// Nothing is cached, and each training step runs the whole network.
   case recomputed
 
-  /// The features of the images are stored, and the loss needs only the logits.
+  /// The features of the images are cached, and the loss needs only the logits.
   case stored
 
-  /// The features of the images are stored, and the loss computes heatmaps from them.
+  /// The features of the images are cached, and the loss computes heatmaps from them.
   case storedForHeatmaps
 
-  /// The features of a few changed versions of each training image are stored, and all epochs use these versions.
+  /// The features of a few edited views of each training image are cached, and all epochs use these views.
   case storedForChangedImages
-}
 
-extension FeaturePlan {
   /// Creates the plan that the settings of an arm allow.
   init(_ arm: Arm) {
     guard arm.trainableLayers != .all, !arm.augmentation.changesImages else {
@@ -27,7 +25,7 @@ extension FeaturePlan {
       switch arm.mitigationInput {
       case .nothing: .stored
       case .targetLayers: .storedForHeatmaps
-      case .changedImages where arm.trainableLayers == .head && arm.isPretrained: .storedForChangedImages
+      case .changedImages where arm.trainsPretrainedHead: .storedForChangedImages
       case .changedImages, .allLayers: .recomputed
       }
   }
@@ -36,7 +34,7 @@ extension FeaturePlan {
 extension Trial {
   package var featurePlan: FeaturePlan {
     let plan = FeaturePlan(arm)
-    // If the first layer is trained, there are no frozen layers whose outputs could be stored.
+    // If the first layer is trained, there are no frozen layers whose outputs could be cached.
     return plan == .recomputed || trainedNetwork.featureLayerIndex == Network.imagesIndex ? .recomputed : plan
   }
 }
@@ -44,8 +42,7 @@ extension Trial {
 extension Arm {
   /// The input that a training step needs for all mitigations of the arm together.
   ///
-  /// Changed images count as such only if they are used from the first epoch on and nothing else is needed. In any
-  /// other combination, a step has to run all layers.
+  /// A step runs all layers if the mitigations need different inputs, or need edited images only after a delay.
   var mitigationInput: MitigationInput {
     let inputs = Set(mitigations.map(\.implementation.input)).subtracting([.nothing])
     guard let input = inputs.first else { return .nothing }
@@ -54,7 +51,7 @@ extension Arm {
   }
 
   /// The plan if the arm trains only the head of a pretrained network without augmentation; otherwise `nil`.
-  var headPlan: FeaturePlan? {
-    isPretrained && trainableLayers == .head && !augmentation.changesImages ? FeaturePlan(self) : nil
+  var frozenBackbonePlan: FeaturePlan? {
+    trainsPretrainedHead && !augmentation.changesImages ? FeaturePlan(self) : nil
   }
 }

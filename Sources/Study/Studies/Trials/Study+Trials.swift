@@ -25,15 +25,15 @@ extension Study {
     return trials
   }
 
-  /// Returns all trials, with the values that they were given when the study began, perhaps by an earlier sampler.
+  /// Returns all trials. Unedited ones keep their stored values, even if this version would sample other ones.
   /// - Parameters:
   ///   - stored: the trials of the output directory.
-  ///   - begun: the study of the output directory, which may have been edited since.
-  package func trials(keepingValuesOf stored: [Trial], of begun: Study) -> [Trial] {
+  ///   - storedStudy: the study of the output directory, of which this one may be an edited version.
+  package func trials(keepingValuesOf stored: [Trial], of storedStudy: Study) -> [Trial] {
     let storedValues = Dictionary(uniqueKeysWithValues: stored.map { ($0.id, $0.sampledValues) })
-    // A trial that was not edited has the identity that this program would give it in the stored study.
+    // A trial is unedited if it has the same identity as one that is derived from the stored study now.
     var valuesByIdentity: [String: SettingValues] = [:]
-    for trial in begun.trials() where storedValues[trial.id] != trial.sampledValues {
+    for trial in storedStudy.trials() where storedValues[trial.id] != trial.sampledValues {
       valuesByIdentity[trial.identity] = storedValues[trial.id]
     }
     guard !valuesByIdentity.isEmpty else { return trials() }
@@ -67,12 +67,13 @@ extension Study {
     var trial = Trial(
       number: number, id: id, replicate: replicate, seed: trainingSeed, imageSeed: imageSeed(of: experiment),
       experiment: experiment,
-      arm: arm.applying(values) ?? arm, instructionSet: instructionSet, requiredDevice: device.requiredDevice)
+      arm: arm.applying(values) ?? arm, instructionSet: instructionSet,
+      requiredDevice: RequiredDevice(rawValue: device.rawValue))
     if !arm.isAdaptive { trial.sampledValues = values }
     return trial
   }
 
-  /// Returns the point of a trial in the search space. For an adaptive sampler, it is the point without any result.
+  /// Returns the point of a trial in the search space. For an adaptive sampler, it is the initial suggestion.
   private func point(replicate: Int, of arm: Arm, in experiment: Experiment) -> [Double] {
     let round = replicate / (experiment.source.foldCount ?? 1)
     let dimensions = arm.searchSpace.dimensions
@@ -81,10 +82,11 @@ extension Study {
     }
     // Each setting has its own random numbers, so that all arms with the same distribution get the same value.
     return dimensions.map { dimension in
-      let index = experiment.onlyVariesReplicates(dimension, of: arm) ? replicate : round
-      let stream = dimension.name.replacing("_", with: " ")
+      let index = experiment.isJitter(dimension, of: arm) ? replicate : round
+      // Seeds depend on the spelling of this label, which therefore must not change.
+      let label = dimension.name.replacing("_", with: " ")
       return RandomSampler.position(
-        seed: RandomGenerator.derive(seed, "experiment", experiment.name, stream, "\(index)"))
+        seed: RandomGenerator.derive(seed, "experiment", experiment.name, label, "\(index)"))
     }
   }
 
@@ -95,10 +97,11 @@ extension Study {
 
   /// Returns the study with the precision with which it began, unless its file names one. The default depends on the
   /// machine, and a change would make all results incomparable.
-  /// - Parameter begun: the study of the output directory.
-  package func keepingPrecision(of begun: Study) -> Study {
+  /// - Parameter storedStudy: the study of the output directory.
+  package func keepingPrecision(of storedStudy: Study) -> Study {
     func keeping(_ experiment: Experiment) -> Experiment {
-      guard experiment.precision == .auto, let earlier = begun.experiments.first(where: { $0.name == experiment.name }),
+      guard experiment.precision == .auto,
+        let earlier = storedStudy.experiments.first(where: { $0.name == experiment.name }),
         experiment.arms.first?.model == earlier.arms.first?.model
       else { return experiment }
       var experiment = experiment

@@ -1,7 +1,6 @@
 import Images
 import Networks
 
-/// The network of a trial.
 extension Trial {
   /// The network with the head that the arm's mitigations need.
   /// - Precondition: the trial has no `rejectionReason`.
@@ -9,35 +8,28 @@ extension Trial {
     arm.network(from: backbone, for: experiment.source.format)
   }
 
-  /// The network with its own head.
+  /// The network with its original head, before any mitigation replaces it.
   /// - Precondition: the trial has no `rejectionReason`.
   package var backbone: Network {
-    var network = arm.validatedBackbone(for: experiment.source.format)
+    guard var network = try? arm.backbone(for: experiment.source.format) else {
+      preconditionFailure("trial \(id) has not been validated: \(rejectionReason ?? "")")
+    }
     guard experiment.usesBFloat16, arm.isPretrained, network.gainsFromBFloat16 else { return network }
-    network.bfloat16LayerCount =
-      switch arm.trainableLayers {
-      case .all: 0
-      case .from(let layer): min(network.firstIndex(ofLayer: layer) ?? 0, network.featureLayerIndex + 1)
-      case .head: network.featureLayerIndex + 1
-      }
+    // Only frozen layers before the head compute in bfloat16.
+    network.bfloat16LayerCount = min(arm.trainableLayers.firstIndex(in: network) ?? .max, network.featureLayerIndex + 1)
     return network
   }
 
-  /// The same network, which knows the first layer that is trained.
+  /// The `network` as it is used in training, with `firstTrainedLayerIndex` set.
   package var trainedNetwork: Network {
     var network = network
-    network.firstTrainedLayerIndex =
-      switch arm.trainableLayers {
-      case .all: 0
-      case .from(let layer): network.firstIndex(ofLayer: layer)
-      case .head: nil
-      }
+    network.firstTrainedLayerIndex = arm.trainableLayers.firstIndex(in: network)
     return network
   }
 
-  /// The trials that train the branches of the model, whose logits are averaged. Usually, that is only this one.
+  /// A trial for each member of an ensemble, whose logits are averaged; only this trial if the model is no ensemble.
   package var branches: [Trial] {
-    guard let index = arm.mitigations.firstIndex(where: { !$0.type.branches.isEmpty }) else { return [self] }
+    guard let index = arm.mitigations.firstIndex(where: \.isEnsemble) else { return [self] }
     return arm.mitigations[index].type.branches.map { type in
       var branch = self
       branch.arm.mitigations[index].type = type
@@ -45,38 +37,33 @@ extension Trial {
     }
   }
 
-  /// Whether a new classifier on the inputs of the head would benefit from all mitigations. It would not if one of
-  /// them changes only the weights of the head. An adjustment for groups applies to the new classifier too.
+  /// Whether all mitigations affect the features, so that a new head would benefit from them too. That is not so if
+  /// one changes only the weights of the head. Group logit adjustment is applied to a new head again.
   package var hasMitigatedHeadInputs: Bool {
-    !arm.usesCounterexamples && arm.headPenalty == nil
+    !arm.usesCounterexamples && arm.mitigationRequiringLinearProbe == nil
       && (arm.trainableLayers != .head || arm.mitigationInput == .nothing)
   }
 }
 
 extension Arm {
-  /// Returns why the head cannot be a linear probe; `nil` if it can.
-  func obstacleToLinearProbe(backbone: Network, format: ImageFormat) -> String? {
-    guard let plan = headPlan else {
-      return "needs `weights`, `trainable_layers: head` and no `augmentation`"
-    }
-    guard plan == .stored || plan == .storedForChangedImages else { return "cannot add a term to the loss" }
-    guard classificationLoss == .crossEntropy else { return "needs `classification_loss: cross_entropy`" }
-    return network(from: backbone, for: format).hasLinearHead ? nil : "needs a linear head"
-  }
-
-  /// Returns why the head cannot be trained again with the validation images; `nil` if it can.
-  func obstacleToRefitting(on source: ImageSource) -> String? {
-    // Without classes, the images have not been read, and the folds are unknown.
-    guard source.foldCount != nil || source.format.classes.isEmpty else { return "needs `split: {folds: N}`" }
-    // Another training by gradient descent gives another function, which no held-out image is left to calibrate.
-    guard isLinearProbe || (source.format.classes.isEmpty && headPlan != nil) else {
-      return "needs a linear probe: `weights`, `trainable_layers: head` and `optimizer: lbfgs`"
-    }
-    return usesCounterexamples ? "does not apply to last-layer retraining" : nil
+  /// Returns whether a localizer on the pretrained layers can find regions: from masks, or else from attention.
+  package func canLocate(with backbone: Network, in format: ImageFormat) -> Bool {
+    guard isPretrained else { return false }
+    return format.segments.isEmpty
+      ? backbone.hasAttentionOverFeatureMap : (try? backbone.locating(regionCount: 1)) != nil
   }
 
   /// Returns a network with the head that the mitigations need.
   func network(from backbone: Network, for format: ImageFormat) -> Network {
     mitigations.reduce(backbone) { $1.implementation.replacingHead(of: $0, for: format) }
+  }
+}
+
+extension Experiment {
+  /// Returns whether the mitigations of an arm use regions predicted from attention, since there are no masks.
+  package func learnsRegionsFromAttention(_ arm: Arm) -> Bool {
+    let usesRegions = arm.mitigations.contains { $0.type.predictsRegions || $0.takesPredictedRegions }
+    guard usesRegions, !source.mayHaveMasks, let backbone = try? arm.backbone(for: source.format) else { return false }
+    return arm.canLocate(with: backbone, in: source.format)
   }
 }

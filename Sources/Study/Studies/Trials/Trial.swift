@@ -22,19 +22,19 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The experiment, without its arms. In a cross-validation, its numbers of images are those of `fold`.
   package var experiment: Experiment
 
-  /// The arm, with `sampledValues`. While the trial `awaitsSampler`, it has provisional ones, for estimates.
+  /// The arm, with `sampledValues`. While the trial `awaitsSampler`, it has provisional values, for estimating costs.
   package var arm: Arm
 
   /// The values of the active dimensions of the arm's search space.
   package var sampledValues: SettingValues = [:]
 
-  /// The SHA-256 digest of the settings of all `Arm.alternatives`; `nil` unless the trial may still get any of them.
+  /// The SHA-256 digest of the settings of all `Arm.alternatives`; `nil` unless an adaptive sampler chooses one.
   var alternativesDigest: String?
 
   /// The instruction set that the worker must use; `nil` for the widest one that its CPU has.
   package var instructionSet: InstructionSet?
 
-  /// The device that the worker must use; `nil` if both a GPU and a CPU will do.
+  /// The device that the worker must use; `nil` if either a GPU or a CPU will do.
   package var requiredDevice: RequiredDevice?
 
   package init(
@@ -55,8 +55,8 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The fold of a cross-validation on which the model is tested; `nil` without folds.
   package var fold: Int? { experiment.source.foldCount.map { replicate % $0 } }
 
-  /// The number of the pass over the folds to which the trial belongs, from 0; without folds, the replicate. Samplers
-  /// choose one point per round, so that each configuration is trained on all folds.
+  /// The repetition of a repeated k-fold cross-validation, from 0; without folds, the replicate. Samplers choose one
+  /// point per round, so that each configuration is trained on all folds.
   package var round: Int { replicate / (experiment.source.foldCount ?? 1) }
 
   /// The number of training steps over all epochs. The last batch of an epoch may be smaller than the others.

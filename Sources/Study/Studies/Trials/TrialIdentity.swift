@@ -9,8 +9,8 @@ extension Trial {
   /// The SHA-256 digest of everything that determines the trained model, in hexadecimal digits.
   ///
   /// If a study file is edited, a trial keeps the result of a stored trial with the same identity. Names, paths, the
-  /// number of trials and the evaluation are therefore no part of it. Neither is the device, on which only the rounding
-  /// depends.
+  /// number of trials and the evaluation are therefore not part of it. Neither is the device, on which only the
+  /// rounding depends.
   package var identity: String {
     sha256((trainingInputs.map { "\($0.field) \($0.json)\n" }.joined() + (alternativesDigest ?? "")).utf8)
   }
@@ -48,17 +48,19 @@ extension Trial {
     return others + settings
   }
 
-  /// The space of an adaptive search stands for the values of a trial, which are unknown until it begins.
+  /// The search space of an adaptive sampler. It is hashed, since the trial's values are unknown until it begins.
   private var searchSpaceInput: TrainingInput {
     let space = arm.isAdaptive ? arm.searchSpace : SearchSpace()
     return TrainingInput("sampler", space) { space.dimensions.map { ($0.name, "\($0)") } }
   }
 
-  /// The digest of the groups; `nil` unless the model depends on them. No arm trains on counterexamples as on others.
+  /// The digest of the groups; `nil` unless the model depends on them.
   private var groupDigest: String? {
+    // An adaptive sampler may still choose an alternative with group logit adjustment.
     let mayAdjust = arm.adjustsForGroups || alternativesDigest != nil
-    let matters = mayAdjust || experiment.source.format.groups == CounterexampleGroup.names
-    return matters ? experiment.source.customDataset?.group?.digest : nil
+    // Counterexamples are excluded from ordinary training, so that these groups affect every arm.
+    let hasCounterexamples = experiment.source.format.groups == CounterexampleGroup.names
+    return mayAdjust || hasCounterexamples ? experiment.source.customDataset?.group?.digest : nil
   }
 
   /// The images, identified by their contents and not by their location.

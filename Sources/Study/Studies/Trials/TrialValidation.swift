@@ -4,8 +4,8 @@ import Images
 import Mitigations
 
 extension Trial {
-  /// The first invalid field, or `nil` if the trial is valid. It may come from another machine, and its numbers become
-  /// the sizes of buffers.
+  /// The first error in the trial, or `nil` if it is valid. Trials may come from another machine, and their numbers
+  /// become the sizes of buffers.
   package var rejectionReason: String? {
     imagesError ?? settingsError ?? networkError
   }
@@ -19,62 +19,47 @@ extension Trial {
       format.rejectionReason,
       ClassName.allowedCount.error(for: format.classes.count, of: "classes"),
       Set(format.classes).count == format.classes.count ? nil : "classes: expected unique names",
-      counts.error(for: experiment.images.training, of: "images.training"),
-      counts.error(for: experiment.images.validation, of: "images.validation"),
-      counts.error(for: experiment.images.test, of: "images.test"),
     ]
-    return errors.firstError
+    let countErrors = DatasetSplit.allCases.map { counts.error(for: experiment.images[$0], of: "images.\($0)") }
+    return (errors + countErrors).firstError
   }
 
   /// - Precondition: there is no `imagesError`.
   private var settingsError: String? {
     let evaluation = experiment.evaluation
     let classCount = experiment.source.format.classes.count
-    var errors = ArmSetting.all.map { $0.rangeError(arm) }
+    // The learning rate has its own check, since that of a linear probe is 0, which no study file can set.
+    var numbers = NumericSetting.all(mitigationCount: arm.mitigations.count)
+    numbers.removeAll { $0.name == ArmSetting.learningRateName }
+    var errors = numbers.map { number in number.value(arm).flatMap { number.limits.error(for: $0, of: number.name) } }
     errors += [
+      (0...StudyLimits.learningRate.upperBound).error(for: arm.learningRate, of: ArmSetting.learningRateName),
       (0...Study.maxTrials).error(for: number, of: "number"),
       (0...Study.maxTrials).error(for: replicate, of: "replicate"),
-      (0...10.0).error(for: arm.learningRate, of: "learning_rate"),
       (1...experiment.images.training).error(for: arm.batchSize, of: "batch_size"),
-      arm.patience.flatMap { StudyLimits.epochs.error(for: $0, of: "patience") },
-      StudyLimits.fraction.error(for: arm.learningRateSchedule.warmupRatio, of: "warmup_ratio"),
-      StudyLimits.shift.error(for: arm.augmentation.shift, of: "shift"),
-      StudyLimits.rotation.error(for: arm.augmentation.rotation, of: "rotation"),
-      StudyLimits.fraction.error(for: arm.augmentation.noise, of: "noise"),
       (0...ImageCounts.maxCount).error(for: evaluation.slowMethodImages, of: "slow_method_images"),
       evaluation.sensitivity.flatMap { StudyLimits.fraction.error(for: $0, of: "sensitivity") },
     ]
     errors += arm.learningRateMultipliers.map {
       LearningRateMultiplier.range.error(for: $0.factor, of: "lr_multipliers")
     }
-    errors += arm.mitigations.map(\.rangeError)
+    errors += arm.mitigations.map(\.typeMismatchError)
     if case .values(let weights) = arm.classWeights,
       weights.count != classCount || !weights.allSatisfy(ClassWeights.range.contains)
     {
       errors.append("class_weights: expected \(classCount) positive numbers")
     }
-    return errors.firstError ?? arm.combinationError
+    return errors.firstError ?? arm.conflictingSettingsError
   }
 
   /// - Precondition: there is no `imagesError`.
   private var networkError: String? {
-    let format = experiment.source.format
     do {
-      let network = try arm.backbone(for: format)
+      let network = try arm.backbone(for: experiment.source.format)
       if let normalization = arm.inputNormalization, !normalization.isValid(channels: network.imageChannels) {
         return "preprocessing: expected a mean and a standard deviation per channel"
       }
-      if let error = arm.layerError(in: network) { return error }
-      for mitigation in arm.mitigations {
-        if let error = network.layerNameError(in: mitigation.targetLayers) { return "target_layers: \(error)" }
-        if let error = mitigation.unsupportedLayerError(in: network) { return "mitigation: \(error)" }
-      }
-      if let error = arm.localizerError(in: network, format: format) { return "mitigation: \(error)" }
-      if arm.isLinearProbe, let obstacle = arm.obstacleToLinearProbe(backbone: network, format: format) {
-        return "optimizer: \(obstacle)"
-      }
-      if arm.refit, let obstacle = arm.obstacleToRefitting(on: experiment.source) { return "refit: \(obstacle)" }
-      return experiment.evaluation.unsupportedMethod(of: network).map { "evaluation: \($0)" }
+      return arm.networkError(in: network, of: experiment) ?? (arm.refit ? arm.refitError(on: experiment.source) : nil)
     } catch {
       return "model: \(error)"
     }
@@ -82,14 +67,12 @@ extension Trial {
 }
 
 extension MitigationSettings {
-  fileprivate var rangeError: String? {
+  /// An error message if `fill` or `weight` does not suit the type of the mitigation; otherwise `nil`.
+  fileprivate var typeMismatchError: String? {
     guard (type.defaultFill != nil) == (fill != nil) else {
       return "fill: expected \(fill == nil ? "a value" : "none") for `\(type.name)`"
     }
-    let weights = type.weightMeaning == .fractionOfImages ? StudyLimits.fraction : StudyLimits.mitigationWeight
-    return weights.error(for: weight, of: "weight")
-      ?? StudyLimits.fraction.error(for: maskFraction, of: "mask_fraction")
-      ?? (0...StudyLimits.epochs.upperBound).error(for: delayEpochs, of: "delay_epochs")
+    return type.weightMeaning == .fractionOfImages ? StudyLimits.fraction.error(for: weight, of: "weight") : nil
   }
 }
 

@@ -1,5 +1,6 @@
 import DatasetSources
 import Documents
+import Files
 import Images
 import Mitigations
 import Networks
@@ -8,18 +9,22 @@ import Search
 extension Arm {
   package static let fields = ArmSetting.all.map(\.definition)
 
-  /// Returns the own fields of each arm in the field `arms`. Finds errors even if no experiment uses an arm.
-  static func list(_ field: DocumentField) throws -> [DocumentFields] {
-    // Names are unique even if case is ignored, as some file systems do.
+  /// Returns the fields of an item of `arms`, without the inherited ones.
+  static func ownFields(of item: DocumentField) throws -> DocumentFields {
+    try item.fields(known: ["name"] + fields.names)
+  }
+
+  /// Throws if an item of `arms` is invalid, even if no experiment uses it.
+  static func check(list: DocumentField) throws {
+    // Names must differ in more than their case, which some file systems ignore.
     var names: Set<String> = []
-    return try field.items(expected: "arms").map { item in
-      let fields = try item.fields(known: ["name"] + Self.fields.names)
+    for item in try list.items(expected: "arms") {
+      let fields = try ownFields(of: item)
       let name = try fields.required("name").name()
       guard names.insert(name.lowercased()).inserted else {
         throw try fields.required("name").error("duplicate arm \(DocumentField.quoted(name))")
       }
       try check(fields)
-      return fields
     }
   }
 
@@ -27,170 +32,133 @@ extension Arm {
   static func check(_ fields: DocumentFields) throws {
     for setting in ArmSetting.all {
       guard let field = fields[setting.name] else { continue }
-      for listed in try FieldVariant.all(of: field, setting: setting.name, expanding: ListedValue.expand) {
-        for variant in try FieldVariant.all(of: listed.field, setting: setting.name, expanding: SampledField.expand) {
+      for gridPoint in try GridValue.variants(of: field, setting: setting.name) {
+        for variant in try SampledField.variants(of: gridPoint.field, setting: setting.name) {
           try setting.check(variant.field)
         }
       }
     }
   }
 
-  /// Reads the settings of an arm, resolves its defaults, and checks it against its network and images.
-  /// - Parameter ranges: the ranges whose upper bounds the fields have.
+  /// Reads the settings of an arm, resolves its defaults, and validates it against its network and images.
+  /// - Parameter ranges: the ranges of the search space, which `fields` has replaced by their upper bounds.
   init(name: String, _ fields: DocumentFields, ranges: [SearchDimension], model: ArmModel, in experiment: Experiment)
     throws
   {
-    try self.init(name: name, trainedInStepsBy: fields, model: model, in: experiment)
-    if let network = model.network, try usesLinearProbe(fields, in: experiment, backbone: network) {
-      self = try linearProbe(fields, model: model)
-    }
-    if let field = fields["class_weights"] {
-      classWeights = try ClassWeights(field, classes: experiment.source.format.classes)
-    }
-    try check(fields, network: model.network, in: experiment)
-    // Unlike that of other numbers, the lower bound of an integer is likely to be sampled.
-    for range in ranges where !isLinearProbe {
-      guard case .integer(let low, _) = range.distribution else { continue }
-      var lowest = self
-      NumericSetting(named: range.name)?.apply(&lowest, Double(low))
-      try lowest.check(fields, network: model.network, in: experiment)
-    }
-  }
-
-  /// Creates the arm as it is trained by gradient descent.
-  private init(name: String, trainedInStepsBy fields: DocumentFields, model: ArmModel, in experiment: Experiment) throws
-  {
-    // The defaults of the other settings depend on the trained layers and the mitigations.
-    let isPretrained = model.weights != nil
-    let layers = try fields["trainable_layers"].map { try TrainableLayers($0) } ?? .all
-    let trainsPretrainedHead = isPretrained && layers == .head
-    let choices = try fields["mitigation"].map(MitigationChoice.list) ?? []
-    let recommended = experiment.source.recommendedMitigation(
-      for: isPretrained ? model.network : nil, isBackboneFrozen: trainsPretrainedHead)
-    let mitigations = choices.map { $0.settings(recommending: recommended) }
-    let defaults = TrainingDefaults(
-      isPretrained: isPretrained, trainableLayers: layers, imageCount: experiment.images.training)
-
-    // A learning rate in the file is meant for Adam at a constant rate, unless the file says otherwise.
-    let hasDefaultRate = fields["learning_rate"] == nil
-    self.init(
-      name: name, mitigations: mitigations, optimizer: hasDefaultRate ? .adamw : .adam,
-      learningRate: defaults.learningRate, learningRateSchedule: hasDefaultRate ? .standard : .constant,
-      epochs: defaults.epochs, batchSize: defaults.batchSize)
-    if headPenalty != nil { optimizer = .lbfgs }
-    if choices.contains(.recommended) { recommendation = recommended }
-    if mitigations.contains(where: \.type.needsUniformLastLayer) { lastLayerInit = .uniform }
-    try read(ArmSetting.all, from: fields, model: model)
-
-    // This default depends on settings that have just been read.
-    if fields["weight_decay"] == nil {
-      weightDecay = hasDefaultRate && optimizer == .adamw ? defaults.weightDecay : optimizer.defaultWeightDecay
-    }
-  }
-
-  private mutating func read(_ settings: [ArmSetting], from fields: DocumentFields, model: ArmModel) throws {
+    // An arm begins as a linear probe, which needs only the settings that all arms have.
+    self.init(name: name, optimizer: .lbfgs, learningRate: 0, epochs: 1, batchSize: 1)
     self.model = model.kind
     targetLayers = model.targetLayers
     weights = model.weights
     inputNormalization = model.inputNormalization
-    for setting in settings {
-      if let field = fields[setting.name] { try setting.read(&self, field) }
+    try fields.read(ArmSetting.all.filter { !$0.requiresGradientDescent }.compactMap(\.reader), into: &self)
+    try readMitigations(fields, network: model.network, source: experiment.source)
+
+    let format = experiment.source.format
+    if let network = model.network, usesLinearProbe(fields, backbone: network, format: format) {
+      classWeights = .balanced
+    } else {
+      try configureGradientDescent(fields, imageCount: experiment.images.training)
+    }
+    if let field = fields["class_weights"] { classWeights = try ClassWeights(field, classes: format.classes) }
+    try validate(fields, network: model.network, in: experiment)
+    // The lower bound of an integer range is validated too, since it is often sampled, unlike that of a real range.
+    for range in ranges where !isLinearProbe {
+      guard case .integer(let low, _) = range.distribution else { continue }
+      var lowest = self
+      NumericSetting(named: range.name)?.apply(&lowest, Double(low))
+      try lowest.validate(fields, network: model.network, in: experiment)
     }
   }
 
-  /// Returns whether the head is a linear probe: if the study file says so, or if that is possible and the file does
-  /// not ask for steps.
-  private func usesLinearProbe(_ fields: DocumentFields, in experiment: Experiment, backbone: Network) throws -> Bool {
+  /// Reads the field `mitigation`. The meaning of `recommended` depends on the masks and the network.
+  private mutating func readMitigations(_ fields: DocumentFields, network: Network?, source: ImageSource) throws {
+    let choices = try fields[ArmSetting.mitigationName].map(MitigationChoice.list) ?? []
+    let attentionFindsObjects = isPretrained && network?.hasAttentionOverFeatureMap == true
+    let recommended = MitigationKind.recommended(
+      masksMarkObjects: source.mayHaveMasks ? !source.format.masksMarkIrrelevantRegion : attentionFindsObjects,
+      isBackboneFrozen: trainsPretrainedHead)
+    mitigations = choices.map { $0.settings ?? MitigationSettings(recommended) }
+    if choices.contains(.recommended) { recommendation = recommended }
+  }
+
+  /// Returns whether the head is a linear probe: if the fields require that, or if it is possible and no field asks for
+  /// gradient descent.
+  private func usesLinearProbe(_ fields: DocumentFields, backbone: Network, format: ImageFormat) -> Bool {
+    guard fields["optimizer"] == nil else { return isLinearProbe }
+    guard mitigationRequiringLinearProbe == nil else { return true }
     // Studies set `last_layer_init` for all their arms, of which only some are trained by gradient descent.
-    let stepSettings = ArmSetting.all.filter { $0.requiresSteps && $0.property != \Arm.lastLayerInit }
-    // In a sweep over the strength of an augmentation, the arm with 0 is trained like the others.
-    let hasAugmentation = fields["augmentation"]?.node.fields != nil
-    let asksForSteps = fields["optimizer"] != nil || hasAugmentation || stepSettings.contains { fields[$0.name] != nil }
-    guard isLinearProbe || !asksForSteps else { return false }
-    if let obstacle = obstacleToLinearProbe(backbone: backbone, format: experiment.source.format) {
-      if let name = headPenalty?.name {
-        throw fields.mapping.error("`\(name)` \(obstacle); to train by gradient descent, use `mitigation: contrastive`")
-      }
-      if isLinearProbe { throw fields.mapping.error("`optimizer: lbfgs` \(obstacle); set `optimizer: adamw`") }
-      return false
+    let setsHyperparameter = ArmSetting.forGradientDescent.contains {
+      $0.property != \Arm.lastLayerInit && fields[$0.name] != nil
     }
-    return true
+    // In a sweep over the strength of an augmentation, the arm with 0 is trained like the others.
+    let setsAugmentation = fields["augmentation"]?.node.fields != nil
+    return !setsHyperparameter && !setsAugmentation && reasonAgainstLinearProbe(on: backbone, format: format) == nil
   }
 
-  /// Returns this arm as a linear probe. The fields that configure steps are meant for other arms, and
-  /// are ignored.
-  private func linearProbe(_ fields: DocumentFields, model: ArmModel) throws -> Arm {
-    var arm = Arm(
-      name: name, mitigations: mitigations, optimizer: .lbfgs, learningRate: 0, epochs: 1, batchSize: 1)
-    arm.recommendation = recommendation
-    arm.classWeights = .balanced
-    try arm.read(ArmSetting.all.filter { !$0.requiresSteps }, from: fields, model: model)
-    return arm
+  /// Sets the defaults of gradient descent, and reads its settings.
+  /// - Parameter imageCount: the number of training images.
+  private mutating func configureGradientDescent(_ fields: DocumentFields, imageCount: Int) throws {
+    applyTrainingDefaults(imageCount: imageCount)
+    // With a learning rate in the file, the defaults are those of PyTorch: Adam at a constant rate.
+    let hasDefaultRate = fields[ArmSetting.learningRateName] == nil
+    if fields["optimizer"] == nil, mitigationRequiringLinearProbe == nil { optimizer = hasDefaultRate ? .adamw : .adam }
+    learningRateSchedule = hasDefaultRate ? .standard : .constant
+    weightDecay =
+      hasDefaultRate && optimizer == .adamw && trainsPretrainedHead
+      ? Self.headWeightDecay : optimizer.defaultWeightDecay
+    if mitigations.contains(where: \.type.needsUniformLastLayer) { lastLayerInit = .uniform }
+    try fields.read(ArmSetting.forGradientDescent.compactMap(\.reader), into: &self)
   }
+
+  // MARK: Validation
 
   /// Throws if the settings do not fit each other, the network or the images.
   /// - Parameter network: `nil` if it is unknown, since the files that define it have not been read.
-  private func check(_ fields: DocumentFields, network: Network?, in experiment: Experiment) throws {
-    let field = fields.mapping
-    let source = experiment.source
-    // Without classes, the images have not been read, and the recommendation may still change.
-    if let type = recommendation, mitigations.count(where: { $0.type == type }) > 1, !source.format.classes.isEmpty {
-      throw field.error("mitigation: `recommended` means `\(type.name)`, which is also listed; remove one")
-    }
-    if refit, let obstacle = obstacleToRefitting(on: source) { throw field.error("`refit` \(obstacle)") }
-    guard batchSize <= experiment.images.training else {
-      throw field.error(
-        """
-        batch_size \(batchSize) is larger than the \(experiment.images.training) training images of experiment \
-        `\(experiment.name)`
-        """
-      )
-    }
-    if let network {
-      for mitigation in mitigations {
-        if let error = network.layerNameError(in: mitigation.targetLayers) { throw field.error("mitigation: \(error)") }
-        if let error = mitigation.unsupportedLayerError(in: network) { throw field.error(error) }
-      }
-      if let error = localizerError(in: network, format: source.format) { throw field.error(error) }
-    }
+  private func validate(_ fields: DocumentFields, network: Network?, in experiment: Experiment) throws {
+    var errors = [datasetError(in: experiment), network.flatMap { networkError(in: $0, of: experiment) }]
+    errors += [conflictingSettingsError] + mitigations.map { requirementError(of: $0, in: experiment) }
+    if let error = errors.firstError { throw fields.mapping.error(error) }
     if let field = fields["class_weights"], classWeights != .equal {
-      try classWeights.check(field, classCount: network?.classCount, batchSize: isLinearProbe ? .max : batchSize)
+      try classWeights.check(field, classCount: network?.classCount, batchSize: isLinearProbe ? nil : batchSize)
     }
-    if let error = combinationError ?? network.flatMap({ layerError(in: $0) }) { throw field.error(error) }
-    for mitigation in mitigations {
-      switch mitigation.implementation.requirement {
-      case .masks where !experiment.learnsRegionsFromAttention(self):
-        try source.requireMasks(for: "mitigation", at: field)
-      case .counterexamples where source.customDataset?.settings.counterexampleFolder == nil:
-        throw field.error("`\(mitigation.type.name)` needs images: set `counterexamples` in `data`")
-      case .groups: try source.requireGroups(for: mitigation.type.name, at: field)
-      case .masks, .counterexamples, nil: break
+    if let network, let error = mitigations.map({ noEffectError(of: $0, in: network) }).firstError {
+      throw fields.mapping.error("mitigation: \(error)")
+    }
+  }
+
+  /// Returns an error message if the settings do not fit the images of an experiment; otherwise `nil`.
+  private func datasetError(in experiment: Experiment) -> String? {
+    let source = experiment.source
+    // Until the images have been read, the recommendation may still change.
+    if source.format.isResolved, let recommendation, mitigations.count(where: { $0.type == recommendation }) > 1 {
+      return "mitigation: `recommended` means `\(recommendation.name)`, which is also listed; remove one"
+    }
+    if refit, let error = refitError(on: source) { return error }
+    let imageCount = source.foldCounts?.map(\.training).min() ?? experiment.images.training
+    guard batchSize > imageCount else { return nil }
+    return "batch_size \(batchSize) is larger than the \(imageCount) training images of experiment `\(experiment.name)`"
+  }
+
+  /// Returns an error message if the images lack the masks, counterexamples or groups that a mitigation needs.
+  private func requirementError(of mitigation: MitigationSettings, in experiment: Experiment) -> String? {
+    let source = experiment.source
+    let name = mitigation.type.name
+    switch mitigation.implementation.requirement {
+    case .masks where !experiment.learnsRegionsFromAttention(self):
+      return source.missingMasksError(for: ArmSetting.mitigationName)
+    case .counterexamples where source.customDataset?.settings.counterexampleFolder == nil:
+      return "`\(name)` needs images: set `counterexamples` in `data`"
+    case .groups where source.format.isResolved:
+      guard let group = source.customDataset?.group, source.format.groups != CounterexampleGroup.names else {
+        return "`\(name)` needs groups: set `group` in `data` to the name of a column, such as `scanner`"
       }
+      guard group.determinesClass else { return nil }
+      return """
+        `\(name)` needs training images that contradict the group, but \(DocumentField.quoted(group.name)) has a \
+        single value in each class, or a single class for each value; set `group` in `data` to another column
+        """
+    case .masks, .counterexamples, .groups, nil: return nil
     }
-    if let error = network.flatMap(ineffectiveMitigationError) { throw field.error("mitigation: \(error)") }
-  }
-}
-
-extension ImageSource {
-  /// Throws unless the images have groups that some images contradict.
-  fileprivate func requireGroups(for name: String, at field: DocumentField) throws {
-    // Without classes, the images have not been read.
-    guard !format.classes.isEmpty else { return }
-    guard let group = customDataset?.group, format.groups != CounterexampleGroup.names else {
-      throw field.error("`\(name)` needs groups: set `group` in `data` to the name of a column, such as `scanner`")
-    }
-    guard group.determinesClass else { return }
-    throw field.error(
-      """
-      `\(name)` needs training images that contradict the group, but \(DocumentField.quoted(group.name)) has a single \
-      value in each class, or a single class for each value; set `group` in `data` to another column
-      """)
-  }
-
-  /// Returns the best mitigation for the kind of masks and of network. No image takes part in this choice.
-  /// - Parameter pretrained: the network, whose attention may replace masks; `nil` unless it is pretrained.
-  fileprivate func recommendedMitigation(for pretrained: Network?, isBackboneFrozen: Bool) -> MitigationKind {
-    let marksObjects = mayHaveMasks ? !format.masksMarkIrrelevantRegion : pretrained?.hasAttentionOverFeatureMap == true
-    return .recommended(masksMarkObjects: marksObjects, isBackboneFrozen: isBackboneFrozen)
   }
 }

@@ -1,92 +1,69 @@
-import DatasetSources
 import Documents
 import Foundation
-import ModelExchange
+import Images
 import Models
 import Networks
 
 /// The settings of an arm that define its network and initial weights, resolved against the images and the files that
-/// they name. Arms with the same fields share one, since reading a model or its weights may take seconds.
+/// they name.
 struct ArmModel {
+  /// Models by the texts of their fields. Arms share them, since reading a model or its weights may take seconds.
+  typealias Cache = [[String?]: ArmModel]
+
   static let fieldNames = ["model", "target_layers", "weights", "preprocessing"]
 
-  private(set) var kind = ModelKind.compact
+  let kind: ModelKind
   let targetLayers: [String]
-  private(set) var weights: WeightsFile?
-  private(set) var inputNormalization: InputNormalization?
+  let weights: WeightsFile?
+  let inputNormalization: InputNormalization?
 
   /// The network; `nil` if it depends on files that are not read.
-  private(set) var network: Network?
+  let network: Network?
 
   /// - Parameter directory: the base of relative paths; `nil` to read no files.
-  init(_ fields: DocumentFields, in experiment: Experiment, directory: URL?) throws {
+  init(_ fields: DocumentFields, for source: ImageSource, directory: URL?) throws {
+    let format = source.format
+    let explicitNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
+    let setting = try fields["model"].map { try ModelSetting($0) }
     targetLayers = try fields["target_layers"]?.layerNames() ?? []
-    inputNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
-    try readNetwork(fields, for: experiment, directory: directory)
-    if let network { try check(network, fields, for: experiment) }
-    let modelWeights = weights
-    weights = try WeightsFile.named(
-      by: fields["weights"], for: kind, network, directory: directory, modelWeights: modelWeights)
-    if let field = fields["model"], network != nil, weights == modelWeights {
-      try assumeConventions(field, statesLoss: fields["classification_loss"] != nil, for: experiment.source)
-    }
-    if let network, inputNormalization == nil { inputNormalization = weights?.statedNormalization(for: network) }
-  }
-
-  /// Sets the kind of model, its network, and the weights that its ONNX file contains.
-  private mutating func readNetwork(_ fields: DocumentFields, for experiment: Experiment, directory: URL?) throws {
-    let field = fields["model"]
-    let format = experiment.source.format
+    let embeddedWeights: WeightsFile?
     do {
-      if let field { (kind, weights) = try ModelSetting(field).model(for: format, directory: directory) }
-      if case .file = kind { return }
-      guard !format.classes.isEmpty else { return }
-      network = try kind.network(for: format, layers: targetLayers)
+      (kind, embeddedWeights) = try setting?.model(for: format, directory: directory) ?? (.compact, nil)
+      network = kind.isResolved && format.isResolved ? try kind.network(for: format, layers: targetLayers) : nil
     } catch let error as LayerNameError {
       throw (fields["target_layers"] ?? fields.mapping).error("\(error)")
     } catch let error as NetworkError {
+      let size = "\(format.height) x \(format.width) pixels"
+      let problem = format.isResolved ? "the model does not fit images of \(size): " : ""
       // The default model fits all larger images.
-      let advice = field == nil ? ". Set a `size` of at least [32, 32] in `data`, or another `model`" : ""
-      throw (field ?? fields.mapping).error(
-        "the model does not fit images of \(format.height) x \(format.width) pixels: \(error)\(advice)")
+      let advice = setting == nil ? ". Set a `size` of at least [32, 32] in `data`, or another `model`" : ""
+      throw (fields["model"] ?? fields.mapping).error("\(problem)\(error)\(advice)")
     }
-  }
+    if let network { try Self.check(network, fields, normalization: explicitNormalization) }
 
-  /// Sets the defaults for the network of another program, and notes which of them are guesses.
-  private mutating func assumeConventions(_ field: DocumentField, statesLoss: Bool, for source: ImageSource) throws {
-    guard let foreign = try weights?.foreignNetwork(for: source.format, normalization: inputNormalization) else {
-      return
+    var weights = embeddedWeights
+    if let field = fields["weights"], try field.weightsName() != "auto" {
+      weights = try field.weights(for: kind, network: network, directory: directory)
     }
-    guard foreign.conventions.activation != .identity else {
-      throw field.error("the network computes probabilities, but training needs logits; export it without that step")
-    }
-    let settings = source.customDataset?.settings
-    let hasClasses = foreign.conventions.classes.count == source.format.classes.count
-    if hasClasses, let stated = foreign.statedClasses, stated != source.format.classes,
-      Set(stated) == Set(source.format.classes)
+    var normalization = explicitNormalization ?? network.flatMap { weights?.declaredNormalization(for: $0) }
+    // The conventions of a third-party model apply only as long as it keeps the weights of its own file.
+    if let field = fields["model"], network != nil, weights == embeddedWeights,
+      let foreign = try weights?.foreignNetwork(for: format, normalization: explicitNormalization)
     {
-      throw field.error("its outputs are in another order; set `\(foreign.conventions.field(of: .classes))` in `data`")
+      if let error = foreign.trainingError(for: format) { throw field.error(error) }
+      weights?.assumptions = foreign.assumptions(
+        for: source, isNormalizationKnown: normalization != nil, isLossKnown: fields["classification_loss"] != nil)
+      normalization = normalization ?? foreign.conventions.normalization
     }
-    let stated = inputNormalization ?? network.flatMap { weights?.statedNormalization(for: $0) }
-    weights?.assumptions = Conventions.Kind.allCases.filter { kind in
-      switch kind {
-      case .classes: hasClasses && foreign.statedClasses == nil && settings?.classes == nil
-      case .size: foreign.statedSize != foreign.conventions.size && settings != nil && settings?.size == nil
-      case .preprocessing: stated == nil
-      case .activation: hasClasses && foreign.statedClasses == nil && !statesLoss
-      }
-    }
-    inputNormalization = stated ?? foreign.conventions.normalization
+    self.weights = weights
+    inputNormalization = normalization
   }
 
-  private func check(_ network: Network, _ fields: DocumentFields, for experiment: Experiment) throws {
-    if let error = experiment.evaluation.unsupportedMethod(of: network) {
-      throw fields.mapping.error("evaluation: \(error)")
+  private static func check(_ network: Network, _ fields: DocumentFields, normalization: InputNormalization?) throws {
+    if let field = fields["target_layers"], let error = network.emptyMapError(ofLayers: network.attributionLayers) {
+      throw field.error(error)
     }
-    if let error = network.emptyMapError(ofLayers: targetLayers) {
-      throw (fields["target_layers"] ?? fields.mapping).error(error)
-    }
-    if let field = fields["preprocessing"], inputNormalization?.isValid(channels: network.imageChannels) == false {
+    if let field = fields["preprocessing"], normalization?.isValid(channels: network.imageChannels) == false {
       throw field.error(
         """
         expected one mean and one standard deviation, or one for each of the \(network.imageChannels) channels of \
@@ -101,28 +78,5 @@ extension DocumentField {
   /// Reads the name of a layer, or a list of names.
   func layerNames() throws -> [String] {
     try itemOrItems(expected: "layer names").map { try $0.name() }
-  }
-}
-
-extension InputNormalization {
-  /// Reads a value of the field `preprocessing` that is given elsewhere, such as on the command line.
-  package init(text: String, name: String) throws {
-    let root = try DocumentField(document: "preprocessing: \(text)", file: name, expected: "a normalization")
-    try self.init(root.fields(known: ["preprocessing"]).required("preprocessing"))
-  }
-
-  init(_ field: DocumentField) throws {
-    guard field.node.fields != nil else {
-      let name = try field.choice(among: Self.named.map(\.key))
-      self = Self.named.first { $0.key == name }?.value ?? .inception
-      return
-    }
-    let fields = try field.fields(known: ["mean", "std"])
-
-    func numbers(_ name: String, in range: ClosedRange<Double>) throws -> [Double] {
-      try fields.required(name).itemOrItems(expected: "numbers").map { try $0.number(in: range) }
-    }
-
-    self.init(mean: try numbers("mean", in: 0...1), standardDeviation: try numbers("std", in: 1e-3...10))
   }
 }

@@ -3,7 +3,9 @@ import Images
 
 extension Augmentation {
   private static let settings: [Setting<Augmentation>] = [
-    Setting("flip", "`horizontal`, `vertical`, or a list of both.") { try $0.readFlips($1) },
+    Setting("flip", "`horizontal`, `vertical`, or a list of both.") {
+      $0.flips = try $1.itemOrItems(expected: "horizontal, vertical or both").distinctChoices(called: "direction")
+    },
     Setting(
       "shift",
       """
@@ -24,13 +26,5 @@ extension Augmentation {
     self.init()
     guard field.node.text != "none" else { return }
     try field.fields(known: Self.fields.names).read(Self.settings, into: &self)
-  }
-
-  private mutating func readFlips(_ field: DocumentField) throws {
-    for item in try field.itemOrItems(expected: "horizontal, vertical or both") {
-      let flip = try item.choice(Flip.self)
-      guard !flips.contains(flip) else { throw item.error("duplicate direction `\(flip.rawValue)`") }
-      flips.append(flip)
-    }
   }
 }

@@ -1,81 +1,114 @@
 import Documents
+import Search
 
-/// One value of a field that has several, in itself or in the fields within it.
-///
-/// `Origin` tells the variants of a field apart: `ListedValue` for lists, and `SampledField` for distributions.
-struct FieldVariant<Origin> {
-  /// Returns the variants of a field with a `SettingPath`; `nil` to look for them in the fields within it.
-  typealias Expansion = (DocumentField, String) throws -> [FieldVariant]?
+/// A field of a study file in which each list of values or distribution, even a nested one, is replaced by one value.
+struct FieldVariant<Selection: ValueSelection> {
+  let field: DocumentField
 
-  /// The field with this value in place of the several ones.
-  var field: DocumentField
+  /// The values that were selected; empty if the field had a single value.
+  var selections: [Selection] = []
+}
 
-  var origins: [Origin] = []
+/// One of several values that a study file gives for a setting: a `GridValue` or a `SampledField`.
+protocol ValueSelection {
+  var settingPath: String { get }
 
-  /// The maximum number of combinations. More are probably a mistake.
-  static var maxCount: Int { 1000 }
+  /// Returns the variants of the field at a `SettingPath`; `nil` to expand the fields within it instead.
+  static func expand(_ field: DocumentField, setting: String) throws -> [FieldVariant<Self>]?
+}
 
-  /// Returns all variants of a field.
-  static func all(of field: DocumentField, setting: String, expanding expand: Expansion) throws -> [FieldVariant] {
-    try expand(field, setting) ?? ofParts(of: field, setting: setting, expanding: expand)
+extension ValueSelection {
+  /// The name of the arm's setting that contains the value.
+  var settingName: String { SettingPath(settingPath).root }
+
+  /// Returns all variants of the field at a `SettingPath`.
+  static func variants(of field: DocumentField, setting: String) throws -> [FieldVariant<Self>] {
+    try expand(field, setting: setting) ?? variants(ofChildrenOf: field, setting: setting)
   }
 
   /// Returns a variant for each combination of the variants of the fields within a field.
-  static func ofParts(of field: DocumentField, setting: String, expanding expand: Expansion) throws -> [FieldVariant] {
-    let parts = try parts(of: field, setting: setting)
-    guard !parts.isEmpty else { return [FieldVariant(field: field)] }
-    let variants = try parts.map { try all(of: $0.field, setting: $0.setting, expanding: expand) }
-    return try combinations(of: variants, at: field).map { chosen in
-      FieldVariant(field: field.replacingValues(by: chosen.map(\.field)), origins: chosen.flatMap(\.origins))
+  static func variants(ofChildrenOf field: DocumentField, setting: String) throws -> [FieldVariant<Self>] {
+    let children = try field.children(setting: setting)
+    guard !children.isEmpty else { return [FieldVariant(field: field)] }
+    return try combinations(of: children, in: field).map { chosen in
+      FieldVariant(field: field.replacingValues(by: chosen.map(\.field)), selections: chosen.flatMap(\.selections))
     }
   }
 
-  /// Returns the fields of an arm with each combination of the variants of its settings.
-  /// - Returns: the fields, and the origins of their values with the names of the arm's settings.
-  static func ofArm(
-    _ fields: DocumentFields, expanding expand: Expansion
-  ) throws -> [(fields: DocumentFields, origins: [(name: String, origin: Origin)])] {
-    let present = Arm.fields.names.compactMap { name in fields[name].map { (name: name, field: $0) } }
-    let variants = try present.map { try all(of: $0.field, setting: $0.name, expanding: expand) }
-    return try combinations(of: variants, at: fields.mapping).map { combination in
-      let chosen = zip(present.map(\.name), combination)
-      let origins = chosen.flatMap { name, variant in variant.origins.map { (name: name, origin: $0) } }
-      return (chosen.reduce(fields) { $0.setting($1.0, to: $1.1.field) }, origins)
+  /// Returns the fields of an arm for each combination of the variants of its settings. Settings that do not apply to
+  /// the selected values are removed.
+  static func variants(ofArm arm: DocumentFields) throws -> [(fields: DocumentFields, selections: [Self])] {
+    let settings = Arm.fields.names.compactMap { name in arm[name].map { (field: $0, setting: name) } }
+    return try combinations(of: settings, in: arm.mapping).map { chosen in
+      var fields = arm
+      for (name, variant) in zip(settings.map(\.setting), chosen) {
+        fields = fields.setting(name, to: variant.field)
+      }
+      let selections = chosen.flatMap(\.selections)
+      for name in fields.inapplicableSettings(givenVaried: selections.map(\.settingName)) {
+        fields = fields.setting(name, to: nil)
+      }
+      return (fields, selections.filter { fields[$0.settingName] != nil })
     }
   }
 
-  /// Returns all ways to choose one variant of each field. The last field varies fastest.
-  private static func combinations(of fields: [[FieldVariant]], at field: DocumentField) throws -> [[FieldVariant]] {
-    try fields.reduce([[]]) { combinations, variants in
-      guard combinations.count * variants.count <= maxCount else {
-        throw field.error("the lists of values have more than \(maxCount) combinations; sample from ranges instead")
+  /// Returns the Cartesian product of the variants of some fields. The last field varies fastest.
+  private static func combinations(
+    of fields: [(field: DocumentField, setting: String)], in parent: DocumentField
+  ) throws -> [[FieldVariant<Self>]] {
+    let limit = StudyLimits.maxCombinations
+    return try fields.map(variants(of:setting:)).reduce([[]]) { combinations, variants in
+      guard combinations.count * variants.count <= limit else {
+        throw parent.error("the lists of values have more than \(limit) combinations; sample from ranges instead")
       }
       return combinations.flatMap { chosen in variants.map { chosen + [$0] } }
     }
   }
+}
 
-  /// Returns the entries of a mapping, or the mitigations of a list; empty for other fields.
-  private static func parts(of field: DocumentField, setting: String) throws -> [(
-    field: DocumentField, setting: String
-  )] {
-    if field.node.fields != nil {
-      return try field.entries(expected: "fields").map { ($0.value, "\(setting).\($0.name.node.text ?? "")") }
+extension DocumentFields {
+  /// Returns the settings that do not apply to the selected optimizer or loss, if these are among the varied settings.
+  /// That is no error, since they apply to the other values.
+  fileprivate func inapplicableSettings(givenVaried varied: [String]) -> [String] {
+    func selectedValue(of setting: String) -> String {
+      varied.contains(setting) ? self[setting]?.node.text ?? "" : ""
     }
-    guard setting == "mitigation", field.node.list?.isEmpty == false else { return [] }
-    let items = try field.items(expected: "mitigations")
-    return items.enumerated().map { index, item in (item, items.count == 1 ? setting : "\(setting)\(index + 1)") }
+
+    let optimizer = OptimizerKind(rawValue: selectedValue(of: "optimizer"))
+    let loss = ClassificationLossKind(rawValue: selectedValue(of: "classification_loss")) ?? .crossEntropy
+    return (optimizer == .adam ? ["weight_decay"] : []) + (loss == .crossEntropy ? [] : ["label_smoothing"])
   }
 }
 
 extension DocumentField {
-  /// Returns the error for a value of a list that equals an earlier one, in whatever spelling.
-  func duplicateError(_ text: String, of earlier: String) -> DocumentError {
-    let spelling = text == earlier ? "" : ", which equals \(Self.quoted(earlier))"
-    return error("duplicate value \(Self.quoted(text))\(spelling); remove it")
+  /// Returns the entries of a mapping or the mitigations of a list, with their `SettingPath`s; empty for other fields.
+  fileprivate func children(setting: String) throws -> [(field: DocumentField, setting: String)] {
+    if node.fields != nil {
+      return try entries(expected: "fields").map { ($0.value, "\(setting).\($0.name.node.text ?? "")") }
+    }
+    guard setting == ArmSetting.mitigationName, node.list?.isEmpty == false else { return [] }
+    let items = try items(expected: "mitigations")
+    return items.enumerated().map { index, item in (item, items.count == 1 ? setting : "\(setting)\(index + 1)") }
+  }
+}
+
+extension [DocumentField] {
+  /// Throws if a value equals an earlier one, even if it is spelled differently.
+  func checkValuesAreDistinct() throws {
+    var earlierTexts: [SettingValue: String] = [:]
+    for item in self {
+      let text = item.node.valueText
+      guard let earlier = earlierTexts.updateValue(text, forKey: SettingValue(parsing: text)) else { continue }
+      let spelling = text == earlier ? "" : ", which equals \(DocumentField.quoted(earlier))"
+      throw item.error("duplicate value \(DocumentField.quoted(text))\(spelling); remove it")
+    }
   }
 }
 
 extension YAMLNode {
+  /// The text of a scalar without quotes, or a list or mapping on one line.
+  var valueText: String { text ?? flowText }
+
   /// The value of an entry of a mapping; `nil` if there is none.
   subscript(entry name: String) -> YAMLNode? {
     fields?.first { $0.name.text == name }?.value

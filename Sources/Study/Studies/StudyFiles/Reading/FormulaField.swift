@@ -26,7 +26,7 @@ extension MitigationKind {
 }
 
 extension FormulaError {
-  /// Begins with a semicolon, or is empty.
+  /// The advice for an unknown name, which begins with a semicolon; empty for other errors.
   fileprivate var nameSuggestion: String {
     guard let unknownName else { return "" }
     let suggestion = SpellingSuggestion.text(for: unknownName, among: Formula.names)

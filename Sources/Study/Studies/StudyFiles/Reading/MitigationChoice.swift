@@ -1,41 +1,36 @@
 import Documents
 import Mitigations
 
-/// An item of the field `mitigation`, as it is written.
+/// An item of the field `mitigation`, before `recommended` is resolved.
 enum MitigationChoice: Equatable {
   /// The mitigation that suits the masks and the network, which are not known when the field is read.
   case recommended
 
-  case stated(MitigationSettings)
+  case explicit(MitigationSettings)
 
   /// Reads the field `mitigation`: one mitigation, a list, or `none`, which overrides an outer setting.
   static func list(_ field: DocumentField) throws -> [MitigationChoice] {
     guard field.node.list != nil else { return field.node.text == "none" ? [] : [try MitigationChoice(field)] }
-    var list: [MitigationChoice] = []
-    for item in try field.items(expected: "mitigations") {
-      guard item.node.text != "none" else {
-        throw item.error(
-          "all mitigations of a list are applied together; remove `none`, and add an arm with `mitigation: none`")
-      }
-      let choice = try MitigationChoice(item)
-      guard !list.contains(where: { $0.name == choice.name }) else {
-        throw item.error("duplicate mitigation `\(choice.name)`; to compare its settings, add an arm for each")
-      }
-      list.append(choice)
+    let items = try field.items(expected: "mitigations")
+    if let none = items.first(where: { $0.node.text == "none" }) {
+      throw none.error(
+        "all mitigations of a list are applied together; remove `none`, and add an arm with `mitigation: none`")
     }
-    return list
+    let choices = try items.map(MitigationChoice.init)
+    if let (item, choice) = zip(items, choices).firstDuplicate(by: \.1.name) {
+      throw item.error("duplicate mitigation `\(choice.name)`; to compare its settings, add an arm for each")
+    }
+    return choices
   }
 
   private init(_ field: DocumentField) throws {
-    if field.node.fields != nil {
-      self = .stated(try MitigationSettings(field))
-      return
-    }
     let text = field.node.text ?? ""
-    if text == "recommended" {
+    if field.node.fields != nil {
+      self = .explicit(try MitigationSettings(field))
+    } else if text == "recommended" {
       self = .recommended
     } else if let type = MitigationKind(rawValue: text) {
-      self = .stated(MitigationSettings(type))
+      self = .explicit(MitigationSettings(type))
     } else {
       let names = ["recommended", "none"] + MitigationKind.allCases.map(\.name)
       throw field.error(
@@ -44,26 +39,8 @@ enum MitigationChoice: Equatable {
     }
   }
 
-  /// Returns the settings of the mitigation.
-  /// - Parameter type: the mitigation that `recommended` stands for.
-  func settings(recommending type: MitigationKind) -> MitigationSettings {
-    switch self {
-    case .recommended: MitigationSettings(type)
-    case .stated(let settings): settings
-    }
-  }
+  /// The settings; `nil` for `recommended`.
+  var settings: MitigationSettings? { if case .explicit(let settings) = self { settings } else { nil } }
 
-  var penalizesHead: Bool {
-    switch self {
-    case .recommended: false
-    case .stated(let settings): settings.type.penalizesHead
-    }
-  }
-
-  private var name: String {
-    switch self {
-    case .recommended: "recommended"
-    case .stated(let settings): settings.type.name
-    }
-  }
+  private var name: String { settings?.type.name ?? "recommended" }
 }

@@ -26,7 +26,10 @@ extension MitigationSettings {
   private static let settings: [Setting<MitigationSettings>] = [
     Setting(Field.method.rawValue, "`hirescam` or `gradcam`: the class activation map that the loss is computed from.")
     {
-      $0.method = try $1.lossMethod()
+      $0.method = try $1.choice(AttributionMethodKind.self)
+      guard [.hirescam, .gradcam].contains($0.method) else {
+        throw $1.error(expected: "a method that losses support, hirescam or gradcam")
+      }
     },
     Setting(
       Field.targetLayers.rawValue, "A list of layers, whose losses are averaged; by default those of the experiment."
@@ -45,10 +48,9 @@ extension MitigationSettings {
       `whole` (the whole image), `shifted` (by half the image) and `half` (covers half of the irrelevant region).
       """
     ) { $0.mask = try $1.choice(MaskKind.self) },
-    Setting(Field.weight.rawValue, "The factor of the loss or, for `background_exchange`, the fraction of the images.")
-    {
-      try $0.readWeight($1)
-    },
+    Setting(
+      Field.weight.rawValue, "The factor of the loss or, for `background_exchange`, the fraction of the images."
+    ) { try $0.readWeight($1) },
     Setting(
       Field.scale.rawValue,
       """
@@ -72,7 +74,7 @@ extension MitigationSettings {
       """
     ) { $0.maskFraction = try $1.number(in: StudyLimits.fraction) },
     Setting(Field.delayEpochs.rawValue, "Epochs to train before the mitigation is enabled; 0 by default.") {
-      $0.delayEpochs = try $1.integer(in: 0...StudyLimits.epochs.upperBound)
+      $0.delayEpochs = try $1.integer(in: StudyLimits.delayEpochs)
     },
   ]
 
@@ -82,9 +84,7 @@ extension MitigationSettings {
       throw field.error(expected: "a fraction of the images from 0 to 1", found: "\(weight)")
     }
   }
-}
 
-extension MitigationSettings {
   /// A field of a mitigation besides `type` and `formula`.
   enum Field: String, CaseIterable {
     case method
@@ -98,12 +98,11 @@ extension MitigationSettings {
     /// Returns a clause such as `changes no images` if the field has no effect on a kind of mitigation, else `nil`.
     func reasonForNoEffect(on kind: MitigationKind) -> String? {
       switch (self, kind.mechanism) {
-      case (.method, _), (.targetLayers, _):
-        kind.usesActivationMaps ? nil : "uses no class activation map"
       case (.targetClass, _) where kind.explainsContrast:
         "compares the maps of all classes"
-      case (.targetClass, _):
-        Field.method.reasonForNoEffect(on: kind)
+      case (.method, _), (.targetLayers, _), (.targetClass, _):
+        kind.usesActivationMaps ? nil : "uses no class activation map"
+      // These mechanisms are those of formulas and of the library, which have no such options.
       case (.fill, .imageEdit(defaultFill: nil)), (.scale, .mapFunction):
         "is not built in"
       case (.fill, _):
@@ -120,15 +119,5 @@ extension MitigationSettings {
         nil
       }
     }
-  }
-}
-
-extension DocumentField {
-  fileprivate func lossMethod() throws -> AttributionMethodKind {
-    let method = try choice(AttributionMethodKind.self)
-    guard [.hirescam, .gradcam].contains(method) else {
-      throw error(expected: "a method that losses support, hirescam or gradcam")
-    }
-    return method
   }
 }

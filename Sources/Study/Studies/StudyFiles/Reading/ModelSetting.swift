@@ -1,3 +1,4 @@
+import DatasetSources
 import Documents
 import Foundation
 import Images
@@ -6,7 +7,7 @@ import Networks
 
 /// The field `model` of a study file.
 enum ModelSetting {
-  case builtIn(ModelKind)
+  case builtIn(String)
   case file(String)
 
   /// A list of layers in the syntax of `Network.sequential`.
@@ -14,29 +15,15 @@ enum ModelSetting {
 
   init(_ field: DocumentField) throws {
     guard field.node.fields != nil else {
-      if let text = field.node.text, text.hasSuffix(".onnx") {
-        throw field.error("write `{onnx: \(DocumentField.truncated(text))}` for a model in a file")
-      }
-      if let advice = field.node.text.flatMap(ImportedNetwork.exportAdvice) { throw field.error(advice) }
-      if let weights = field.node.text.flatMap(HubWeights.init) {
-        if let architecture = Architecture.all.first(where: { $0.timmName == weights.architecture }) {
-          throw field.error(
-            "write `model: \(architecture.name)` and `weights: \(weights.repository)` for pretrained weights")
-        }
-        throw field.error(
-          """
-          \(weights.architecture) is not built in; for a model of timm, run `heatsweep-export-model timm:NAME \
-          FILE.onnx` and set `model: {onnx: FILE.onnx}`
-          """)
-      }
-      self = .builtIn(.named(try field.choice(among: Architecture.all.map(\.name))))
+      if let advice = field.node.text.flatMap(Self.advice(forName:)) { throw field.error(advice) }
+      self = .builtIn(try field.choice(among: Architecture.all.map(\.name)))
       return
     }
     let fields = try field.fields(known: ["onnx", "layers"])
     switch (fields["onnx"], fields["layers"]) {
     case (let file?, nil):
       if let advice = file.node.text.flatMap(ImportedNetwork.exportAdvice) { throw file.error(advice) }
-      self = .file(try file.text(expected: "the path of an ONNX file") { !$0.isEmpty && !$0.utf8.contains(0) })
+      self = .file(try file.nonEmptyText(expected: "the path of an ONNX file"))
     case (nil, let layers?):
       let texts = try layers.items(expected: "layers").map { item in
         try item.text(expected: Network.layerSyntax) { !$0.isEmpty && $0.count < 100 }
@@ -46,36 +33,65 @@ enum ModelSetting {
     }
   }
 
+  /// Returns what to write instead if the name of a model is that of a file or of weights; otherwise `nil`.
+  private static func advice(forName name: String) -> String? {
+    if name.hasSuffix(".onnx") { return "write `{onnx: \(DocumentField.truncated(name))}` for a model in a file" }
+    if let advice = ImportedNetwork.exportAdvice(for: name) { return advice }
+    guard let weights = HubWeights(repository: name) else { return nil }
+    if let architecture = Architecture.all.first(where: { $0.timmName == weights.architecture }) {
+      return "write `model: \(architecture.name)` and `weights: \(weights.repository)` for pretrained weights"
+    }
+    return """
+      \(weights.architecture) is not built in; for a model of timm, run `heatsweep-export-model timm:NAME FILE.onnx` \
+      and set `model: {onnx: FILE.onnx}`
+      """
+  }
+
+  /// Returns the model, and the weights that its ONNX file contains.
   /// - Parameter directory: the base of relative paths; `nil` to read no files.
   func model(for format: ImageFormat, directory: URL?) throws -> (model: ModelKind, weights: WeightsFile?) {
     switch self {
-    case .builtIn(let model): return (model, nil)
-    case .layers(let layers):
-      let network = try Network.sequential(
-        "layers", inputShape: [format.height, format.width, format.channels], layers: layers)
-      guard network.classCount == format.classes.count || format.classes.isEmpty else {
-        throw NetworkError(
-          "the last layer has \(network.classCount) units for \(format.classes.count) classes; use one unit per class")
-      }
-      return (.described(Network.Description(network)), nil)
+    case .builtIn(let name): return (.named(name), nil)
+    case .layers(let layers): return (.described(Network.Description(try Self.network(of: layers, for: format))), nil)
     case .file(let path):
       guard let directory else { return (.file(path), WeightsFile(path: path, digest: "")) }
-      let url = URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL
-      let data = try ImportedNetwork.contents(of: url)
-      let network = try ImportedNetwork(
-        onnx: data, name: url.path, size: (format.height, format.width), classCount: format.classes.count
-      ).network
-      // Gray images are repeated over the channels.
-      guard format.channels == 1 || network.imageChannels == format.channels else {
-        throw NetworkError(
-          "\(url.path): the network takes images of \(network.imageChannels) channels, found \(format.channels)")
-      }
-      let name = url.deletingPathExtension().lastPathComponent
-      do {
-        return (.described(Network.Description(network, name: name)), try WeightsFile(path: url.path, contents: data))
-      } catch let error as WeightsError {
-        throw NetworkError(error.description)
-      }
+      return try Self.model(at: URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL, for: format)
+    }
+  }
+
+  private static func network(of layers: [String], for format: ImageFormat) throws -> Network {
+    func network(height: Int, width: Int) throws -> Network {
+      try Network.sequential("layers", inputShape: [height, width, format.channels], layers: layers)
+    }
+
+    guard format.isResolved else {
+      // Until the size of the images is known, the layers are valid if they fit small, large or typical ones.
+      let otherFit = [28, 56, 112, 512].lazy.compactMap { try? network(height: $0, width: $0) }.first
+      return try otherFit ?? network(height: 224, width: 224)
+    }
+    let result = try network(height: format.height, width: format.width)
+    guard result.classCount == format.classes.count else {
+      throw NetworkError(
+        "the last layer has \(result.classCount) units for \(format.classes.count) classes; use one unit per class")
+    }
+    return result
+  }
+
+  private static func model(at url: URL, for format: ImageFormat) throws -> (model: ModelKind, weights: WeightsFile?) {
+    let data = try ImportedNetwork.contents(of: url)
+    let network = try ImportedNetwork(
+      onnx: data, name: url.path, size: (format.height, format.width), classCount: format.classes.count
+    ).network
+    // Gray images are repeated over the channels.
+    guard format.channels == 1 || network.imageChannels == format.channels else {
+      throw NetworkError(
+        "\(url.path): the network takes images of \(network.imageChannels) channels, found \(format.channels)")
+    }
+    let description = Network.Description(network, name: url.deletingPathExtension().lastPathComponent)
+    do {
+      return (.described(description), try WeightsFile(path: url.path, contents: data))
+    } catch let error as WeightsError {
+      throw NetworkError(error.description)
     }
   }
 }

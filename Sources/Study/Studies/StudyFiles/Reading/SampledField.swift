@@ -4,8 +4,8 @@ import Search
 
 /// A field with a distribution: `{low: 1, high: 10}` or `{choice: [...]}`.
 ///
-/// A field has a variant for each choice. The upper bound stands for a range.
-struct SampledField {
+/// A choice has a variant for each of its values. A range has one variant, with its upper bound as a placeholder.
+struct SampledField: ValueSelection {
   /// The path in the study file. It tells apart the fields that one setting has under several choices.
   let path: String?
 
@@ -14,27 +14,37 @@ struct SampledField {
   /// The value in this variant; `nil` for a range.
   let choice: SettingValue?
 
-  /// Returns whether a field with a `SettingPath` is a distribution, or is meant to be one.
+  var settingPath: String { dimension.name }
+
+  /// Returns whether the field at a `SettingPath` looks like a distribution, valid or not.
   static func isDistribution(_ node: YAMLNode, setting: String) -> Bool {
     if node[entry: "choice"] != nil { return true }
     return node.fields != nil && node[entry: "grid"] == nil && NumericSetting(named: setting) != nil
   }
 
-  /// Returns the variants of a field without lists of values; see `FieldVariant.Expansion`.
+  /// - Precondition: the field has no grids; see `GridValue`.
   static func expand(_ field: DocumentField, setting: String) throws -> [FieldVariant<SampledField>]? {
     if field.node[entry: "choice"] != nil { return try variants(ofChoice: field, setting: setting) }
     if field.node.fields != nil, let number = NumericSetting(named: setting) {
       return [try variant(ofRange: field, of: number, setting: setting)]
     }
-    guard field.node[entry: "type"]?[entry: "choice"] != nil else { return nil }
-    // The fields of a mitigation are meant for the chosen types to which they apply.
-    return try FieldVariant.ofParts(of: field, setting: setting, expanding: expand).map { variant in
-      let type = variant.field.node[entry: "type"]?.text.flatMap(MitigationKind.init(rawValue:))
-      let names = MitigationSettings.Field.allCases.filter { type.flatMap($0.reasonForNoEffect) != nil }.map(\.rawValue)
-      return FieldVariant(
-        field: variant.field.removingEntries(named: names),
-        origins: variant.origins.filter { origin in !names.contains { origin.dimension.name == "\(setting).\($0)" } })
+    let samplesMitigationType = field.node[entry: "type"]?[entry: "choice"] != nil
+    guard samplesMitigationType else { return nil }
+    return try variants(ofChildrenOf: field, setting: setting).map { removingUnusedFields(of: $0, setting: setting) }
+  }
+
+  /// Returns a mitigation without the fields that have no effect on its sampled type. They are for the other types.
+  private static func removingUnusedFields(
+    of mitigation: FieldVariant<SampledField>, setting: String
+  ) -> FieldVariant<SampledField> {
+    guard let type = mitigation.field.node[entry: "type"]?.text.flatMap(MitigationKind.init(rawValue:)) else {
+      return mitigation
     }
+    let unused = MitigationSettings.Field.allCases.filter { $0.reasonForNoEffect(on: type) != nil }.map(\.rawValue)
+    let unusedPaths = unused.map { "\(setting).\($0)" }
+    return FieldVariant(
+      field: mitigation.field.removingEntries(named: unused),
+      selections: mitigation.selections.filter { !unusedPaths.contains($0.settingPath) })
   }
 
   private static func variant(
@@ -47,13 +57,15 @@ struct SampledField {
       throw field.error("`sampler` is a setting of arms; write `sampler: \(sampler.flowText)` beside this setting")
     }
     let fields = try field.fields(known: ["low", "high"])
-    let (lowField, highField) = (try fields.required("low"), try fields.required("high"))
-    let (low, high) = (try number.read(lowField), try number.read(highField))
+    let lowField = try fields.required("low")
+    let highField = try fields.required("high")
+    let low = try number.read(lowField)
+    let high = try number.read(highField)
     guard low <= high else { throw highField.error(expected: "a number of at least `low`, \(low)") }
     guard low < high else { return FieldVariant(field: highField) }
     let range: Distribution = number.isInteger ? .integer(low: Int(low), high: Int(high)) : .float(low: low, high: high)
-    let origin = SampledField(path: field.path, dimension: SearchDimension(setting, range), choice: nil)
-    return FieldVariant(field: highField, origins: [origin])
+    let selection = SampledField(path: field.path, dimension: SearchDimension(setting, range), choice: nil)
+    return FieldVariant(field: highField, selections: [selection])
   }
 
   private static func variants(ofChoice field: DocumentField, setting: String) throws -> [FieldVariant<SampledField>] {
@@ -65,31 +77,27 @@ struct SampledField {
     let dimension = SearchDimension(setting, Distribution(choices: values))
     return try zip(items, values).flatMap { item, value in
       let own = items.count > 1 ? [SampledField(path: field.path, dimension: dimension, choice: value)] : []
-      return try FieldVariant.all(of: item, setting: setting, expanding: expand).map {
-        FieldVariant(field: $0.field, origins: own + $0.origins)
+      return try variants(of: item, setting: setting).map {
+        FieldVariant(field: $0.field, selections: own + $0.selections)
       }
     }
   }
 
-  /// Returns the values of the items of a choice. They are without the fields that are sampled in turn, unless only
-  /// these tell two items apart.
+  /// Returns the values of a choice. They omit nested distributions, unless that leaves one empty or makes two equal.
   private static func values(of items: [DocumentField], setting: String) throws -> [SettingValue] {
-    var values: [SettingValue] = []
-    for item in items {
-      guard !isDistribution(item.node, setting: setting) else {
-        throw item.error("a choice cannot be a range or another choice; write single values")
-      }
-      let text = item.node.text ?? item.node.flowText
-      let value = Double(text).flatMap { $0.isFinite ? SettingValue.number($0 + 0) : nil } ?? .text(text)
-      if let index = values.firstIndex(of: value) { throw item.duplicateError(text, of: items[index].node.flowText) }
-      values.append(value)
+    if let item = items.first(where: { isDistribution($0.node, setting: setting) }) {
+      throw item.error("a choice cannot be a range or another choice; write single values")
     }
-    let short = zip(items, values).map { item, value -> SettingValue in
-      guard let entries = item.node.fields else { return value }
-      let names = entries.filter { isDistribution($0.value, setting: "\(setting).\($0.name.text ?? "")") }
-      return .text(item.removingEntries(named: names.compactMap(\.name.text)).node.flowText)
+    try items.checkValuesAreDistinct()
+    let shortened = items.map { item in
+      let entries = item.node.fields ?? []
+      let nested = entries.filter { isDistribution($0.value, setting: "\(setting).\($0.name.text ?? "")") }
+      return item.removingEntries(named: nested.compactMap(\.name.text)).node
     }
-    return Set(short).count == short.count && !short.contains(.text("{}")) ? short : values
+    let shortValues = shortened.map { SettingValue(parsing: $0.valueText) }
+    let isAnyEmpty = shortened.contains { $0.fields?.isEmpty == true }
+    guard isAnyEmpty || Set(shortValues).count < shortValues.count else { return shortValues }
+    return items.map { SettingValue(parsing: $0.node.valueText) }
   }
 }
 

@@ -1,17 +1,13 @@
 import DatasetSources
-import Datasets
 import Demos
 import Documents
 import Foundation
 import Images
 
 extension ImageSource {
-  /// A source for settings that are checked before their images are known.
-  static let placeholder = ImageSource.generated(CardiacImages(.size))
+  private static let timestampStrength = 0.9
 
-  /// The variants of all scenarios. A study file can name their metrics.
-  package static let allVariants = ImageVariant.builtIn
-
+  /// A demo dataset: the value of the field `scenario`.
   private enum Scenario: String, CaseIterable {
     /// Synthetic images; see `SyntheticDataset`.
     case size, marker, corner, edge, near
@@ -37,20 +33,18 @@ extension ImageSource {
     }
     let scenario = try field.choice(Scenario.self)
     let strength = try fields["shortcut_strength"]?.number(in: StudyLimits.fraction)
+    let problem = "does not apply to the scenario `\(scenario.rawValue)`"
     if let field = fields["shortcut_strength"], !scenario.hasShortcutStrength {
-      throw field.error("does not apply to the scenario `\(scenario.rawValue)`; remove it")
+      throw field.error("\(problem); remove it")
     }
     if let syntheticDataset = scenario.syntheticDataset {
-      if let field = fields["dataset"] {
-        throw field.error(
-          "does not apply to the scenario `\(scenario.rawValue)`, whose images are synthetic; remove it")
-      }
+      if let field = fields["dataset"] { throw field.error("\(problem), whose images are synthetic; remove it") }
       self = .generated(CardiacImages(syntheticDataset, shortcutStrength: strength))
       return
     }
     let names = BuiltInDataset.all.map(\.name) + [SolarCells.name]
     let expected = "one of \(names.joined(separator: ", ")), or the path of a folder"
-    let dataset = try fields["dataset"]?.text(expected: expected) { !$0.isEmpty && !$0.utf8.contains(0) }
+    let dataset = try fields["dataset"]?.nonEmptyText(expected: expected)
     let counts = (images.training, images.validation, images.test)
     do {
       let timestampPosition = SolarCellImages.TimestampPosition(rawValue: scenario.rawValue)
@@ -58,7 +52,7 @@ extension ImageSource {
         self = .generated(
           try SolarCellImages(
             dataset: dataset ?? SolarCells.name, timestampPosition: timestampPosition,
-            shortcutStrength: strength ?? 0.9, folder: directory, images: counts))
+            shortcutStrength: strength ?? Self.timestampStrength, folder: directory, images: counts))
       } else {
         self = .generated(
           try DecoyImages(

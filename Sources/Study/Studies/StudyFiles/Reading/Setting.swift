@@ -21,4 +21,19 @@ extension DocumentFields {
       if let field = self[setting.name] { try setting.read(&value, field) }
     }
   }
+
+  /// Returns the error for a required field that an experiment neither sets nor inherits.
+  func missingSettingError(_ name: String) -> DocumentError {
+    mapping.error("missing field `\(name)`; set it for the experiment or the study")
+  }
+}
+
+extension [DocumentField] {
+  /// Reads items that each name another case of an enumeration.
+  func distinctChoices<Choice: RawRepresentable<String> & CaseIterable>(called noun: String) throws -> [Choice] {
+    if let item = try firstDuplicate(by: { try $0.choice(Choice.self).rawValue }) {
+      throw item.error("duplicate \(noun) `\(item.node.valueText)`")
+    }
+    return try map { try $0.choice(Choice.self) }
+  }
 }

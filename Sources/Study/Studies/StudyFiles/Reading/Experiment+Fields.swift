@@ -1,5 +1,5 @@
+import Demos
 import Documents
-import Foundation
 
 extension Experiment {
   /// The fields that a study file may set for the study or an experiment.
@@ -51,12 +51,13 @@ extension Experiment {
       [swap test](swap-test.md) on photographs, `always` or `never`.
       """
     ) { $0.evaluation = try EvaluationPlan($1) },
-    Setting("arms", "The groups of models to compare: a list, each with a `name` and its own settings.") {
-      _ = try Arm.list($1)
-    },
   ]
 
-  package static let fields = settings.map(\.definition)
+  package static let fields =
+    settings.map(\.definition) + [
+      FieldDefinition("arms", "The groups of models to compare: a list, each with a `name` and its own settings.")
+    ]
+
   static let fieldNames = fields.names + Arm.fields.names
 
   /// The fields that name the images. Only an experiment has them.
@@ -86,18 +87,16 @@ extension Experiment {
       "[Your own images](your-images.md), instead of a `scenario`; see the [fields of `data`](reference-data.md)."),
   ]
 
-  package static let defaultTrialsPerArm = 3
+  /// The default settings. The name and the images are placeholders, which every experiment replaces.
+  static let defaults = Experiment(
+    name: "", source: .generated(CardiacImages(.size)), images: ImageCounts(training: 0, validation: 0, test: 0),
+    trialsPerArm: 3, minValidationAccuracy: 0, arms: [])
 
-  /// The default settings, with placeholders for the images.
-  private static let defaults = Experiment(
-    name: "", source: .placeholder,
-    images: ImageCounts(training: 0, validation: 0, test: 0), trialsPerArm: defaultTrialsPerArm,
-    minValidationAccuracy: 0, arms: [])
-
-  /// Finds errors in the settings of a study, even if all experiments and arms override them.
+  /// Throws if a setting is invalid, even if all experiments or arms override it.
   static func check(_ fields: DocumentFields) throws {
     var experiment = defaults
     try fields.read(settings, into: &experiment)
+    if let arms = fields["arms"] { try Arm.check(list: arms) }
     try Arm.check(fields)
   }
 
@@ -107,8 +106,14 @@ extension Experiment {
   init(_ field: DocumentField, in study: DocumentFields, seed: UInt64, files: StudyFile.Context?) throws {
     let ownFields = try Self.ownFields(of: field)
     try self.init(withoutArms: ownFields, in: study, seed: seed, files: files)
-    try readArms(ownFields.inheriting(study), directory: files?.directory)
-    completeRounds()
+    let armFields = try ArmFields.all(of: ownFields.inheriting(study))
+    var models = ArmModel.Cache()
+    arms = try armFields.map { try arm(from: $0, models: &models, directory: files?.directory) }
+    try checkGridPointsDiffer(readFrom: armFields)
+    try checkPruners(readFrom: armFields)
+    enableRefitByDefault(armFields)
+    usesBFloat16 = alternatives.contains(where: gainsFromBFloat16) && precision.usesBFloat16
+    roundTrialsUpToFolds()
   }
 
   static func ownFields(of field: DocumentField) throws -> DocumentFields {
@@ -128,45 +133,6 @@ extension Experiment {
     }
   }
 
-  /// Rounds the number of trials up, so that each configuration of a cross-validation is trained on all folds.
-  private mutating func completeRounds() {
-    guard let foldCount = source.foldCount, !trialsPerArm.isMultiple(of: foldCount) else { return }
-    requestedTrialsPerArm = trialsPerArm
-    trialsPerArm += foldCount - trialsPerArm % foldCount
-  }
-
-  private mutating func readArms(_ fields: DocumentFields, directory: URL?) throws {
-    let allFields = try ArmFields.all(of: fields)
-    var models: [[String?]: ArmModel] = [:]
-    var combinations = DistinctCombinations()
-    var canUseBFloat16 = false
-    for armFields in allFields {
-      var hasNetworks = true
-      let arm = try Arm(armFields) { fields, ranges in
-        let key = ArmModel.fieldNames.map { fields[$0]?.node.flowText }
-        let model = try models[key] ?? ArmModel(fields, in: self, directory: directory)
-        models[key] = model
-        let arm = try Arm(name: armFields.name, fields, ranges: ranges, model: model, in: self)
-        if model.network == nil { hasNetworks = false }
-        if arm.isPretrained, arm.trainableLayers != .all, model.network?.gainsFromBFloat16 == true {
-          canUseBFloat16 = true
-        }
-        return arm
-      }
-      if hasNetworks { try combinations.insert(arm, readFrom: armFields.fields) }
-      arms.append(arm)
-    }
-    for (arm, armFields) in zip(arms, allFields) where arm.pruner != .none {
-      if let obstacle = obstacleToPruning(arm) { throw try armFields.fields.required("pruner").error(obstacle) }
-    }
-    usesBFloat16 = canUseBFloat16 && precision.usesBFloat16
-    // Arms that are compared learn from the same images, so that `refit` is the default only if it suits all of them.
-    guard alternatives.allSatisfy({ $0.obstacleToRefitting(on: source) == nil }) else { return }
-    for (index, armFields) in allFields.enumerated() where armFields.fields["refit"] == nil {
-      arms[index].updateAlternatives { $0.refit = true }
-    }
-  }
-
   private mutating func readImages(
     _ ownFields: DocumentFields, _ fields: DocumentFields, seed: UInt64, files: StudyFile.Context?
   ) throws {
@@ -178,19 +144,37 @@ extension Experiment {
       source = .custom(dataset)
       images = dataset.counts
     } else {
-      let field = try fields.requiredSetting("images")
+      guard let field = fields["images"] else { throw fields.missingSettingError("images") }
       source = try ImageSource(scenarioIn: ownFields, images: images, directory: files?.directory)
       // Reads the field again, to check it against the number of classes, which depends on the source.
       images = try ImageCounts(field, divisor: source.imageCountDivisor)
     }
   }
-}
 
-extension DocumentFields {
-  fileprivate func requiredSetting(_ name: String) throws -> DocumentField {
-    guard let field = self[name] else {
-      throw mapping.error("missing field `\(name)`; set it for the experiment or the study")
+  private func checkPruners(readFrom armFields: [ArmFields]) throws {
+    for (arm, armFields) in zip(arms, armFields) where arm.pruner != .none {
+      if let error = pruningError(arm) { throw try armFields.fields.required("pruner").error(error) }
     }
-    return field
+  }
+
+  /// Enables `refit` unless it is set, but only if it suits all arms, so that they learn from the same images.
+  private mutating func enableRefitByDefault(_ armFields: [ArmFields]) {
+    guard alternatives.allSatisfy({ $0.refitError(on: source) == nil }) else { return }
+    for index in arms.indices where armFields[index].fields["refit"] == nil {
+      arms[index].updateAlternatives { $0.refit = true }
+    }
+  }
+
+  /// Returns whether an arm has frozen layers that bfloat16 would speed up.
+  private func gainsFromBFloat16(_ arm: Arm) -> Bool {
+    guard source.format.isResolved, arm.isPretrained, arm.trainableLayers != .all else { return false }
+    return (try? arm.backbone(for: source.format))?.gainsFromBFloat16 == true
+  }
+
+  /// Rounds the number of trials up, so that each configuration of a cross-validation is trained on all folds.
+  private mutating func roundTrialsUpToFolds() {
+    guard let foldCount = source.foldCount, !trialsPerArm.isMultiple(of: foldCount) else { return }
+    requestedTrialsPerArm = trialsPerArm
+    trialsPerArm += foldCount - trialsPerArm % foldCount
   }
 }

@@ -1,23 +1,17 @@
-/// The values of the settings whose defaults depend on what is trained, and on how many images.
-struct TrainingDefaults {
-  let learningRate: Double
-  let epochs: Int
-  let batchSize: Int
+extension Arm {
+  /// The weight decay of AdamW for the head of a pretrained network at its default learning rate.
+  static let headWeightDecay = 0.1
 
-  /// The weight decay of AdamW at this learning rate.
-  let weightDecay: Double
-
-  /// - Parameter imageCount: the number of training images.
-  init(isPretrained: Bool, trainableLayers: TrainableLayers, imageCount: Int) {
+  /// Sets the defaults that depend on the trained layers and on the number of training images.
+  mutating func applyTrainingDefaults(imageCount: Int) {
     /// Returns the number of epochs in which a model sees about `total` images.
     func epochCount(forImages total: Int, in range: ClosedRange<Int>) -> Int {
       min(max(total / max(imageCount, 1), range.lowerBound), range.upperBound)
     }
 
-    let trainsPretrainedHead = isPretrained && trainableLayers == .head
     let preferredBatchSize: Int
     if trainsPretrainedHead {
-      // These values and the weight decay were chosen on the features of eight datasets, listed in `pretrained.md`.
+      // These values were chosen on the features of eight datasets, listed in `pretrained.md`.
       learningRate = 2e-2
       epochs = epochCount(forImages: 20_000, in: 20...60)
       preferredBatchSize = 32
@@ -36,6 +30,5 @@ struct TrainingDefaults {
         }
     }
     batchSize = min(preferredBatchSize, max(imageCount / 4, 1))
-    weightDecay = trainsPretrainedHead ? 0.1 : OptimizerKind.adamw.defaultWeightDecay
   }
 }

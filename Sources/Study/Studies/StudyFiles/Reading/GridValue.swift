@@ -1,34 +1,32 @@
 import Documents
 
-/// A value in a list or in `{grid: [...]}`, which makes an arm.
-struct ListedValue {
+/// A value in a list or in `{grid: [...]}`, for which a grid search has an arm.
+struct GridValue: ValueSelection {
   let value: ArmSweep.Value
 
-  /// The words for the name of the arm.
+  /// The part of the arm's name that stands for the value.
   let label: String
 
-  /// Fields of which a list is a single value.
+  var settingPath: String { value.setting }
+
+  /// Values that need the name of their field in a label, since they mean nothing without it.
+  private static let genericValues: Set<String> = ["none", "auto", "random", "all", "true"]
+
+  /// List-valued fields, whose grids must be written as `{grid: [...]}`.
   private static let listFields: Set<Substring> = [
     "class_weights", "mitigation", "target_layers", "flip", "mean", "std", "layers",
   ]
 
-  /// Returns a variant for each value that a field lists; see `FieldVariant.Expansion`.
-  static func expand(_ field: DocumentField, setting: String) throws -> [FieldVariant<ListedValue>]? {
+  static func expand(_ field: DocumentField, setting: String) throws -> [FieldVariant<GridValue>]? {
     guard !SampledField.isDistribution(field.node, setting: setting) else { return [FieldVariant(field: field)] }
     guard let items = try items(of: field, setting: setting) else { return nil }
-    var variants: [FieldVariant<ListedValue>] = []
-    for item in items {
-      for variant in try FieldVariant.all(of: item, setting: setting, expanding: expand) {
-        let node = variant.field.node
-        let value = ArmSweep.Value(setting: setting, text: node.text ?? node.flowText)
-        if let earlier = variants.lazy.flatMap(\.origins).first(where: { $0.value == value }) {
-          throw item.duplicateError(value.text, of: earlier.value.text)
-        }
-        let origin = ListedValue(value: value, label: label(of: node, setting: setting))
-        variants.append(FieldVariant(field: variant.field, origins: [origin]))
-      }
+    let values = try items.flatMap { try variants(of: $0, setting: setting) }.map(\.field)
+    try values.checkValuesAreDistinct()
+    return values.map { field in
+      let value = ArmSweep.Value(setting: setting, text: field.node.valueText)
+      let selection = GridValue(value: value, label: label(of: field.node, setting: setting))
+      return FieldVariant(field: field, selections: [selection])
     }
-    return variants
   }
 
   /// Returns the values that a field lists; `nil` if it has a single value.
@@ -48,7 +46,7 @@ struct ListedValue {
     }
 
     let text = words(node).joined(separator: "_").replacing(/[^A-Za-z0-9._-]/, with: "_")
-    let speaksForItself = text.first?.isLetter == true && !["none", "auto", "random", "all", "true"].contains(text)
-    return speaksForItself ? text : "\(setting.split(separator: ".").last ?? "")_\(text)"
+    let isSelfDescriptive = text.first?.isLetter == true && !genericValues.contains(text)
+    return isSelfDescriptive ? text : "\(setting.split(separator: ".").last ?? "")_\(text)"
   }
 }

@@ -1,0 +1,55 @@
+import Documents
+import Networks
+
+extension Experiment {
+  /// The networks of the arms, except those that depend on files that have not been read.
+  private var backbones: [Network] { arms.compactMap { try? $0.backbone(for: source.format) } }
+
+  /// Whether HiResCAM and Grad-CAM give the same map in all arms.
+  package var hasIdenticalCAMs: Bool {
+    let networks = backbones
+    return !networks.isEmpty && networks.allSatisfy(\.hasIdenticalCAMs)
+  }
+
+  /// The size of maps that are too coarse to localize a region; `nil` if all arms have finer ones.
+  package var coarseMapSize: (rows: Int, columns: Int)? {
+    let sizes = backbones.flatMap { network in network.attributionLayers.compactMap { network.mapSize(ofLayer: $0) } }
+    return sizes.first { min($0.rows, $0.columns) < Network.minMapSize }
+  }
+
+  /// A line for each layer whose maps are used, with the size of the maps and of their receptive fields.
+  package var targetLayerDescriptions: [String] {
+    let hasSeveralModels = arms.contains { $0.model != arms[0].model }
+    return arms.flatMap { arm in
+      layerDescriptions(of: arm).map { hasSeveralModels ? "\(arm.model.name): \($0)" : $0 }
+    }.uniqued()
+  }
+
+  private func layerDescriptions(of arm: Arm) -> [String] {
+    guard let network = try? arm.backbone(for: source.format) else { return [] }
+    let layers = (network.attributionLayers + arm.mitigations.flatMap(\.targetLayers)).uniqued()
+    return layers.compactMap { layer in
+      network.mapGeometry(ofLayer: layer).map { geometry in
+        """
+        Target layer \(layer): \(geometry.rows.cellCount) x \(geometry.columns.cellCount) cells for images of \
+        \(network.imageHeight) x \(network.imageWidth) pixels. A cell sees \(geometry.receptiveFieldText).
+        """
+      }
+    }
+  }
+}
+
+extension MapGeometry {
+  /// The size of the receptive field, such as `78 x 78`; `nil` if there is no limit.
+  package var receptiveFieldSize: String? {
+    // The receptive field may not fit an `Int`, since a network from a file can have any number of strides.
+    let maxSide = 1e9
+    guard rows.receptiveField < maxSide, columns.receptiveField < maxSide else { return nil }
+    return "\(Int(rows.receptiveField.rounded(.up))) x \(Int(columns.receptiveField.rounded(.up)))"
+  }
+
+  fileprivate var receptiveFieldText: String {
+    guard let size = receptiveFieldSize else { return "the whole image" }
+    return "\(size) pixels" + (receptiveFieldCoversImage ? ", which covers the image" : "")
+  }
+}

@@ -1,0 +1,34 @@
+import Documents
+import Files
+import Mitigations
+import Networks
+
+extension Network {
+  /// Returns an error message if a name is listed twice, or is not that of a layer with a feature map.
+  func layerNameError(in names: [String]) -> String? {
+    if let name = names.firstDuplicate(by: \.self) { return "duplicate layer `\(name)`" }
+    guard let unknown = names.first(where: { mapSize(ofLayer: $0) == nil }) else { return nil }
+    let maxCount = 24
+    let listed = availableAttributionLayers.prefix(maxCount).joined(separator: ", ")
+    let rest = availableAttributionLayers.count > maxCount ? " and others (`heatsweep layers \(name.shellWord)`)" : ""
+    return "\(name) has no layer `\(unknown)` with a feature map; its layers are \(listed)\(rest)"
+  }
+
+  /// Returns an error message if all maps of one of the layers are empty, whatever the weights.
+  func emptyMapError(ofLayers layers: [String]) -> String? {
+    layers.first { !logitsDepend(onPixelsOf: $0) }.map { layer in
+      """
+      all maps of layer `\(layer)` would be empty, since the logits of \(name) depend only on its class token; choose \
+      an earlier layer, or remove `target_layers`
+      """
+    }
+  }
+}
+
+extension MitigationSettings {
+  /// Returns the layers whose maps the loss is computed from; empty if it uses no class activation map.
+  func mapLayers(in network: Network) -> [String] {
+    guard type.usesActivationMaps else { return [] }
+    return targetLayers.isEmpty ? network.attributionLayers : targetLayers
+  }
+}

@@ -1,0 +1,42 @@
+/// A dataset, and the arms that are compared on it.
+package struct Experiment: Codable, Sendable, Equatable {
+  package var name: String
+  package var source: ImageSource
+
+  /// The numbers of images. All trials of the experiment share these images.
+  package var images: ImageCounts
+
+  /// The field `precision`.
+  package var precision = Precision.auto
+
+  /// Whether frozen layers compute in bfloat16, on every host. Fixed when the study begins.
+  package var usesBFloat16 = false
+
+  /// The number of replicates. Replicate k has the same random initial weights and order of images in every arm.
+  package var trialsPerArm: Int
+
+  /// The number that was rounded up to `trialsPerArm` for a cross-validation; `nil` if there was no need.
+  package var requestedTrialsPerArm: Int?
+
+  /// The validation accuracy below which models are excluded from comparisons.
+  package var minValidationAccuracy: Double
+
+  /// The same for `EpochResult.selectionAccuracy`; `nil` for no minimum.
+  package var minSelectionAccuracy: Double?
+
+  package var evaluation: EvaluationPlan
+  package var arms: [Arm]
+
+  package init(
+    name: String, source: ImageSource, images: ImageCounts, trialsPerArm: Int, minValidationAccuracy: Double,
+    evaluation: EvaluationPlan = .activationMaps, arms: [Arm]
+  ) {
+    self.name = name
+    self.source = source
+    self.images = images
+    self.evaluation = evaluation
+    self.trialsPerArm = trialsPerArm
+    self.minValidationAccuracy = minValidationAccuracy
+    self.arms = arms
+  }
+}

@@ -1,0 +1,73 @@
+import Documents
+
+extension PlannedComparison {
+  /// The maximum number of comparisons. With more, the correction of p-values would leave hardly any statistical power.
+  private static let maxCount = 200
+
+  /// Reads the list `comparisons`.
+  static func list(_ field: DocumentField, in experiments: [Experiment]) throws -> [PlannedComparison] {
+    var all: [PlannedComparison] = []
+    for item in try field.items(expected: "comparisons") {
+      all += try comparisons(item, in: experiments)
+      if let twice = all.firstDuplicate(by: \.self) {
+        throw item.error("duplicate comparison of `\(twice.arm)` with `\(twice.reference)` by `\(twice.metric.name)`")
+      }
+    }
+    guard all.count <= maxCount else {
+      throw field.error("\(all.count) comparisons are too many; plan at most \(maxCount)")
+    }
+    return all
+  }
+
+  /// Reads an item of the list `comparisons`: each of its arms is compared with the reference by each of its metrics.
+  private static func comparisons(_ item: DocumentField, in experiments: [Experiment]) throws -> [PlannedComparison] {
+    let fields = try item.fields(known: ["experiment", "metrics", "reference", "arms"])
+    let experiment = try fields["experiment"]?.name(
+      expected: "an experiment of the study", among: experiments.map(\.name))
+    let candidates = experiments.filter { experiment == nil || $0.name == experiment }
+    let armNames = candidates.flatMap(\.arms).flatMap { [$0.name, $0.baseName] }.filter { !$0.isEmpty }
+    let reference = try fields.required("reference").name(expected: "an arm of the study", among: armNames)
+    let arms = try fields.required("arms").items(expected: "arms").map { field in
+      let name = try field.name(expected: "an arm of the study", among: armNames)
+      guard name != reference else { throw field.error("`\(name)` is the reference; name other arms") }
+      return name
+    }
+    let compared = candidates.filter { !$0.arms(named: reference).isEmpty }
+    for arm in arms where compared.allSatisfy({ $0.arms(named: arm).isEmpty }) {
+      throw item.error(
+        "`\(arm)` and `\(reference)` belong to different experiments; only arms of the same experiment can be compared")
+    }
+    let metrics = try fields.required("metrics").items(expected: "metrics").map { field in
+      let metric = try Metric(field)
+      let errors = compared.compactMap { $0.source.missingMasksError(for: metric.name) }
+      if metric.quantity.needsMask, errors.count == compared.count, let error = errors.first {
+        throw field.error(error)
+      }
+      return metric
+    }
+    return arms.flatMap { arm in
+      metrics.map { PlannedComparison(experiment: experiment, metric: $0, reference: reference, arm: arm) }
+    }
+  }
+}
+
+extension Metric {
+  init(_ field: DocumentField) throws {
+    let name = field.node.text ?? ""
+    guard let metric = Metric(name: name) else {
+      throw field.error(
+        expected: "a metric, such as hirescam_inside or test_accuracy",
+        suggestion: SpellingSuggestion.text(for: name, among: (Metric.all + Metric.scoped).map(\.name)))
+    }
+    self = metric
+  }
+}
+
+extension DocumentField {
+  fileprivate func name(expected: String, among names: [String]) throws -> String {
+    guard let name = node.text, names.contains(name) else {
+      throw error(expected: expected, suggestion: SpellingSuggestion.text(for: node.text ?? "", among: names))
+    }
+    return name
+  }
+}

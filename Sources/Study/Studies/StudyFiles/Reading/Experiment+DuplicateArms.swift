@@ -1,0 +1,43 @@
+import Documents
+import Files
+import Foundation
+
+extension Experiment {
+  /// Throws if two grid points are written differently but give the same arm, such as `none` and `{rotation: 0}`. Arms
+  /// with names of their own may be equal, since that shows how much results vary.
+  func checkGridPointsDiffer(readFrom armFields: [ArmFields]) throws {
+    // Defaults depend on the images and the model, so that arms can be compared only once these have been read.
+    guard source.format.isResolved else { return }
+    var sweepsBySettings: [Data: ArmSweep] = [:]
+    for (arm, fields) in zip(arms, armFields.map(\.fields)) where arm.alternatives.allSatisfy(\.model.isResolved) {
+      guard let sweep = arm.sweep else { continue }
+      let settings = try JSONEncoder.stable.encode(arm.alternatives.map(\.canonicalForm))
+      guard let earlier = sweepsBySettings.updateValue(sweep, forKey: settings),
+        let (value, earlierValue) = zip(sweep.values, earlier.values).first(where: { $0 != $1 })
+      else { continue }
+      let texts = [value, earlierValue].map { DocumentField.quoted($0.text) }
+      throw (fields[SettingPath(value.setting).root] ?? fields.mapping).error(
+        "\(texts[0]) gives the same arm as \(texts[1]); remove one of them")
+    }
+  }
+}
+
+extension Arm {
+  /// The arm without what has no effect on its models: how it was written, paths, and the order or scale of lists.
+  fileprivate var canonicalForm: Arm {
+    var arm = self
+    arm.name = baseName
+    arm.sweep = nil
+    arm.recommendation = nil
+    if weights?.isResolved == true { arm.weights?.path = "" }
+    arm.targetLayers.sort()
+    arm.augmentation.flips.sort { $0.rawValue < $1.rawValue }
+    for index in mitigations.indices {
+      arm.mitigations[index].targetLayers.sort()
+    }
+    if case .values(let values) = classWeights {
+      arm.classWeights = Set(values).count == 1 ? .equal : .values(values.map { $0 / values[0] })
+    }
+    return arm
+  }
+}

@@ -1,0 +1,110 @@
+import Datasets
+import Documents
+import Kernels
+
+extension Study {
+  static let maxTrials = 100_000
+
+  /// The fields that only the top level of a study file has.
+  package static let fields = [
+    FieldDefinition("name", "The name of the study. The output directory is `heatsweep-output-NAME` by default."),
+    FieldDefinition("question", "The research question, in one line. The report shows it at the top."),
+    FieldDefinition("seed", "Determines all randomness; 1 by default."),
+    FieldDefinition("experiments", "A list of experiments, each with a `name`, and with `data` or a `scenario`."),
+    FieldDefinition(
+      "comparisons",
+      """
+      The planned comparisons, a list of `{reference: ARM, arms: [...], metrics: [...], experiment: NAME}`. Without \
+      `experiment`, one applies to every experiment that has the arms. p-values are corrected over all of them. By \
+      default, the first arm is compared with all others by `test_accuracy`, \
+      or `balanced_accuracy` if a class is rare, and with masks by `robust_accuracy` and \
+      `hirescam_inside`.
+      """),
+    FieldDefinition(
+      "equivalence_margin",
+      "Arms are equivalent if their difference is shown to be smaller; 0.03, three percentage points, by default."),
+    FieldDefinition(
+      "published",
+      """
+      Published results that the report [shows beside the study's own](study-files.md#replicating-published-results).
+      """),
+    FieldDefinition(
+      "external",
+      """
+      A folder or table of images from another source, or a list of them. All models are [tested on \
+      them](testing.md#external-test-sets) after the training.
+      """),
+    FieldDefinition("subset", "The same as `--trials` and `--images`: `{trials_per_arm: 2, images_per_split: 400}`."),
+    FieldDefinition(
+      "instruction_set",
+      "`native` (default), `avx2` or `avx512`. With one of the latter two, different CPUs give identical results."),
+    FieldDefinition(
+      "device",
+      """
+      `auto` (default) is a GPU or the CPU, but the same for models that are compared in pairs. Or `cpu`, `gpu` or \
+      `any`.
+      """),
+    FieldDefinition(
+      "max_time",
+      "`{trial: 30 min, study: 8 h}` or one of them, in `s`, `min`, `h` or `d`. Unfinished trials are cancelled then."),
+  ]
+
+  static let topLevelNames = fields.names + Experiment.fieldNames + Experiment.sourceFields.names
+
+  /// - Parameter files: `nil` to read no other files.
+  init(_ field: DocumentField, files: StudyFile.Context?) throws {
+    let fields = try field.fields(known: Self.topLevelNames)
+    for name in Experiment.sourceFields.names {
+      guard let field = fields[name] else { continue }
+      throw field.error("this is a field of experiments: `experiments: [{name: NAME, \(name): ...}]`")
+    }
+    self.init(name: try fields.required("name").name(), seed: try fields["seed"]?.seed() ?? 1, experiments: [])
+    try Experiment.check(fields)
+    try readOptions(fields)
+    try readExperiments(fields.required("experiments"), inheriting: fields, files: files)
+    comparisons = try fields["comparisons"].map { try PlannedComparison.list($0, in: experiments) } ?? []
+    let publishedItems = try fields["published"]?.items(expected: "published comparisons") ?? []
+    published = try publishedItems.map { try PublishedComparison($0, in: experiments) }
+    if let field = fields["external"] {
+      let items = field.node.list == nil ? [field] : try field.items(expected: "folders of images")
+      external = try items.map { try ExternalDataset($0, directory: files?.directory) }
+    }
+    for index in external.indices {
+      external[index].skipsDamagedFiles = files?.skipsDamagedFiles == true
+    }
+    if let field = fields["subset"] { try applySubset(field) }
+  }
+
+  private mutating func readOptions(_ fields: DocumentFields) throws {
+    // `native` means the widest set of each worker's CPU.
+    let setName = try fields["instruction_set"]?.choice(among: ["native"] + InstructionSet.allCases.map(\.rawValue))
+    instructionSet = setName.flatMap(InstructionSet.init(rawValue:))
+    device = try fields["device"]?.choice(StudyDevice.self) ?? .auto
+    equivalenceMargin = try fields["equivalence_margin"]?.number(in: 0.001...0.5) ?? equivalenceMargin
+    maxTime = try fields["max_time"].map { try MaxTime($0) }
+    question = try fields["question"]?.text(expected: "a line of at most 400 characters") { text in
+      (1...400).contains(text.count) && text.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
+    }
+  }
+
+  private mutating func readExperiments(
+    _ list: DocumentField, inheriting fields: DocumentFields, files: StudyFile.Context?
+  ) throws {
+    for item in try list.items(expected: "experiments") {
+      let experiment = try Experiment(item, in: fields, seed: seed, files: files)
+      experiments.append(experiment)
+      guard fullTrialCount <= Self.maxTrials else {
+        throw list.error("too many trials; the limit is \(Self.maxTrials) per study")
+      }
+      guard experiments.firstDuplicate(by: { $0.name.lowercased() }) == nil else {
+        throw item.error("duplicate experiment \(DocumentField.quoted(experiment.name))")
+      }
+      // Trial IDs join the names of experiment and arm: `a-b` with arm `c` would clash with `a` and arm `b-c`.
+      let prefixes = experiments.flatMap { other in other.arms.map { "\(other.name)-\($0.name)".lowercased() } }
+      if let prefix = prefixes.firstDuplicate(by: \.self) {
+        throw item.error(
+          "trials of another experiment are named \(DocumentField.quoted(prefix)) too; rename the experiment or arm")
+      }
+    }
+  }
+}
