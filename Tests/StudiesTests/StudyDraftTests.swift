@@ -1,5 +1,6 @@
 import DatasetSources
 import Datasets
+import Documents
 import Foundation
 import Images
 import Studies
@@ -102,7 +103,7 @@ import Testing
       }
       #expect(DraftStamp(in: draft.text, command: "heatsweep run photos --epochs 3") == nil)
       #expect(stamp("name: photos\n") == nil)
-      draft = draft.screened(.failed)
+      draft.screening = .failed
       #expect(stamp(draft.text)?.isEdited == false && stamp(draft.text)?.isProvisional == true)
     }
   }
@@ -157,7 +158,7 @@ import Testing
       #expect(study.experiments[0].source.format.groups == ["counterexamples", "original"])
 
       let text = draft.text.replacing("counterexamples: reversed ", with: "color: gray ")
-      let error = #expect(throws: StudyFileError.self) {
+      let error = #expect(throws: DocumentError.self) {
         try StudyFile.parse(text: text, name: "photos.yaml", directory: directory)
       }
       #expect(error?.description.contains("set `counterexamples` in `data`") == true)
@@ -177,9 +178,8 @@ import Testing
       var draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
       #expect(draft.dependsOnColumns)
       let plain = try study(draft, directory)
-      draft = draft.screened(
-        .done(
-          backgroundPredictsClass: false, group: StudyDraft.Group(column: "Marks", canBeAdjustedFor: true)))
+      draft.screening = .done(
+        backgroundPredictsClass: false, group: StudyDraft.Group(column: "Marks", canBeAdjustedFor: true))
       let adjusted = try study(draft, directory)
       let arm = try #require(adjusted.experiments[0].arms.last)
       #expect(arm.name == "adjusted" && !arm.isRecommended)
@@ -243,7 +243,7 @@ import Testing
       var frozen = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
       let harmless = StudyDraft.Screening.done(backgroundPredictsClass: false, group: nil)
       for screening in [harmless, .done(backgroundPredictsClass: true, group: nil), .failed] {
-        frozen = frozen.screened(screening)
+        frozen.screening = screening
         let isRevealed = screening != harmless
         let experiment = try StudyFile.parse(text: frozen.text, name: "photos.yaml").experiments[0]
         let names = ["baseline", "recommended", "heatmap_loss"] + (isRevealed ? ["exchange"] : [])
@@ -298,7 +298,7 @@ import Testing
         folder: directory.appending(path: "photos"), directory: directory, options: Self.options)
       #expect(try study(draft, directory).experiments[0].source.format.height == 32)
       let small = draft.text.replacing("size: [32, 32]", with: "size: [28, 28]")
-      let error = #expect(throws: StudyFileError.self) {
+      let error = #expect(throws: DocumentError.self) {
         try StudyFile.parse(text: small, name: "photos.yaml", directory: directory)
       }
       #expect(error?.description.contains("Set a `size` of at least [32, 32] in `data`") == true)

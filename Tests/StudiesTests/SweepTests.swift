@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 import Studies
 import StudyTestKit
@@ -22,7 +23,7 @@ struct SweepTests {
 
   private func values(of field: String, in trials: [Trial]) throws -> [Double] {
     let setting = try #require(SettingColumn(field: field))
-    return trials.compactMap { setting.value($0).flatMap { Double($0.description) } }
+    return trials.compactMap { setting.valueInArm($0.arm).flatMap { Double($0.description) } }
   }
 
   @Test func `lists make an arm of each combination, named after its values`() throws {
@@ -160,6 +161,12 @@ struct SweepTests {
     #expect(try pairs(study("epochs: [1, 2, 3]", arms: nil)) == ["epochs_1 epochs_2", "epochs_1 epochs_3"])
   }
 
+  @Test func `comparison that two items plan is tested once`() throws {
+    let item = "reference: a, arms: [b], metrics: [test_accuracy]"
+    let planned = try study("comparisons: [{\(item)}, {experiment: e, \(item)}]", arms: "[{name: a}, {name: b}]")
+    #expect(planned.plannedComparisons.count == 1)
+  }
+
   @Test(arguments: [
     ("batch_size: [8, 0]", "s.yaml:4: batch_size[1]: expected an integer from 1 to 1024, found `0`"),
     ("batch_size: [8, 8]", "s.yaml:4: batch_size[1]: duplicate value `8`; remove it"),
@@ -184,7 +191,7 @@ struct SweepTests {
     ("max_time: {trial: 90}", "s.yaml:4: max_time.trial: expected a time of at least a second with its unit"),
   ])
   func `invalid sweeps are reported with field and value`(fields: String, message: String) throws {
-    let error = try #require(throws: StudyFileError.self) { try study(fields) }
+    let error = try #require(throws: DocumentError.self) { try study(fields) }
     #expect(error.description.contains(message), "\(error)")
   }
 

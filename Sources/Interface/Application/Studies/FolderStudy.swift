@@ -80,10 +80,11 @@ struct FolderStudy {
       // This fails fast without a network, before the preprocessing takes minutes.
       try WeightsDownload.fetchMissing([draft.architecture.pretrainedWeights].compactMap(\.self))
       do {
-        draft = draft.screened(try screening(for: draft, datasets: datasets))
+        draft.screening = try screening(for: draft, datasets: datasets)
       } catch {
         // The file is written anyway, since the fix may be a setting in it.
-        try DurableFile.write(Data(draft.screened(.failed).text.utf8), to: path)
+        draft.screening = .failed
+        try DurableFile.write(Data(draft.text.utf8), to: path)
         throw error
       }
     }

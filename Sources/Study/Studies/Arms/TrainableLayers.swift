@@ -28,7 +28,7 @@ package enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
     }
   }
 
-  init(_ field: StudyField) throws {
+  init(_ field: DocumentField) throws {
     let text = try field.text(expected: "`all`, `head` or the name of a layer, such as `layer4`") {
       (1...100).contains($0.count)
     }
@@ -44,7 +44,16 @@ package enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
     }
   }
 
-  /// The reason why a network has no such layers, and how to fix it.
+  /// Returns the index of the first layer; `nil` for the head.
+  func firstIndex(in network: Network) -> Int? {
+    switch self {
+    case .all: 0
+    case .head: nil
+    case .from(let layer): network.firstIndex(ofLayer: layer)
+    }
+  }
+
+  /// Returns an error message if a network has no such layers; otherwise `nil`.
   package func error(for network: Network) -> String? {
     guard parameterNames(of: network).isEmpty else { return nil }
     guard case .from(let layer) = self else { return "\(network.name) has no dense layers at its end; set `all`" }
@@ -52,7 +61,7 @@ package enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
     let blocks = network.layers.filter { !$0.parameterDeclarations.isEmpty }
       .map { layer in String(layer.name.prefix { $0 != "." }) }.uniqued()
     let suggestion = SpellingSuggestion.text(for: layer, among: ["all", "head"] + blocks)
-    return "\(network.name) has no layer \(StudyField.quoted(layer)) with weights"
+    return "\(network.name) has no layer \(DocumentField.quoted(layer)) with weights"
       + (suggestion.isEmpty ? "; expected `all`, `head` or a layer, such as `\(blocks.last ?? "")`" : suggestion)
   }
 }
@@ -69,7 +78,7 @@ package struct LearningRateMultiplier: Codable, Sendable, Equatable {
 
   package static let range = 1e-6...1e6
 
-  package static func list(_ field: StudyField) throws -> [LearningRateMultiplier] {
+  package static func list(_ field: DocumentField) throws -> [LearningRateMultiplier] {
     try field.entries(expected: "multipliers by layer, such as `{all: 0.1, head: 1}`").map { name, factor in
       LearningRateMultiplier(layers: try TrainableLayers(name), factor: try factor.number(in: range))
     }
@@ -77,24 +86,9 @@ package struct LearningRateMultiplier: Codable, Sendable, Equatable {
 }
 
 extension [LearningRateMultiplier] {
-  /// The factors by parameter, else 1. Of several ranges that contain a layer, the shortest one applies.
+  /// Returns the factors by the names of parameters. If several ranges contain a layer, the shortest one applies.
   package func factors(for network: Network) -> [String: Double] {
-    let ranges = map { (names: $0.layers.parameterNames(of: network), factor: $0.factor) }
-    var factors: [String: Double] = [:]
-    for range in ranges.sorted(by: { $0.names.count > $1.names.count }) {
-      for name in range.names {
-        factors[name] = range.factor
-      }
-    }
-    return factors
-  }
-}
-
-extension Arm {
-  /// The reason why the network lacks layers that the settings name, and how to fix it.
-  func layerError(in network: Network) -> String? {
-    if let error = trainableLayers.error(for: network) { return "trainable_layers: \(error)" }
-    let errors = learningRateMultipliers.lazy.compactMap { $0.layers.error(for: network) }
-    return errors.first.map { "lr_multipliers: \($0)" }
+    let ranges = map { multiplier in multiplier.layers.parameterNames(of: network).map { ($0, multiplier.factor) } }
+    return Dictionary(ranges.sorted { $0.count > $1.count }.joined()) { _, ofShorterRange in ofShorterRange }
   }
 }

@@ -29,7 +29,7 @@ package struct PublishedComparison: Codable, Sendable, Equatable {
 
 extension PublishedComparison {
   /// Reads an item of the list `published`.
-  init(_ field: StudyField, in experiments: [Experiment]) throws {
+  init(_ field: DocumentField, in experiments: [Experiment]) throws {
     let fields = try field.fields(known: ["experiment", "metric", "reference", "treatment", "u", "p"])
     let name = try fields.required("experiment").choice(among: experiments.map(\.name))
     let chosen = experiments.filter { $0.name == name }
@@ -40,14 +40,15 @@ extension PublishedComparison {
       throw metricField.error("experiment `\(name)` does not evaluate `\(metric.name)`; choose another metric")
     }
     self.init(
-      experiment: name, metric: metric, reference: try Group(fields.required("reference"), arms, metric),
-      treatment: try Group(fields.required("treatment"), arms, metric), u: try fields["u"]?.number(in: 0...1e10),
+      experiment: name, metric: metric, reference: try Group(fields.required("reference"), among: arms, metric: metric),
+      treatment: try Group(fields.required("treatment"), among: arms, metric: metric),
+      u: try fields["u"]?.number(in: 0...1e10),
       p: try fields.required("p").number(in: StudyLimits.fraction))
   }
 }
 
 extension PublishedComparison.Group {
-  fileprivate init(_ field: StudyField, _ arms: [String], _ metric: Metric) throws {
+  fileprivate init(_ field: DocumentField, among arms: [String], metric: Metric) throws {
     let fields = try field.fields(known: ["arm", "models", "mean", "median"])
     self.init(
       arm: try fields.required("arm").choice(among: arms),
