@@ -379,9 +379,9 @@ struct FileTransferTests {
     let first = localOffer(file("1"))
     let second = localOffer(file("2"))
     let third = localOffer(file("3"))
-    #expect(machine.didSaveCheckpoint(first, at: .zero) == [.send(.fileOffer(first))])
-    #expect(machine.didSaveCheckpoint(second, at: .zero).isEmpty)
-    #expect(machine.didSaveCheckpoint(third, at: .zero).isEmpty)
+    #expect(machine.didSaveFile(first, at: .zero) == [.send(.fileOffer(first))])
+    #expect(machine.didSaveFile(second, at: .zero).isEmpty)
+    #expect(machine.didSaveFile(third, at: .zero).isEmpty)
     #expect(machine.receive(receipt(for: first.file), at: .zero) == [.send(.fileOffer(third))])
   }
 
@@ -430,7 +430,7 @@ struct FileTransferTests {
   @Test func `offer is repeated until there is a receipt`() {
     var machine = worker()
     let offer = localOffer(file("1"))
-    _ = machine.didSaveCheckpoint(offer, at: .zero)
+    _ = machine.didSaveFile(offer, at: .zero)
     #expect(machine.tick(at: .seconds(3)).contains(.send(.fileOffer(offer))))
     // A restarted coordinator does not know the offer.
     let welcome = Welcome(generation: 2, study: "s", fingerprint: "f", host: "h", directory: "/")

@@ -108,7 +108,7 @@ struct WorkerStateMachineTests {
     let offer = FileOffer(attempt: attempt, file: file, kind: .checkpoint, isInSharedDirectory: false)
     let exit = WorkerAction.exit(.drained(reason: "r"))
     _ = machine.leave(.drained(reason: "r"), at: .zero)
-    #expect(machine.didSaveCheckpoint(offer, at: .zero) == [.send(.fileOffer(offer))])
+    #expect(machine.didSaveFile(offer, at: .zero) == [.send(.fileOffer(offer))])
     #expect(machine.didStop(attempt, at: .zero).isEmpty)
     #expect(!machine.tick(at: .seconds(4)).contains(exit))
     let receipt = Receipt(attempt: attempt, digest: "d", status: .stored)

@@ -9,7 +9,7 @@ package enum FileTask: Sendable, Equatable {
   case finishUpload(Upload, from: PeerIdentity)
 
   /// Closes the temporary file of an interrupted upload, which another upload of the same file may continue.
-  case cancelUpload(Upload, from: PeerIdentity)
+  case cancelUpload(from: PeerIdentity)
 
   /// Renames the output files of the accepted result, and removes the output files of other results. The task is
   /// repeated after a restart.
@@ -20,7 +20,7 @@ package enum FileTask: Sendable, Equatable {
   /// Sends a chunk of a checkpoint or of training data, or `fileNotFound`.
   case sendChunk(ChunkRequest, trial: Int, to: PeerIdentity)
 
-  case sendDataInfo(DataQuery, trial: Int, to: PeerIdentity)
+  case sendDataInfo(DataQuery, to: PeerIdentity)
   case answerQuery(Query, trial: Int, to: PeerIdentity)
 }
 
@@ -53,16 +53,16 @@ extension CoordinatorStateMachine {
       if isValid, offer.isInSharedDirectory, offer.kind == .outputFile {
         actions.fileTasks.append(.remove([offer.file.name], trial: offer.attempt.trialNumber))
       }
-      return sendReceipt(for: offer.attempt, offer.file, .notNeeded, to: identity)
+      return sendReceipt(for: offer, .notNeeded, to: identity)
     }
     if trial.stored.checkpoints.contains(offer.file) || trial.stored.outputFiles.contains(offer.file) {
-      return sendReceipt(for: offer.attempt, offer.file, .stored, to: identity)
+      return sendReceipt(for: offer, .stored, to: identity)
     }
     let maxSize = configuration.maxFileSize(trial.number, offer.kind)
     guard offer.file.size <= maxSize else {
       let reason = "it has \(offer.file.size) bytes, but the trial can produce at most \(maxSize)"
       warn(of: refusal, from: identity, because: reason)
-      return sendReceipt(for: offer.attempt, offer.file, .notNeeded, to: identity)
+      return sendReceipt(for: offer, .notNeeded, to: identity)
     }
     begin(Upload(offer: offer), from: identity)
   }
@@ -72,7 +72,7 @@ extension CoordinatorStateMachine {
     if needsUpload(ofShared: offer, from: worker) { return begin(Upload(offer: offer), from: identity) }
     releaseClaim(on: offer.file.name, of: identity)
     if uploads[identity]?.offer == offer { cancelUpload(from: identity) }
-    sendReceipt(for: offer.attempt, offer.file, .notNeeded, to: identity)
+    sendReceipt(for: offer, .notNeeded, to: identity)
   }
 
   /// Handles a reported result. If its payload is too large for one message, requests the payload first. `step` then
@@ -141,7 +141,7 @@ extension CoordinatorStateMachine {
     guard offer.kind != .shared else {
       let status: Receipt.Status = recordShared(offer, from: identity) ? .stored : .notNeeded
       releaseClaim(on: offer.file.name, of: identity)
-      if isCurrent { sendReceipt(for: offer.attempt, offer.file, status, to: identity) }
+      if isCurrent { sendReceipt(for: offer, status, to: identity) }
       return
     }
     guard trial.needs(offer.kind, of: offer.attempt) else {
@@ -155,7 +155,7 @@ extension CoordinatorStateMachine {
     }
     actions.changes.append(.fileStored(offer.attempt, offer.file, offer.kind))
     trials[trial.number].add(offer.file, offer.kind)
-    if isCurrent { sendReceipt(for: offer.attempt, offer.file, .stored, to: identity) }
+    if isCurrent { sendReceipt(for: offer, .stored, to: identity) }
     // Removed only after the new file is recorded: if the coordinator restarted before that, the trial would need them.
     removeUnreferenced(trial.stored.checkpoints + trial.stored.outputFiles, of: trial.number)
   }
@@ -195,12 +195,10 @@ extension CoordinatorStateMachine {
 
   mutating func cancelUpload(from identity: PeerIdentity) {
     guard let upload = uploads.removeValue(forKey: identity), !upload.isComplete else { return }
-    actions.fileTasks.append(.cancelUpload(upload, from: identity))
+    actions.fileTasks.append(.cancelUpload(from: identity))
   }
 
-  private mutating func sendReceipt(
-    for attempt: TrialAttempt, _ file: TrialFile, _ status: Receipt.Status, to identity: PeerIdentity
-  ) {
-    send(.receipt(Receipt(attempt: attempt, digest: file.digest, status: status)), to: identity)
+  private mutating func sendReceipt(for offer: FileOffer, _ status: Receipt.Status, to identity: PeerIdentity) {
+    send(.receipt(Receipt(attempt: offer.attempt, digest: offer.file.digest, status: status)), to: identity)
   }
 }

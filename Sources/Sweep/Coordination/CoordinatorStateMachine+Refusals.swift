@@ -1,4 +1,4 @@
-/// Something of a worker that the coordinator has not taken, although the study could have used it.
+/// A file or result that the coordinator has rejected, although the study could have used it.
 struct Refusal: Hashable, Sendable {
   enum Subject: Hashable, Sendable {
     case file(FileOffer.Kind)

@@ -35,7 +35,6 @@ extension CoordinatorStateMachine {
       trials[attempt.trialNumber].state = .leased
       lease(attempt, to: worker)
       trials[attempt.trialNumber].recordProgress(of: identity, at: now)
-      actions.changes.append(.leased(attempt, worker: worker.hello.name))
       emit(.reattached(eventAttempt(attempt), Event.Worker(worker)))
     } else {
       // The worker may finish before it receives the message, so its token stays valid.
@@ -160,7 +159,6 @@ extension CoordinatorStateMachine {
     let token = configuration.token(number, trials[number].stored.attempts, worker.domain.keyName)
     let attempt = TrialAttempt(trialNumber: number, number: trials[number].stored.attempts, token: token)
     let lease = lease(attempt, to: worker)
-    actions.changes.append(.leased(attempt, worker: worker.hello.name))
     sendAssignment(lease)
     emit(.assigned(eventAttempt(attempt), Event.Worker(worker), backupReason: reason))
   }
@@ -180,7 +178,7 @@ extension CoordinatorStateMachine {
   /// Accepts the first valid result, whichever attempt it is from, and compares later results with it.
   mutating func handle(_ report: ResultReport, from identity: PeerIdentity) {
     guard let worker = workers[identity], hasValidToken(report.attempt, from: identity) else {
-      // A worker repeats its report until it is acknowledged, which is no news.
+      // A worker repeats its report until it is acknowledged; warns only once.
       let isNew = workers[identity].map { report.requestNumber >= $0.requestNumber } ?? false
       if isNew, trials.find(report.attempt.trialNumber)?.state.isFinal == false {
         warn(of: Refusal(.result, of: report.attempt), from: identity, because: "its attempt is no longer valid")

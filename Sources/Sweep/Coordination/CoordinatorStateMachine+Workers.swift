@@ -25,8 +25,8 @@ extension CoordinatorStateMachine {
         nextHeartbeat: now + timing.heartbeatInterval, requestNumber: hello.status.requestNumber)
       workers.add(worker)
       emit(.joined(Event.Worker(worker)))
-    } else {
-      markAlive(identity)
+    } else if let known = workers[identity] {
+      markAlive(known)
       // Failures are recorded by name, and one worker must not count as two.
       workers.update(identity) { worker in
         let name = worker.hello.name
@@ -67,22 +67,20 @@ extension CoordinatorStateMachine {
     return nil
   }
 
-  private mutating func markAlive(_ identity: PeerIdentity) {
-    var wasSuspect = false
-    workers.update(identity) { [now] worker in
-      wasSuspect = worker.isSuspect
-      worker.lastSeen = now
-      worker.isSuspect = false
+  private mutating func markAlive(_ worker: WorkerEntry) {
+    workers.update(worker.identity) { [now] in
+      $0.lastSeen = now
+      $0.isSuspect = false
     }
-    if wasSuspect, let worker = workers[identity] { emit(.recovered(Event.Worker(worker))) }
+    if worker.isSuspect { emit(.recovered(Event.Worker(worker))) }
   }
 
   mutating func receive(_ message: WorkerMessage, from identity: PeerIdentity) {
-    guard workers[identity] != nil else {
+    guard let worker = workers[identity] else {
       if case .bye = message { return }
       return send(.resync, to: identity)
     }
-    markAlive(identity)
+    markAlive(worker)
     switch message {
     case .hello: break  // Handled by `register`.
     case .heartbeat(let status):
@@ -98,15 +96,17 @@ extension CoordinatorStateMachine {
     case .chunk(let chunk): handle(chunk, from: identity)
     case .chunkRequest(let request): handle(request, from: identity)
     // Workers without a trial get no data: they need none, and queued replies take memory.
-    case .dataQuery(let query): addFileTask(for: identity) { .sendDataInfo(query, trial: $0, to: identity) }
-    case .query(let query): addFileTask(for: identity) { .answerQuery(query, trial: $0, to: identity) }
+    case .dataQuery(let query):
+      if worker.trialNumber != nil { actions.fileTasks.append(.sendDataInfo(query, to: identity)) }
+    case .query(let query):
+      if let number = worker.trialNumber { actions.fileTasks.append(.answerQuery(query, trial: number, to: identity)) }
     case .bye:
-      if let worker = workers[identity] { deregister(leaving: worker) }
+      closeAttempts(of: identity)
+      workers.remove(identity)
+      workers.recordDeparture(from: worker.domain)
+      cancelUpload(from: identity)
+      emit(.left(Event.Worker(worker)))
     }
-  }
-
-  private mutating func addFileTask(for identity: PeerIdentity, _ makeTask: (_ trialNumber: Int) -> FileTask) {
-    if let trialNumber = workers[identity]?.trialNumber { actions.fileTasks.append(makeTask(trialNumber)) }
   }
 
   /// Returns whether the worker of a lease may be training another trial, since it has not confirmed this one.
@@ -130,14 +130,6 @@ extension CoordinatorStateMachine {
     workers.remove(worker.identity)
     cancelUpload(from: worker.identity)
     emit(.lost(Event.Worker(worker), holding: held.map { eventAttempt($0.attempt) }, reason: reason.firstLine))
-  }
-
-  private mutating func deregister(leaving worker: WorkerEntry) {
-    closeAttempts(of: worker.identity)
-    workers.remove(worker.identity)
-    workers.recordDeparture(from: worker.domain)
-    cancelUpload(from: worker.identity)
-    emit(.left(Event.Worker(worker)))
   }
 
   /// Checks all workers for timeouts, and sends heartbeats.

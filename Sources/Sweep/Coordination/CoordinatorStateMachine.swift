@@ -267,6 +267,7 @@ package struct CoordinatorStateMachine: Sendable {
     let lease = Lease(
       attempt: attempt, owner: worker.identity, requestNumber: worker.requestNumber, startTime: now, lastSent: now)
     trials[attempt.trialNumber].leases.append(lease)
+    actions.changes.append(.leased(attempt, worker: worker.hello.name))
     firstLeaseTime = firstLeaseTime ?? now
     workers.update(worker.identity) {
       $0.trialNumber = attempt.trialNumber

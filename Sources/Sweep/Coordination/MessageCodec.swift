@@ -18,11 +18,11 @@ package enum MessageCodec {
 
   /// Decodes a message from a worker. Throws `MalformedMessage` if the frames are invalid.
   package static func decodeWorkerMessage(_ frames: [Data]) throws -> WorkerMessage {
-    try decode(frames)
+    try decode(frames, from: "a worker", with: WorkerMessage.decoders)
   }
 
   package static func decodeCoordinatorMessage(_ frames: [Data]) throws -> CoordinatorMessage {
-    try decode(frames)
+    try decode(frames, from: "a coordinator", with: CoordinatorMessage.decoders)
   }
 
   private static func frames(_ message: MessageParts) throws -> [Data] {
@@ -33,10 +33,12 @@ package enum MessageCodec {
     return frames + [payload]
   }
 
-  private static func decode<M: Message>(_ frames: [Data]) throws -> M {
+  private static func decode<Message>(
+    _ frames: [Data], from sender: String, with decoders: Decoders<Message>
+  ) throws -> Message {
     let envelope = try Envelope(frames)
-    guard let decoder = M.decoders[envelope.kind] else {
-      throw MalformedMessage("\(M.senderDescription) does not send '\(envelope.kind)'")
+    guard let decoder = decoders[envelope.kind] else {
+      throw MalformedMessage("\(sender) does not send '\(envelope.kind)'")
     }
     return try decoder(envelope)
   }
@@ -51,16 +53,8 @@ package struct MalformedMessage: Error, Equatable, CustomStringConvertible {
   }
 }
 
-/// A message of the protocol: `WorkerMessage` or `CoordinatorMessage`.
-protocol Message: Sendable {
-  typealias BodyDecoder = @Sendable (Envelope) throws -> Self
-
-  var parts: MessageParts { get }
-
-  static var senderDescription: String { get }
-
-  static var decoders: [String: BodyDecoder] { get }
-}
+/// The functions that decode messages, by kind.
+typealias Decoders<Message> = [String: @Sendable (Envelope) throws -> Message]
 
 typealias MessageParts = (kind: String, body: any MessageBody, payload: Data?)
 

@@ -43,7 +43,7 @@ package enum CoordinatorMessage: Sendable, Equatable {
   case notice(Notice)
 }
 
-extension WorkerMessage: Message {
+extension WorkerMessage {
   var parts: MessageParts {
     switch self {
     case .hello(let body): ("hello", body, nil)
@@ -62,9 +62,7 @@ extension WorkerMessage: Message {
     }
   }
 
-  static let senderDescription = "a worker"
-
-  static let decoders: [String: BodyDecoder] = [
+  static let decoders: Decoders<WorkerMessage> = [
     "hello": { .hello(try $0.body()) }, "heartbeat": { .heartbeat(try $0.body()) },
     "progress": { .progress(try $0.body()) }, "result": { .result(try $0.bodyWithPayload()) },
     "failure": { .failure(try $0.body()) }, "file-offer": { .fileOffer(try $0.body()) },
@@ -74,7 +72,7 @@ extension WorkerMessage: Message {
   ]
 }
 
-extension CoordinatorMessage: Message {
+extension CoordinatorMessage {
   var parts: MessageParts {
     switch self {
     case .welcome(let body): ("welcome", body, nil)
@@ -96,9 +94,7 @@ extension CoordinatorMessage: Message {
     }
   }
 
-  static let senderDescription = "a coordinator"
-
-  static let decoders: [String: BodyDecoder] = [
+  static let decoders: Decoders<CoordinatorMessage> = [
     "welcome": { .welcome(try $0.body()) }, "reject": { .reject(try $0.body()) },
     "resync": { try $0.validateEmptyBody(returning: .resync) }, "assign": { .assign(try $0.bodyWithPayload()) },
     "acknowledge": { .acknowledge(try $0.body()) }, "cancel": { .cancel(try $0.body()) },
@@ -111,7 +107,7 @@ extension CoordinatorMessage: Message {
   ]
 }
 
-/// The number is stored before the trial is assigned, so that messages about earlier attempts are recognized.
+/// An attempt at a trial. Its number is stored before the assignment, so that outdated messages are recognized.
 package struct TrialAttempt: Codable, Sendable, Hashable {
   package var trialNumber: Int
 

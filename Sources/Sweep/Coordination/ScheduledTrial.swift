@@ -99,12 +99,23 @@ package struct ScheduledTrial: Sendable, Equatable {
   }
 
   mutating func add(_ file: TrialFile, _ kind: FileOffer.Kind) {
-    stored.add(file, kind)
+    switch kind {
+    case .checkpoint: stored.checkpoints = Array(([file] + stored.checkpoints).prefix(StoredTrial.maxCheckpoints))
+    case .outputFile: stored.outputFiles = Array(([file] + stored.outputFiles).prefix(StoredTrial.maxOutputFiles))
+    case .shared: break  // Belongs to the study.
+    }
     workerLosses = 0
   }
 
+  /// Marks the trial as done with a reported result, without keeping the payload of the report.
   mutating func complete(with report: ResultReport, from worker: String) {
-    stored.complete(with: report, from: worker)
+    state = .done
+    stored.resultDigest = report.digest
+    stored.acceptedAttempt = report.attempt.number
+    stored.resultKind = report.kind
+    stored.worker = worker
+    stored.checkpoints = []
+    stored.outputFiles = report.outputFiles
     requeueTime = nil
   }
 

@@ -30,8 +30,7 @@ package enum TrialState: String, Sendable, Codable, CaseIterable {
   }
 }
 
-/// A planned trial and what has become of it: all that survives a restart of the coordinator. Only reports decode
-/// `result`.
+/// A planned trial and its state, which survives a restart of the coordinator. Only reports decode `result`.
 package struct StoredTrial: Sendable, Equatable {
   package static let maxCheckpoints = 2
 
@@ -97,25 +96,6 @@ package struct StoredTrial: Sendable, Equatable {
   package var isOutdated: Bool { result != nil && resultDigest == nil }
 
   var latestAttempt: TrialAttempt { TrialAttempt(trialNumber: number, number: attempts) }
-
-  mutating func add(_ file: TrialFile, _ kind: FileOffer.Kind) {
-    switch kind {
-    case .checkpoint: checkpoints = Array(([file] + checkpoints).prefix(Self.maxCheckpoints))
-    case .outputFile: outputFiles = Array(([file] + outputFiles).prefix(Self.maxOutputFiles))
-    case .shared: break  // Belongs to the study.
-    }
-  }
-
-  /// Marks the trial as done with a reported result, without keeping the payload of the report.
-  mutating func complete(with report: ResultReport, from worker: String) {
-    state = .done
-    resultDigest = report.digest
-    acceptedAttempt = report.attempt.number
-    resultKind = report.kind
-    self.worker = worker
-    checkpoints = []
-    outputFiles = report.outputFiles
-  }
 
   /// Cancels the trial, after which no attempt can deliver a result.
   package mutating func cancel(reason: String) {

@@ -2,12 +2,8 @@ import Randomness
 
 /// Uploads of checkpoints and output files, and requests of the trainer (the thread that trains).
 extension WorkerStateMachine {
-  /// Offers a shared file that the trainer has computed. The trainer waits for `sharedFileDelivered`.
-  package mutating func didComputeSharedFile(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
-    didSaveCheckpoint(offer, at: now)
-  }
-
-  package mutating func didSaveCheckpoint(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
+  /// Offers a checkpoint or a shared file. After a shared file, the trainer waits for `sharedFileDelivered`.
+  package mutating func didSaveFile(_ offer: FileOffer, at now: Duration) -> [WorkerAction] {
     guard attempt == offer.attempt else { return [] }
     uploads.add(offer)
     return isRegistered ? sendDueTransfers(at: now) : []
@@ -67,8 +63,8 @@ extension WorkerStateMachine {
   }
 
   mutating func handle(_ chunk: FileChunk, at now: Duration) -> [WorkerAction] {
-    guard pendingRequest?.receive(chunk, at: now) == true else { return [] }
-    if pendingRequest?.isComplete == true {
+    guard pendingRequest?.receiver?.receive(chunk, at: now) == true else { return [] }
+    if pendingRequest?.receiver?.isComplete == true {
       pendingRequest = nil
       return [.receivedChunk(chunk), .downloaded(digest: chunk.digest)]
     }
@@ -102,7 +98,7 @@ struct PendingRequest: Sendable {
   let kind: TrainerRequest
 
   /// The receiver of the chunks; `nil` if the request is not for a file.
-  private var receiver: ChunkReceiver?
+  fileprivate var receiver: ChunkReceiver?
 
   /// The timer for repeating the request. It is not used for files.
   private var timer = RetryTimer()
@@ -123,13 +119,6 @@ struct PendingRequest: Sendable {
     case .sharedFileQuery(let query): .sharedFileQuery(query)
     }
   }
-
-  /// Returns whether this was the next chunk of the requested file.
-  mutating func receive(_ chunk: FileChunk, at now: Duration) -> Bool {
-    receiver?.receive(chunk, at: now) ?? false
-  }
-
-  var isComplete: Bool { receiver?.isComplete ?? false }
 
   /// Resets the retry timers after a restart of the coordinator.
   mutating func resetRetries() {

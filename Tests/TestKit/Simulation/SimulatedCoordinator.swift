@@ -122,7 +122,7 @@ extension SimulatedCluster {
     case .finishUpload(let upload, let identity):
       // Flushing takes time, during which other events happen.
       schedule.add(.finishesUpload(upload, identity, generation: store.generation), at: now + random.duration(upTo: 1))
-    case .cancelUpload(_, let identity): interruptUpload(from: identity)
+    case .cancelUpload(let identity): interruptUpload(from: identity)
     case .publish(let files, let trial):
       for file in store.publish(files, of: trial) {
         record(.fileWritten(trial: trial, file.name, digest: file.digest))

@@ -71,7 +71,7 @@ extension SimulatedCluster {
     if training.sharesFiles, !training.computesAlone {
       let offer = FileOffer(
         attempt: attempt, file: TrialFile(key, part.bytes), kind: .shared, isInSharedDirectory: false)
-      actions += workers[slot].machine?.didComputeSharedFile(offer, at: time) ?? []
+      actions += workers[slot].machine?.didSaveFile(offer, at: time) ?? []
     } else {
       continuePreparation(slot)
     }

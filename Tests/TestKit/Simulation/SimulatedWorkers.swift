@@ -308,7 +308,7 @@ extension SimulatedCluster {
     let time = workers[slot].clock(now)
     var actions =
       workers[slot].machine?.didProgress(attempt, fraction: fraction, description: "", at: time) ?? []
-    actions += workers[slot].machine?.didSaveCheckpoint(offer, at: time) ?? []
+    actions += workers[slot].machine?.didSaveFile(offer, at: time) ?? []
     try perform(actions, slot)
   }
 

@@ -90,7 +90,7 @@ final class FileTransfers: Sendable {
       }
     case .finishUpload(let upload, let identity):
       finish(upload, from: identity, of: trials[upload.offer.attempt.trialNumber].stored)
-    case .cancelUpload(_, let identity): run { state in state.uploads[identity] = nil }
+    case .cancelUpload(let identity): run { state in state.uploads[identity] = nil }
     // Publishing does not use the queue, since it only renames and removes files.
     case .publish(let files, let trialNumber): reportErrors { try publish(files, of: trials[trialNumber].stored) }
     case .remove(let names, let trialNumber):
@@ -102,7 +102,7 @@ final class FileTransfers: Sendable {
       }
     case .sendChunk(let request, let trialNumber, let identity):
       sendChunk(for: request, of: trials[trialNumber].stored, to: identity)
-    case .sendDataInfo(let query, _, let identity):
+    case .sendDataInfo(let query, let identity):
       reply(to: identity) { [self] state in .dataInfo(try dataInfo(for: query.name, &state)) }
     case .answerQuery(let query, let trialNumber, let identity):
       let trialID = trials[trialNumber].id

@@ -315,7 +315,7 @@ extension DurableChange {
       }
     case .fileStored(let attempt, let file, let kind):
       try database.insert(file, kind, ofTrial: attempt.trialNumber)
-      // Keeps only the latest files, as `StoredTrial.add` does.
+      // Keeps only the latest files, as `ScheduledTrial.add` does.
       let count = kind == .checkpoint ? StoredTrial.maxCheckpoints : StoredTrial.maxOutputFiles
       try database.execute(
         """

@@ -114,7 +114,7 @@ package final class TrialSession: Sendable {
   package func didSaveCheckpoint(_ name: String) throws {
     state.withLock { _ = $0.checkpoints.insert(name) }
     let offer = offer(try file(name, in: directory), .checkpoint)
-    stateMachineCalls.post { $0.didSaveCheckpoint(offer, at: $1) }
+    stateMachineCalls.post { $0.didSaveFile(offer, at: $1) }
   }
 
   /// Waits for the answer of `Workload.answer(to:ofTrial:)`. Throws `WorkerFault` for unknown queries.
@@ -326,7 +326,7 @@ extension TrialSession: FileExchange {
     state.withLock { $0.sharedFilePath = path }
     let file = TrialFile(name: key, digest: blake2b(bytes), size: bytes.count)
     let offer = FileOffer(attempt: assignment.attempt, file: file, kind: .shared, isInSharedDirectory: false)
-    stateMachineCalls.post { $0.didComputeSharedFile(offer, at: $1) }
+    stateMachineCalls.post { $0.didSaveFile(offer, at: $1) }
     _ = try nextResponse()
   }
 
