@@ -17,13 +17,9 @@ package final class PlainDisplay: StudyObserver {
   /// The time without a line after which the progress of a preparation is reported, in seconds.
   private var silence = 10.0
 
-  package init(write: @escaping (String) -> Void) {
+  /// - Parameter write: receives each line; by default, writes it to standard error.
+  package init(write: @escaping (String) -> Void = { writeToStandardError($0 + "\n") }) {
     self.write = write
-  }
-
-  /// Creates a display that writes to standard error.
-  package convenience init() {
-    self.init { writeToStandardError($0 + "\n") }
   }
 
   package func handle(_ event: Event, status: StudyStatus) {

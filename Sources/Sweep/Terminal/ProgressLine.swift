@@ -29,12 +29,10 @@ package final class ProgressLine: Sendable {
 
   private let isLive: Bool
   private let now: @Sendable () -> Duration
-  private let write: @Sendable (String) -> Void
   private let state: Mutex<State>
 
   package init(isLive: Bool, write: @escaping @Sendable (String) -> Void, now: @escaping @Sendable () -> Duration) {
     self.isLive = isLive
-    self.write = write
     self.now = now
     state = Mutex(State(screen: Screen(size: { terminalSize(of: STDERR_FILENO) }, write: write)))
   }
@@ -81,7 +79,8 @@ package final class ProgressLine: Sendable {
       if isLive {
         state.screen.draw([Screen.Line(text: line)])
       } else {
-        write(state.isLogged ? "\(line) (+\((time - state.lineStart).components.seconds) s)\n" : line + "\n")
+        let seconds = (time - state.lineStart).components.seconds
+        state.screen.write(state.isLogged ? "\(line) (+\(seconds) s)\n" : line + "\n")
         state.isLogged = true
         state.logInterval = min(state.logInterval * 2, Self.maxSilence)
       }
@@ -94,7 +93,7 @@ package final class ProgressLine: Sendable {
       if isLive {
         state.screen.draw([], above: [line])
       } else {
-        write(line + "\n")
+        state.screen.write(line + "\n")
       }
     }
   }

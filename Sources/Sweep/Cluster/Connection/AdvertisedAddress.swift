@@ -3,7 +3,7 @@ import Files
 import Foundation
 import ZeroMQ
 
-/// An address under which the user says that workers can reach a coordinator.
+/// A user-specified address at which workers can reach a coordinator.
 package struct AdvertisedAddress: Sendable {
   /// A host name, an IPv4 address, or the name of a network interface.
   fileprivate let host: String

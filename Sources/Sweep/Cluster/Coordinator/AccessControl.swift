@@ -11,7 +11,6 @@ final class AccessControl {
   private static let domain = "heatsweep"
 
   let security: SocketSecurity
-  private let context: Context
   private let authenticator: Authenticator
   private var allowList: CachedAllowList
   private var socketMonitor: SocketMonitor?
@@ -30,14 +29,13 @@ final class AccessControl {
       try worker.write(to: file)
       return AllowedKey(name: worker.name, publicKey: worker.keyPair.publicKey)
     }
-    self.context = context
     security = .server(coordinatorKeyPair, domain: Self.domain)
     allowList = try CachedAllowList(keyDirectory, localKey: localKey)
     authenticator = try Authenticator(in: context, domain: Self.domain)
   }
 
   /// Reports clients that fail before authentication. It must be called before the socket is bound.
-  func monitorHandshakes(of socket: Socket) throws {
+  func monitorHandshakes(of socket: Socket, in context: Context) throws {
     socketMonitor = try SocketMonitor(socket, in: context)
   }
 
@@ -80,7 +78,7 @@ final class AccessControl {
   }
 
   func keyName(of message: ReceivedMessage) -> String {
-    message.user.flatMap(allowList.name) ?? ""
+    message.user.flatMap { allowList.names[$0] } ?? ""
   }
 }
 
@@ -89,10 +87,10 @@ private struct CachedAllowList {
   private let directory: KeyDirectory
   private var version: KeyDirectory.Version
 
-  /// The names of the allowed keys, by public key.
-  private var allowedKeys: [String: String] = [:]
+  private var allowedKeys: Set<String> = []
 
-  private var removedKeys: [String: String] = [:]
+  /// The names of all keys that are or were allowed, by public key.
+  private(set) var names: [String: String] = [:]
 
   /// A key that is accepted although it is not in the file.
   private let localKey: AllowedKey?
@@ -118,20 +116,15 @@ private struct CachedAllowList {
   private mutating func update(with list: [AllowedKey]) {
     var keys = list
     if let localKey { keys.append(localKey) }
-    let new = Dictionary(uniqueKeysWithValues: keys.map { ($0.publicKey, $0.name) })
-    for (key, name) in allowedKeys where new[key] == nil {
-      removedKeys[key] = name
+    allowedKeys = Set(keys.map(\.publicKey))
+    for key in keys {
+      names[key.publicKey] = key.name
     }
-    allowedKeys = new
-  }
-
-  func name(of key: String) -> String? {
-    allowedKeys[key] ?? removedKeys[key]
   }
 
   func rejectionReason(for key: String) -> String? {
-    guard allowedKeys[key] == nil else { return nil }
-    return removedKeys[key].map { "key '\($0)' was revoked or replaced" } ?? "its key is not on the allow-list"
+    guard !allowedKeys.contains(key) else { return nil }
+    return names[key].map { "key '\($0)' was revoked or replaced" } ?? "its key is not on the allow-list"
   }
 }
 

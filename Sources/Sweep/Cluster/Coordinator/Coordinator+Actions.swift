@@ -2,7 +2,7 @@ import Coordination
 import Files
 import Foundation
 
-/// What a coordinator does: it stores changes, sends messages, and publishes events and its status.
+/// Stores changes, sends messages, and publishes events and the status.
 extension Coordinator {
   func applyActions() throws {
     let actions = pendingActions
@@ -10,7 +10,7 @@ extension Coordinator {
     for case .publish(let outputFiles, let trialNumber) in actions.fileTasks {
       files.link(outputFiles, of: stateMachine.trials[trialNumber].stored)
     }
-    // Otherwise, the next call tries again, and nothing is sent before it is stored.
+    // If the disk is full, the next call retries. Nothing is sent before it is stored.
     let newEvents = try waitingForSpace { try store.apply(actions.changes, events: actions.events, at: time) }
     guard let newEvents else {
       // The protocol repeats lost messages. If the disk stays full for days, heartbeats would fill the memory.

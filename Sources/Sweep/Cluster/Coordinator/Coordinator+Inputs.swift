@@ -4,7 +4,7 @@ import Foundation
 import Processes
 import ZeroMQ
 
-/// What a coordinator reacts to: messages, file operations, launchers, signals and requests of the user.
+/// Handles messages, file operations, launchers, signals and requests of the user.
 extension Coordinator {
   func receiveMessages() throws {
     try socket.receiveMessages(

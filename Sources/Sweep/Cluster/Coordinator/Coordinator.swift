@@ -137,7 +137,7 @@ package final class Coordinator {
     // Limits the memory for the queued messages of a peer, each of which may have the maximum size.
     options.queueLimit = 32
     let socket = try Socket(.router, in: context, options: options)
-    try accessControl?.monitorHandshakes(of: socket)
+    try accessControl?.monitorHandshakes(of: socket, in: context)
     try socket.bind(endpoint?.description ?? "")
     return socket
   }

@@ -22,7 +22,7 @@ package final class LocalLauncher: Launcher {
   private let share: MachineShare?
   private var nextShareCheck: Duration = .zero
 
-  /// The state that was shown last; `nil` if no other study is in the way.
+  /// The state that was shown last; `nil` unless another study competes.
   private var sharingState: String?
 
   private var hasPolled = false

@@ -6,11 +6,9 @@ import Foundation
 package protocol JSONEncodable: Encodable {}
 
 /// A `JSONEncodable` value that can be read again.
-package protocol JSONRepresentable: JSONEncodable, Decodable {}
+package typealias JSONRepresentable = JSONEncodable & Decodable
 
 extension Array: JSONEncodable where Element: JSONEncodable {}
-
-extension Array: JSONRepresentable where Element: JSONRepresentable {}
 
 extension JSONEncodable {
   package func json(isPretty: Bool = false) throws -> Data {
@@ -22,7 +20,7 @@ extension JSONEncodable {
   }
 }
 
-extension JSONRepresentable {
+extension JSONEncodable where Self: Decodable {
   /// Throws `DecodingError`, for example for the output of another version.
   package init(json: Data) throws {
     let decoder = JSONDecoder()

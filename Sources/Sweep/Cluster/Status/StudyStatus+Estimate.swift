@@ -89,7 +89,7 @@ struct TrialPace: Sendable, Equatable {
     var time: Double
   }
 
-  /// The last one before the fraction began to rise: reading images says nothing about the speed of training.
+  /// The last report before the fraction began to rise: reading images does not predict the training speed.
   private var first: Report?
 
   private var latest: Report?

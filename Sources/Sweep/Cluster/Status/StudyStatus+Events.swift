@@ -204,7 +204,7 @@ extension StudyStatus.Worker {
   }
 
   fileprivate mutating func recordProgress(_ fraction: Double, description: String, isResumed: Bool) {
-    // The first report shows where a trial has resumed or was reattached. A new one may be far by its first report.
+    // The first report shows where a trial has resumed or was reattached. A new trial always starts at 0.
     if self.fraction == nil, isResumed || startFraction > 0 { startFraction = fraction }
     self.fraction = fraction
     self.description = description

@@ -39,8 +39,7 @@ package struct StoredStudy: Sendable {
       let stateMatchesResult = (trial.state == .done) == (trial.resultDigest != nil)
       return trial.number == index && MessageLimits.numberRange ~= trial.attempts && stateMatchesResult
     }
-    guard header.fingerprint == sweep.fingerprint, areTrialsValid
-    else { throw Database.Failure.corrupted }
+    guard header.fingerprint == sweep.fingerprint, areTrialsValid else { throw Database.Failure.corrupted }
   }
 }
 
