@@ -55,8 +55,7 @@ package func jsonLine(_ result: some Encodable) throws -> String {
 
 /// Throws a `HeatsweepError` unless the value of an option is in its range.
 func requireOption(_ option: String, _ value: Int, in range: ClosedRange<Int>) throws {
-  guard !range.contains(value) else { return }
-  throw HeatsweepError("\(option): expected a number from \(range.lowerBound) to \(range.upperBound), found \(value)")
+  if let message = range.error(for: value, of: option) { throw HeatsweepError(message) }
 }
 
 /// A temporary directory that is deleted with its last reference.

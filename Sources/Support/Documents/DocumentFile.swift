@@ -8,8 +8,8 @@ package enum DocumentFile {
     try text(of: data(path: path, expected: expected, maxBytes: maxBytes), path: path)
   }
 
-  /// Reads a file that the user has not just named, and that nobody else may therefore have changed.
-  /// - Parameter known: contents that count whoever has written them; `nil` if there are none.
+  /// Reads a file that the user has not named explicitly, and rejects it if others can write it.
+  /// - Parameter known: contents that are accepted from any writer; `nil` if there are none.
   /// - Throws: `DocumentError` as `text` does, and if other contents may be from another user.
   package static func ownText(path: String, expected: String, maxBytes: Int, known: String?) throws -> String {
     let (data, otherWriters) = try read(path: path, expected: expected, maxBytes: maxBytes)

@@ -1,13 +1,13 @@
 import CExtendedAttributes
 import Foundation
 
-/// The reason why the contents of a file may be from somebody other than the user or root.
+/// The reason why the contents of a file may be from another user than this one or root.
 enum OtherWriters: CustomStringConvertible {
   case owner
   case group
   case everybody
 
-  /// Returns `nil` if only the user or root can have written an open file. A path would not do, since whoever may
+  /// Returns `nil` if only the user or root can have written an open file. A path would not do, since users who may
   /// write to its directory can replace the file between the check and the reading.
   init?(descriptor: Int32, status: stat) {
     if status.st_uid != geteuid(), status.st_uid != 0 {
@@ -29,7 +29,7 @@ enum OtherWriters: CustomStringConvertible {
     }
   }
 
-  /// What the user can do to make the file count.
+  /// The advice for getting the file accepted.
   var fix: String {
     self == .owner ? "check it, and replace it by a copy of your own" : "check it, and run 'chmod go-w' on it"
   }

@@ -1,5 +1,3 @@
-// Links the C mathematics library, which `squareRoot()` calls for negative numbers.
-
 extension RandomGenerator {
   /// Returns a random number in [0, 1), a multiple of 2^-53.
   package mutating func uniform() -> Double {

@@ -23,14 +23,9 @@ final class EventFile {
     guard let data = FileManager.default.contents(atPath: path) else {
       throw FileError(path: path, action: "read", code: EIO)
     }
-    reading: while true {
-      switch TFRecord.read(from: data, at: size) {
-      case .record(let record, let end):
-        try visit(record)
-        size = end
-      case .end: break reading
-      case .corrupted: throw HeatsweepError("\(path): damaged at byte \(size); remove the file to create a new one")
-      }
+    while let (record, end) = try TFRecord.read(from: data, at: size, path: path) {
+      try visit(record)
+      size = end
     }
     guard size == data.count || ftruncate(descriptor, off_t(size)) == 0 else {
       throw FileError(path: path, action: "truncate", code: errno)
@@ -83,27 +78,22 @@ enum TFRecord {
     return Data(length) + bytes(CRC32C.masked(length)) + record + bytes(CRC32C.masked(record))
   }
 
-  enum ReadResult {
-    /// A complete record. `end` is the offset of the next record.
-    case record(Data, end: Int)
-
-    /// The file ends here or within an incomplete record.
-    case end
-
-    case corrupted
-  }
-
+  /// Returns a record and the offset of the next one; `nil` if the file ends here or within an incomplete record.
   /// - Parameter start: the position to read from, at most the file's size.
-  static func read(from file: Data, at start: Int) -> ReadResult {
-    guard file.count - start >= header else { return .end }
+  static func read(from file: Data, at start: Int, path: String) throws -> (record: Data, end: Int)? {
+    var damage: HeatsweepError {
+      HeatsweepError("\(path): damaged at byte \(start); remove the file to create a new one")
+    }
+
+    guard file.count - start >= header else { return nil }
     let length = file[start..<start + 8]
-    guard number(file, start + 8) == CRC32C.masked(length) else { return .corrupted }
+    guard number(file, start + 8) == CRC32C.masked(length) else { throw damage }
     let count = UInt64(number(file, start + 4)) << 32 | UInt64(number(file, start))
-    guard count <= UInt64(file.count - start), Int(count) <= file.count - start - header - footer else { return .end }
+    guard count <= UInt64(file.count - start), Int(count) <= file.count - start - header - footer else { return nil }
     let end = start + header + Int(count)
     let record = file[start + header..<end]
-    guard number(file, end) == CRC32C.masked(record) else { return .corrupted }
-    return .record(record, end: end + footer)
+    guard number(file, end) == CRC32C.masked(record) else { throw damage }
+    return (record, end + footer)
   }
 
   private static func bytes<Number: FixedWidthInteger>(_ number: Number) -> [UInt8] {

@@ -91,7 +91,6 @@ package final class Authenticator {
   /// - Throws: `ZeroMQError`; of kind `.portInUse` if the context already has an authenticator.
   package init(in context: Context, domain: String) throws {
     var options = Socket.Options()
-    options.maxFrames = 16
     options.maxFrameBytes = 64 * 1024
     socket = try Socket(.reply, in: context, options: options)
     self.domain = Data(domain.utf8)

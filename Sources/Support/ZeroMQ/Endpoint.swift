@@ -67,8 +67,7 @@ package struct ZeroMQError: Error, Equatable, CustomStringConvertible {
     /// The endpoint has a syntax error, or its host is not an interface of this machine.
     case invalidEndpoint
 
-    case oversizedMessage, curveUnavailable
-    case other(code: Int32)
+    case oversizedMessage, curveUnavailable, other
   }
 
   package let kind: Kind
@@ -87,7 +86,7 @@ package struct ZeroMQError: Error, Equatable, CustomStringConvertible {
     case EADDRINUSE: ZeroMQError(.portInUse, "\(subject): address in use; another coordinator may be running there")
     case EINVAL, EPROTONOSUPPORT, ENODEV, EADDRNOTAVAIL, incompatibleProtocol:
       ZeroMQError(.invalidEndpoint, "\(subject): \(text); expected for example tcp://127.0.0.1:5555 or ipc:///tmp/file")
-    default: ZeroMQError(.other(code: code), "\(subject): \(text)")
+    default: ZeroMQError(.other, "\(subject): \(text)")
     }
   }
 }
