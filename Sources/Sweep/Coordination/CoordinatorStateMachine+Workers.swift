@@ -100,12 +100,7 @@ extension CoordinatorStateMachine {
       if worker.trialNumber != nil { actions.fileTasks.append(.sendDataInfo(query, to: identity)) }
     case .query(let query):
       if let number = worker.trialNumber { actions.fileTasks.append(.answerQuery(query, trial: number, to: identity)) }
-    case .bye:
-      closeAttempts(of: identity)
-      workers.remove(identity)
-      workers.recordDeparture(from: worker.domain)
-      cancelUpload(from: identity)
-      emit(.left(Event.Worker(worker)))
+    case .bye: deregister(leaving: worker)
     }
   }
 
@@ -130,6 +125,14 @@ extension CoordinatorStateMachine {
     workers.remove(worker.identity)
     cancelUpload(from: worker.identity)
     emit(.lost(Event.Worker(worker), holding: held.map { eventAttempt($0.attempt) }, reason: reason.firstLine))
+  }
+
+  private mutating func deregister(leaving worker: WorkerEntry) {
+    closeAttempts(of: worker.identity)
+    workers.remove(worker.identity)
+    workers.recordDeparture(from: worker.domain)
+    cancelUpload(from: worker.identity)
+    emit(.left(Event.Worker(worker)))
   }
 
   /// Checks all workers for timeouts, and sends heartbeats.
