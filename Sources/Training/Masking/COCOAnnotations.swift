@@ -1,4 +1,5 @@
 import DatasetSources
+import PixelProcessing
 
 /// Masks in the format of the COCO dataset (Lin et al., 2014), which many tools read.
 struct COCOAnnotations: Encodable {
@@ -8,12 +9,17 @@ struct COCOAnnotations: Encodable {
     fileprivate var counts = [0]
 
     fileprivate var area = 0
-    private var rows = 0..<0
-    private var columns = 0..<0
+
+    /// The bounding box: left, top, width and height.
+    fileprivate let box: [Int]
 
     /// - Parameter mask: rows x columns.
     /// - Returns: `nil` if no pixel has the value.
     init?(_ value: UInt8, in mask: [UInt8], _ size: PixelSize) {
+      let isMarked = (0...UInt8.max).map { $0 == value }
+      guard let (rows, columns) = CropWindow.boundingBox(around: [mask], isInside: isMarked, width: size.columns)
+      else { return nil }
+      box = [columns.lowerBound, rows.lowerBound, columns.count, rows.count]
       for column in 0..<size.columns {
         for row in 0..<size.rows {
           let isInside = mask[row * size.columns + column] == value
@@ -21,22 +27,10 @@ struct COCOAnnotations: Encodable {
           let isRunInside = counts.count.isMultiple(of: 2)
           if isInside != isRunInside { counts.append(0) }
           counts[counts.count - 1] += 1
-          guard isInside else { continue }
-          if area == 0 {
-            rows = row..<row + 1
-            columns = column..<column + 1
-          } else {
-            rows = min(rows.lowerBound, row)..<max(rows.upperBound, row + 1)
-            columns = columns.lowerBound..<column + 1
-          }
-          area += 1
+          if isInside { area += 1 }
         }
       }
-      if area == 0 { return nil }
     }
-
-    /// The bounding box: left, top, width and height.
-    fileprivate var box: [Int] { [columns.lowerBound, rows.lowerBound, columns.count, rows.count] }
   }
 
   private struct Image: Encodable {

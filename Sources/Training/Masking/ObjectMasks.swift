@@ -109,7 +109,7 @@ package struct ObjectMasks: Sendable {
       image.pixels(of: 0, channels: format.channels), channels: format.channels, size: size,
       radius: max(Int(Self.edgeRadius * patchSide), 1), smoothing: 1e-3)
     let map = filter(scores.resized(from: grid, to: size))
-    return map.map { $0 > 0 }.withoutSpecks(size, minArea: Int(Self.minArea * patchSide * patchSide))
+    return map.map { $0 > 0 }.withoutSpecks(width: size.columns, minArea: Int(Self.minArea * patchSide * patchSide))
   }
 }
 
@@ -127,33 +127,11 @@ extension [Float] {
 
 extension [Bool] {
   /// Inverts connected regions, inside or outside, that are smaller than `minArea` pixels.
-  fileprivate func withoutSpecks(_ size: PixelSize, minArea: Int) -> [Bool] {
+  fileprivate func withoutSpecks(width: Int, minArea: Int) -> [Bool] {
     var result = self
-    var isVisited = [Bool](repeating: false, count: count)
-    for start in indices where !isVisited[start] {
-      isVisited[start] = true
-      var region = [start]
-      var next = 0
-      while next < region.count {
-        let pixel = region[next]
-        let (row, column) = (pixel / size.columns, pixel % size.columns)
-        next += 1
-        let neighbors = [
-          (isInImage: row > 0, pixel: pixel - size.columns),
-          (isInImage: row < size.rows - 1, pixel: pixel + size.columns),
-          (isInImage: column > 0, pixel: pixel - 1),
-          (isInImage: column < size.columns - 1, pixel: pixel + 1),
-        ]
-        for (isInImage, neighbor) in neighbors where isInImage {
-          guard !isVisited[neighbor], self[neighbor] == self[start] else { continue }
-          isVisited[neighbor] = true
-          region.append(neighbor)
-        }
-      }
-      if region.count < minArea {
-        for pixel in region {
-          result[pixel].toggle()
-        }
+    for part in connectedParts(width: width) + inverted.connectedParts(width: width) where part.count < minArea {
+      for pixel in part {
+        result[pixel].toggle()
       }
     }
     return result

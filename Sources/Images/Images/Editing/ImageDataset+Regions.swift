@@ -67,6 +67,34 @@ extension [Bool] {
   /// The number of set pixels.
   package var area: Int { count { $0 } }
 
+  /// Returns the pixels of each connected component of the region.
+  package func connectedParts(width: Int) -> [[Int]] {
+    var isUnvisited = self
+    var parts: [[Int]] = []
+    for start in indices where isUnvisited[start] {
+      var pixels: [Int] = []
+
+      func visit(_ pixel: Int) {
+        guard indices.contains(pixel), isUnvisited[pixel] else { return }
+        isUnvisited[pixel] = false
+        pixels.append(pixel)
+      }
+
+      visit(start)
+      var next = 0
+      while next < pixels.count {
+        let pixel = pixels[next]
+        next += 1
+        visit(pixel - width)
+        visit(pixel + width)
+        if pixel % width > 0 { visit(pixel - 1) }
+        if pixel % width < width - 1 { visit(pixel + 1) }
+      }
+      parts.append(pixels)
+    }
+    return parts
+  }
+
   /// The set pixels, and all pixels at most `margin` rows and columns away from one.
   package func enlarged(by margin: Int, width: Int) -> [Bool] {
     guard margin > 0, width > 0 else { return self }

@@ -56,11 +56,7 @@ package struct MaskClassReader {
     let usesColors = !colors.isEmpty && settings.maskValues.assignedValues.isEmpty && !stack.isVolume
     return masks.enumerated().compactMap { slice, mask in
       guard entry.slice == nil || entry.slice == slice else { return nil }
-      var isPresent = [Bool](repeating: false, count: regions.count)
-      for value in mask {
-        isPresent[Int(value)] = true
-      }
-      let values = (1...UInt8.max).filter { isPresent[Int($0)] && regions[Int($0)] == .inside }
+      let values = mask.presentValues.filter { $0 != 0 && regions[Int($0)] == .inside }
       let names = usesColors ? colors : values.map { settings.maskValues.name(of: $0) ?? "\($0)" }
       var labeled = entry
       labeled.label = maskClass.className(values: names) ?? ""

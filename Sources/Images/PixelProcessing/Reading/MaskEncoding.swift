@@ -40,11 +40,7 @@ extension MaskEncoding {
   /// Replaces each value of a mask by its entry in a table of 256. A mask with more than `maxValues` different values
   /// is taken for a blurred binary mask, and is thresholded first.
   package static func translated(_ mask: [UInt8], by table: [UInt8], maxValues: Int) -> [UInt8] {
-    var isPresent = [Bool](repeating: false, count: 256)
-    for value in mask {
-      isPresent[Int(value)] = true
-    }
-    guard isPresent.count(where: { $0 }) > maxValues else { return mask.map { table[Int($0)] } }
+    guard mask.presentValues.count > maxValues else { return mask.map { table[Int($0)] } }
     let threshold = (mask.max() ?? 0) / 2
     return mask.map { $0 > threshold ? table[255] : 0 }
   }

@@ -86,3 +86,14 @@ package struct MaskHistogram {
   /// if there are many objects, jump up and down instead.
   var isGradual: Bool { presentValues.count > 16 && Double(rampVariation) > 0.6 * Double(variation) }
 }
+
+extension [UInt8] {
+  /// The values that occur in a mask, in ascending order. Faster than a `Set`.
+  var presentValues: [UInt8] {
+    var isPresent = [Bool](repeating: false, count: 256)
+    for value in self {
+      isPresent[Int(value)] = true
+    }
+    return (0...255).filter { isPresent[Int($0)] }
+  }
+}

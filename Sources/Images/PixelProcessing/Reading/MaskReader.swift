@@ -161,13 +161,6 @@ extension PixelStack {
 
   private mutating func noteLoss(from values: [UInt8], to scaled: [UInt8]) {
     guard !isVolume else { return }
-    var isLost = [Bool](repeating: false, count: 256)
-    for value in values {
-      isLost[Int(value)] = true
-    }
-    for value in scaled {
-      isLost[Int(value)] = false
-    }
-    lostMaskValues.formUnion((0...UInt8.max).filter { isLost[Int($0)] })
+    lostMaskValues.formUnion(Set(values.presentValues).subtracting(scaled.presentValues))
   }
 }

@@ -53,7 +53,7 @@ package struct RegionCrop: Sendable {
     let memberships = probabilities.map { probability in
       min(max((probability / highest - edge.lowerBound) / (edge.upperBound - edge.lowerBound), 0), 1)
     }
-    let parts = connectedParts(of: memberships.map { $0 > 0 }, width: width)
+    let parts = memberships.map { $0 > 0 }.connectedParts(width: width)
     let masses = parts.map { part in part.reduce(0) { $0 + memberships[$1] * probabilities[$1] / highest } }
     let minMass = minPartMass * (masses.max() ?? 0)
     var region = [Float](repeating: 0, count: probabilities.count)
@@ -63,34 +63,6 @@ package struct RegionCrop: Sendable {
       }
     }
     return region
-  }
-
-  /// Returns the pixels of each connected part of a region.
-  private static func connectedParts(of region: [Bool], width: Int) -> [[Int]] {
-    var isUnvisited = region
-    var parts: [[Int]] = []
-    for start in region.indices where isUnvisited[start] {
-      var pixels: [Int] = []
-
-      func visit(_ pixel: Int) {
-        guard region.indices.contains(pixel), isUnvisited[pixel] else { return }
-        isUnvisited[pixel] = false
-        pixels.append(pixel)
-      }
-
-      visit(start)
-      var next = 0
-      while next < pixels.count {
-        let pixel = pixels[next]
-        next += 1
-        visit(pixel - width)
-        visit(pixel + width)
-        if pixel % width > 0 { visit(pixel - 1) }
-        if pixel % width < width - 1 { visit(pixel + 1) }
-      }
-      parts.append(pixels)
-    }
-    return parts
   }
 
   /// Returns the maximum in a square of `2 * radius + 1` pixels per side around each pixel.
