@@ -201,7 +201,8 @@ extension LayoutProposal {
       return
     }
     var problems: [String] = []
-    for candidate in Self.settingsWithMasks(settings, folder: folder) {
+    let others = Self.hasAnnotations(folder) ? [folder] : []
+    for candidate in Self.settingsWithMasks(settings, folder: folder, others: others) {
       do {
         self = try Self(listing: candidate)
         notes = problems
@@ -240,10 +241,6 @@ extension LayoutProposal {
   }
 
   /// Returns, for each existing folder or file that may contain masks, a copy of the settings that uses it.
-  private static func settingsWithMasks(_ settings: DatasetSettings, folder: String) -> [DatasetSettings] {
-    settingsWithMasks(settings, folder: folder, others: hasAnnotations(folder) ? [folder] : [])
-  }
-
   /// - Parameter others: paths to try after those with common names.
   private static func settingsWithMasks(
     _ settings: DatasetSettings, folder: String, others: [String]

@@ -178,9 +178,7 @@ package struct ImageDataset: Sendable {
 
   /// Returns the BLAKE2b digest of an image's pixels.
   package func pixelDigest(of index: Int) -> [UInt8] {
-    let hash = BLAKE2b()
-    intensities.slice(valueRange(of: index)).withUnsafeBytes { hash.update($0) }
-    return hash.digest
+    intensities.slice(valueRange(of: index)).withUnsafeBytes { BLAKE2b($0).digest }
   }
 
   /// Sets the views of the images.

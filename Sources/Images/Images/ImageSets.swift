@@ -45,15 +45,11 @@ package struct ImageSets: Sendable {
     }
   }
 
-  package init(training: ImageDataset, validation: ImageDataset, test: ImageDataset) {
-    self.init(training: training, validation: validation, test: test, omitted: training.subset([]))
-  }
-
-  package init(training: ImageDataset, validation: ImageDataset, test: ImageDataset, omitted: ImageDataset) {
+  package init(training: ImageDataset, validation: ImageDataset, test: ImageDataset, omitted: ImageDataset? = nil) {
     self.training = training
     self.validation = validation
     self.test = test
-    self.omitted = omitted
+    self.omitted = omitted ?? training.subset([])
   }
 
   package subscript(split: DatasetSplit) -> ImageDataset {
@@ -146,7 +142,7 @@ package struct ImageSets: Sendable {
 
   /// A copy of the sets whose training set contains all images, in their order.
   package var trainingWithAll: ImageSets {
-    selecting(Array(0..<training.count + validation.count + test.count), validation: [])
+    selecting(Array(0..<imageCount), validation: [])
   }
 
   /// The sets for training on counterexamples and as many other images of each class, which are also the validation
@@ -211,10 +207,17 @@ extension ImageSets {
   /// The images of the whole dataset, which are the same for all selections from it.
   package var distinctImages: DistinctImages { original.distinctImagesCache.images(of: original) }
 
+  package var imageCount: Int { training.count + validation.count + test.count }
+
+  /// Returns the position of an image among the images of all splits.
+  package func position(_ split: DatasetSplit, _ index: Int) -> Int {
+    DatasetSplit.allCases.prefix { $0 != split }.reduce(index) { $0 + self[$1].count }
+  }
+
   /// Returns the positions of the images of a split.
   package func positions(of split: DatasetSplit) -> [Int] {
     if let origin { return origin.positions[split] ?? [] }
-    let first = DatasetSplit.allCases.prefix { $0 != split }.reduce(0) { $0 + self[$1].count }
+    let first = position(split, 0)
     return Array(first..<first + self[split].count)
   }
 

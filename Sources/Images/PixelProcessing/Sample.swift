@@ -50,9 +50,9 @@ package struct Sample {
 
   package init(
     pixelPosition: Int, maskPosition: Int? = nil, maskContent: MaskContent, maskLoss: MaskLoss? = nil,
-    insideFraction: Double, classIndex: Int, patient: Patient, split: DatasetSplit? = nil, fold: Int? = nil,
-    isForValidation: Bool? = nil, group: String? = nil, view: String? = nil, site: String? = nil, cells: [String],
-    name: String, digests: [Int], hashes: [UInt64], file: SourceFile
+    insideFraction: Double, classIndex: Int, patient: Patient, split: DatasetSplit? = nil, group: String? = nil,
+    view: String? = nil, site: String? = nil, cells: [String], name: String, digests: [Int], hashes: [UInt64],
+    file: SourceFile
   ) {
     self.pixelPosition = pixelPosition
     self.maskPosition = maskPosition
@@ -62,8 +62,6 @@ package struct Sample {
     self.classIndex = classIndex
     self.patient = patient
     self.split = split
-    self.fold = fold
-    self.isForValidation = isForValidation
     self.group = group
     self.view = view
     self.site = site

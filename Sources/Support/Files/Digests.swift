@@ -72,6 +72,12 @@ package final class BLAKE2b: HashFunction {
     crypto_generichash_init(state, nil, 0, Self.size)
   }
 
+  /// Creates the hash of some bytes.
+  package convenience init(_ bytes: UnsafeRawBufferPointer) {
+    self.init()
+    update(bytes)
+  }
+
   deinit {
     UnsafeMutableRawPointer(state).deallocate()
   }

@@ -69,12 +69,3 @@ package struct PatchFeatures: Sendable {
     }
   }
 }
-
-extension ImageSets {
-  package var imageCount: Int { training.count + validation.count + test.count }
-
-  /// Returns the position of an image among the images of all splits.
-  package func position(_ split: DatasetSplit, _ index: Int) -> Int {
-    DatasetSplit.allCases.prefix { $0 != split }.reduce(index) { $0 + self[$1].count }
-  }
-}

@@ -132,7 +132,7 @@ extension ModelPreparation: UntrainedModel {
 
   mutating func add(_ step: any ImageStep) throws {
     let sets = trialImages.sets.original
-    let count = DatasetSplit.allCases.reduce(0) { $0 + sets[$1].count }
+    let count = sets.imageCount
     let shared = try featureCache.shared("\(sets.digest) \(step.identity)") {
       try features.progress.computingFeatures(for: (steps + [step]).title) { report in
         var pending: ArraySlice<ChangedImage> = []

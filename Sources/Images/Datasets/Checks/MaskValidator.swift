@@ -110,9 +110,7 @@ extension MaskValues {
 }
 
 /// A list such as `0, 1 and 255`, shortened if it is long.
-func shortList(_ items: [String]) -> String {
-  let maxCount = 8
-  let names = items.prefix(maxCount) + (items.count > maxCount ? ["\(items.count - maxCount) more"] : [])
-  guard names.count > 1, let last = names.last else { return names.joined() }
-  return names.dropLast().joined(separator: ", ") + " and \(last)"
+func shortList(_ items: [String], maxCount: Int = 8) -> String {
+  let others = items.count > maxCount ? ["\(items.count - maxCount) more"] : []
+  return (Array(items.prefix(maxCount)) + others).list("and")
 }

@@ -28,14 +28,12 @@ extension DatasetChecks {
     guard case .random(let requested)? = settings.folds, let count = summary.foldCount, count < requested else {
       return
     }
-    let patientCounts = summary.classes.indices.map { index in
-      Set(samples.filter { $0.classIndex == index }.map(\.patient)).count
-    }
+    let counts = patientCounts(samples)
     // Otherwise, the counterexamples of a class are the limit.
-    guard let minCount = patientCounts.min(), minCount <= count else { return }
+    guard let minCount = counts.min(), minCount <= count else { return }
     warn(
       """
-      There are \(count) folds instead of \(requested), since the class \(className(minCount, in: patientCounts)) \
+      There are \(count) folds instead of \(requested), since the class \(className(minCount, in: counts)) \
       has only \(minCount) patients or distinct images. To leave it out, list the others in `classes`.
       """)
   }

@@ -220,7 +220,7 @@ extension DatasetReader {
       (try draft.add(bytes), DuplicateFinder.digests(bytes, size: format.size))
     }
     // The slices of different volumes may be equal, such as empty ones.
-    let hashes = [file.hash] + (file.stack.isVolume ? [] : [intensities.withUnsafeBytes { shortHash(of: $0) }])
+    let hashes = [file.hash] + (file.stack.isVolume ? [] : [intensities.withUnsafeBytes { BLAKE2b($0).shortDigest }])
     return Sample(
       pixelPosition: pixelPosition, maskPosition: try image.mask?.withUnsafeBytes { try draft.add($0) },
       maskContent: image.maskContent, maskLoss: image.maskLoss, insideFraction: image.insideFraction,
@@ -229,12 +229,6 @@ extension DatasetReader {
       group: entry.group, view: entry.view, site: entry.site, cells: entry.cells,
       name: file.stack.name(of: entry, slice: slice), digests: digests, hashes: hashes, file: file)
   }
-}
-
-private func shortHash(of bytes: UnsafeRawBufferPointer) -> UInt64 {
-  let hash = BLAKE2b()
-  hash.update(bytes)
-  return hash.shortDigest
 }
 
 extension BLAKE2b {
@@ -250,7 +244,7 @@ extension PixelStack {
       guard let data = try? Data(contentsOf: url) else {
         throw DatasetError(entry.location, "cannot read the file").caused(by: .missingFile)
       }
-      return data.withUnsafeBytes { shortHash(of: $0) }
+      return data.withUnsafeBytes { BLAKE2b($0).shortDigest }
     }
     let hash = BLAKE2b()
     for slice in slices {

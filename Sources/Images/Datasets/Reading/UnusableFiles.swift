@@ -39,9 +39,7 @@ package struct UnusableFiles: Error, Codable, Sendable, Equatable {
   package var summary: String? {
     guard !files.isEmpty else { return nil }
     let counts = groups.map { defect, files in
-      let names = files.map(\.name).uniqued()
-      let others = names.count > Self.maxExamples ? ["\(names.count - Self.maxExamples) more"] : []
-      return "\(files.count) \(defect.phrase) (\((Array(names.prefix(Self.maxExamples)) + others).list("and")))"
+      "\(files.count) \(defect.phrase) (\(shortList(files.map(\.name).uniqued(), maxCount: Self.maxExamples)))"
     }
     return "Left out \(fraction) that cannot be used: \(counts.joined(separator: "; "))."
   }

@@ -23,8 +23,7 @@ struct RelatedImages {
 
   /// - Parameter usesHeaders: whether the headers of DICOM files relate images that have no patient.
   init(_ samples: [Sample], usesHeaders: Bool, pixels: StoredPixels) {
-    let descriptors = ImageDescriptors(pixels, samples)
-    let finder = SimilarImageFinder(pixels: pixels, samples: samples, descriptors: descriptors)
+    let finder = SimilarImageFinder(pixels: pixels, samples: samples)
     let rotatedPairs = finder.rotatedPairs()
     // The edges of a common padding can make whole images similar, while their centers still tell them apart.
     let similarPairs = [finder.pairs() + rotatedPairs, rotatedPairs].flatMap { Self.distinctive($0, samples) }
@@ -64,10 +63,7 @@ struct RelatedImages {
     for (first, second) in pairs {
       sets.unite(first, second)
     }
-    var counts: [Int: Int] = [:]
-    for index in samples.indices {
-      counts[sets.representative(of: index), default: 0] += 1
-    }
+    let counts = Dictionary(grouping: samples.indices) { sets.representative(of: $0) }.mapValues(\.count)
     let classSizes = Dictionary(grouping: samples, by: \.classIndex).mapValues(\.count)
     let common = counts.filter { representative, count in
       2 * count > classSizes[samples[representative].classIndex, default: 0]

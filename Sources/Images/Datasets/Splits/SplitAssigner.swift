@@ -177,10 +177,8 @@ struct SplitAssigner {
     _ samples: [Sample], _ fractions: [Double], names: [String], seed: UInt64
   ) throws -> [(sample: Int, part: Int)] {
     let unassigned = samples.indices.filter { samples[$0].split == nil }
-    var patientIndices: [Patient: Int] = [:]
-    for patient in unassigned.map({ samples[$0].patient }) where patientIndices[patient] == nil {
-      patientIndices[patient] = patientIndices.count
-    }
+    let distinct = unassigned.map { samples[$0].patient }.uniqued()
+    let patientIndices = Dictionary(uniqueKeysWithValues: zip(distinct, distinct.indices))
     let patients = unassigned.map { patientIndices[samples[$0].patient] ?? 0 }
     var counts = [[Int: Int]](repeating: [:], count: patientIndices.count)
     for (index, patient) in zip(unassigned, patients) {

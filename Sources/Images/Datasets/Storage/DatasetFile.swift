@@ -128,9 +128,7 @@ final class DatasetDraft: Sendable {
 
   /// Stores the pixels or the mask of an image, unless equal bytes are stored already, and returns their position.
   func add(_ bytes: UnsafeRawBufferPointer) throws -> Int {
-    let hash = BLAKE2b()
-    hash.update(bytes)
-    let digest = hash.hexDigest
+    let digest = BLAKE2b(bytes).hexDigest
     let (position, isNew) = try state.withLock { state -> (Int, Bool) in
       if let position = state.positions[digest] { return (position, false) }
       // Intensities of 16 bits need an even position.

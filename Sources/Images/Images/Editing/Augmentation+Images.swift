@@ -13,10 +13,8 @@ extension Augmentation {
     for (index, seed) in zip(indices, seeds) {
       var generator = RandomGenerator(seed: seed)
       let transform = GeometricTransform(self, height: format.height, width: format.width, using: &generator)
-      var values: [Float] = []
-      values.reserveCapacity(format.valuesPerImage)
       // The intensities are mapped from -1...1 to 0...1.
-      values += dataset.intensities.normalized(in: dataset.valueRange(of: index)).map { ($0 + 1) / 2 }
+      let values = dataset.intensities.normalized(in: dataset.valueRange(of: index)).map { ($0 + 1) / 2 }
       for value in transform.transformedIntensities(values, channels: format.channels) {
         let noisy = noise > 0 ? value + Float(noise * generator.normal()) : value
         let level = (min(max(noisy, 0), 1) * maxLevel).rounded()

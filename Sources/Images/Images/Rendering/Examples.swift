@@ -49,7 +49,7 @@ package struct ExampleMap: Sendable, Equatable {
 
   package init(
     experiment: String, arm: String, trialID: String, className: String, format: ImageFormat, pixels: [UInt8],
-    mask: [UInt8], map: [Float], rank: Rank? = nil, error: String? = nil
+    mask: [UInt8], map: [Float], rank: Rank? = nil
   ) {
     self.experiment = experiment
     self.arm = arm
@@ -60,7 +60,6 @@ package struct ExampleMap: Sendable, Equatable {
     self.mask = mask
     self.map = map
     self.rank = rank
-    self.error = error
   }
 }
 

@@ -26,14 +26,14 @@ package struct SimilarImageFinder: Sendable {
   /// digits would be similar.
   fileprivate static let minSide = 40
 
-  package let pixels: StoredPixels
-  package let samples: [Sample]
-  package let descriptors: ImageDescriptors
+  private let pixels: StoredPixels
+  private let samples: [Sample]
+  private let descriptors: ImageDescriptors
 
-  package init(pixels: StoredPixels, samples: [Sample], descriptors: ImageDescriptors) {
+  package init(pixels: StoredPixels, samples: [Sample]) {
     self.pixels = pixels
     self.samples = samples
-    self.descriptors = descriptors
+    descriptors = ImageDescriptors(count: samples.count) { Thumbnail(pixels, samples[$0]) }
   }
 
   private var hasDetails: Bool { min(pixels.size.rows, pixels.size.columns) >= Self.minSide }
@@ -127,10 +127,7 @@ package struct SimilarImageFinder: Sendable {
       guard similarity > minSimilarity else { continue }
       best.append((similarity, other))
       guard best.count > maxCount else { continue }
-      best.sort { first, second in
-        if first.similarity != second.similarity { return first.similarity > second.similarity }
-        return first.index < second.index
-      }
+      best.sort { (-$0.similarity, $0.index) < (-$1.similarity, $1.index) }
       best.removeLast()
       minSimilarity = best[maxCount - 1].similarity
     }
@@ -139,7 +136,7 @@ package struct SimilarImageFinder: Sendable {
 }
 
 /// Coarse brightness patterns of images, as unit vectors: their product is the similarity, relative to the mean image.
-package struct ImageDescriptors: Sendable {
+struct ImageDescriptors: Sendable {
   typealias Descriptor = SIMD64<Float>
 
   private(set) var whole: [Descriptor] = []
@@ -151,10 +148,6 @@ package struct ImageDescriptors: Sendable {
 
   /// The thumbnails of the images; empty for large datasets, whose thumbnails would take too much memory: 16 kB each.
   fileprivate var thumbnails: [Thumbnail] = []
-
-  package init(_ pixels: StoredPixels, _ samples: [Sample]) {
-    self.init(count: samples.count) { Thumbnail(pixels, samples[$0]) }
-  }
 
   fileprivate init(count: Int, thumbnail: @Sendable (Int) -> Thumbnail) {
     let keepsThumbnails = count <= Self.maxCompleteSearch
@@ -190,7 +183,8 @@ package struct ImageDescriptors: Sendable {
     fileprivate var bucketsByImage: [[Int]]
 
     func members(nearestTo descriptor: Descriptor) -> [Int] {
-      members[centers.nearest(to: descriptor)?.index ?? 0]
+      let similarities = centers.map { $0.dot(descriptor) }
+      return members[similarities.indices.max { similarities[$0] < similarities[$1] } ?? 0]
     }
 
     /// The images in the buckets of an image. An image can occur more than once.
@@ -236,14 +230,6 @@ extension ImageDescriptors.Descriptor {
         return sum.sum()
       }
     }
-  }
-}
-
-extension [ImageDescriptors.Descriptor] {
-  /// Returns the most similar descriptor; `nil` if there are none.
-  fileprivate func nearest(to descriptor: Element) -> (index: Int, similarity: Float)? {
-    let similarities = map { $0.dot(descriptor) }
-    return indices.max { similarities[$0] < similarities[$1] }.map { ($0, similarities[$0]) }
   }
 }
 

@@ -68,7 +68,7 @@ struct Thumbnail: Sendable {
     var alignment = Alignment()
     alignment.refine(small, to: otherSmall, steps: 8)
     // Most candidates are ruled out here, at a quarter of the cost.
-    guard Self.correlation(small.moved(by: alignment)[...], otherSmall.pixels[...]) > 0.7 else { return 0 }
+    guard Self.correlation(small.moved(by: alignment), otherSmall.pixels) > 0.7 else { return 0 }
     alignment.shift = (alignment.shift.x * 2, alignment.shift.y * 2)
     alignment.refine(self, to: other, steps: 4)
     let first = Self.details(moved(by: alignment), side: side)
@@ -78,12 +78,8 @@ struct Thumbnail: Sendable {
     var correlations: [Float] = []
     for top in stride(from: 4, to: side - partSide, by: partSide) {
       for left in stride(from: 4, to: side - partSide, by: partSide) {
-        func part(_ pixels: [Float]) -> ArraySlice<Float> {
-          var part: [Float] = []
-          for row in top..<top + partSide {
-            part += pixels[row * side + left..<row * side + left + partSide]
-          }
-          return part[...]
+        func part(_ pixels: [Float]) -> [Float] {
+          (top..<top + partSide).flatMap { row in pixels[row * side + left..<row * side + left + partSide] }
         }
 
         let firstPart = part(first)
@@ -120,7 +116,7 @@ struct Thumbnail: Sendable {
     return zip(pixels, smooth).map { $0 - $1 }
   }
 
-  private static func correlation(_ first: ArraySlice<Float>, _ second: ArraySlice<Float>) -> Float {
+  private static func correlation(_ first: [Float], _ second: [Float]) -> Float {
     let count = Float(first.count)
     let meanA = first.reduce(0, +) / count
     let meanB = second.reduce(0, +) / count

@@ -7,14 +7,10 @@ package struct MaskColor: Hashable, Sendable {
   var red: UInt8
   var green: UInt8
   var blue: UInt8
+}
 
+extension MaskColor {
   static let black = MaskColor(gray: 0)
-
-  init(red: UInt8, green: UInt8, blue: UInt8) {
-    self.red = red
-    self.green = green
-    self.blue = blue
-  }
 
   init(gray: UInt8) {
     self.init(red: gray, green: gray, blue: gray)

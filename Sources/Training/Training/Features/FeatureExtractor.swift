@@ -73,10 +73,8 @@ struct FeatureExtractor: Sendable {
       var random = RandomGenerator(seed: 0)
       return Tensor(Shape([indices.count] + shape.sizes), random.uniforms(indices.count * shape.count, in: -1...1))
     }
-    let hash = BLAKE2b()
-    try FeatureExtractor(network: network, parameters: parameters, source: noise).features(ofBatch: 0)
-      .withBytes { hash.update($0) }
-    return hash.hexDigest
+    return try FeatureExtractor(network: network, parameters: parameters, source: noise).features(ofBatch: 0)
+      .withBytes { BLAKE2b($0).hexDigest }
   }
 
   func key(source: String, part: Int) -> String {
