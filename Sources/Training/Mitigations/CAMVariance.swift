@@ -16,13 +16,8 @@ struct CAMVariance: Mitigation {
   private static let maxImageCount = 1000
   private static let maxCellCount = 16_000
 
-  private let settings: MitigationSettings
-  private let pooling: RegionPooling
-
-  init(settings: MitigationSettings) {
-    self.settings = settings
-    pooling = RegionPooling(settings: settings)
-  }
+  let pooling: RegionPooling
+  let weight: Double
 
   var input: MitigationInput { .nothing }
 
@@ -38,14 +33,14 @@ struct CAMVariance: Mitigation {
 
   func willBeginTraining(_ model: inout some UntrainedModel) throws {
     try pooling.willBeginTraining(&model)
-    guard settings.weight > 0 else { return }
+    guard weight > 0 else { return }
     let localizer = try pooling.localizer(of: model)
     guard let covariance = try backgroundCovariance(in: model.trainingImages, by: localizer, seed: model.imageSeed)
     else {
       return
     }
     // A sum over the classes would outgrow the cross-entropy with their number.
-    model.add(QuadraticPenalty(matrix: covariance * Float(settings.weight / Double(model.network.classCount))))
+    model.add(QuadraticPenalty(matrix: covariance * Float(weight / Double(model.network.classCount))))
   }
 
   /// Returns the covariance of cells outside the predicted regions, channels x channels; `nil` if there are none.
@@ -85,5 +80,5 @@ extension MitigationKind {
       pooling, and the loss is the variance of its class activation map over the cells outside the regions of the \
       training images, averaged over the classes; it is quadratic in the weights, so that L-BFGS fits the head
       """
-  ) { CAMVariance(settings: $0) }
+  ) { CAMVariance(pooling: RegionPooling(settings: $0), weight: $0.weight) }
 }

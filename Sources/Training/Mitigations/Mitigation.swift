@@ -182,7 +182,7 @@ package protocol RetrainableModel {
   mutating func retrainHead(on images: ImageSets, with settings: HeadTraining) throws
 
   /// Reports a problem that does not stop the trial, in one line.
-  func warn(_ message: String)
+  var warn: (String) -> Void { get }
 }
 
 /// The settings for training a head with AdamW, on all images at once and with balanced class weights.

@@ -152,8 +152,4 @@ extension MitigationKind: Codable {
         DecodingError.Context(codingPath: decoder.codingPath, debugDescription: "unknown mitigation \(name)"))
     }
   }
-
-  package func encode(to encoder: any Encoder) throws {
-    try name.encode(to: encoder)
-  }
 }

@@ -151,17 +151,17 @@ package struct MitigationMasks: Sendable {
       }
       if isMasked.contains(false) { hasMask = isMasked }
     }
-    return BatchMasks(self, batch: batch, augmented: augmented, hasMask: hasMask)
+    return BatchMasks(masks: self, indices: batch, augmented: augmented, hasMask: hasMask)
   }
 
   /// Whether each pixel of a training image is irrelevant according to the mask that the loss uses.
   package func irrelevantPixels(of image: Int) -> [Bool] {
-    pixelPenalties(maskOf: 0, in: maskedImages([source(of: image)]), for: image).map(Self.isIrrelevant)
+    irrelevantPixels(maskOf: 0, in: maskedImages([source(of: image)]), for: image)
   }
 
-  /// Soft masks are cut at half if a pixel has to be either relevant or not.
-  fileprivate static func isIrrelevant(penalty: Float) -> Bool {
-    penalty > 0.5
+  /// Soft masks are thresholded at 0.5, since a pixel has to be either relevant or not.
+  fileprivate func irrelevantPixels(maskOf source: Int, in dataset: ImageDataset, for image: Int) -> [Bool] {
+    penalties(maskOf: source, in: dataset, for: image, dataset.format.pixelGeometry).map { $0 > 0.5 }
   }
 
   /// A random other image, with a mask if any has one; `nil` if there is none.
@@ -243,10 +243,6 @@ package struct MitigationMasks: Sendable {
     return generator.permutation(of: cells.count).map { cells[$0] }
   }
 
-  fileprivate func pixelPenalties(maskOf source: Int, in dataset: ImageDataset, for image: Int) -> [Float] {
-    penalties(maskOf: source, in: dataset, for: image, dataset.format.pixelGeometry)
-  }
-
   /// Returns, for each pixel, 1 minus its weight in the mask. `MaskKind.permuted` is applied later, since it reorders
   /// cells.
   private func fractionsOutside(maskOf source: Int, in dataset: ImageDataset) -> [Float] {
@@ -281,17 +277,10 @@ package struct BatchMasks {
   /// The indices of the batch's images.
   let indices: [Int]
 
-  private let augmented: ImageDataset?
+  fileprivate let augmented: ImageDataset?
 
   /// Whether each image has a mask; `nil` if all images have a mask.
   package let hasMask: [Bool]?
-
-  fileprivate init(_ masks: MitigationMasks, batch: [Int], augmented: ImageDataset?, hasMask: [Bool]?) {
-    self.masks = masks
-    indices = batch
-    self.augmented = augmented
-    self.hasMask = hasMask
-  }
 
   /// Returns the penalty of each cell of a map: batch x rows x columns.
   package func penalties(_ geometry: MapGeometry) -> Tensor {
@@ -317,7 +306,6 @@ package struct BatchMasks {
   /// Whether each pixel is irrelevant according to the mask that the loss uses.
   func irrelevantPixels(at position: Int) -> [Bool] {
     guard let augmented else { return masks.irrelevantPixels(of: indices[position]) }
-    return masks.pixelPenalties(maskOf: position, in: augmented, for: indices[position])
-      .map(MitigationMasks.isIrrelevant)
+    return masks.irrelevantPixels(maskOf: position, in: augmented, for: indices[position])
   }
 }

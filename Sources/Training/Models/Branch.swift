@@ -43,8 +43,7 @@ package struct Branch: Codable, Sendable {
       try input.output(of: network.featureLayerIndex, in: network), parameters)
     let changes = try changes(to: batch)
     return try requests.map { request in
-      let generator = HeatmapGenerator(request.method, network: network.network, parameters: parameters)
-      let maps = try generator.maps(outputs: outputs, classes: request.classes) {
+      let maps = try request.maps(of: network.network, parameters, outputs: outputs) {
         try input.pixels(for: network.network, count: request.classes.count)
       }
       return maps.enumerated().map { image, map in
@@ -84,19 +83,6 @@ package struct Branch: Codable, Sendable {
       defer { current = current.applying(step.base) }
       return try current.changes(by: step.base)
     }
-  }
-}
-
-/// The heatmaps of one method for the first images of a batch.
-package struct HeatmapRequest {
-  package let method: AttributionMethodKind
-
-  /// The class to explain in each of these images.
-  package let classes: [Int]
-
-  package init(_ method: AttributionMethodKind, classes: [Int]) {
-    self.method = method
-    self.classes = classes
   }
 }
 

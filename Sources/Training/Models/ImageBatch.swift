@@ -48,7 +48,7 @@ package final class ImageBatch {
   }
 
   /// Divides `0..<count` into the ranges of batches.
-  package static func ranges(_ count: Int) -> [Range<Int>] {
+  package static func ranges(_ count: Int, size: Int = size) -> [Range<Int>] {
     stride(from: 0, to: count, by: size).map { $0..<min(count, $0 + size) }
   }
 
@@ -69,10 +69,7 @@ package final class ImageBatch {
   /// Returns the first images as the input of a network: count x height x width x channels, from -1 to 1.
   package func pixels(for network: Network, count: Int = .max) throws -> Tensor {
     let images = try images().prefix(count)
-    var values: [Float] = []
-    for image in images {
-      values += image.pixels(of: 0, channels: network.imageChannels)
-    }
+    let values = images.flatMap { $0.pixels(of: 0, channels: network.imageChannels) }
     return Tensor(Shape([images.count] + network.inputShape.sizes), values)
   }
 

@@ -24,8 +24,7 @@ package struct Checkpoints {
 
   /// Saves a checkpoint, then removes outdated ones. Returns the name of the new file.
   package func save(_ state: TrainingState, of trial: Trial) throws -> String {
-    let steps = String(state.optimizer.state.steps)
-    let paddedSteps = String(repeating: "0", count: max(0, 9 - steps.count)) + steps
+    let paddedSteps = String(format: "%09ld", state.optimizer.state.steps)
     // Names sort by age. After an epoch's last batch, there may be two: `a` before the validation, `b` after it.
     let name = Self.prefix + paddedSteps + (state.currentEpoch == nil ? "b" : "a") + Self.suffix
     let checkpoint = Checkpoint(url: directory.appendingPathComponent(name))

@@ -48,13 +48,13 @@ struct ModelFitting {
 
     var model = try completed(runs.map(\.branch), trainedOn: images.sets)
     var heldOut = Logits()
-    try add(.validation, of: images.withWholeVolumes, by: model, to: &heldOut)
+    try addValidationLogits(of: images.withWholeVolumes, by: model, to: &heldOut)
     let validationLogits = heldOut.images
     if trial.arm.refit {
       // The optimum of a convex problem hardly moves with a few more images, so that these heads stand for the last.
       heldOut = Logits()
       for sets in images.sets.innerFolds(maxCount: Self.maxInnerFoldCount) {
-        try add(.validation, of: sets, by: try refitted(to: sets), to: &heldOut)
+        try addValidationLogits(of: sets, by: try refitted(to: sets), to: &heldOut)
       }
     }
     model.rule = heldOut.images.rule ?? model.rule
@@ -68,9 +68,9 @@ struct ModelFitting {
     return Fit(model: tested, validatedBranches: model.branches, validation: validation)
   }
 
-  private func add(_ split: DatasetSplit, of sets: ImageSets, by model: TrainedModel, to all: inout Logits) throws {
-    let images = sets[split]
-    let observations = try observations(of: split, in: sets, by: model)
+  private func addValidationLogits(of sets: ImageSets, by model: TrainedModel, to all: inout Logits) throws {
+    let images = sets.validation
+    let observations = try observations(of: .validation, in: sets, by: model)
     let offsets = trial.arm.mitigations.logitOffsets(of: images)
     // A slice that shows nothing has the class of its patient only in name.
     for image in 0..<images.count where images.isUsed(image, for: .training) {

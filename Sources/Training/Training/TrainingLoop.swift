@@ -141,7 +141,7 @@ struct TrainingLoop {
 
   /// Trains for one epoch, or the rest of an interrupted one, and validates the model.
   private func trainEpoch(_ state: inout TrainingState, _ step: TrainingStep, validation: ModelInput) throws {
-    var epoch = delayEpochs(&state)
+    var epoch = startEpoch(&state)
     let previouslyCompleted = epoch.progress.completedBatches
     try trainBatches(&epoch, &state, step)
     try checkWeights(state)
@@ -162,15 +162,13 @@ struct TrainingLoop {
     state.evaluationSeconds += (ContinuousClock.now - validationStart) / .seconds(1)
   }
 
-  private func delayEpochs(_ state: inout TrainingState) -> RunningEpoch {
+  private func startEpoch(_ state: inout TrainingState) -> RunningEpoch {
     let scheduler = CheckpointScheduler(minInterval: checkpointInterval)
     let progress = state.currentEpoch ?? EpochProgress(random: state.random)
     // In an interrupted epoch, this restores the order of the images.
     state.random = progress.random
     let order = state.random.permutation(of: images.training.count)
-    let batches = stride(from: 0, to: order.count, by: trial.arm.batchSize).map {
-      Array(order[$0..<min(order.count, $0 + trial.arm.batchSize)])
-    }
+    let batches = ImageBatch.ranges(order.count, size: trial.arm.batchSize).map { Array(order[$0]) }
     return RunningEpoch(
       title: "epoch \(state.completedEpochCount + 1)/\(trial.arm.epochs)", batches: batches, progress: progress,
       scheduler: scheduler)

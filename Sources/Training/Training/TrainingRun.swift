@@ -9,7 +9,7 @@ struct TrainingRun {
   let preparation: ModelPreparation
   let loop: TrainingLoop
   var state: TrainingState
-  let reportWarning: (String) -> Void
+  let warn: (String) -> Void
 
   /// Trains the branch for its remaining epochs, and lets the mitigations change it.
   mutating func train() throws {
@@ -65,10 +65,6 @@ extension TrainingRun: RetrainableModel {
     state.parameters = try parameters(withHeadBy: loop.with(headTrial, images: sets))
     state.average = nil
     state.bestParameters = nil
-  }
-
-  func warn(_ message: String) {
-    reportWarning(message)
   }
 }
 

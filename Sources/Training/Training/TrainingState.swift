@@ -17,7 +17,7 @@ package struct TrainingState {
   package var average: WeightAverage?
 
   package var random: RandomGenerator
-  package var epochs: [EpochResult]
+  package var epochs: [EpochResult] = []
 
   /// The number of completed epochs without a result, in a training that neither validates nor saves them.
   var unrecordedEpochCount = 0
@@ -27,8 +27,8 @@ package struct TrainingState {
   /// The progress within the current epoch; `nil` between epochs.
   package var currentEpoch: EpochProgress?
 
-  package var trainingSeconds: Double
-  package var evaluationSeconds: Double
+  package var trainingSeconds = 0.0
+  package var evaluationSeconds = 0.0
 
   /// The time for computing features (see `TrialResult`). It is not stored in checkpoints.
   var featureSeconds = 0.0
@@ -44,9 +44,6 @@ package struct TrainingState {
       average = WeightAverage(decay: trial.arm.averageDecay, values: Dictionary(uniqueKeysWithValues: values))
     }
     random = RandomGenerator(seed: RandomGenerator.derive(trial.seed, "order"))
-    epochs = []
-    trainingSeconds = 0
-    evaluationSeconds = 0
   }
 
   /// The parameters of the model that is validated, tested and saved.

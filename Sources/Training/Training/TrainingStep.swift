@@ -35,9 +35,6 @@ struct TrainingStep {
   /// The number of training steps over all epochs. The last batch of an epoch may be smaller than the others.
   private let stepCount: Int
 
-  /// The number of versions of each image in `input`.
-  private let versionCount: Int
-
   init(trial: Trial, network: Network, images: TrialImages, input: ModelInput) {
     self.trial = trial
     self.network = network
@@ -48,7 +45,6 @@ struct TrainingStep {
     mitigations = trial.arm.mitigations.map { AppliedMitigation($0, to: images, network, seed: trial.imageSeed) }
     logitOffsets = trial.arm.mitigations.logitOffsets(of: images.training)
     stepCount = arm.epochs * ((trainingImages.count + arm.batchSize - 1) / arm.batchSize)
-    versionCount = input.versionCount
     trainableNames = arm.trainableLayers.parameterNames(of: network)
     learningRateFactors = arm.learningRateMultipliers.factors(for: network)
     if input.resident != nil, let augmentation {
@@ -168,7 +164,7 @@ struct TrainingStep {
 
   /// The indices of a batch in `input`, which may have several versions of all images, one after the other.
   private func inputIndices(of batch: [Int], epoch: Int) -> [Int] {
-    let version = epoch % versionCount
+    let version = epoch % input.versionCount
     return batch.map { $0 + version * trainingImages.count }
   }
 

@@ -122,7 +122,7 @@ package struct TrialTrainer {
     let state = isResumable ? try latestState(of: branch, preparation.weights) : nil
     return TrainingRun(
       preparation: preparation, loop: loop, state: state ?? TrainingState(of: branch, pretrained: preparation.weights),
-      reportWarning: warn)
+      warn: warn)
   }
 
   private func latestState(of branch: Trial, _ weights: PretrainedWeights?) throws -> TrainingState? {

@@ -1,4 +1,5 @@
 import Attribution
+import Models
 import Networks
 import Studies
 import TrialResults
@@ -28,7 +29,7 @@ package struct Evaluator {
     var lossSum: Double = 0
     var isCorrect: [Bool] = []
     var logits: [Float] = []
-    for batch in Self.batchRanges(images.count) {
+    for batch in ImageBatch.ranges(images.count, size: Self.batchSize) {
       if batch.lowerBound > 0, isCancelled() { throw CancellationError() }
       let outputs = try input.outputs(of: network, parameters, batch)
       let classes = images.classIndices(batch)
@@ -40,9 +41,5 @@ package struct Evaluator {
     let accuracy = Double(isCorrect.count { $0 }) / Double(images.count)
     let balancedAccuracy = TrialResults.balancedAccuracy(isCorrect, classes: images.classIndices)
     return (loss, accuracy, balancedAccuracy, logits)
-  }
-
-  private static func batchRanges(_ count: Int) -> [Range<Int>] {
-    stride(from: 0, to: count, by: batchSize).map { $0..<min(count, $0 + batchSize) }
   }
 }

@@ -102,7 +102,7 @@ package struct RobustnessTest {
     let classes = sourceImages.indices
     let sourceClasses = classes.filter { !sourceImages[$0].isEmpty }
     var chosenClasses: [Int] = []
-    let margins = try marginsAfterExchange(imagesWithKnownRegion, "any") { image, random in
+    var margins = try marginsAfterExchange(imagesWithKnownRegion, "any") { image, random in
       let others = sourceClasses.filter { $0 != images.classIndices[image] }
       let chosenClass = others[random.uniform(below: others.count)]
       chosenClasses.append(chosenClass)
@@ -117,14 +117,11 @@ package struct RobustnessTest {
       return accuracies.min { ($0.value.value, $0.key) < ($1.value.value, $1.key) }?.key ?? sourceClasses[0]
     }
 
-    func balancedAccuracy(_ margins: [Float]) -> Double {
-      self.balancedAccuracy(margins.map { $0 > 0 })
-    }
-
     // With two classes, there is only one other class.
-    guard sourceClasses.count > 2 else { return (balancedAccuracy(margins), margins, misleadingClasses) }
-    let worstMargins = try marginsAfterExchange(imagesWithKnownRegion, "worst", misleadingClasses: misleadingClasses)
-    return (balancedAccuracy(worstMargins), worstMargins, misleadingClasses)
+    if sourceClasses.count > 2 {
+      margins = try marginsAfterExchange(imagesWithKnownRegion, "worst", misleadingClasses: misleadingClasses)
+    }
+    return (balancedAccuracy(margins.map { $0 > 0 }), margins, misleadingClasses)
   }
 
   /// Whether each image is classified correctly without its artifact; `nil` for object masks.

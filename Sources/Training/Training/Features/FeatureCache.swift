@@ -206,9 +206,9 @@ package final class FeatureCache: Sendable {
         try start == network.featureLayerIndex
         ? features(request, progress) : outputs(ofLayer: start, request, progress)
       var batches: [Buffer] = []
-      for first in stride(from: 0, to: imageCount, by: FeatureExtractor.batchSize) {
-        try progress(FeatureProgress(activity: "last frozen layers", images: (first, imageCount)))
-        let batch = try inputs.tensor(first..<min(first + FeatureExtractor.batchSize, imageCount))
+      for range in ImageBatch.ranges(imageCount, size: FeatureExtractor.batchSize) {
+        try progress(FeatureProgress(activity: "last frozen layers", images: (range.lowerBound, imageCount)))
+        let batch = try inputs.tensor(range)
         batches.append(network.output(of: index, batch, after: start, request.parameters).buffer.inMainMemory)
       }
       return FeatureSet(
@@ -355,9 +355,8 @@ package final class FeatureSet: Sendable {
         try files[file].read(into: bytes, at: 4 * size * position)
       }
     case .none(let extractor):
-      for start in stride(from: 0, to: indices.count, by: FeatureExtractor.batchSize) {
-        let batch = Array(indices[start..<min(start + FeatureExtractor.batchSize, indices.count)])
-        copy(try extractor.features(of: batch), 0, to: start, count: batch.count)
+      for range in ImageBatch.ranges(indices.count, size: FeatureExtractor.batchSize) {
+        copy(try extractor.features(of: Array(indices[range])), 0, to: range.lowerBound, count: range.count)
       }
     case .selection(let set, let selected):
       try set.read(indices.map { selected[$0] }, into: target)

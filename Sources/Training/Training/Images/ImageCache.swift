@@ -61,13 +61,7 @@ package final class ImageCache: Sendable {
       }
     }
     // If this machine cannot create the images, the coordinator's images are used, and the error has no effect.
-    let localSets = Result {
-      do {
-        return try ImageSets(source, from: datasets)
-      } catch {
-        throw ImageError("\(error)")
-      }
-    }
+    let localSets = Result { try ImageSets(source, from: datasets) }.mapError { ImageError("\($0)") }
     // Images that were created on different machines can differ by rounding.
     guard let remoteSets = try remoteData() else { return try localSets.get() }
     if let local = try? localSets.get(), blake2b(local.encoded) == remoteSets.digest { return local }

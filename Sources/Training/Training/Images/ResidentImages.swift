@@ -40,10 +40,7 @@ package final class ResidentImages: Sendable {
     func images(_ split: DatasetSplit, of sets: ImageSets) -> ResidentImages? {
       guard let device = DefaultDevice.current else { return nil }
       return splits.withLock { splits in
-        if let known = splits[split] {
-          guard let images = known else { return nil }
-          if images.memory.device === device { return images }
-        }
+        if let known = splits[split], known == nil || known?.memory.device === device { return known }
         let images = ResidentImages(sets[split], on: device)
         splits[split] = .some(images)
         return images
