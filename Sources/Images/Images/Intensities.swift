@@ -88,22 +88,6 @@ package enum Intensities: Sendable {
     withValues(uint8: { .uint8(Array($0[range])) }, uint16: { .uint16(Array($0[range])) })
   }
 
-  /// Appends other intensities. Both must have the same bit depth, and `self` must not be `data`.
-  package mutating func append(_ others: Intensities) {
-    switch (self, others.slice(0..<others.count)) {
-    case (.uint8(var own), .uint8(let values)):
-      // Releases the enum's reference, so that the array grows in place.
-      self = .uint8([])
-      own += values
-      self = .uint8(own)
-    case (.uint16(var own), .uint16(let values)):
-      self = .uint16([])
-      own += values
-      self = .uint16(own)
-    default: preconditionFailure("expected intensities of the same bit depth, and an array to append to")
-    }
-  }
-
   /// White stays white. Each value is repeated `copies` times, which gives gray images several channels.
   package func converted(bits: Int, copies: Int) -> Intensities {
     func repeated<Value>(_ values: [Value]) -> [Value] {

@@ -43,7 +43,7 @@ package struct ObjectMasks: Sendable {
   private let features: PatchFeatures
   private let marksObjects: Bool
 
-  /// What the localizer learns from besides the clicks.
+  /// The localizer's training examples besides the clicks.
   private let examples: CellExamples
 
   private var localizer: RegionLocalizer

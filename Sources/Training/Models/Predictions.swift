@@ -70,7 +70,7 @@ package struct BatchedImages {
     }
   }
 
-  /// Returns what a model makes of each image.
+  /// Returns a model's outputs for each image.
   package func observations(by model: TrainedModel) throws -> [TrainedModel.Observation] {
     var observations: [TrainedModel.Observation] = []
     try forEachBatch { batch, _ in observations += try model.observations(of: batch) }

@@ -66,10 +66,7 @@ package struct Checkpoint {
     // Frozen weights are not stored, since they equal the initial ones.
     let names = trial.arm.updatedParameterNames(of: trial.network)
     let parameters = names.map { (name: $0, tensor: state.parameters[$0]) }
-    var best: [(name: String, tensor: Tensor)] = []
-    if let bestParameters = state.bestParameters {
-      best = names.map { (name: Self.bestPrefix + $0, tensor: bestParameters[$0]) }
-    }
+    let best = state.bestParameters.map { best in names.map { (name: Self.bestPrefix + $0, tensor: best[$0]) } } ?? []
     let slots = state.optimizer.state.slots.sorted { $0.key < $1.key }.map { (name: $0.key, tensor: $0.value) }
     let averages = (state.average?.values ?? [:]).sorted { $0.key < $1.key }.map {
       (name: Self.averagePrefix + $0.key, tensor: $0.value)

@@ -1,4 +1,4 @@
-/// What a trial is doing, and how far it has come.
+/// The current activity and the progress of a trial.
 package struct TrialProgress: Sendable, Equatable {
   /// The completed fraction of the trial, from 0 to 1.
   package var fraction: Double

@@ -1,7 +1,7 @@
 import DatasetSources
 import Foundation
 
-/// A cell that has a place in an order: a number, a number with a unit, a date or a time of day.
+/// A cell with an ordered value: a number, a number with a unit, a date or a time of day.
 struct CellNumber {
   /// The number by which the cells of a column are ordered.
   let value: Double

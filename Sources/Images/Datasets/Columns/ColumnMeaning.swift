@@ -1,6 +1,6 @@
 import DatasetSources
 
-/// What the name of a column says about its values.
+/// The kind of values that a column's name suggests.
 enum ColumnMeaning {
   /// Sex or age, which often belong to the disease.
   case demographic

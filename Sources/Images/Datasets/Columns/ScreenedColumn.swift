@@ -1,7 +1,7 @@
 import Images
 import Statistics
 
-/// What the labels of a dataset's training images say about one of its columns. Only they can teach a shortcut. In a
+/// The association between a column and the labels of the training images. Only they can teach a shortcut. In a
 /// cross-validation, all images are training images.
 package struct ScreenedColumn: Codable, Sendable, Equatable {
   package let name: String

@@ -56,7 +56,7 @@ package struct PatientFinder: Sendable {
     if patterns.isEmpty { return nil }
   }
 
-  /// What was found, such as ``38 values such as `ALWI`, whose images look alike``.
+  /// A description of the finding, such as ``38 values such as `ALWI`, whose images look alike``.
   package var description: String {
     let names = Set(patients.compactMap(\.self))
     let reason =

@@ -42,13 +42,7 @@ package enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
   private static func square(
     for diagnosis: Diagnosis, side: Int, at origins: [(row: Int, column: Int)]
   ) -> PixelRectangle {
-    let origin =
-      switch diagnosis {
-      case .nor: origins[0]
-      case .dcm: origins[1]
-      case .hcm: origins[2]
-      case .arv: origins[3]
-      }
+    let origin = origins[diagnosis.rawValue]
     return PixelRectangle(rows: origin.row..<origin.row + side, columns: origin.column..<origin.column + side)
   }
 

@@ -6,8 +6,7 @@ extension Augmentation {
   /// - Parameter seeds: one per index. Equal seeds give equal transforms.
   package func apply(to dataset: ImageDataset, _ indices: [Int], seeds: [UInt64]) -> ImageDataset {
     let format = dataset.format
-    var uint8: [UInt8] = []
-    var uint16: [UInt16] = []
+    var levels: [UInt16] = []
     let (masks, hasMask) = transformedMasks(of: dataset, indices, seeds: seeds)
     let maxLevel: Float = format.bits == 8 ? 255 : 65_535
     for (index, seed) in zip(indices, seeds) {
@@ -17,16 +16,11 @@ extension Augmentation {
       let values = dataset.intensities.normalized(in: dataset.valueRange(of: index)).map { ($0 + 1) / 2 }
       for value in transform.transformedIntensities(values, channels: format.channels) {
         let noisy = noise > 0 ? value + Float(noise * generator.normal()) : value
-        let level = (min(max(noisy, 0), 1) * maxLevel).rounded()
-        if format.bits == 8 {
-          uint8.append(UInt8(level))
-        } else {
-          uint16.append(UInt16(level))
-        }
+        levels.append(UInt16((min(max(noisy, 0), 1) * maxLevel).rounded()))
       }
     }
     return ImageDataset(
-      format: format, intensities: format.bits == 8 ? .uint8(uint8) : .uint16(uint16), masks: masks,
+      format: format, intensities: format.bits == 8 ? .uint8(levels.map { UInt8($0) }) : .uint16(levels), masks: masks,
       classIndices: indices.map { dataset.classIndices[$0] }, hasMask: hasMask,
       groupIndices: dataset.groupIndices.isEmpty ? [] : indices.map { dataset.groupIndices[$0] })
   }

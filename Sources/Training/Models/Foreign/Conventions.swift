@@ -3,7 +3,7 @@ import Documents
 import ModelExchange
 import Networks
 
-/// What one has to know about a network besides its layers and weights in order to classify images with it.
+/// The settings, besides layers and weights, that are needed to classify images with a network.
 package struct Conventions: Sendable, Equatable {
   /// One of the conventions.
   package enum Kind: String, Codable, CaseIterable, Sendable {

@@ -7,7 +7,7 @@ import Statistics
 ///
 /// It holds only statistics over many patients, and no features of any of them.
 package struct OODDetector: Codable, Sendable {
-  /// What the detector sees of an image.
+  /// The detector's input for one image.
   package struct Observation {
     let features: [Float]
 
@@ -110,7 +110,7 @@ package struct OODDetector: Codable, Sendable {
   /// Returns the distances, scaled so that each class has the median of the farthest class.
   ///
   /// The components describe a rare class less well than a common one. With limits for all images together, nearly all
-  /// false alarms would then hit the rare class, which is usually that of the ill.
+  /// false alarms would then hit the rare class, which is usually the diseased one.
   private static func distancesOfFarthestClass(_ heldOut: [(sample: Sample, distance: Double)]) -> [Double] {
     let classes = Dictionary(grouping: heldOut, by: \.sample.classIndex)
     let medians = classes.compactMapValues { members -> Double? in

@@ -1,6 +1,6 @@
 import Autodiff
 
-/// What a localizer has found in an image, for a `SwapTest`.
+/// An object that a localizer has found, for a `SwapTest`.
 package struct LocatedObject {
   /// The probability of the object at each pixel, height x width.
   package var probabilities: [Float]

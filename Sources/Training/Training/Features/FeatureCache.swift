@@ -167,12 +167,9 @@ package final class FeatureCache: Sendable {
       parameters: parameters, isShared: isShared)
   }
 
-  private func features(_ request: Request, forHead: Bool, _ progress: ProgressHandler) throws -> FeatureSet {
-    try forHead ? outputs(ofLayer: request.network.headInputIndex, request, progress) : features(request, progress)
-  }
-
-  private func features(_ request: Request, _ progress: ProgressHandler) throws -> FeatureSet {
-    try request.entry.set(named: request.source.name) { try load(request, progress) }
+  private func features(_ request: Request, forHead: Bool = false, _ progress: ProgressHandler) throws -> FeatureSet {
+    if forHead { return try outputs(ofLayer: request.network.headInputIndex, request, progress) }
+    return try request.entry.set(named: request.source.name) { try load(request, progress) }
   }
 
   /// Returns the features from their files, which are written if they are missing, or else computes them.

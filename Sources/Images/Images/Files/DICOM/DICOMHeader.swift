@@ -133,20 +133,17 @@ package struct DICOMHeader: Sendable {
   }
 
   private static func contradictions(_ elements: DICOMElements) -> [String] {
-    guard let cosines = elements.group("PlaneOrientationSequence", ofFrame: 0).numbers["ImageOrientationPatient"],
-      cosines.count == 6
-    else { return [] }
-    let directions = [SIMD3(cosines[..<3]), SIMD3(cosines[3...])]
-    guard directions.allSatisfy({ abs($0.length - 1) < 0.01 }), abs(directions[0].dot(directions[1])) < 0.01 else {
+    guard let (right, down) = directions(elements, frame: 0) else { return [] }
+    guard [right, down].allSatisfy({ abs($0.length - 1) < 0.01 }), abs(right.dot(down)) < 0.01 else {
       return ["the two directions in ImageOrientationPatient are not perpendicular, or not of length 1"]
     }
     let sides: [Character: SIMD3<Double>] = [
-      "L": [1, 0, 0], "R": [-1, 0, 0], "P": [0, 1, 0], "A": [0, -1, 0], "H": [0, 0, 1], "F": [0, 0, -1],
+      "L": [-1, 0, 0], "R": [1, 0, 0], "P": [0, -1, 0], "A": [0, 1, 0], "H": [0, 0, 1], "F": [0, 0, -1],
     ]
     // The decoder separates values by slashes. The first letter of each is its main direction.
     let letters = elements.texts["PatientOrientation"] ?? ""
     let stated = letters.split(separator: "/").compactMap { $0.first.flatMap { sides[$0] } }
-    guard stated.count == 2, zip(stated, directions).contains(where: { $0.dot($1) < 0.25 }) else { return [] }
+    guard stated.count == 2, zip(stated, [right, down]).contains(where: { $0.dot($1) < 0.25 }) else { return [] }
     return ["PatientOrientation and ImageOrientationPatient state different directions, and the latter is used"]
   }
 
