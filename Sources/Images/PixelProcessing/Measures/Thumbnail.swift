@@ -79,7 +79,10 @@ struct Thumbnail: Sendable {
     for top in stride(from: 4, to: side - partSide, by: partSide) {
       for left in stride(from: 4, to: side - partSide, by: partSide) {
         func part(_ pixels: [Float]) -> [Float] {
-          (top..<top + partSide).flatMap { row in pixels[row * side + left..<row * side + left + partSide] }
+          (top..<top + partSide).flatMap { row -> ArraySlice<Float> in
+            let start = row * side + left
+            return pixels[start..<start + partSide]
+          }
         }
 
         let firstPart = part(first)

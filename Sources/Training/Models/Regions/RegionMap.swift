@@ -58,9 +58,9 @@ package struct RegionMap: Sendable {
     return probabilities.map { $0 >= minProbability }
   }
 
-  /// Whether the likeliest region looks like an object: it is connected, and away from the border. Both
-  /// ratios are 1 for random cells. In photographs of objects, their medians were at most 0.5, and in textures and
-  /// aerial photographs at least 0.69.
+  /// Whether the likeliest region looks like an object: it is connected, and away from the border. Both ratios are 1
+  /// for random cells. In photographs of objects, their medians were at most 0.5, and in textures and aerial
+  /// photographs at least 0.69.
   package var showsObject: Bool {
     let isInside = Self.likeliestRegion(in: cells)
     let columns = geometry.columns.cellCount
