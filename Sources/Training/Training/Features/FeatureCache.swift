@@ -167,12 +167,9 @@ package final class FeatureCache: Sendable {
       parameters: parameters, isShared: isShared)
   }
 
-  private func features(_ request: Request, forHead: Bool, _ progress: ProgressHandler) throws -> FeatureSet {
-    try forHead ? outputs(ofLayer: request.network.headInputIndex, request, progress) : features(request, progress)
-  }
-
-  private func features(_ request: Request, _ progress: ProgressHandler) throws -> FeatureSet {
-    try request.entry.set(named: request.source.name) { try load(request, progress) }
+  private func features(_ request: Request, forHead: Bool = false, _ progress: ProgressHandler) throws -> FeatureSet {
+    if forHead { return try outputs(ofLayer: request.network.headInputIndex, request, progress) }
+    return try request.entry.set(named: request.source.name) { try load(request, progress) }
   }
 
   /// Returns the features from their files, which are written if they are missing, or else computes them.
@@ -206,9 +203,9 @@ package final class FeatureCache: Sendable {
         try start == network.featureLayerIndex
         ? features(request, progress) : outputs(ofLayer: start, request, progress)
       var batches: [Buffer] = []
-      for first in stride(from: 0, to: imageCount, by: FeatureExtractor.batchSize) {
-        try progress(FeatureProgress(activity: "last frozen layers", images: (first, imageCount)))
-        let batch = try inputs.tensor(first..<min(first + FeatureExtractor.batchSize, imageCount))
+      for range in ImageBatch.ranges(imageCount, size: FeatureExtractor.batchSize) {
+        try progress(FeatureProgress(activity: "last frozen layers", images: (range.lowerBound, imageCount)))
+        let batch = try inputs.tensor(range)
         batches.append(network.output(of: index, batch, after: start, request.parameters).buffer.inMainMemory)
       }
       return FeatureSet(
@@ -355,9 +352,8 @@ package final class FeatureSet: Sendable {
         try files[file].read(into: bytes, at: 4 * size * position)
       }
     case .none(let extractor):
-      for start in stride(from: 0, to: indices.count, by: FeatureExtractor.batchSize) {
-        let batch = Array(indices[start..<min(start + FeatureExtractor.batchSize, indices.count)])
-        copy(try extractor.features(of: batch), 0, to: start, count: batch.count)
+      for range in ImageBatch.ranges(indices.count, size: FeatureExtractor.batchSize) {
+        copy(try extractor.features(of: Array(indices[range])), 0, to: range.lowerBound, count: range.count)
       }
     case .selection(let set, let selected):
       try set.read(indices.map { selected[$0] }, into: target)
