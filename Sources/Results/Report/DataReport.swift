@@ -98,10 +98,8 @@ struct DataSection {
     }
     let imageSection = Section(id: id, title: "Experiment \(item.name)", blocks: blocks)
     let warnings = [item.summary?.unusableFiles.summary].compactMap(\.self) + (item.summary?.warnings ?? []).map(\.text)
-    guard !warnings.isEmpty else { return [imageSection] }
     let caveats = Section(
-      id: "\(id)-caveats", title: "Caveats for experiment \(item.name)", style: .warning,
-      blocks: [.list(warnings)])
+      id: "\(id)-caveats", title: "Caveats for experiment \(item.name)", style: .warning, blocks: [.list(warnings)])
     return [caveats, imageSection]
   }
 

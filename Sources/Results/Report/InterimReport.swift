@@ -7,7 +7,7 @@ extension StudyReport {
   /// - Parameter figures: the sections with the figures of each experiment.
   func interimDocument(overline: String, figures: [Section]) -> Document {
     let expanded = figures.map { Section(id: $0.id, title: $0.title, blocks: $0.blocks) }
-    let methods = [designSection, analysis.exclusionSection].compactMap(\.self)
+    let methods = [designSection, analysis.exclusionSection]
     return Document(
       title: finding, overline: overline, subtitle: "The arms are compared when all trials are finished.",
       sections: [modelSection, settingsSection].compactMap(\.self) + expanded + methods)

@@ -15,6 +15,7 @@ extension StudyReport {
     let maps = analysis.experiments.map {
       HeatmapFigures($0, images: selection == .none ? [] : images, examples: examples, regions: regions)
     }
+    let mainMaps = maps.first { $0.experiment.name == main?.experiment.name }
     let swap = try swapSection(showsImages: selection != .none)
     let isSwapFirst = main?.isAboutBackground == true
     let property = try propertySection(showsImages: selection != .none)
@@ -23,10 +24,9 @@ extension StudyReport {
     let isModelFirst = main?.experiment.settings.isSearch == true
     let results: [Section?] = [
       isPropertyFirst ? property : nil, isModelFirst ? modelSection : nil, tradeOffSection, isSwapFirst ? swap : nil,
-      groupSection,
-      try heatmapSection(maps), verdictSection, isModelFirst ? nil : modelSection,
+      groupSection, try mainMaps.flatMap(heatmapSection), verdictSection, isModelFirst ? nil : modelSection,
       nextStepSection, list("caveats", "Caveats", style: .warning, caveats), isSwapFirst ? nil : swap,
-      isPropertyFirst ? nil : property, columnFindingSection, settingsSection, try findingSection(maps),
+      isPropertyFirst ? nil : property, columnFindingSection, settingsSection, try mainMaps.flatMap(findingSection),
       otherVerdictsSection, replicationSection,
     ]
     let limitations = findings.furtherCaveats + texts(.warning, .note) + omissionNotes(selection)
@@ -37,13 +37,12 @@ extension StudyReport {
       list("dataset-notes", "Dataset notes", style: .expandedInPrint, texts(.datasetNote)),
       list("unusable-files", "Files that were left out", style: .expandedInPrint, unusableFiles),
     ]
-    let figures: [Section?] = try maps.enumerated().map { try figureSection(id: "experiment-\($0 + 1)", $1) }
-    if isInterim { return interimDocument(overline: overline, figures: figures.compactMap(\.self)) }
-    let methods: [Section?] = [designSection, analysis.exclusionSection, methodsSection, reproducibilitySection]
+    let figures = try maps.enumerated().map { try figureSection(id: "experiment-\($0 + 1)", $1) }
+    if isInterim { return interimDocument(overline: overline, figures: figures) }
+    let methods = [designSection, analysis.exclusionSection, methodsSection, reproducibilitySection]
     return Document(
-      title: findings.page.title, lead: findings.page.lead, overline: overline,
-      subtitle: subtitle,
-      sections: (results + details + figures + methods).compactMap(\.self))
+      title: findings.page.title, lead: findings.page.lead, overline: overline, subtitle: subtitle,
+      sections: (results + details).compactMap(\.self) + figures + methods)
   }
 
   /// The question that the title answers.
@@ -63,8 +62,8 @@ extension StudyReport {
     return "\(study.name)\(separator) \(subset)\(counts.planned.counted("trial")) in \(experiments), \(outcome)"
   }
 
-  private func list(_ id: String, _ title: String, style: Section.Style = .plain, _ texts: [String]) -> Section? {
-    texts.isEmpty ? nil : Section(id: id, title: title, style: style, blocks: [.list(texts)])
+  private func list(_ id: String, _ title: String, style: Section.Style, _ texts: [String]) -> Section {
+    Section(id: id, title: title, style: style, blocks: [.list(texts)])
   }
 
   /// Returns notes that say which images were omitted.

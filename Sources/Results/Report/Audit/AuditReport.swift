@@ -61,7 +61,7 @@ package struct AuditReport {
       Section(id: "errors", title: "Most confident errors", blocks: try errorBlocks(maps.filter { $0.error != nil })),
       Section(id: "heatmaps", title: "Heatmaps", blocks: try heatmapBlocks(maps.filter { $0.error == nil })),
       Section(id: "swap", title: "Background swap test", blocks: try swapBlocks()),
-      Section(id: "notes", title: "Notes", blocks: notes.isEmpty ? [] : [.list(notes)]),
+      Section(id: "notes", title: "Notes", blocks: [.list(notes)]),
       Section(
         id: "next", title: "Next step", blocks: [.paragraph(RichText("\(purpose.capitalizedStart): ") + .code(command))]
       ),
@@ -112,7 +112,7 @@ package struct AuditReport {
       "Test set \(text.testSet.inQuotes), \(shown). Check the labels of these files."
     }
     let figure = try Figure(errors: maps, className: text.className).map(introduced)
-    return [figure.map(Block.figure), table.map(Block.table)].compactMap(\.self)
+    return [figure.map(Block.figure), .table(table)].compactMap(\.self)
   }
 
   private func heatmapBlocks(_ maps: [ExampleMap]) throws -> [Block] {

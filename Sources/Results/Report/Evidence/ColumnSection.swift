@@ -5,7 +5,7 @@ import TrialResults
 
 /// Tables of the results for each value of the site, the group and the other columns that are named.
 extension StudyReport {
-  var columnSection: Section? {
+  var columnSection: Section {
     let blocks = analysis.experiments.flatMap { experiment in
       experiment.screening.columns.flatMap { column -> [Block] in
         // The classes cannot be told apart within such a value, but the results of a site matter all the same.
@@ -16,7 +16,6 @@ extension StudyReport {
         return [experiment.predictions(by: column), cells].compactMap(\.self).map(Block.table)
       }
     }
-    guard !blocks.isEmpty else { return nil }
     return Section(id: "by-column", title: "Results by site and other columns", style: .expandedInPrint, blocks: blocks)
   }
 }
@@ -24,7 +23,7 @@ extension StudyReport {
 extension ExperimentAnalysis {
   /// Returns the table of the metrics for each value: per patient if patients are classified and have a single value,
   /// and otherwise per image.
-  fileprivate func predictions(by column: ScreenedColumn) -> Table? {
+  fileprivate func predictions(by column: ScreenedColumn) -> Table {
     let classifiesPatients = arms.contains { !$0.values(of: Metric(.testAccuracy, scope: .patients)).isEmpty }
     let countsPatients = classifiesPatients && isConstantWithinPatients(column)
     let byArm = arms.map {
@@ -42,7 +41,6 @@ extension ExperimentAnalysis {
         ] + estimates
       }
     }
-    guard !rows.isEmpty else { return nil }
     let sites =
       source.customDataset?.settings.folds == .sites
       ? " Each site is tested by models that have not seen it."

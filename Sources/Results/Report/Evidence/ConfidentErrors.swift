@@ -32,10 +32,9 @@ struct Misclassification {
 extension [Misclassification] {
   private static let maxNamedCount = 20
 
-  /// Returns the table of the most confident errors; `nil` without errors.
+  /// Returns the table of the most confident errors.
   /// - Parameter caption: returns the caption, given a phrase for the errors that are shown.
-  func table(className: (Int) -> String, caption: (String) -> RichText) -> Table? {
-    guard !isEmpty else { return nil }
+  func table(className: (Int) -> String, caption: (String) -> RichText) -> Table {
     let named = sorted { ($1.confidence, $0.file) < ($0.confidence, $1.file) }.prefix(Self.maxNamedCount)
     let rows = named.map { error -> [RichText] in
       let probability = Double(probabilities(logits: error.logits)[error.predictedClass])
@@ -49,8 +48,8 @@ extension [Misclassification] {
 }
 
 extension ExperimentAnalysis {
-  /// Returns the files of a test set on which an arm errs most confidently; `nil` without errors, and for demos.
-  func confidentErrors(of arm: ArmAnalysis) -> Table? {
+  /// Returns the table of the files of a test set on which an arm errs most confidently; empty for demos.
+  func confidentErrors(of arm: ArmAnalysis) -> Table {
     // The models of all folds have classified all images of an external test set.
     let folds = Dictionary(grouping: arm.included) { arm.testSet == nil ? $0.trial.fold : nil }.values
     let errors = folds.flatMap { records -> [Misclassification] in

@@ -12,10 +12,9 @@ extension StudyReport {
     let table = Block.table(comparisonTable(familySize: familySize))
     let comparisons: Block = count > 12 ? .details(summary: "Table of all \(count) comparisons", [table]) : table
     let others = [worstRankTable, effectSizeTable].compactMap(\.self).map { Block.table($0) }
-    let details: [Block] = others.isEmpty ? [] : [.details(summary: "Other tests and effect sizes", others)]
     return Section(
       id: "evidence", title: "Statistical evidence", style: .expandedInPrint,
-      blocks: figures + means + [comparisons] + details)
+      blocks: figures + means + [comparisons, .details(summary: "Other tests and effect sizes", others)])
   }
 
   /// Returns the name of the metric, with the arms in small print, such as "mitigated vs. baseline".
@@ -76,10 +75,9 @@ extension StudyReport {
       })
   }
 
-  /// The table of effect sizes; `nil` unless arms are compared over the models alone.
-  private var effectSizeTable: Table? {
-    guard analysis.comparisons.contains(where: { $0.statistics != nil }) else { return nil }
-    return Table(
+  /// The table of effect sizes; empty unless arms are compared over the models alone.
+  private var effectSizeTable: Table {
+    Table(
       caption: "Effect sizes of the planned comparisons, on the same test sets.",
       columns: [
         .text("metric and arms"),

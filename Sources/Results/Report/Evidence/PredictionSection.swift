@@ -5,14 +5,13 @@ import Studies
 
 /// Tables of the metrics of predictions.
 extension StudyReport {
-  var predictionSection: Section? {
+  var predictionSection: Section {
     let blocks = analysis.experiments.flatMap { experiment -> [Block] in
       let tables = experiment.predictionsByTestSet
       guard !tables.isEmpty else { return [] }
       let external = experiment.mainReference.testSets.externalTests(of: experiment.name).map(experiment.arms(on:))
       return tables.map(Block.table) + (external + [experiment.arms]).flatMap(experiment.classBlocks)
     }
-    guard !blocks.isEmpty else { return nil }
     return Section(id: "predictions", title: "Classification metrics", style: .expandedInPrint, blocks: blocks)
   }
 }
@@ -22,10 +21,9 @@ extension ExperimentAnalysis {
   fileprivate func classBlocks(of arms: [ArmAnalysis]) -> [Block] {
     let trained = arms.filter { !$0.included.isEmpty }
     guard let first = trained.first else { return [] }
-    let errors = [confidentErrors(of: first)].compactMap(\.self).map(Block.table)
     let folded = ([predictionsByClass(of: trained)] + trained.map(confusionTable)).compactMap(\.self).map(Block.table)
     let summary = "Experiment \(name), \(first.testSetTitle): confusion matrices and single classes"
-    return errors + [.details(summary: summary, folded)]
+    return [.table(confidentErrors(of: first)), .details(summary: summary, folded)]
   }
 
   /// External test sets first; each per patient, if patients have several images, and per image.
@@ -75,7 +73,6 @@ extension ExperimentAnalysis {
       }
     }
     let defined = quantities.indices.filter { column in rows.contains { $0.means[column] != nil } }
-    guard !defined.isEmpty else { return nil }
     return Table(
       caption: "Experiment \(name), \(arms[0].testSetTitle), by class: means of the included models.",
       columns: [.text("class and arm")] + Table.Column.metrics(defined.map { Metric(quantities[$0]) }, in: source),

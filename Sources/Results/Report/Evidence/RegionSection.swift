@@ -4,8 +4,8 @@ import Studies
 import TrialResults
 
 extension StudyReport {
-  /// Returns the section that shows the regions that models have predicted; `nil` if no model predicts regions.
-  func regionSection(showsImages: Bool) throws -> Section? {
+  /// Returns the section that shows the regions that models have predicted; empty if no model predicts regions.
+  func regionSection(showsImages: Bool) throws -> Section {
     let blocks = try analysis.experiments.flatMap { experiment -> [Block] in
       // Without masks, the regions of the study's own images stand beside the heatmaps.
       let examples = regions.filter { example in
@@ -14,14 +14,14 @@ extension StudyReport {
       let figures = try examples.map(\.testSet).uniqued().enumerated().compactMap { number, testSet in
         try experiment.regionFigure(examples.filter { $0.testSet == testSet }, number: number + 1)
       }
-      return (experiment.regionTable.map { [.table($0)] } ?? []) + figures.map(Block.figure)
+      return [.table(experiment.regionTable)] + figures.map(Block.figure)
     }
-    return blocks.isEmpty ? nil : Section(id: "regions", title: "Predicted regions", blocks: blocks)
+    return Section(id: "regions", title: "Predicted regions", blocks: blocks)
   }
 }
 
 extension ExperimentAnalysis {
-  fileprivate var regionTable: Table? {
+  fileprivate var regionTable: Table {
     let tests = mainReference.testSets.externalTests(of: name)
     let rows = arms.flatMap { arm -> [[RichText]] in
       func row(_ name: String, overlap: (TrialRecord) -> RegionOverlap?) -> [RichText]? {
@@ -37,13 +37,11 @@ extension ExperimentAnalysis {
       let external = tests.map { test in row(test.name) { test.regionOverlaps[$0.trial.id] } }
       return ([own] + external).compactMap(\.self)
     }
-    guard !rows.isEmpty else { return nil }
-    let caption = """
-      Experiment \(name): the regions that the models find without masks; means of the models. The Dice coefficient is \
-      100\u{A0}% if the predicted region equals the mask, and 0 if they do not overlap.
-      """
     return Table(
-      caption: RichText(caption),
+      caption: """
+        Experiment \(name): the regions that the models find without masks; means of the models. The Dice coefficient \
+        is 100\u{A0}% if the predicted region equals the mask, and 0 if they do not overlap.
+        """,
       columns: [.text("arm"), .text("test set"), .number("Dice with the masks"), .number("no region found")], rows: rows
     )
   }

@@ -7,19 +7,15 @@ import TrialResults
 
 /// What a search has found: its best configurations, and the effects of its settings. Both describe; neither is a test.
 extension StudyReport {
-  /// The experiments that have searched and have a model, beginning with that of the verdict.
-  private var searches: [SweepAnalysis] {
-    analysis.evidence.compactMap { SweepAnalysis($0.experiment, isInterim: isInterim) }
-  }
-
-  /// The section about the swept settings; `nil` without a search.
-  var settingsSection: Section? {
+  /// The section about the swept settings; empty without a search.
+  var settingsSection: Section {
+    let searches = analysis.evidence.compactMap { SweepAnalysis($0.experiment, isInterim: isInterim) }
     let blocks = searches.flatMap { sweep -> [Block] in
       var blocks: [Block] = analysis.experiments.count > 1 ? [.heading("Experiment \(sweep.experiment.name)")] : []
       if let figure = sweep.experiment.settingsFigure(sweep.leaderboard) { blocks.append(.figure(figure)) }
       return blocks + [.table(sweep.ranking), .table(sweep.effects)]
     }
-    return blocks.isEmpty ? nil : Section(id: "settings", title: "Effects of the settings", blocks: blocks)
+    return Section(id: "settings", title: "Effects of the settings", blocks: blocks)
   }
 
   /// A sentence with the results of the chosen model on the test images; `nil` unless a search has found it.
@@ -43,11 +39,6 @@ private struct SweepAnalysis {
 
     var included: [TrialRecord] { records.filter(\.isIncluded) }
     var modelCountText: String { "\(included.count) of \(records.count)" }
-
-    /// Returns the mean of a value over the included models; `nil` if none has a value.
-    func mean(_ value: (TrialRecord) -> Double?) -> Double? {
-      included.mean(of: value)
-    }
   }
 
   private static let maxRankedCount = 10
@@ -159,7 +150,8 @@ private struct SweepAnalysis {
 
   /// - Parameter reference: adds the differences from this group, in percentage points.
   private func meanCells(_ group: Group, reference: Group? = nil) -> [RichText] {
-    let values: [(Group) -> Double?] = [\.validationValue] + testMetrics.map { metric in { $0.mean(metric.value) } }
+    let values: [(Group) -> Double?] =
+      [\.validationValue] + testMetrics.map { metric in { $0.included.mean(of: metric.value) } }
     return values.map { value -> RichText in
       let mean = value(group)
       guard let mean, let base = reference.flatMap(value) else { return RichText(NumberText.percent(mean)) }

@@ -23,16 +23,13 @@ extension StudyReport {
   }
 
   /// The heatmaps of each arm, beside the regions if they are predicted; `nil` without heatmaps.
-  func heatmapSection(_ maps: [HeatmapFigures]) throws -> Section? {
-    guard let maps = maps.first(where: { $0.experiment.name == main?.experiment.name }),
-      let figure = try maps.foundRegions() ?? maps.overlays()
-    else { return nil }
+  func heatmapSection(_ maps: HeatmapFigures) throws -> Section? {
+    guard let figure = try maps.foundRegions() ?? maps.overlays() else { return nil }
     return Section(id: "heatmaps", title: "Heatmaps", style: .finding, blocks: [.figure(figure)])
   }
 
   var columnFindingSection: Section? {
-    guard let main, let findings = ColumnFindings(main.columns, shownAbove: main.followedColumn)
-    else { return nil }
+    guard let main, let findings = ColumnFindings(main.columns, shownAbove: main.followedColumn) else { return nil }
     return Section(id: "columns", title: "Possible shortcuts", blocks: findings.blocks)
   }
 
@@ -43,22 +40,19 @@ extension StudyReport {
       let start = index == 0 ? RichText.strong("Next") + RichText(", \(purpose)") : RichText(purpose.capitalizedStart)
       return Block.paragraph(start + ": " + .code(command))
     }
-    return blocks.isEmpty ? nil : Section(id: "next", title: "Next step", style: .finding, blocks: blocks)
+    return Section(id: "next", title: "Next step", style: .finding, blocks: blocks)
   }
 
   /// The models by the deciding metric, their ROC curves, and their errors.
-  func findingSection(_ maps: [HeatmapFigures]) throws -> Section? {
-    guard let verdict = main?.verdict, let maps = maps.first(where: { $0.experiment.name == verdict.experiment.name })
-    else {
-      return nil
-    }
+  func findingSection(_ maps: HeatmapFigures) throws -> Section? {
+    guard let main else { return nil }
+    let verdict = main.verdict
     let experiment = verdict.experiment
     let figures = [experiment.rocCurves, try maps.errors(), modelFigure(verdict)]
-    let chosen = main.map { verdict.results(of: $0.chosenArm) }
     let showsConfusion = experiment.judgedArms.count == 1 || verdict.isExternal
-    let confusion = [showsConfusion ? chosen.flatMap(experiment.confusionTable) : nil].compactMap(\.self)
-    let blocks = figures.compactMap(\.self).map(Block.figure) + confusion.map(Block.table)
-    return blocks.isEmpty ? nil : Section(id: "main-finding", title: "Main figures", style: .finding, blocks: blocks)
+    let confusion = showsConfusion ? experiment.confusionTable(of: verdict.results(of: main.chosenArm)) : nil
+    let blocks = figures.compactMap(\.self).map(Block.figure) + [confusion].compactMap(\.self).map(Block.table)
+    return Section(id: "main-finding", title: "Main figures", style: .finding, blocks: blocks)
   }
 
   /// Returns a figure with a point per model; `nil` unless an arm has several models.
@@ -72,7 +66,7 @@ extension StudyReport {
       panels: [plot.panel], data: StripPlot.data([metric], arms))
   }
 
-  var otherVerdictsSection: Section? {
+  var otherVerdictsSection: Section {
     let blocks = zip(analysis.evidence, findings.experiments).dropFirst().flatMap { evidence, words -> [Block] in
       let sentences =
         words.leadingCaveats + [words.shortcut, words.mainResult, words.externalResults].compactMap(\.self)
@@ -83,7 +77,7 @@ extension StudyReport {
       if !evidence.swapTests.isEmpty { blocks.append(.table(SwapTable(evidence).table)) }
       return blocks + evidence.tables + (ColumnFindings(evidence.columns)?.blocks ?? [])
     }
-    return blocks.isEmpty ? nil : Section(id: "other-experiments", title: "Other experiments", blocks: blocks)
+    return Section(id: "other-experiments", title: "Other experiments", blocks: blocks)
   }
 
   var shortcutSection: Section {
@@ -91,10 +85,8 @@ extension StudyReport {
       var blocks: [Block] = []
       if analysis.experiments.count > 1 { blocks.append(.heading("Experiment \(experiment.name)")) }
       blocks.append(.note(experiment.source.description.explanation))
-      if experiment.hasValues(.robustAccuracy) || !experiment.hasValues(.swapAccuracy),
-        let table = experiment.shortcutTable
-      {
-        blocks.append(.table(table))
+      if experiment.hasValues(.robustAccuracy) || !experiment.hasValues(.swapAccuracy) {
+        blocks.append(.table(experiment.shortcutTable))
       }
       return blocks
     }
@@ -103,10 +95,9 @@ extension StudyReport {
 }
 
 extension ExperimentAnalysis {
-  /// Accuracies after interventions on the shortcut; `nil` if the images have no irrelevant region.
-  fileprivate var shortcutTable: Table? {
+  /// Accuracies after interventions on the shortcut; empty if the images have no irrelevant region.
+  fileprivate var shortcutTable: Table {
     let reliances = arms.compactMap { arm in ShortcutReliance(arm, in: source).map { (arm, $0) } }
-    guard !reliances.isEmpty else { return nil }
     let changedRegions: [(metric: Metric, title: String)] = [
       (Metric(.accuracyRegionRemoved), "removed"), (Metric(.accuracyRegionAdded), "on all images"),
     ]
@@ -137,13 +128,12 @@ extension Evidence {
   /// The comparison of the arms, also on each other external test set, and the results of the chosen model.
   fileprivate var tables: [Block] {
     let others = verdicts.filter { $0.isExternal && $0.testSet.name != verdict.testSet.name }
-    let comparisons: [Table?] = ([verdict] + others).map { VerdictTable($0).table }
-    var blocks = comparisons.compactMap(\.self).map(Block.table)
-    if choice?.mitigation != nil, !verdict.isExternal, !blocks.isEmpty {
+    var blocks = ([verdict] + others).map { Block.table(VerdictTable($0).table) }
+    if choice?.mitigation != nil, !verdict.isExternal {
       blocks.append(
         .note("The choice follows the test against the shortcut, since original test images can reward the shortcut."))
     }
-    if let shortfall = choice?.shortfall, !verdict.isExternal, !blocks.isEmpty {
+    if let shortfall = choice?.shortfall, !verdict.isExternal {
       blocks.append(.note("The choice follows from the exploratory finding that \(shortfall.arm.inQuotes) fails."))
     }
     if let table = ModelTable(self)?.table { blocks.append(.table(table)) }

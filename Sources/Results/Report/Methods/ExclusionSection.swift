@@ -4,15 +4,14 @@ import Studies
 
 extension Analysis {
   /// Lists all excluded trials, so that no exclusion goes unnoticed.
-  var exclusionSection: Section? {
-    let excluded = records.excluded()
+  var exclusionSection: Section {
     let table = Table(
       caption: "Trials that are excluded from all comparisons.",
       columns: [
         .text("trial"), .number("learning rate"), .text("outcome"),
         .number("validation accuracy", "after the tested epoch, or the last one"), .text("reason"),
       ],
-      rows: excluded.map { record in
+      rows: records.excluded().map { record in
         let reason = record.exclusionReason ?? ""
         return [
           record.trial.id, record.trial.awaitsSampler ? "–" : NumberText.scientific(record.trial.arm.learningRate),
@@ -28,13 +27,11 @@ extension Analysis {
           + "\(arm.undefinedCount(of: comparison.metric).counted("model"))."
       }
     }.uniqued()
-    var blocks: [Block] = []
-    if !excluded.isEmpty { blocks.append(.table(table)) }
+    var blocks: [Block] = [.table(table)]
     if !undefined.isEmpty {
       blocks.append(.paragraph("Included models that are missing from a comparison:"))
       blocks.append(.list(undefined))
     }
-    guard !blocks.isEmpty else { return nil }
     return Section(id: "exclusions", title: "Excluded trials", style: .expandedInPrint, blocks: blocks)
   }
 }

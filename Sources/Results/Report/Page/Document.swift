@@ -39,6 +39,7 @@ struct Document {
   }
 }
 
+/// A part of a page. The page omits empty blocks, and sections that have no others.
 struct Section {
   enum Style: String {
     case plain
@@ -75,9 +76,10 @@ indirect enum Block {
   /// Monospaced text with its line breaks.
   case preformatted(String)
 
-  /// Whether the block would show nothing: an empty table, or collapsed content of such tables.
+  /// Whether the block would show nothing: an empty table or list, or collapsed content of such blocks.
   var isEmpty: Bool {
     switch self {
+    case .list(let items): items.isEmpty
     case .table(let table): table.isEmpty
     case .details(_, let blocks): blocks.allSatisfy(\.isEmpty)
     default: false
