@@ -29,12 +29,12 @@ extension StudyReport {
       isPropertyFirst ? nil : property, columnFindingSection, settingsSection, try mainMaps.flatMap(findingSection),
       otherVerdictsSection, replicationSection,
     ]
-    let limitations = findings.furtherCaveats + texts(.warning, .note) + omissionNotes(selection)
+    let limitations = findings.furtherCaveats + remarks + omissionNotes(selection)
     let details: [Section?] = [
       try regionSection(showsImages: selection != .none), columnSection, predictionSection, shortcutSection,
       evidenceSection,
       list("limitations", "Limitations", style: .expandedInPrint, limitations),
-      list("dataset-notes", "Dataset notes", style: .expandedInPrint, texts(.datasetNote)),
+      list("dataset-notes", "Dataset notes", style: .expandedInPrint, datasetNotes),
       list("unusable-files", "Files that were left out", style: .expandedInPrint, unusableFiles),
     ]
     let figures = try maps.enumerated().map { try figureSection(id: "experiment-\($0 + 1)", $1) }

@@ -67,8 +67,6 @@ package struct StudyReport: Sendable {
 
   package var caveats: [String] { findings.caveats }
 
-  private(set) var remarks: [Remark] = []
-
   /// Whether pending trials are still being trained, so that there is no verdict yet.
   let isInterim: Bool
 
@@ -78,8 +76,7 @@ package struct StudyReport: Sendable {
   package init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
     images: [ExampleImage], examples: [ExampleMap], regions: [RegionExample] = [], swaps: [SwapExample] = [],
-    datasets: [DatasetRecord] = [],
-    externalTests: [ExternalTest] = [], caveats: [Caveat] = [],
+    datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], caveats: [Caveat] = [],
     versions: SoftwareVersions, isContinuing: Bool = false
   ) {
     self.study = study
@@ -97,7 +94,6 @@ package struct StudyReport: Sendable {
     unusableFiles = (datasets.flatMap(\.unusableFiles.lines) + externalTests.flatMap(\.unusableFiles)).uniqued()
     self.versions = versions
     isInterim = isContinuing && analysis.counts.pending > 0
-    remarks = makeRemarks()
   }
 
   /// Writes `results.csv`, `images.csv` (if there are metrics per image), `summary.json`, the report and its figures

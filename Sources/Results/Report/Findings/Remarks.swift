@@ -2,45 +2,26 @@ import Conclusions
 import Documents
 import Foundation
 import Studies
+import TrialResults
 
-/// A fact about how a study went, in a few sentences. What may invalidate its findings is a `Caveat` instead.
-struct Remark {
-  enum Kind {
-    /// Finished trials are missing from the comparisons. Also shown in the terminal.
-    case warning
-
-    /// Remarks that are on the page, but not on the terminal.
-    case note, datasetNote
-  }
-
-  let kind: Kind
-  let text: String
-}
-
+/// Remarks about how a study went, each in a few sentences. Anything that may invalidate its findings is a `Caveat`.
 extension StudyReport {
-  package var warnings: [String] { texts(.warning) }
-
-  func texts(_ kinds: Remark.Kind...) -> [String] {
-    remarks.filter { kinds.contains($0.kind) }.map(\.text)
+  /// The warnings about finished trials that are missing from the comparisons. The terminal shows them too.
+  package var warnings: [String] {
+    ([unreadableWarning] + cancellationWarnings + analysis.experiments.map(exclusionWarning)).compactMap(\.self)
   }
 
-  func makeRemarks() -> [Remark] {
-    func list(_ kind: Remark.Kind, _ texts: [String?]) -> [Remark] {
-      texts.compactMap { $0.map { Remark(kind: kind, text: $0) } }
-    }
-
-    let lists: [[Remark]] = [
-      list(.datasetNote, datasetNotes), list(.note, limitationsOfAnswers),
-      list(.note, [subsetNote, pendingNote, sharedPatientNote, sliceNote] + study.foldNotes),
-      list(.warning, [unreadableWarning] + cancellationWarnings),
-      list(.warning, analysis.experiments.map(exclusionWarning)), list(.note, [addedComparisons, removedComparisons]),
-      list(.note, changedCriteria), list(.note, [swapObstacle, missingMasks]), list(.note, limitations),
+  /// The warnings, and the remarks that are only on the page.
+  var remarks: [String] {
+    let lists: [[String?]] = [
+      limitationsOfAnswers, [subsetNote, pendingNote, sharedPatientNote, sliceNote], study.foldNotes, warnings,
+      [addedComparisons, removedComparisons], changedCriteria, [swapObstacle, missingMasks], limitations,
     ]
-    return lists.flatMap(\.self)
+    return lists.joined().compactMap(\.self)
   }
 
   /// The warnings about the images, except those that a caveat has in full.
-  private var datasetNotes: [String] {
+  var datasetNotes: [String] {
     let caveats = conclusions.flatMap(\.caveats)
     return dataWarnings.filter { !caveats.contains(.initialWeights(warning: $0.warning)) }
       .filter { $0.warning.testSetBias != nil || !caveats.contains(.dataset(warning: $0.warning)) }
@@ -79,20 +60,30 @@ extension StudyReport {
   var pendingNote: String? {
     let counts = analysis.counts
     guard counts.pending > 0 else { return nil }
-    return
-      "The study is unfinished, so all results are preliminary: \(counts.pending) of "
+    return "The study is unfinished, so all results are preliminary: \(counts.pending) of "
       + "\(counts.planned.counted("trial")) pending."
   }
 
   private var unreadableWarning: String? {
-    // The table of exclusions has all.
-    let maxListed = 20
-    let trials = analysis.records.filter { $0.state == .unreadable }.map(\.trial.id)
+    let trials = analysis.records.filter { $0.state == .unreadable }
     guard !trials.isEmpty else { return nil }
-    let names = trials.prefix(maxListed) + (trials.count > maxListed ? ["…"] : [])
-    return
-      "\(trials.count.counted("trial")) excluded because the stored results cannot be read: "
-      + "\(names.joined(separator: ", "))."
+    return "\(trials.count.counted("trial")) excluded because the stored results cannot be read: \(ids(of: trials))."
+  }
+
+  /// A warning for each reason for which trials were cancelled.
+  private var cancellationWarnings: [String] {
+    let cancelled = analysis.records.filter { $0.state == .cancelled }
+    return cancelled.compactMap(\.exclusionReason).uniqued().map { reason in
+      let trials = cancelled.filter { $0.exclusionReason == reason }
+      return "\(trials.count.counted("trial")) without a result (\(reason)): \(ids(of: trials)). "
+        + "Comparisons leave out the pairs that lack a model."
+    }
+  }
+
+  /// Lists the first trial IDs. The table of exclusions has all.
+  private func ids(of records: [TrialRecord]) -> String {
+    let listed = records.prefix(20).map(\.trial.id)
+    return (listed + (records.count > listed.count ? ["…"] : [])).joined(separator: ", ")
   }
 
   private func exclusionWarning(_ experiment: ExperimentAnalysis) -> String? {
@@ -127,7 +118,7 @@ extension StudyReport {
   }
 
   private var changedCriteria: [String] {
-    (study.subset?.fullExperiments ?? study.experiments).compactMap { experiment in
+    study.fullExperiments.compactMap { experiment in
       guard let earlier = analysisPlan?.earlierCriteria(of: experiment.name, in: study) else { return nil }
 
       func change<Value: Equatable>(_ field: String, _ old: Value?, _ new: Value?) -> String? {
