@@ -33,7 +33,7 @@ import TrialResults
     let examples = ModelExamples(records: study.records, study: study.study, models: models)
     #expect(examples.warnings.isEmpty)
     for arm in ["cce", "heatmap"] {
-      let trial = try #require(study.records.medianModel(experiment: "size", arm: arm)).trial
+      let trial = try #require(study.records.included(experiment: "size", arm: arm).medianModel).trial
       let maps = examples.maps.filter { $0.arm == arm }
       #expect(maps.map(\.className) == ["NOR", "DCM", "HCM", "ARV"])
       #expect(maps.map(\.pixels) == (0..<4).map(images.bytes(of:)))
@@ -48,7 +48,7 @@ import TrialResults
     let missing = ModelExamples(records: study.records, study: study.study, models: models)
     #expect(missing.maps.isEmpty && missing.warnings.count == 1)
     try saveExamples(of: &study)
-    let id = try #require(study.records.medianModel(experiment: "size", arm: "heatmap")).trial.id
+    let id = try #require(study.records.included(experiment: "size", arm: "heatmap").medianModel).trial.id
     let file = models.appending(path: id).appending(path: TrialExamples.fileName)
     try Data(contentsOf: file).dropLast(100).write(to: file)
     let damaged = ModelExamples(records: study.records, study: study.study, models: models)
@@ -75,19 +75,19 @@ import TrialResults
     for index in 0..<5 {
       study.records[index].result?.test?[.hirescam]?.inside = [0.5, 0.1, 0.9, 0.3, 0.7][index]
     }
-    #expect(study.records.medianModel(experiment: "size", arm: "cce")?.trial.replicate == 0)
+    #expect(study.records.included(experiment: "size", arm: "cce").medianModel?.trial.replicate == 0)
     // The lower of two.
     study.records[2].result?.epochs[4].validationAccuracy = 0.1
-    #expect(study.records.medianModel(experiment: "size", arm: "cce")?.trial.replicate == 3)
+    #expect(study.records.included(experiment: "size", arm: "cce").medianModel?.trial.replicate == 3)
     // NaN is ignored.
     study.records[1].result?.test?[.hirescam]?.inside = .nan
-    #expect(study.records.medianModel(experiment: "size", arm: "cce")?.trial.replicate == 0)
-    #expect(study.records.medianModel(experiment: "size", arm: "nobody") == nil)
+    #expect(study.records.included(experiment: "size", arm: "cce").medianModel?.trial.replicate == 0)
+    #expect(study.records.included(experiment: "size", arm: "nobody").medianModel == nil)
     // Without masks, accuracies are compared.
     for index in 0..<5 {
       study.records[index].result?.test?[.hirescam]?.inside = nil
       study.records[index].result?.test?.accuracy = [0.5, 0.1, 0.9, 0.3, 0.7][index]
     }
-    #expect(study.records.medianModel(experiment: "size", arm: "cce")?.trial.replicate == 3)
+    #expect(study.records.included(experiment: "size", arm: "cce").medianModel?.trial.replicate == 3)
   }
 }

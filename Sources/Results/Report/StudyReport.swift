@@ -40,8 +40,8 @@ package struct StudyReport: Sendable {
   /// Heatmaps of a model of each arm.
   let examples: [ExampleMap]
 
-  let regions: [RegionExample]
-  let swaps: [SwapExample]
+  let regions: [SavedExample]
+  let swaps: [SavedExample]
 
   let dataWarnings: [DataWarning]
   let testSets: TestSets
@@ -75,7 +75,7 @@ package struct StudyReport: Sendable {
   ///   - caveats: those about results that could not be read.
   package init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
-    images: [ExampleImage], examples: [ExampleMap], regions: [RegionExample] = [], swaps: [SwapExample] = [],
+    images: [ExampleImage], examples: [ExampleMap], regions: [SavedExample] = [], swaps: [SavedExample] = [],
     datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], caveats: [Caveat] = [],
     versions: SoftwareVersions, isContinuing: Bool = false
   ) {

@@ -116,7 +116,7 @@ package struct AuditReport {
   }
 
   private func heatmapBlocks(_ maps: [ExampleMap]) throws -> [Block] {
-    guard maps.contains(where: { $0.map.contains { $0 > 0 } }) else { return [] }
+    guard !maps.allSatisfy(\.isEmpty) else { return [] }
     let panels = try maps.map { example in
       let predicted = text.className(at: audit.result.predictions[example.image])
       return try ImageGrid(heatmapOf: example, title: text.className(example.className), label: predicted).panel

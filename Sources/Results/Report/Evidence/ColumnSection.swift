@@ -24,8 +24,7 @@ extension ExperimentAnalysis {
   /// Returns the table of the metrics for each value: per patient if patients are classified and have a single value,
   /// and otherwise per image.
   fileprivate func predictions(by column: ScreenedColumn) -> Table {
-    let classifiesPatients = arms.contains { !$0.values(of: Metric(.testAccuracy, scope: .patients)).isEmpty }
-    let countsPatients = classifiesPatients && isConstantWithinPatients(column)
+    let countsPatients = hasValues(Metric(.testAccuracy, scope: .patients)) && isConstantWithinPatients(column)
     let byArm = arms.map {
       ValueResults.all(of: $0.included, by: column, in: $0.testSets, scope: countsPatients ? .patients : [])
     }

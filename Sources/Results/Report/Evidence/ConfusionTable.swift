@@ -29,13 +29,10 @@ extension ConfusionMatrix {
       rows: classes.indices.map { row in
         // Wrong predictions are sorted by decreasing count, then by class.
         let counts = self.counts[row]
-        let wrong = classes.indices.filter { $0 != row && counts[$0] > 0 }.sorted { first, second in
-          if counts[first] != counts[second] { return counts[first] > counts[second] }
-          return first < second
+        let wrong = classes.indices.filter { $0 != row && counts[$0] > 0 }.sorted {
+          (counts[$1], $0) < (counts[$0], $1)
         }
-        let texts = wrong.prefix(3).map {
-          "\(classes[$0]) \(NumberText.percent(fraction(of: row, predictedAs: $0)))"
-        }
+        let texts = wrong.prefix(3).map { "\(classes[$0]) \(NumberText.percent(fraction(of: row, predictedAs: $0)))" }
         return [
           classes[row], "\(observationCount(of: row))",
           NumberText.percent(fraction(of: row, predictedAs: row)),

@@ -132,7 +132,7 @@ extension ExperimentAnalysis {
     let onVariant = source.variants.prefix(1).map { Metric(.accuracy(on: $0)) }
     let others: [Metric] = [Metric(.worstGroupAccuracy), .hirescamInside, Metric(.hirescam, .wrongReasons)]
     let reportedMetrics: [Metric] = [.testAccuracy, .robustAccuracy] + onVariant + others
-    let metrics = reportedMetrics.filter { metric in arms.contains { !$0.values(of: metric).isEmpty } }
+    let metrics = reportedMetrics.filter(hasValues)
     return Table(
       caption:
         """

@@ -47,7 +47,7 @@ extension ExperimentAnalysis {
   }
 
   /// - Parameter examples: the examples of one test set.
-  fileprivate func regionFigure(_ examples: [RegionExample], number: Int) throws -> Figure? {
+  fileprivate func regionFigure(_ examples: [SavedExample], number: Int) throws -> Figure? {
     let format = source.format.markingRegion
     let panels = try examples.map(\.arm).uniqued().map { arm in
       // Each shard of a study has saved the examples of one model.
@@ -73,7 +73,7 @@ extension ExperimentAnalysis {
 }
 
 extension ImageFormat {
-  /// The same format with masks that are 255 in the relevant region, as those of a `RegionExample` are.
+  /// The same format with masks that are 255 in the relevant region, as in the examples of predicted regions.
   var markingRegion: ImageFormat {
     var format = self
     format.hasSoftMasks = false

@@ -8,13 +8,11 @@ extension StudyReport {
     let isMain = experiment.name == main?.experiment.name
     var figures: [Figure?] = []
     if !isMain { figures = [experiment.rocCurves, try maps.foundRegions() ?? maps.overlays(), try maps.errors()] }
-    let otherFigures: [Figure?] = [
+    figures += [
       try maps.gallery(), experiment.distributions, experiment.crossAttribution, experiment.variantEffects,
       isMain && experiment.sweepsWeight && !isInterim ? nil : experiment.paretoFront, experiment.mitigationWeights,
-      experiment.learningRates, experiment.trainingCurves,
-      experiment.gradientNorms, try maps.samples(),
+      experiment.learningRates, experiment.trainingCurves, experiment.gradientNorms, try maps.samples(),
     ]
-    figures += otherFigures
     let tables = [experiment.metricsByArm, experiment.metricsByClass].compactMap(\.self)
     var blocks = figures.compactMap(\.self).map(Block.figure)
     if !tables.isEmpty { blocks.append(.details(summary: "All metrics by arm and class", tables.map(Block.table))) }
@@ -44,8 +42,8 @@ extension Figure {
       data: data)
   }
 
-  /// Returns the figure as one of an experiment.
-  func attributed(to experiment: String, testSet: String) -> Figure {
-    introduced(by: "Experiment \(experiment), \(testSet)", name: "\(experiment)-\(name)")
+  /// Returns the figure as one about the internal test set of an experiment.
+  func attributed(to experiment: String) -> Figure {
+    introduced(by: "Experiment \(experiment), internal test set", name: "\(experiment)-\(name)")
   }
 }

@@ -22,7 +22,7 @@ struct HeatmapFigures {
   /// The regions that the network's attention has found in the images of `examples`; empty if the images have masks.
   private let regions: [TrialExamples.Example]
 
-  init(_ experiment: ExperimentAnalysis, images: [ExampleImage], examples: [ExampleMap], regions: [RegionExample]) {
+  init(_ experiment: ExperimentAnalysis, images: [ExampleImage], examples: [ExampleMap], regions: [SavedExample]) {
     let own = regions.filter { $0.experiment == experiment.name && $0.testSet == nil && !experiment.source.hasMasks }
     self.regions = own.filter { $0.trialID == own[0].trialID }.map(\.example)
     self.experiment = experiment
@@ -33,7 +33,7 @@ struct HeatmapFigures {
     self.examples = valid.filter { $0.error == nil && $0.rank == nil }
   }
 
-  /// Returns the class of an example as a label has it.
+  /// Returns the class name of an example for a label.
   private func className(of example: ExampleMap) -> String {
     experiment.source.className(example.className)
   }
@@ -55,7 +55,7 @@ struct HeatmapFigures {
     min(max(550 / Double(panelCount) - 12, 96), 127).rounded(.down)
   }
 
-  /// The regions that nobody has drawn, beside the heatmaps of each arm of the verdict; `nil` without such regions.
+  /// The pseudo-masks, beside the heatmaps of each arm of the verdict; `nil` without pseudo-masks.
   func foundRegions() throws -> Figure? {
     let shown = examplesByArm.filter { arm, _ in experiment.judgedArms.contains { $0.name == arm.name } }
     guard let first = shown.first?.maps, first.map(\.pixels) == regions.map(\.pixels) else { return nil }
@@ -101,14 +101,7 @@ struct HeatmapFigures {
     }
     let heatmaps = try shown.map { arm, maps in
       let items = try maps.map { example in
-        var item = try self.item(example)
-        if let fraction = example.fractionInside {
-          item.label = NumberText.percent(fraction)
-        } else {
-          let isEmpty = !example.map.contains { $0 > 0 }
-          item.label = isEmpty ? "empty" : ""
-        }
-        return item
+        try item(example, label: example.fractionInside.map(NumberText.percent) ?? (example.isEmpty ? "empty" : ""))
       }
       return panel(arm.name, items)
     }
@@ -134,19 +127,22 @@ struct HeatmapFigures {
   }
 
   func errors() throws -> Figure? {
-    try Figure(errors: errorExamples, className: experiment.source.className).map {
-      $0.attributed(to: experiment.name, testSet: "internal test set")
-    }
+    try Figure(errors: errorExamples, className: experiment.source.className)?.attributed(to: experiment.name)
   }
 
   /// Best, median and worst heatmaps of each arm's median model.
   func gallery() throws -> Figure? {
-    let armPanels = try panels(rankedExamples, columns: 3, imageWidth: 112) { example in
-      var item = try self.item(example)
-      let rank = example.rank?.rawValue ?? ""
-      item.label = "\(rank) \(NumberText.percent(example.fractionInside ?? 0))"
-      item.description = "\(rank): \(item.description)"
-      return item
+    let armPanels = try experiment.arms.compactMap { arm -> Panel? in
+      let examples = rankedExamples.filter { $0.arm == arm.name }
+      guard let format = examples.first?.format else { return nil }
+      let items = try examples.map { example in
+        let rank = example.rank?.rawValue ?? ""
+        var item = try self.item(example, label: "\(rank) \(NumberText.percent(example.fractionInside ?? 0))")
+        item.description = "\(rank): \(item.description)"
+        return item
+      }
+      let title = arm.legend.title.capitalizedStart
+      return ImageGrid(title: title, format: format, items: items, columns: 3, imageWidth: 112).panel
     }
     return experiment.figure(
       "gallery", title: "Best, median and worst heatmaps",
@@ -185,44 +181,18 @@ struct HeatmapFigures {
       panels: classPanels, data: DataTable(columns: ["class", "mask_fraction", "has_shortcut"], rows: rows))
   }
 
-  /// A panel for each arm with examples.
-  private func panels(
-    _ examples: [ExampleMap], columns: Int = 2, imageWidth: Double = 127,
-    _ item: (ExampleMap) throws -> ImageGrid.Item
-  ) throws -> [Panel] {
-    try experiment.arms.compactMap { arm in
-      let examples = examples.filter { $0.arm == arm.name }
-      guard let first = examples.first else { return nil }
-      return ImageGrid(
-        title: arm.legend.title.capitalizedStart, format: first.format, items: try examples.map(item), columns: columns,
-        imageWidth: imageWidth
-      ).panel
-    }
-  }
-
   /// Returns a sentence after a space about the arms whose heatmaps no loss has moved; empty if there are none.
   private static func poolingNote(_ arms: [ArmAnalysis]) -> String {
     let names = arms.filter(\.hasModelsThatClassifyRegions).map(\.name)
     return names.isEmpty ? "" : " \(ConclusionText.poolingSentence(names))"
   }
 
-  /// A heatmap over its image, labeled with the fraction inside the mask if there are masks.
-  private func item(_ example: ExampleMap) throws -> ImageGrid.Item {
-    let description: String
-    let label: String
-    if let fraction = example.fractionInside {
-      description = "\(NumberText.percent(fraction)) inside the mask"
-      label = " \(NumberText.percent(fraction))"
-    } else if example.map.contains(where: { $0 > 0 }) {
-      description = "heatmap"
-      label = ""
-    } else {
-      description = "empty heatmap"
-      label = " empty"
-    }
+  /// A heatmap over its image.
+  private func item(_ example: ExampleMap, label: String) throws -> ImageGrid.Item {
+    let fraction = example.fractionInside.map { "\(NumberText.percent($0)) inside the mask" }
+    let description = fraction ?? (example.isEmpty ? "empty heatmap" : "heatmap")
     return try ImageGrid.Item(
-      example.pixels, example.format, mask: example.mask, map: example.map,
-      label: "\(className(of: example))\(label)",
+      example.pixels, example.format, mask: example.mask, map: example.map, label: label,
       description: "\(example.trialID), \(className(of: example)): \(description)")
   }
 
@@ -233,4 +203,9 @@ struct HeatmapFigures {
         [$0.arm, $0.trialID, "\($0.image)", $0.rank?.rawValue ?? "", $0.className, DataTable.number($0.fractionInside)]
       })
   }
+}
+
+extension ExampleMap {
+  /// Whether the heatmap has no positive value.
+  var isEmpty: Bool { !map.contains { $0 > 0 } }
 }

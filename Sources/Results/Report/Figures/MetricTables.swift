@@ -6,10 +6,7 @@ import TrialResults
 extension ExperimentAnalysis {
   /// Means and quartiles of all metrics over the included models of each arm; `nil` if no model is included.
   var metricsByArm: Table? {
-    guard arms.contains(where: { !$0.included.isEmpty }) else { return nil }
-    let metrics = Metric.all(regions: source.format.regionNames).filter { metric in
-      settings.evaluates(metric) && arms.contains { !$0.values(of: metric).isEmpty }
-    }
+    let metrics = Metric.all(regions: source.format.regionNames).filter { settings.evaluates($0) && hasValues($0) }
     let countRow = [RichText("models")] + arms.map { RichText("\($0.included.count)") }
     let metricRows = metrics.map { metric -> [RichText] in
       let cells = arms.map { Self.meanWithQuartiles($0, metric) }

@@ -10,10 +10,10 @@ package struct ModelExamples: Sendable {
   package private(set) var maps: [ExampleMap] = []
 
   /// The regions that a model of each arm predicts, for the arms that do.
-  package private(set) var regions: [RegionExample] = []
+  package private(set) var regions: [SavedExample] = []
 
   /// The images of the swap test of a model of each arm.
-  package private(set) var swaps: [SwapExample] = []
+  package private(set) var swaps: [SavedExample] = []
 
   /// Warnings about files that couldn't be read, one line each; their images are missing.
   package private(set) var warnings: [String] = []
@@ -27,7 +27,7 @@ package struct ModelExamples: Sendable {
     let saved = records.filter { FileManager.default.fileExists(atPath: $0.examplesFile(in: models).path) }
     for experiment in study.experiments {
       let arms = experiment.arms.map { saved.included(experiment: experiment.name, arm: $0.name) }
-      let chosen = Self.modelsOfOneFold(arms.filter { !$0.isEmpty })
+      let chosen = Self.modelsOfOneFold(arms)
       if chosen.isEmpty, records.contains(where: { $0.isIncluded && $0.trial.experiment.name == experiment.name }) {
         warnings.append(
           """
@@ -41,8 +41,9 @@ package struct ModelExamples: Sendable {
       for record in chosen {
         // `read` has reported a file that cannot be read.
         let examples = try? TrialExamples(contentsOf: record.examplesFile(in: models), of: record.trial)
-        regions += RegionExample.all(in: examples, of: record.trial, testSet: nil)
-        swaps += SwapExample.all(in: examples, of: record.trial)
+        let all = SavedExample.all(in: examples, of: record.trial)
+        regions += all.filter { $0.example.role == .region }
+        swaps += all.filter { $0.example.swap != nil }
       }
       if experiment.arms.count(where: { !experiment.isOptional($0) }) == 1 {
         maps += errors(of: arms[0].modelsByFold, in: models)
@@ -63,10 +64,7 @@ package struct ModelExamples: Sendable {
   private static func modelsOfOneFold(_ arms: [[TrialRecord]]) -> [TrialRecord] {
     let folds = Set(arms.joined().map { $0.trial.fold ?? 0 }).sorted()
     let candidates = folds.map { fold in
-      arms.compactMap { models in
-        models.filter { ($0.trial.fold ?? 0) == fold }
-          .medianModel(experiment: models[0].trial.experiment.name, arm: models[0].trial.arm.name)
-      }
+      arms.compactMap { models in models.filter { ($0.trial.fold ?? 0) == fold }.medianModel }
     }
     // `max` returns the first of several equal elements.
     return candidates.max { $0.count < $1.count } ?? []
@@ -97,11 +95,11 @@ extension TrialRecord {
     models.appending(path: trial.id).appending(path: TrialExamples.fileName)
   }
 
-  fileprivate func regionExamples(on test: ExternalTest) throws -> [RegionExample] {
+  fileprivate func regionExamples(on test: ExternalTest) throws -> [SavedExample] {
     guard let data = test.regionExamples[trial.id] else { return [] }
     let saved = try TrialExamples(
       encoded: data, name: "the results on \(test.name)", format: trial.experiment.source.format, imageCount: .max)
-    return RegionExample.all(in: saved, of: trial, testSet: test.name)
+    return SavedExample.all(in: saved, of: trial, testSet: test.name).filter { $0.example.role == .region }
   }
 
   fileprivate func examples(in models: URL) throws -> [ExampleMap] {
@@ -183,33 +181,24 @@ extension ImageRenderer {
   }
 }
 
-extension Collection where Element == TrialRecord {
-  /// A selection of an arm's included models that together were tested on all images. In a cross-validation, it is the
-  /// first model of each fold, and otherwise the model with the median accuracy (lower of two).
-  var modelsByFold: [TrialRecord] {
-    let sorted = sortedByNumber()
-    guard let trial = sorted.first?.trial else { return [] }
-    guard let count = trial.experiment.source.foldCount else {
-      let model = medianModel(experiment: trial.experiment.name, arm: trial.arm.name, by: .testAccuracy)
-      return model.map { [$0] } ?? []
+/// Selections from an arm's included models, which are ordered by trial number.
+extension [TrialRecord] {
+  /// Models that together were tested on all images: the first of each fold or, without a cross-validation, the one
+  /// with the median accuracy (lower of two).
+  fileprivate var modelsByFold: [TrialRecord] {
+    guard let count = first?.trial.experiment.source.foldCount else {
+      return [median(by: .testAccuracy)].compactMap(\.self)
     }
-    return (0..<count).compactMap { fold in sorted.first { $0.trial.fold == fold } }
-  }
-}
-
-extension Sequence where Element == TrialRecord {
-  /// The included model with the median fraction of its HiResCAM heatmap inside the mask or, without masks, with the
-  /// median test accuracy (lower of two).
-  package func medianModel(experiment: String, arm: String) -> TrialRecord? {
-    medianModel(experiment: experiment, arm: arm, by: .hirescamInside)
-      ?? medianModel(experiment: experiment, arm: arm, by: .testAccuracy)
+    return (0..<count).compactMap { fold in first { $0.trial.fold == fold } }
   }
 
-  fileprivate func medianModel(experiment: String, arm: String, by metric: Metric) -> TrialRecord? {
-    let models = included(experiment: experiment, arm: arm)
-    let ranked = models.indices
-      .compactMap { index in metric.value(of: models[index]).map { (value: $0, index: index) } }
+  /// The model with the median fraction of its HiResCAM heatmap inside the mask or, without masks, with the median test
+  /// accuracy (lower of two).
+  package var medianModel: TrialRecord? { median(by: .hirescamInside) ?? median(by: .testAccuracy) }
+
+  private func median(by metric: Metric) -> TrialRecord? {
+    let ranked = indices.compactMap { index in metric.value(of: self[index]).map { (value: $0, index: index) } }
       .filter { $0.value.isFinite }.sorted { $0 < $1 }
-    return ranked.isEmpty ? nil : models[ranked[(ranked.count - 1) / 2].index]
+    return ranked.isEmpty ? nil : self[ranked[(ranked.count - 1) / 2].index]
   }
 }

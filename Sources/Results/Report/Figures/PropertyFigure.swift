@@ -14,7 +14,7 @@ extension StudyReport {
     let separation = result.separation
     let name = source.className(at: separation.classIndex)
     let rows = [(name, separation.members), ("others", separation.others)]
-    let examples = showsImages ? try examplePanel(of: main.experiment) : nil
+    let examples = showsImages ? try examplePanel(of: main.experiment, revealedClass: separation.classIndex) : nil
     let figure = main.experiment.figure(
       "property", title: "\(result.property.capitalizedStart) reveals the class",
       caption: """
@@ -58,8 +58,8 @@ extension StudyReport {
   }
 
   /// Returns a few test images, beginning with those of the class that is revealed; `nil` without images.
-  private func examplePanel(of experiment: ExperimentAnalysis) throws -> Panel? {
-    let revealed = main?.revealingProperty.map { experiment.source.format.classes[$0.separation.classIndex] }
+  private func examplePanel(of experiment: ExperimentAnalysis, revealedClass: Int) throws -> Panel? {
+    let revealed = experiment.source.format.classes[revealedClass]
     let own = images.filter { $0.experiment == experiment.name }
     let shown = (own.filter { $0.className == revealed } + own.filter { $0.className != revealed }).prefix(4)
     guard let format = shown.first?.format else { return nil }

@@ -24,17 +24,6 @@ struct ColumnFindings {
 
   private var testable: [ColumnAnalysis] { columns.filter(\.hasTable) }
 
-  /// The sentences of each column, and its table if it has one here.
-  private var parts: [(text: String, table: CellTable?)] {
-    testable.enumerated().map { index, column in
-      let isShown = (index < Self.maxTableCount || !column.adjustments.isEmpty) && column.column.name != shownAbove
-      return (
-        ([column.sentence] + column.adjustmentSentences).joined(separator: " "),
-        isShown ? CellTable(column, maxRowCount: 12) : nil
-      )
-    }
-  }
-
   /// The columns that cannot be tested, and the limits of what is known about the others.
   private var notes: [String] {
     let untested = columns.filter { !$0.hasTable }.map(\.quotedName).enumeration.map { names in
@@ -48,9 +37,16 @@ struct ColumnFindings {
     return [untested, columns.contains { !$0.effects.isEmpty } ? association : nil, disclaimer].compactMap(\.self)
   }
 
+  /// The sentences of each column, its table if it has one here, and the notes.
   var blocks: [Block] {
-    parts.flatMap { [Block.paragraph(RichText($0.text))] + [$0.table?.table].compactMap(\.self).map(Block.table) }
-      + [.note(notes.joined(separator: " ").replacing("`", with: ""))].filter { _ in !notes.isEmpty }
+    var blocks: [Block] = []
+    for (index, column) in testable.enumerated() {
+      blocks.append(.paragraph(RichText(([column.sentence] + column.adjustmentSentences).joined(separator: " "))))
+      let isShown = (index < Self.maxTableCount || !column.adjustments.isEmpty) && column.column.name != shownAbove
+      if isShown { blocks.append(.table(CellTable(column, maxRowCount: 12).table)) }
+    }
+    if !notes.isEmpty { blocks.append(.note(notes.joined(separator: " ").replacing("`", with: ""))) }
+    return blocks
   }
 }
 
@@ -58,7 +54,7 @@ extension ColumnAnalysis {
   /// More classes are counted instead of being named.
   private static let maxNamedClassCount = 4
 
-  var quotedName: String { "“\(column.name)”" }
+  var quotedName: String { column.name.inQuotes }
 
   /// Returns a value with the name of the column, such as `place = 1`.
   func valueName(at index: Int) -> String {

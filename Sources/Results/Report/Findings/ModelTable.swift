@@ -16,6 +16,8 @@ struct ModelTable {
 
     /// The estimates, one per quantity.
     let estimates: [Estimate?]
+
+    var name: String { testSet ?? "internal" }
   }
 
   let arm: ArmAnalysis
@@ -84,16 +86,12 @@ struct ModelTable {
 
   private var titles: [String] { ["test set", "size"] + quantities.map { Metric($0).title(in: source) } }
 
-  private func name(of row: Row) -> String {
-    row.testSet ?? "internal"
-  }
-
   var table: Table {
     Table(
       caption: RichText(caption.replacing("`", with: "")),
       columns: titles.enumerated().map { $0 == 0 ? .text($1) : .number($1) },
       rows: rows.map { row in
-        [RichText(name(of: row)), RichText(row.size)] + row.estimates.map { .estimate($0, .fraction) }
+        [RichText(row.name), RichText(row.size)] + row.estimates.map { .estimate($0, .fraction) }
       })
   }
 
@@ -148,7 +146,7 @@ extension ModelTable: Encodable {
         let values = ["value": estimate?.value, "lower": estimate?.interval?.lower, "upper": estimate?.interval?.upper]
         return (quantity.rawValue, values.compactMapValues(\.self))
       }
-      return Results(name: row.testSet ?? "internal", metrics: Dictionary(uniqueKeysWithValues: metrics))
+      return Results(name: row.name, metrics: Dictionary(uniqueKeysWithValues: metrics))
     }
     try container.encode(results, forKey: .testSets)
   }

@@ -10,12 +10,8 @@ struct SwapTable {
 
   static let titles = ["original images", "own class’s background", "another class’s"]
 
-  private let evidence: Evidence
-
-  /// - Precondition: the evidence has `swapTests`.
-  init(_ evidence: Evidence) {
-    self.evidence = evidence
-  }
+  /// The evidence, which must have `swapTests`.
+  let evidence: Evidence
 
   private var objects: String { evidence.swapTests[0].gap.objectCount.counted("held-out object") }
 
@@ -47,8 +43,7 @@ struct SwapTable {
     let selection = rows.count < tests.count ? "; \(rows.count) of \(tests.count) arms" : ""
     return TerminalTable(
       title: "Swap test: accuracy on the internal test set (\(objects)\(selection)):",
-      rows: [["arm"] + Self.titles] + rows, textColumns: 4
-    )
+      rows: [["arm"] + Self.titles] + rows, textColumns: 4)
   }
 }
 

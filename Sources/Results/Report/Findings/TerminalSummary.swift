@@ -44,7 +44,7 @@ extension StudyReport {
   /// Returns the table that shows the findings best.
   private func table(of evidence: Evidence) -> TerminalTable {
     let verdict = evidence.verdict
-    if evidence.isAboutBackground, !verdict.isExternal { return SwapTable(evidence).terminalTable }
+    if evidence.isAboutBackground, !verdict.isExternal { return SwapTable(evidence: evidence).terminalTable }
     let arms = VerdictTable(verdict).terminalTable(groups: evidence.followedColumn, chosen: evidence.chosenArm)
     let comparesMethods = Set(verdict.judgedArms.map(\.settings.baseName)).count > 1
     if !comparesMethods, !verdict.isExternal, let table = verdict.experiment.leaderboard.terminalTable { return table }

@@ -74,7 +74,7 @@ extension StudyReport {
         .heading("Experiment \(words.experiment.name)"), .paragraph(.strong(sentences.joined(separator: " "))),
       ]
       if let model = words.model { blocks.append(.paragraph(RichText(model))) }
-      if !evidence.swapTests.isEmpty { blocks.append(.table(SwapTable(evidence).table)) }
+      if !evidence.swapTests.isEmpty { blocks.append(.table(SwapTable(evidence: evidence).table)) }
       return blocks + evidence.tables + (ColumnFindings(evidence.columns)?.blocks ?? [])
     }
     return Section(id: "other-experiments", title: "Other experiments", blocks: blocks)

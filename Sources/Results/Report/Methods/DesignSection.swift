@@ -15,7 +15,7 @@ extension StudyReport {
   /// Table of the settings in which the experiment's arms differ, and a line with all others. The table is left out if
   /// an earlier experiment has the same arms.
   private func settings(_ experiment: ExperimentAnalysis) -> [Block] {
-    guard let first = experiment.arms.first else { return [.placeholder("Experiment \(experiment.name) has no arms.")] }
+    let first = experiment.arms[0]
     // Settings of the mitigation are compared only among the arms that have one.
     let firstWithMitigation = experiment.arms.first(where: \.settings.mayHaveMitigation) ?? first
     let differing = SettingRow.all.filter { row in
@@ -68,27 +68,21 @@ extension StudyReport {
   }
 
   private var outcomes: Table {
-    var columns: [(title: String, count: KeyPath<TrialCounts, Int>)] = [
+    var columns: [(title: String, count: (TrialCounts) -> Int)] = [
       ("planned", \.planned), ("included", \.included), ("below accuracy threshold", \.belowThreshold),
       ("diverged", \.diverged), ("failed", \.failed), ("pending", \.pending),
     ]
-    if analysis.counts.pruned != nil { columns.append(("pruned", \.prunedCount)) }
-    if analysis.counts.cancelled != nil { columns.append(("cancelled", \.cancelledCount)) }
+    if analysis.counts.pruned != nil { columns.append(("pruned", { $0.pruned ?? 0 })) }
+    if analysis.counts.cancelled != nil { columns.append(("cancelled", { $0.cancelled ?? 0 })) }
     return Table(
       caption: "Outcomes of the trials. Only included models are compared.",
       columns: [.text("experiment and arm")] + columns.map { .number($0.title) },
       rows: analysis.experiments.flatMap { experiment in
         experiment.arms.map { arm in
-          [RichText("\(experiment.name) ") + .arm(arm)] + columns.map { RichText("\(arm.counts[keyPath: $0.count])") }
+          [RichText("\(experiment.name) ") + .arm(arm)] + columns.map { RichText("\($0.count(arm.counts))") }
         }
       })
   }
-}
-
-extension TrialCounts {
-  fileprivate var cancelledCount: Int { cancelled ?? 0 }
-
-  fileprivate var prunedCount: Int { pruned ?? 0 }
 }
 
 extension ExperimentAnalysis {

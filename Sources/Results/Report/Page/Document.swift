@@ -20,13 +20,11 @@ struct Document {
   func writeFigures(to directory: URL) throws {
     let folder = directory.appending(path: "figures")
     try folder.makeDirectory()
-    for figure in figures {
+    for figure in Self.figures(sections.flatMap(\.blocks)) {
       try DurableFile.write(Data(figure.svgFile.utf8), to: folder.appending(path: "\(figure.name).svg").path)
       try DurableFile.write(Data(figure.data.csv.utf8), to: folder.appending(path: "\(figure.name).csv").path)
     }
   }
-
-  var figures: [Figure] { sections.flatMap { Self.figures($0.blocks) } }
 
   private static func figures(_ blocks: [Block]) -> [Figure] {
     blocks.flatMap { block -> [Figure] in

@@ -8,7 +8,7 @@ struct ImageGrid {
     /// SVG path of the mask's outline, in pixels; empty for none.
     let outline: String
 
-    var label: String
+    let label: String
     var description: String
 
     /// - Parameters:

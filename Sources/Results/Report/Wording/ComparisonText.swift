@@ -46,6 +46,9 @@ extension [ArmComparison] {
 extension ArmAnalysis {
   var quotedName: String { name.inQuotes }
 
+  /// The name of the test set in captions.
+  var testSetTitle: String { testSet.map { "external test set \($0.inQuotes)" } ?? "internal test set" }
+
   var style: ArmStyle { ArmStyle(index: legend.styleIndex) }
 
   /// Returns the noun for the independent units in the test set of a metric: "patient", "image", or "case" if
@@ -152,9 +155,4 @@ extension [String] {
     guard let last else { return nil }
     return count == 1 ? last : "\(dropLast().joined(separator: ", ")) and \(last)"
   }
-}
-
-extension ArmAnalysis {
-  /// The test set of these results, as the captions of tables name it.
-  var testSetTitle: String { testSet.map { "external test set \($0.inQuotes)" } ?? "internal test set" }
 }

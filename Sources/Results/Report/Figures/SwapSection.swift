@@ -4,19 +4,6 @@ import Images
 import Studies
 import TrialResults
 
-/// An image of the swap test, with what a model has predicted for it.
-package struct SwapExample: Sendable, Equatable {
-  fileprivate let experiment: String
-  fileprivate let arm: String
-  fileprivate let example: TrialExamples.Example
-
-  static func all(in saved: TrialExamples?, of trial: Trial) -> [SwapExample] {
-    (saved?.examples ?? []).filter { $0.swap != nil }.map {
-      SwapExample(experiment: trial.experiment.name, arm: trial.arm.name, example: $0)
-    }
-  }
-}
-
 extension StudyReport {
   /// Returns the images and the table of the main experiment's swap test; `nil` if it has none.
   func swapSection(showsImages: Bool) throws -> Section? {
@@ -26,10 +13,10 @@ extension StudyReport {
     let figure = try Figure(
       swaps: examples.map(\.example), format: source.format, model: "a model of \(reference.quotedName)",
       className: source.className(at:)
-    )?.attributed(to: main.experiment.name, testSet: "internal test set")
+    )?.attributed(to: main.experiment.name)
     return Section(
       id: "swap", title: "Swap test", style: main.isAboutBackground ? .finding : .plain,
-      blocks: (figure.map { [.figure($0)] } ?? []) + [.table(SwapTable(main).table)])
+      blocks: (figure.map { [.figure($0)] } ?? []) + [.table(SwapTable(evidence: main).table)])
   }
 }
 

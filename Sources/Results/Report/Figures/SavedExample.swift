@@ -1,8 +1,8 @@
 import Studies
 import TrialResults
 
-/// A test image with the region that a model has predicted.
-package struct RegionExample: Sendable, Equatable {
+/// An example image that a trial has saved, with its origin.
+package struct SavedExample: Sendable {
   let experiment: String
   let arm: String
   let trialID: String
@@ -10,12 +10,11 @@ package struct RegionExample: Sendable, Equatable {
   /// The name of an external test set; `nil` for the study's own test images.
   let testSet: String?
 
-  /// The example, whose role is `.region`.
   let example: TrialExamples.Example
 
-  static func all(in saved: TrialExamples?, of trial: Trial, testSet: String?) -> [RegionExample] {
-    (saved?.examples ?? []).filter { $0.role == .region }.map { example in
-      RegionExample(
+  static func all(in saved: TrialExamples?, of trial: Trial, testSet: String? = nil) -> [SavedExample] {
+    (saved?.examples ?? []).map { example in
+      SavedExample(
         experiment: trial.experiment.name, arm: trial.arm.name, trialID: trial.id, testSet: testSet, example: example)
     }
   }
