@@ -9,18 +9,24 @@ import TrialResults
 
 /// The results of an `Audit` for a terminal, and as a page that has the parts of a study's report.
 package struct AuditReport {
-  private let audit: Audit
-  private let text: AuditText
+  let audit: Audit
+
+  /// The paths of the model and of its test set, as the user has written them.
+  let model: String
+  let testSet: String
+
+  /// The command that has run the audit.
+  let command: String
+
+  /// Sentences about assumptions, and about images that do not count.
   private let notes: [String]
 
-  /// - Parameters:
-  ///   - model: the path of the model, as the user has written it; likewise `testSet`.
-  ///   - command: the command that has run the audit.
-  ///   - notes: sentences about assumptions, and about images that do not count.
   package init(_ audit: Audit, model: String, testSet: String, command: String, notes: [String]) {
     self.audit = audit
+    self.model = model
+    self.testSet = testSet
+    self.command = command
     self.notes = notes
-    text = AuditText(audit: audit, model: model, testSet: testSet, command: command)
   }
 
   /// The findings, the metrics and the next command, as lines of a terminal.
@@ -32,9 +38,9 @@ package struct AuditReport {
     }
     let table = TerminalTable(
       title: "On \(testSetTitle):", rows: [["metric", "value", "95 % interval"]] + rows, textColumns: 1)
-    let (purpose, command) = text.nextStep
+    let (purpose, command) = nextStep
     let blocks = [
-      StudyReport.lines(text.sentences), table.lines + details,
+      StudyReport.lines(sentences), table.lines + details,
       StudyReport.lines(ofStep: "Next, \(purpose):", command: command),
     ]
     return Array(blocks.joined(separator: [""]))
@@ -52,10 +58,10 @@ package struct AuditReport {
 
   private func document() throws -> Document {
     let maps = audit.examples.maps(
-      of: audit.result, format: audit.format, origin: ("", "", text.model), className: text.className(at:))
+      of: audit.result, format: audit.format, origin: ("", "", model), className: className(at:))
     let confusion = audit.counted.confusion.table(
       classes: audit.format.classes, caption: "Confusion matrix on \(testSetTitle). ")
-    let (purpose, command) = text.nextStep
+    let (purpose, command) = nextStep
     let sections = [
       Section(id: "confusion", title: "Confusion matrix", blocks: [.table(confusion), .table(metricTable)]),
       Section(id: "errors", title: "Most confident errors", blocks: try errorBlocks(maps.filter { $0.error != nil })),
@@ -66,10 +72,10 @@ package struct AuditReport {
         id: "next", title: "Next step", blocks: [.paragraph(RichText("\(purpose.capitalizedStart): ") + .code(command))]
       ),
     ]
-    let sentences = Headline.page.fitting(text.sentences)
+    let sentences = Headline.page.fitting(self.sentences)
     return Document(
       title: sentences[0], lead: sentences.dropFirst().joined(separator: " "),
-      overline: "Audit of \(text.model) on \(text.testSet)", subtitle: "", sections: sections)
+      overline: "Audit of \(model) on \(testSet)", subtitle: "", sections: sections)
   }
 
   /// The test set with the numbers of its classes, such as "“new” (images: 20 of a, 20 of b)".
@@ -78,7 +84,7 @@ package struct AuditReport {
     let trueClasses = audit.counted.trueClasses
     let counts = classes.enumerated().map { index, name in "\(trueClasses.count { $0 == index }) of \(name)" }
     let sizes = classes.count > 6 ? "\(trueClasses.count) of \(classes.count) classes" : counts.joined(separator: ", ")
-    return "\(text.testSet.inQuotes) (\(audit.byPatient == nil ? "images" : "patients"): \(sizes))"
+    return "\(testSet.inQuotes) (\(audit.byPatient == nil ? "images" : "patients"): \(sizes))"
   }
 
   private var metrics: [(quantity: Metric.Quantity, estimate: Estimate)] {
@@ -95,7 +101,7 @@ package struct AuditReport {
 
   private var metricTable: Table {
     Table(
-      caption: "Metrics on \(text.testSet.inQuotes).",
+      caption: "Metrics on \(testSet.inQuotes).",
       columns: [.text("metric"), .number("value"), .number("95\u{A0}% confidence interval")],
       rows: metrics.map { quantity, estimate in
         let unit = quantity.unit
@@ -108,18 +114,18 @@ package struct AuditReport {
 
   private func errorBlocks(_ maps: [ExampleMap]) throws -> [Block] {
     let errors = audit.files.enumerated().compactMap { Misclassification(image: $0, file: $1, in: [audit.byImage]) }
-    let table = errors.table(className: text.className(at:)) { shown in
-      "Test set \(text.testSet.inQuotes), \(shown). Check the labels of these files."
+    let table = errors.table(className: className(at:)) { shown in
+      "Test set \(testSet.inQuotes), \(shown). Check the labels of these files."
     }
-    let figure = try Figure(errors: maps, className: text.className).map(introduced)
+    let figure = try Figure(errors: maps, className: className).map(introduced)
     return [figure.map(Block.figure), .table(table)].compactMap(\.self)
   }
 
   private func heatmapBlocks(_ maps: [ExampleMap]) throws -> [Block] {
     guard !maps.allSatisfy(\.isEmpty) else { return [] }
     let panels = try maps.map { example in
-      let predicted = text.className(at: audit.result.predictions[example.image])
-      return try ImageGrid(heatmapOf: example, title: text.className(example.className), label: predicted).panel
+      let predicted = className(at: audit.result.predictions[example.image])
+      return try ImageGrid(heatmapOf: example, title: className(example.className), label: predicted).panel
     }
     let figure = Figure(
       name: "maps", title: "Heatmaps",
@@ -135,20 +141,20 @@ package struct AuditReport {
   private func swapBlocks() throws -> [Block] {
     guard let gap = audit.result.swap.flatMap(BackgroundGap.init),
       let figure = try Figure(
-        swaps: audit.examples.examples, format: audit.format, model: "the model", className: text.className(at:))
+        swaps: audit.examples.examples, format: audit.format, model: "the model", className: className(at:))
     else { return [] }
     let accuracies = [audit.accuracy.value, gap.controlAccuracy, gap.swapAccuracy]
     let table = Table(
       caption: """
-        Accuracy on \(text.testSet.inQuotes), and on \(gap.objectCount.counted("object")) of it that are pasted into \
+        Accuracy on \(testSet.inQuotes), and on \(gap.objectCount.counted("object")) of it that are pasted into \
         the backgrounds of other images. On real images from other places, it may be far lower or higher.
         """,
       columns: [.text("model")] + (SwapTable.titles + ["background gap (95\u{A0}% CI)"]).map { .number($0) },
-      rows: [([text.model] + accuracies.map(NumberText.percent) + [gap.lossText]).map { RichText($0) }])
+      rows: [([model] + accuracies.map(NumberText.percent) + [gap.lossText]).map { RichText($0) }])
     return [.figure(introduced(figure)), .table(table)]
   }
 
   private func introduced(_ figure: Figure) -> Figure {
-    figure.introduced(by: "Test set \(text.testSet.inQuotes)")
+    figure.introduced(by: "Test set \(testSet.inQuotes)")
   }
 }

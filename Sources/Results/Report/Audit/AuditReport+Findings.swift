@@ -5,16 +5,7 @@ import Models
 import Statistics
 
 /// The words for the findings of an `Audit`.
-struct AuditText {
-  let audit: Audit
-
-  /// The paths of the model and of its test set, as the user has written them.
-  let model: String
-  let testSet: String
-
-  /// The command that has run the audit.
-  let command: String
-
+extension AuditReport {
   /// A sentence or two for each finding.
   var sentences: [String] { Headline.terminal.fitting(audit.findings.flatMap(sentences(about:))) }
 
@@ -34,8 +25,7 @@ struct AuditText {
         "heatsweep run FOLDER --counterexamples IMAGES"
       )
     case .background: ("train on the model’s training images, with a mitigation", "heatsweep run FOLDER")
-    case .accuracy:
-      ("test on images from another source", "heatsweep test \(model.shellWord) FOLDER")
+    case .accuracy: ("test on images from another source", "heatsweep test \(model.shellWord) FOLDER")
     }
   }
 
