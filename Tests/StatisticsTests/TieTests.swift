@@ -43,7 +43,7 @@ import Testing
     #expect(pairedDifferences([(1, 3), (1, 0x1p80)]) == [2, 0x1p80])
     let pairs = Array(repeating: (exact, rounded), count: 20)
     let comparison = try compareGroups(pairs.map(\.0), pairs.map(\.1), pairs: pairs)
-    #expect(comparison.p == 1 && comparison.shift == 0 && comparison.interval?.lower == 0)
+    #expect(comparison.p == 1 && comparison.shift == 0 && comparison.lowerShift == 0)
   }
 
   @Test func `independent samples with rounding errors are tied`() throws {

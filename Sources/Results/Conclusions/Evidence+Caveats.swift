@@ -145,7 +145,7 @@ extension Evidence {
     return gap.finding == .undecided ? .possibleReliance(arm: arm.name, gap: gap) : nil
   }
 
-  /// The caveat that the swap test was skipped; `nil` if masks have served instead. Nobody expects the test of a
+  /// The caveat that the swap test was skipped; `nil` if masks have served instead. It is omitted for images of a
   /// patient's body, unless an arm was trained against the background.
   private var untestedBackground: Caveat? {
     guard let obstacle = swapObstacle, !experiment.hasValues(.robustAccuracy), obstacle != .body || hasMitigation

@@ -93,7 +93,7 @@ package struct Evidence: Sendable {
     swapTests.first?.gap.finding == .relies && !hasCounterexamples
   }
 
-  private var hasCounterexamples: Bool { experiment.source.customDataset?.settings.counterexampleFolder != nil }
+  var hasCounterexamples: Bool { experiment.source.customDataset?.settings.counterexampleFolder != nil }
 
   package var isFinished: Bool { counts.pending == 0 }
 

@@ -97,8 +97,7 @@ extension Evidence {
       return verdict.isExternal ? nil : .keep(arm: mitigation.reference, target: mitigation.target)
     }
     if let followed = columns.first(where: { $0.isFollowed && $0.column.canBeAdjustedFor }),
-      !experiment.arms.contains(where: \.settings.adjustsForGroups),
-      experiment.source.customDataset?.settings.counterexampleFolder == nil
+      !experiment.arms.contains(where: \.settings.adjustsForGroups), !hasCounterexamples
     {
       return .adjust(column: followed.column.name, isGroup: experiment.screening.group == followed.column.name)
     }

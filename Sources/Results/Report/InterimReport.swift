@@ -1,5 +1,4 @@
 import Conclusions
-import Studies
 
 /// The report of a study that is still running. It has figures, but no verdict: testing after each round and stopping
 /// at a significant result would find differences that do not exist.

@@ -141,11 +141,6 @@ package struct GroupComparison: Codable, Sendable, Equatable {
     try container.encode(shapiroB, forKey: .shapiroB)
   }
 
-  package var interval: ConfidenceInterval? {
-    guard let lowerShift, let upperShift else { return nil }
-    return ConfidenceInterval(lower: lowerShift, upper: upperShift, confidence: 0.95)
-  }
-
   /// Number of matched pairs, or the size of the smaller group.
   package var sampleSize: Int { pairs ?? min(countA, countB) }
 

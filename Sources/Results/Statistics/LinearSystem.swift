@@ -29,12 +29,10 @@ package func solution(of matrix: [Double], _ vector: [Double]) -> [Double] {
 }
 
 /// Predicts each value from inputs by ridge regression on the other values, in five parts.
-/// - Parameters:
-///   - inputs: one list per value, all of the same length.
-///   - penalty: the penalty on the squared coefficients, for inputs with a variance of 1.
-package func crossValidatedPredictions(
-  of values: [Double], from inputs: [[Double]], penalty: Double = 10
-) -> [Double] {
+/// - Parameter inputs: one list per value, all of the same length.
+package func crossValidatedPredictions(of values: [Double], from inputs: [[Double]]) -> [Double] {
+  // The penalty on the squared coefficients, for inputs with a variance of 1.
+  let penalty = 10.0
   let parts = 5
   let size = (inputs.first?.count ?? 0) + 1
   let (means, deviations) = standardization(of: inputs)

@@ -55,7 +55,7 @@ package struct ModelScores: Sendable {
   /// patients like them. The interval is Wilson's for the effective number of patients (Korn and Graubard, Survey
   /// Methodology 24, 1998), or a t interval unless the metric is a fraction. Returns `nil` without models.
   package func mean() -> Estimate? {
-    guard let mean = LinearizedMetric.mean(units.sortedValues) else { return nil }
+    guard let mean = LinearizedMetric.mean(units.valuesInKeyOrder) else { return nil }
     guard patientCount > 1, !mean.influences.isEmpty else { return Estimate(value: mean.value) }
     let value = mean.value
     let variance = mean.variance(patientCount: patientCount)
@@ -80,7 +80,7 @@ package struct ModelScores: Sendable {
   /// The 95 % t interval of the mean over the models, or over the folds of a cross-validation: what further models
   /// would reach on the same patients. It is `nil` unless at least two of them differ.
   package var intervalOverModels: ConfidenceInterval? {
-    let metrics = units.sortedValues
+    let metrics = units.valuesInKeyOrder
     let squares = squaredDeviations(ofScaled: metrics.map(\.value))
     guard squares > 0, let value = LinearizedMetric.mean(metrics)?.value else { return nil }
     let count = metrics.count
@@ -99,8 +99,9 @@ extension LinearizedMetric {
   }
 }
 
-extension [Int: LinearizedMetric] {
-  var sortedValues: [LinearizedMetric] { sorted { $0.key < $1.key }.map(\.value) }
+extension Dictionary where Key: Comparable {
+  /// The values in a reproducible order. That of a dictionary, and thus the rounding of a sum, changes from run to run.
+  package var valuesInKeyOrder: [Value] { sorted { $0.key < $1.key }.map(\.value) }
 }
 
 /// The limit of the degrees of freedom. With more, the t distribution hardly changes, and takes longer to compute.

@@ -49,6 +49,9 @@ package struct PooledDifference: Sendable {
   /// below 7 % for both in `FittedHeadsTests`.
   package static let crossValidationFactor = 1.8
 
+  /// The value of `arm - reference`, with its interval.
+  package var difference: Estimate { Estimate(value: arm - reference, interval: interval) }
+
   package var variance: Double { patientVariance + (modelVariance ?? 0) }
 
   /// - Parameter isMatched: whether models of the same replicate are pairs. Those without a partner are then left out.
@@ -64,8 +67,8 @@ package struct PooledDifference: Sendable {
     let isPaired = isMatched || arm.foldCount != nil
     let allArmUnits = arm.units
     let allReferenceUnits = reference.units
-    let armUnits = allArmUnits.filter { !isPaired || allReferenceUnits[$0.key] != nil }.sortedValues
-    let referenceUnits = allReferenceUnits.filter { !isPaired || allArmUnits[$0.key] != nil }.sortedValues
+    let armUnits = allArmUnits.filter { !isPaired || allReferenceUnits[$0.key] != nil }.valuesInKeyOrder
+    let referenceUnits = allReferenceUnits.filter { !isPaired || allArmUnits[$0.key] != nil }.valuesInKeyOrder
     guard let armMean = LinearizedMetric.mean(armUnits), let referenceMean = LinearizedMetric.mean(referenceUnits)
     else { return nil }
     self.arm = armMean.value

@@ -59,8 +59,7 @@ package struct StratifiedDifference: Sendable {
     }
     let weight = byStratum.reduce(0) { $0 + $1.squaredExposure }
     guard weight > 0 else { return nil }
-    // The sums are sorted, since the order of a dictionary, and thus the rounding, changes from run to run.
-    let clusterSums = byCluster.sorted { $0.key < $1.key }.map(\.value)
+    let clusterSums = byCluster.valuesInKeyOrder
     let cells = byCell.sorted { $0.key < $1.key }.map { (stratum: $0.key % stratumCount, sums: $0.value) }
     // The addition keeps a number of equal clusters from being rounded down.
     let effectiveCount = weight * weight / clusterSums.reduce(0) { $0 + $1.squaredExposure * $1.squaredExposure } + 1e-9

@@ -36,7 +36,6 @@ package struct Analysis: Sendable {
     experiments = study.leaderboards(of: sorted).map { leaderboard in
       let experiment = leaderboard.experiment
       let planned = plannedComparisons.filter { $0.experiment == experiment.name }
-      let metrics = ExperimentAnalysis.reportedMetrics(experiment, planned)
       let arms = zip(experiment.arms, titles(experiment.arms)).map { arm, title in
         ArmAnalysis(
           arm, legend: ArmAnalysis.Legend(title: title, styleIndex: styleIndices[arm.name, default: 0]), in: experiment,
@@ -44,7 +43,7 @@ package struct Analysis: Sendable {
           testSets: testSets)
       }
       return ExperimentAnalysis(
-        leaderboard, arms: arms, metrics: metrics, planned: planned, areDefaults: study.comparisons.isEmpty, plan: plan)
+        leaderboard, arms: arms, planned: planned, areDefaults: study.comparisons.isEmpty, plan: plan)
     }
     counts = TrialCounts(sorted, planned: study.experiments.reduce(0) { $0 + $1.trialsPerArm * $1.arms.count })
     // A later external test must not change what the study's own images have decided.

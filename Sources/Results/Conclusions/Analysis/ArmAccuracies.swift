@@ -27,7 +27,7 @@ struct ArmAccuracies {
       return byFold.compactMapValues { records in records.mean { Self.accuracy(metric, of: $0) } }
     }
     accuracies = Dictionary(uniqueKeysWithValues: zip(metrics, all))
-    worstAccuracy = all.compactMap(Self.mean).min() ?? 0
+    worstAccuracy = all.compactMap { $0.values.sorted().mean }.min() ?? 0
   }
 
   var name: String { arm.name }
@@ -36,7 +36,7 @@ struct ArmAccuracies {
 
   /// Returns the mean over some folds; `nil` if none has a value.
   func accuracy(_ metric: Metric, on folds: Set<Int>) -> Double? {
-    Self.mean(accuracies[metric, default: [:]].filter { folds.contains($0.key) })
+    accuracies[metric, default: [:]].filter { folds.contains($0.key) }.values.sorted().mean
   }
 
   /// Returns the 95 % interval of `accuracy(_:on:)` over the test patients.
@@ -79,9 +79,5 @@ struct ArmAccuracies {
     let robustness = record.result?.robustness
     if metric == .robustAccuracy { return robustness?.robustAccuracy ?? robustness?.maxRobustAccuracy }
     return metric.quantity.changesMaskedRegions && robustness?.unreliability != nil ? nil : metric.value(of: record)
-  }
-
-  private static func mean(_ byFold: [Int: Double]) -> Double? {
-    byFold.isEmpty ? nil : byFold.values.sorted().reduce(0, +) / Double(byFold.count)
   }
 }

@@ -12,7 +12,7 @@ package struct ArmAnalysis: Sendable {
   /// The name of the external test set that external metrics refer to; `nil` for the mean over all of them.
   package let testSet: String?
 
-  /// What tells an arm from the others in figures. No decision depends on it.
+  /// The label and style of an arm in figures. No decision depends on it.
   package struct Legend: Sendable {
     package let title: String
 
@@ -156,10 +156,8 @@ package struct ArmAnalysis: Sendable {
       if testSet == nil, scope.isEmpty, let result = record.result {
         return Array(zip(result.trueClasses, result.predictions))
       }
-      return tested(record, scope: scope).map {
-        Array(zip($0.predictions.trueClasses, $0.predictions.predictedClasses))
-      }
-        ?? []
+      guard let predictions = tested(record, scope: scope)?.predictions else { return [] }
+      return Array(zip(predictions.trueClasses, predictions.predictedClasses))
     }
     guard !pairs.isEmpty else { return nil }
     return ConfusionMatrix(

@@ -69,7 +69,7 @@ package struct ArmComparison: Sendable {
   package let isMatched: Bool
 
   /// The statistical test; `nil` if the arms couldn't be compared.
-  package let test: Test?
+  package private(set) var test: Test?
 
   /// The reason why the metric can't be determined from the masks; `nil` if it can.
   private let unreliability: Robustness.Unreliability?
@@ -108,27 +108,20 @@ package struct ArmComparison: Sendable {
       arm.counts.pending + reference.counts.pending == 0 && replicates[0].isDisjoint(with: replicates[1])
     isMatched = experiment.areMatched(arm.settings, reference.settings) && !areOfOtherRounds
     unreliability = arm.unreliability(of: metric) ?? reference.unreliability(of: metric)
-    guard unreliability == nil else {
-      test = nil
-      return
-    }
+    guard unreliability == nil else { return }
     guard !experiment.source.countsPatients(in: metric) else {
       let difference = PooledDifference(
         arm.scores(of: metric), minus: reference.scores(of: metric), isMatched: isMatched)
       test = difference.map(Test.pooled)
       return
     }
-    test = Self.testOverModels(experiment, arm, reference, range: metric.quantity.range) { metric.value(of: $0) }
-    let outcomes = [arm, reference].map { group in
-      group.outcomes { metric.value(of: $0) }.sorted { $0.key < $1.key }.map(\.value)
-    }
+    test = testOverModels(by: metric.value)
+    let outcomes = [arm, reference].map { $0.outcomes(metric.value).valuesInKeyOrder }
     if outcomes.joined().contains(where: { $0 != nil }) {
       worstRank = try? worstRankComparison(outcomes[0], outcomes[1], higherIsBetter: metric.quantity.higherIsBetter)
     }
     if let method = metric.method, [arm, reference].contains(where: { ($0.emptyMapFraction(method) ?? 0) > 0 }) {
-      excludingEmptyMaps = Self.testOverModels(experiment, arm, reference, range: metric.quantity.range) { record in
-        record.result?.test?[method]?.meansExcludingEmpty[metric.quantity]
-      }
+      excludingEmptyMaps = testOverModels { $0.result?.test?[method]?.meansExcludingEmpty[metric.quantity] }
     }
   }
 
@@ -150,43 +143,27 @@ package struct ArmComparison: Sendable {
       worstRankP: worstRank.map { corrected($0.mannWhitney.p) })
   }
 
-  /// Compares the means over the models alone, as matched pairs if there are any; `nil` if an arm has no values.
-  private static func testOverModels(
-    _ experiment: Experiment, _ arm: ArmAnalysis, _ reference: ArmAnalysis, range: ClosedRange<Double>,
-    by value: (TrialRecord) -> Double?
-  ) -> Test? {
-    let scores = [arm, reference].map { group in
-      let values = group.outcomes(value).compactMapValues(\.self)
+  /// Compares the models alone by means and by ranks, as matched pairs if there are any; `nil` if an arm has no values.
+  private func testOverModels(by value: (TrialRecord) -> Double?) -> Test? {
+    let armValues = arm.outcomes(value).compactMapValues(\.self)
+    let referenceValues = reference.outcomes(value).compactMapValues(\.self)
+    let scores = [armValues, referenceValues].map { values in
       var scores = ModelScores(values: values, foldCount: nil)
-      scores.range = range
+      scores.range = metric.quantity.range
       return scores
     }
     let isMatched = experiment.areMatched(arm.settings, reference.settings)
     let means =
       PooledDifference(scores[0], minus: scores[1], isMatched: isMatched)
       ?? PooledDifference(scores[0], minus: scores[1], isMatched: false)
-    guard let means, let ranks = rankTest(experiment, arm, reference, by: value) else { return nil }
-    return .models(means, ranks: ranks)
-  }
-
-  /// Compares two arms by ranks, as matched pairs if possible. Returns `nil` if one of the arms has no values.
-  private static func rankTest(
-    _ experiment: Experiment, _ arm: ArmAnalysis, _ reference: ArmAnalysis, by value: (TrialRecord) -> Double?
-  ) -> GroupComparison? {
-    let armOutcomes = arm.outcomes(value)
-    let referenceOutcomes = reference.outcomes(value)
-    let replicates = experiment.areMatched(arm.settings, reference.settings) ? armOutcomes.keys.sorted() : []
-    let pairs = replicates.compactMap { replicate -> (Double, Double)? in
-      guard let a = referenceOutcomes[replicate] ?? nil, let b = armOutcomes[replicate] ?? nil else { return nil }
-      return (a, b)
+    let pairs = armValues.sorted { $0.key < $1.key }.compactMap { replicate, armValue in
+      referenceValues[replicate].map { ($0, armValue) }
     }
-
-    func values(_ outcomes: [Int: Double?]) -> [Double] {
-      outcomes.sorted { $0.key < $1.key }.compactMap(\.value)
-    }
-
     // All values are finite, so this only fails for an empty group.
-    return try? compareGroups(values(referenceOutcomes), values(armOutcomes), pairs: pairs)
+    let ranks = try? compareGroups(
+      referenceValues.valuesInKeyOrder, armValues.valuesInKeyOrder, pairs: isMatched ? pairs : [])
+    guard let means, let ranks else { return nil }
+    return .models(means, ranks: ranks)
   }
 
   /// The statistics of the rank test; `nil` unless the test is over the models alone.
@@ -212,23 +189,7 @@ package struct ArmComparison: Sendable {
   /// The name of an external test set; `nil` for the study's own test images.
   package var testSet: String? { arm.testSet }
 
-  package var effect: Effect? { test.map(Self.effect) }
-
-  private static func effect(of test: Test) -> Effect {
-    func effect(_ means: PooledDifference, interval: ConfidenceInterval?, p: Double) -> Effect {
-      Effect(difference: Estimate(value: means.arm - means.reference, interval: interval), p: p)
-    }
-
-    switch test {
-    case .models(let means, let ranks):
-      // A few models can agree exactly by chance, and a t test would then be certain. They are no more evidence than
-      // the most extreme ranking of the same number of models.
-      let minP = ranks.smallestPossibleP ?? 0
-      let hasInterval = minP < GroupComparison.significanceLevel
-      return effect(means, interval: hasInterval ? means.interval : nil, p: max(means.p, minP))
-    case .pooled(let means): return effect(means, interval: means.interval, p: means.p)
-    }
-  }
+  package var effect: Effect? { test?.effect }
 
   package var armMean: Double? { arm.mean(of: metric) }
 
@@ -277,7 +238,7 @@ package struct ArmComparison: Sendable {
 
   /// Whether the difference is due to the number of empty heatmaps: without them, it disappears or reverses.
   var dependsOnEmptyMaps: Bool {
-    guard isSignificant, let effect = excludingEmptyMaps.map(Self.effect) else { return false }
+    guard isSignificant, let effect = excludingEmptyMaps?.effect else { return false }
     return effect.p >= GroupComparison.significanceLevel || effect.difference.value * direction <= 0
   }
 }
@@ -287,5 +248,17 @@ extension ArmComparison.Test {
   package var ranks: GroupComparison? {
     guard case .models(_, let ranks) = self else { return nil }
     return ranks
+  }
+
+  fileprivate var effect: ArmComparison.Effect {
+    switch self {
+    case .models(let means, let ranks):
+      // A few models can agree exactly by chance, and a t test would then be certain. They are no more evidence than
+      // the most extreme ranking of the same number of models.
+      let minP = ranks.smallestPossibleP ?? 0
+      let interval = minP < GroupComparison.significanceLevel ? means.interval : nil
+      return .init(difference: Estimate(value: means.difference.value, interval: interval), p: max(means.p, minP))
+    case .pooled(let means): return .init(difference: means.difference, p: means.p)
+    }
   }
 }

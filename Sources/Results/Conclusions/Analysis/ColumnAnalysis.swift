@@ -247,7 +247,7 @@ private struct ArmCells {
     images = Dictionary(grouping: values.indices) { classes[$0] * column.values.count + values[$0] }
   }
 
-  /// Returns a number for each image, which the images that can be compared have in common: those of a class.
+  /// Returns the stratum of each image: its class, or its fold and class. Only images of one stratum are compared.
   func strata(withinFolds: Bool) -> [Int] {
     let classCount = (pooled.classes.max() ?? 0) + 1
     return withinFolds ? zip(pooled.foldIndices, pooled.classes).map { $0 * classCount + $1 } : pooled.classes

@@ -40,7 +40,7 @@ package struct ExperimentAnalysis: Sendable {
 
   /// - Parameter areDefaults: whether `planned` are the default comparisons, since the study file has none.
   init(
-    _ leaderboard: Leaderboard, arms: [ArmAnalysis], metrics: [Metric], planned: [PlannedComparison], areDefaults: Bool,
+    _ leaderboard: Leaderboard, arms: [ArmAnalysis], planned: [PlannedComparison], areDefaults: Bool,
     plan: AnalysisPlan?
   ) {
     let experiment = leaderboard.experiment
@@ -50,7 +50,7 @@ package struct ExperimentAnalysis: Sendable {
     judgedArms = arms.filter { arm in
       !experiment.isOptional(arm.settings) || planned.contains { [$0.arm, $0.reference].contains(arm.name) }
     }
-    self.metrics = metrics.filter { metric in arms.contains { !$0.values(of: metric).isEmpty } }
+    metrics = Self.reportedMetrics(experiment, planned).filter(arms.haveValues)
     let inTime = planned.filter { plan?.lateAddition(of: $0) == nil }
     let main = inTime.isEmpty ? planned : inTime
     mainReference = arms.first { $0.name == main.first?.reference } ?? arms[0]
@@ -194,7 +194,7 @@ package struct ExperimentAnalysis: Sendable {
 
   /// Returns the metrics that the report shows: planned metrics, metrics of predictions, and the fractions of heatmaps
   /// inside the mask and on the shortcut.
-  package static func reportedMetrics(_ experiment: Experiment, _ planned: [PlannedComparison]) -> [Metric] {
+  private static func reportedMetrics(_ experiment: Experiment, _ planned: [PlannedComparison]) -> [Metric] {
     let shortcutFraction = experiment.source.shortcutFraction
     return (Metric.all(regions: experiment.source.format.regionNames) + Metric.scoped).filter { metric in
       let isReportedByDefault =

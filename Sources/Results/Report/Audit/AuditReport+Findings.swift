@@ -1,5 +1,4 @@
 import Conclusions
-import Documents
 import Files
 import Models
 import Statistics

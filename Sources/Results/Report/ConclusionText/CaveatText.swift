@@ -1,6 +1,5 @@
 import Conclusions
 import Documents
-import Files
 import Studies
 
 /// The words for a `Caveat`.

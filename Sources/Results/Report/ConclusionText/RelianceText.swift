@@ -1,7 +1,4 @@
 import Conclusions
-import Documents
-import Files
-import Studies
 import TrialResults
 
 extension BackgroundGap {

@@ -109,9 +109,9 @@ extension ColumnAnalysis {
   var adjustmentSentences: [String] {
     adjustments.compactMap { adjustment in
       let comparison = adjustment.comparison
-      let gain = adjustment.balanced.map { difference in
-        let (before, after) = MetricUnit.fraction.texts(difference.reference, difference.arm)
-        let change = Self.text(Estimate(value: difference.arm - difference.reference, interval: difference.interval))
+      let gain = adjustment.balanced.map { balanced in
+        let (before, after) = MetricUnit.fraction.texts(balanced.reference, balanced.arm)
+        let change = Self.text(balanced.difference)
         return "the accuracy balanced over classes and groups from \(before) to \(after), by \(change)"
       }
       let cost = comparison.effect.map {

@@ -49,10 +49,6 @@ struct ColumnSummary: Encodable {
   let adjustments: [Adjustment]
 
   init(_ analysis: ColumnAnalysis) {
-    func numbers(_ value: Double?, _ interval: ConfidenceInterval?) -> [String: Double] {
-      ["difference": value, "lower": interval?.lower, "upper": interval?.upper].compactMapValues(\.self)
-    }
-
     let column = analysis.column
     let classes = analysis.experiment.source.format.classes
     experiment = analysis.experiment.name
@@ -74,11 +70,10 @@ struct ColumnSummary: Encodable {
         patients: cell.patientCount, accuracy: accuracies.compactMapValues(\.self))
     }
     adjustments = analysis.adjustments.map { adjustment in
-      let overall = adjustment.comparison.effect?.difference
-      return Adjustment(
+      Adjustment(
         arm: adjustment.comparison.arm.name, reference: adjustment.comparison.reference.name,
-        balanced: numbers(adjustment.balanced.map { $0.arm - $0.reference }, adjustment.balanced?.interval),
-        overall: numbers(overall?.value, overall?.interval))
+        balanced: adjustment.balanced?.difference.fields(valueKey: "difference") ?? [:],
+        overall: adjustment.comparison.effect?.difference.fields(valueKey: "difference") ?? [:])
     }
   }
 }

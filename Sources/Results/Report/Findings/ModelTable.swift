@@ -142,10 +142,7 @@ extension ModelTable: Encodable {
     try container.encode(members.map(\.trial.id), forKey: .trials)
     try container.encodeIfPresent(threshold, forKey: .threshold)
     let results = rows.map { row in
-      let metrics = zip(quantities, row.estimates).map { quantity, estimate in
-        let values = ["value": estimate?.value, "lower": estimate?.interval?.lower, "upper": estimate?.interval?.upper]
-        return (quantity.rawValue, values.compactMapValues(\.self))
-      }
+      let metrics = zip(quantities, row.estimates).map { ($0.rawValue, $1?.fields(valueKey: "value") ?? [:]) }
       return Results(name: row.name, metrics: Dictionary(uniqueKeysWithValues: metrics))
     }
     try container.encode(results, forKey: .testSets)

@@ -61,11 +61,7 @@ struct Summary: Encodable {
       failureRate = try? rateInterval(arm.counts.excluded, of: arm.counts.finished)
       var means: [String: [String: Double]] = [:]
       for metric in experiment.metrics {
-        guard let estimate = arm.estimate(of: metric) else { continue }
-        let values: [String: Double?] = [
-          "mean": estimate.value, "lower": estimate.interval?.lower, "upper": estimate.interval?.upper,
-        ]
-        means[metric.name] = values.compactMapValues(\.self)
+        means[metric.name] = arm.estimate(of: metric)?.fields(valueKey: "mean")
       }
       self.means = means
       classes = experiment.source.format.classes
@@ -230,5 +226,12 @@ struct VerdictSummary: Encodable {
         difference: difference?.value, lower: difference?.interval?.lower, upper: difference?.interval?.upper,
         outcome: row.outcome.word, needs: row.needText)
     }
+  }
+}
+
+extension Estimate {
+  /// Returns the value and, if there is an interval, its ends `lower` and `upper`.
+  func fields(valueKey: String) -> [String: Double] {
+    [valueKey: value, "lower": interval?.lower, "upper": interval?.upper].compactMapValues(\.self)
   }
 }

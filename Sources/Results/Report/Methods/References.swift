@@ -1,5 +1,4 @@
 import Attribution
-import Conclusions
 import Foundation
 import Mitigations
 import Studies

@@ -1,4 +1,5 @@
 import Search
+import Statistics
 import Studies
 
 /// The trials of an arm that have the same settings, and their value on validation images.
@@ -91,7 +92,7 @@ extension [TrialRecord] {
   /// Returns the mean of a validation metric, in which folds and missing models count as in a `Configuration`; `nil` if
   /// no trial counts.
   package func meanCountingMissingModels(of value: (TrialRecord) -> Double?) -> Double? {
-    valuesByFold(value).sorted { $0.key < $1.key }.map(\.value).mean
+    valuesByFold(value).valuesInKeyOrder.mean
   }
 
   fileprivate func valuesByFold(_ value: (TrialRecord) -> Double?) -> [Int: Double] {

@@ -1,5 +1,3 @@
-import Studies
-
 /// The metric on validation images by which some models are ranked.
 package enum SelectionMetric: String, Codable, Sendable {
   case robustAccuracy = "validation_robust_accuracy"

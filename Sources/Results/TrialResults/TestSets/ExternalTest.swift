@@ -92,7 +92,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     for record in records {
       guard let logits = stored.logits[record.trial.id] else { continue }
       modelDigests[record.trial.id] = record.result?.modelDigest
-      let all = logits.predictions(trueClasses: stored.trueClasses, record.result?.operatingPoint)
+      let all = ClassLogits.mean(of: [(logits, record.result?.operatingPoint)], stored.trueClasses)
       metrics[record.trial.id] = all?.subset(evidence).map { PredictionMetrics($0, format: format) }
     }
     predictions[experiment.name] = stored

@@ -160,7 +160,6 @@ package struct TestSets: Sendable {
   package func completing(_ records: [TrialRecord]) -> [TrialRecord] {
     var completed = records.map { record in
       var record = record
-
       record.scopedMetrics = scopedMetrics(of: record)
       return record
     }
@@ -271,24 +270,12 @@ extension TestSets {
       return LinearizedMetric(meanOf: values, strata: classes)
     }
 
-    /// The accuracy in the class in which it is lowest.
-    func worstAccuracy() -> LinearizedMetric? {
-      let cells = Dictionary(grouping: classes.indices) { classes[$0] }
-      let accuracies = cells.sorted { $0.key < $1.key }.compactMap { _, members in
-        var outcomes = [Double?](repeating: nil, count: classes.count)
-        for image in members {
-          outcomes[image] = set.predictions.predictedClasses[image] == classes[image] ? 1 : 0
-        }
-        return LinearizedMetric(meanOf: outcomes)
-      }
-      return accuracies.min { $0.value < $1.value }
-    }
-
     if let method = metric.method {
       return meanOverClasses(record.result?.imageMetrics[method]?[metric.quantity].map { $0.map(Double.init) })
     }
     return switch metric.quantity {
-    case .worstClassAccuracy: worstAccuracy()
+    case .worstClassAccuracy:
+      (0..<set.predictions.classCount).compactMap { set.predictions.accuracy(ofClass: $0) }.min { $0.value < $1.value }
     case .worstGroupAccuracy: nil
     case let quantity where quantity.isOfSwapTest: record.result?.swap?[quantity]?.accuracy
     case let quantity where quantity.changesMaskedRegions:
@@ -298,7 +285,7 @@ extension TestSets {
   }
 }
 
-/// What the models have in common whose predictions are pooled: together, they have tested each image at most once.
+/// The key of models whose predictions are pooled: together, they have tested each image at most once.
 private struct Round: Hashable {
   let experiment: String
   let arm: String

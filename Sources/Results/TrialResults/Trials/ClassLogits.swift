@@ -1,6 +1,5 @@
 import Foundation
 import Statistics
-import Studies
 
 /// The calibrated logit of each class for the test images.
 package struct ClassLogits: Sendable, Equatable {
@@ -65,14 +64,8 @@ extension ClassLogits: Codable {
 }
 
 extension ClassLogits {
-  /// Returns `nil` unless there are logits for all images.
-  /// - Parameter operatingPoint: `nil` to predict the most probable class.
-  func predictions(trueClasses: [Int], _ operatingPoint: OperatingPoint?) -> ClassifierPredictions? {
-    Self.mean(of: [(self, operatingPoint)], trueClasses)
-  }
-
   /// Returns the predictions of several models together, which are those of their `Pipeline`; `nil` unless all have
-  /// logits for all images.
+  /// logits for all images. A model without an operating point predicts the most probable class.
   static func mean(
     of models: [(logits: ClassLogits, operatingPoint: OperatingPoint?)], _ trueClasses: [Int]
   ) -> ClassifierPredictions? {

@@ -1,5 +1,4 @@
 import Attribution
-import Studies
 
 /// The loss and accuracy of one training epoch, and of the validation after it.
 package struct EpochResult: Codable, Sendable, Equatable {

@@ -1,7 +1,6 @@
 import Documents
 import Foundation
 import Statistics
-import Studies
 
 /// A model's decision on the patient of each test image.
 ///

@@ -49,15 +49,7 @@ package struct PredictionMetrics: Codable, Sendable, Equatable {
 extension ClassifierPredictions {
   /// Returns one of `Quantity.predictionQuantities`, or `nil` if it is undefined.
   func linearized(_ quantity: Metric.Quantity) -> LinearizedMetric? {
-    func accuracy(ofClass onlyClass: Int? = nil, strata: [Int]? = nil) -> LinearizedMetric? {
-      let outcomes = zip(trueClasses, predictedClasses).map { trueClass, predicted -> Double? in
-        if let onlyClass, trueClass != onlyClass { return nil }
-        return trueClass == predicted ? 1 : 0
-      }
-      return LinearizedMetric(meanOf: outcomes, strata: strata)
-    }
-
-    return switch quantity {
+    switch quantity {
     case .testAccuracy: accuracy()
     case .balancedAccuracy: accuracy(strata: trueClasses)
     case .sensitivity: classCount == 2 ? accuracy(ofClass: positiveClass) : nil
@@ -68,6 +60,15 @@ extension ClassifierPredictions {
     case .brierScore: linearizedBrierScore
     default: nil
     }
+  }
+
+  /// Returns the accuracy on all observations or on those of one class; `nil` if there are none.
+  func accuracy(ofClass onlyClass: Int? = nil, strata: [Int]? = nil) -> LinearizedMetric? {
+    let outcomes = zip(trueClasses, predictedClasses).map { trueClass, predicted -> Double? in
+      if let onlyClass, trueClass != onlyClass { return nil }
+      return trueClass == predicted ? 1 : 0
+    }
+    return LinearizedMetric(meanOf: outcomes, strata: strata)
   }
 
   /// AUROC and average precision are arguments, since they take long to compute, and the caller needs them too.
@@ -96,7 +97,6 @@ package func balancedAccuracy(_ isCorrect: [Bool], classes: [Int]) -> Double {
   guard Set(counts.values.map(\.total)).count > 1 else {
     return Double(isCorrect.count { $0 }) / Double(max(isCorrect.count, 1))
   }
-  // The counts are sorted, since the order of a dictionary, and thus the rounding of a sum, changes from run to run.
-  let accuracies = counts.sorted { $0.key < $1.key }.map { Double($0.value.correct) / Double($0.value.total) }
+  let accuracies = counts.valuesInKeyOrder.map { Double($0.correct) / Double($0.total) }
   return accuracies.reduce(0, +) / Double(accuracies.count)
 }

@@ -19,7 +19,7 @@ package struct RegionOverlap: Codable, Sendable, Equatable {
     let coefficients = maps.enumerated().compactMap { image, map in
       images.hasMask[image] ? map.dice(with: images.mask(of: .inside, image: image)) : nil
     }
-    dice = coefficients.isEmpty ? nil : coefficients.reduce(0, +) / Double(coefficients.count)
+    dice = coefficients.mean
     missingFraction = Double(maps.count { $0.area == 0 }) / Double(maps.count)
   }
 }

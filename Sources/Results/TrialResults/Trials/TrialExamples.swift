@@ -217,9 +217,6 @@ extension TrialResult {
     guard let logits else { return [] }
     let wrong = predictions.indices.prefix(logits.imageCount).filter { predictions[$0] != trueClasses[$0] }
     let errors = wrong.map { (image: $0, logOdds: logOdds(logits: logits[$0])[predictions[$0]]) }
-    return errors.sorted { first, second in
-      guard first.logOdds == second.logOdds else { return first.logOdds > second.logOdds }
-      return first.image < second.image
-    }
+    return errors.sorted { ($1.logOdds, $0.image) < ($0.logOdds, $1.image) }
   }
 }

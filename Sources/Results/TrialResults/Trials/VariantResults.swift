@@ -1,5 +1,4 @@
 import Images
-import Studies
 
 /// The results of a model on the variants of the test images, which show the causal effect of a region on predictions.
 package struct VariantResults: Codable, Sendable, Equatable {
