@@ -61,10 +61,8 @@ package struct DataReport: Sendable {
   /// Writes the page and the table into a directory, which is created if necessary. Returns the page's path.
   package func write(to directory: URL) throws -> URL {
     try directory.makeDirectory()
-    try DurableFile.write(Data(table.utf8), to: directory.appending(path: "images.csv").path)
-    let page = directory.appending(path: "data.html")
-    try DurableFile.write(Data(try html().utf8), to: page.path)
-    return page
+    try directory.writeFile("images.csv", text: table)
+    return try directory.writeFile("data.html", text: html())
   }
 }
 

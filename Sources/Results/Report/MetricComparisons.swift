@@ -16,7 +16,7 @@ package struct MetricComparisons: Encodable {
   package init(_ report: StudyReport, by metrics: [Metric]) {
     let experiments = report.analysis.experiments
     var all = metrics.flatMap { metric in experiments.flatMap { $0.allComparisons(by: metric) } }
-    let added = all.indices.filter { all[$0].correction == nil && all[$0].test != nil }
+    let added = all.indices.filter { all[$0].adjustedP == nil && all[$0].test != nil }
     for index in added {
       all[index].applyBonferroniCorrection(comparisonCount: report.analysis.totalComparisonCount + added.count)
     }

@@ -113,21 +113,16 @@ package struct StudyReport: Sendable {
       return directory.appending(path: "summary.json")
     }
     try document.writeFigures(to: directory)
-    try DurableFile.write(Data(try page(document).utf8), to: directory.appending(path: "report.html").path)
-    return directory.appending(path: "report.html")
+    return try directory.writeFile("report.html", text: page(document))
   }
 
   private func writeTables(to directory: URL) throws {
     let results = ResultsTable(analysis.records, external: testSets.external.filter { !$0.imageCounts.isEmpty })
-    try DurableFile.write(Data(results.csv.utf8), to: directory.appending(path: "results.csv").path)
+    try directory.writeFile("results.csv", text: results.csv)
     let classes = ResultsTable.byClass(analysis.records)
-    if !classes.rows.isEmpty {
-      try DurableFile.write(Data(classes.csv.utf8), to: directory.appending(path: "classes.csv").path)
-    }
+    if !classes.rows.isEmpty { try directory.writeFile("classes.csv", text: classes.csv) }
     let curves = ResultsTable.byEpoch(analysis.records)
-    if !curves.rows.isEmpty {
-      try DurableFile.write(Data(curves.csv.utf8), to: directory.appending(path: "curves.csv").path)
-    }
+    if !curves.rows.isEmpty { try directory.writeFile("curves.csv", text: curves.csv) }
     let means = analysis.experiments.flatMap { $0.arms.map($0.members(of:)) }
     let images = ImageTable(analysis.records, testSets: testSets, means: means)
     if !images.isEmpty {

@@ -93,7 +93,7 @@ package struct Analysis: Sendable {
     for experiment in experiments.indices {
       for (index, comparison) in experiments[experiment].comparisons.enumerated() where isMember(comparison) {
         let isPlanned = comparison.role == .planned
-        experiments[experiment].comparisons[index].correction = ArmComparison.Correction(
+        experiments[experiment].comparisons[index].setCorrection(
           comparisonCount: (isPlanned ? plannedCount : compared.count) + removedCount, p: adjustedP.removeFirst(),
           worstRankP: adjustedWorstRankP.removeFirst())
       }

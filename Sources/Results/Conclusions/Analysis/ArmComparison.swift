@@ -38,15 +38,6 @@ package struct ArmComparison: Sendable {
     case pooled(PooledDifference)
   }
 
-  /// The result of a correction for multiple comparisons.
-  package struct Correction: Sendable {
-    /// The number of comparisons that the p-values are corrected for.
-    package let comparisonCount: Int
-
-    package let p: Double?
-    var worstRankP: Double?
-  }
-
   /// The reason why two arms cannot be compared.
   package enum Obstacle: Codable, Sendable, Equatable {
     case noModels(arm: String, trials: TrialCounts)
@@ -86,15 +77,12 @@ package struct ArmComparison: Sendable {
   /// test would need the size of the difference between a value and a failure.
   package private(set) var worstRank: WorstRankComparison?
 
-  /// The correction of the p-values; `nil` until it is known with which others the comparison is corrected.
-  package var correction: Correction?
-
-  package var adjustedP: Double? { correction?.p }
-
-  package var adjustedWorstRankP: Double? { correction?.worstRankP }
+  /// The p-values after the correction for multiple comparisons; `nil` without a test, and until they are corrected.
+  package private(set) var adjustedP: Double?
+  package private(set) var adjustedWorstRankP: Double?
 
   /// The number of comparisons that are corrected together, this one included.
-  package var familySize: Int { max(correction?.comparisonCount ?? 1, 1) }
+  package private(set) var familySize = 1
 
   package init(experiment: Experiment, metric: Metric, arm: ArmAnalysis, reference: ArmAnalysis, role: Role) {
     self.experiment = experiment
@@ -138,9 +126,15 @@ package struct ArmComparison: Sendable {
       min(p * Double(count), 1)
     }
 
-    correction = Correction(
+    setCorrection(
       comparisonCount: count, p: effect.map { corrected($0.p) },
       worstRankP: worstRank.map { corrected($0.mannWhitney.p) })
+  }
+
+  mutating func setCorrection(comparisonCount: Int, p: Double?, worstRankP: Double?) {
+    familySize = max(comparisonCount, 1)
+    adjustedP = p
+    adjustedWorstRankP = worstRankP
   }
 
   /// Compares the models alone by means and by ranks, as matched pairs if there are any; `nil` if an arm has no values.

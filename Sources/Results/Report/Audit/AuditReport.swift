@@ -51,9 +51,7 @@ package struct AuditReport {
     let document = try document()
     try directory.makeDirectory()
     try document.writeFigures(to: directory)
-    let page = directory.appending(path: "report.html")
-    try DurableFile.write(Data(HTMLWriter.page(document).utf8), to: page.path)
-    return page
+    return try directory.writeFile("report.html", text: HTMLWriter.page(document))
   }
 
   private func document() throws -> Document {

@@ -21,8 +21,8 @@ struct Document {
     let folder = directory.appending(path: "figures")
     try folder.makeDirectory()
     for figure in Self.figures(sections.flatMap(\.blocks)) {
-      try DurableFile.write(Data(figure.svgFile.utf8), to: folder.appending(path: "\(figure.name).svg").path)
-      try DurableFile.write(Data(figure.data.csv.utf8), to: folder.appending(path: "\(figure.name).csv").path)
+      try folder.writeFile("\(figure.name).svg", text: figure.svgFile)
+      try folder.writeFile("\(figure.name).csv", text: figure.data.csv)
     }
   }
 
@@ -34,6 +34,16 @@ struct Document {
       default: []
       }
     }
+  }
+}
+
+extension URL {
+  /// Writes a text file into this directory, and returns its path.
+  @discardableResult
+  func writeFile(_ name: String, text: String) throws -> URL {
+    let file = appending(path: name)
+    try DurableFile.write(Data(text.utf8), to: file.path)
+    return file
   }
 }
 
