@@ -61,10 +61,8 @@ package struct DataReport: Sendable {
   /// Writes the page and the table into a directory, which is created if necessary. Returns the page's path.
   package func write(to directory: URL) throws -> URL {
     try directory.makeDirectory()
-    try DurableFile.write(Data(table.utf8), to: directory.appending(path: "images.csv").path)
-    let page = directory.appending(path: "data.html")
-    try DurableFile.write(Data(try html().utf8), to: page.path)
-    return page
+    try directory.writeFile("images.csv", text: table)
+    return try directory.writeFile("data.html", text: html())
   }
 }
 
@@ -98,10 +96,8 @@ struct DataSection {
     }
     let imageSection = Section(id: id, title: "Experiment \(item.name)", blocks: blocks)
     let warnings = [item.summary?.unusableFiles.summary].compactMap(\.self) + (item.summary?.warnings ?? []).map(\.text)
-    guard !warnings.isEmpty else { return [imageSection] }
     let caveats = Section(
-      id: "\(id)-caveats", title: "Caveats for experiment \(item.name)", style: .warning,
-      blocks: [.list(warnings)])
+      id: "\(id)-caveats", title: "Caveats for experiment \(item.name)", style: .warning, blocks: [.list(warnings)])
     return [caveats, imageSection]
   }
 

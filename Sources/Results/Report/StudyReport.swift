@@ -40,8 +40,8 @@ package struct StudyReport: Sendable {
   /// Heatmaps of a model of each arm.
   let examples: [ExampleMap]
 
-  let regions: [RegionExample]
-  let swaps: [SwapExample]
+  let regions: [SavedExample]
+  let swaps: [SavedExample]
 
   let dataWarnings: [DataWarning]
   let testSets: TestSets
@@ -67,8 +67,6 @@ package struct StudyReport: Sendable {
 
   package var caveats: [String] { findings.caveats }
 
-  private(set) var remarks: [Remark] = []
-
   /// Whether pending trials are still being trained, so that there is no verdict yet.
   let isInterim: Bool
 
@@ -77,9 +75,8 @@ package struct StudyReport: Sendable {
   ///   - caveats: those about results that could not be read.
   package init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
-    images: [ExampleImage], examples: [ExampleMap], regions: [RegionExample] = [], swaps: [SwapExample] = [],
-    datasets: [DatasetRecord] = [],
-    externalTests: [ExternalTest] = [], caveats: [Caveat] = [],
+    images: [ExampleImage], examples: [ExampleMap], regions: [SavedExample] = [], swaps: [SavedExample] = [],
+    datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], caveats: [Caveat] = [],
     versions: SoftwareVersions, isContinuing: Bool = false
   ) {
     self.study = study
@@ -97,7 +94,6 @@ package struct StudyReport: Sendable {
     unusableFiles = (datasets.flatMap(\.unusableFiles.lines) + externalTests.flatMap(\.unusableFiles)).uniqued()
     self.versions = versions
     isInterim = isContinuing && analysis.counts.pending > 0
-    remarks = makeRemarks()
   }
 
   /// Writes `results.csv`, `images.csv` (if there are metrics per image), `summary.json`, the report and its figures
@@ -117,21 +113,16 @@ package struct StudyReport: Sendable {
       return directory.appending(path: "summary.json")
     }
     try document.writeFigures(to: directory)
-    try DurableFile.write(Data(try page(document).utf8), to: directory.appending(path: "report.html").path)
-    return directory.appending(path: "report.html")
+    return try directory.writeFile("report.html", text: page(document))
   }
 
   private func writeTables(to directory: URL) throws {
     let results = ResultsTable(analysis.records, external: testSets.external.filter { !$0.imageCounts.isEmpty })
-    try DurableFile.write(Data(results.csv.utf8), to: directory.appending(path: "results.csv").path)
+    try directory.writeFile("results.csv", text: results.csv)
     let classes = ResultsTable.byClass(analysis.records)
-    if !classes.rows.isEmpty {
-      try DurableFile.write(Data(classes.csv.utf8), to: directory.appending(path: "classes.csv").path)
-    }
+    if !classes.rows.isEmpty { try directory.writeFile("classes.csv", text: classes.csv) }
     let curves = ResultsTable.byEpoch(analysis.records)
-    if !curves.rows.isEmpty {
-      try DurableFile.write(Data(curves.csv.utf8), to: directory.appending(path: "curves.csv").path)
-    }
+    if !curves.rows.isEmpty { try directory.writeFile("curves.csv", text: curves.csv) }
     let means = analysis.experiments.flatMap { $0.arms.map($0.members(of:)) }
     let images = ImageTable(analysis.records, testSets: testSets, means: means)
     if !images.isEmpty {

@@ -20,13 +20,11 @@ struct Document {
   func writeFigures(to directory: URL) throws {
     let folder = directory.appending(path: "figures")
     try folder.makeDirectory()
-    for figure in figures {
-      try DurableFile.write(Data(figure.svgFile.utf8), to: folder.appending(path: "\(figure.name).svg").path)
-      try DurableFile.write(Data(figure.data.csv.utf8), to: folder.appending(path: "\(figure.name).csv").path)
+    for figure in Self.figures(sections.flatMap(\.blocks)) {
+      try folder.writeFile("\(figure.name).svg", text: figure.svgFile)
+      try folder.writeFile("\(figure.name).csv", text: figure.data.csv)
     }
   }
-
-  var figures: [Figure] { sections.flatMap { Self.figures($0.blocks) } }
 
   private static func figures(_ blocks: [Block]) -> [Figure] {
     blocks.flatMap { block -> [Figure] in
@@ -39,6 +37,17 @@ struct Document {
   }
 }
 
+extension URL {
+  /// Writes a text file into this directory, and returns its path.
+  @discardableResult
+  func writeFile(_ name: String, text: String) throws -> URL {
+    let file = appending(path: name)
+    try DurableFile.write(Data(text.utf8), to: file.path)
+    return file
+  }
+}
+
+/// A part of a page. The page omits empty blocks, and sections that have no others.
 struct Section {
   enum Style: String {
     case plain
@@ -75,9 +84,10 @@ indirect enum Block {
   /// Monospaced text with its line breaks.
   case preformatted(String)
 
-  /// Whether the block would show nothing: an empty table, or collapsed content of such tables.
+  /// Whether the block would show nothing: an empty table or list, or collapsed content of such blocks.
   var isEmpty: Bool {
     switch self {
+    case .list(let items): items.isEmpty
     case .table(let table): table.isEmpty
     case .details(_, let blocks): blocks.allSatisfy(\.isEmpty)
     default: false
