@@ -13,16 +13,16 @@ struct AgentStateMachineTests {
   }
 
   @Test mutating func `older agent is terminated, then killed, then given way to`() {
-    expect(.lockRefused, at: 0, gives: [.terminateOlderAgent])
-    expect(.lockRefused, at: 2, gives: [.killOlderAgent])
-    expect(.lockRefused, at: 10, gives: [])
-    #expect(machine.phase == .ended(.lockedOut))
+    expect(.lockBusy, at: 0, gives: [.terminateOlderAgent])
+    expect(.lockBusy, at: 2, gives: [.killOlderAgent])
+    expect(.lockBusy, at: 10, gives: [])
+    #expect(machine.phase == .ended(.lockTimedOut))
   }
 
   @Test mutating func `outdated worker ends before any starts, and current one keeps running`() {
     expect(.locked(current: ["a"], outdated: ["b"]), at: 0, gives: [.terminate(worker: "b")])
     expect(.observed(.available, ready: ["b", "c"]), at: 1, gives: [])
-    expect(.exited(worker: "b"), at: 2, gives: [.announceWorkers])
+    expect(.exited(worker: "b"), at: 2, gives: [.adoptWorkers])
     expect(.observed(.available, ready: ["a", "b"]), at: 2, gives: [.start(worker: "b")])
     expect(.tick, at: 14, gives: [])
     expect(.tick, at: 15, gives: [.checkConnection])
@@ -33,7 +33,7 @@ struct AgentStateMachineTests {
 
   @Test mutating func `worker that hangs is killed even if the host has become available again`() {
     let inUse = HostAvailability.inUse(user: "alice")
-    expect(.locked(current: ["a"], outdated: []), at: 0, gives: [.announceWorkers])
+    expect(.locked(current: ["a"], outdated: []), at: 0, gives: [.adoptWorkers])
     expect(.observed(inUse, ready: ["b"]), at: 1, gives: [.report(inUse), .terminate(worker: "a")])
     expect(.observed(inUse, ready: ["b"]), at: 2, gives: [])
     expect(.observed(.available, ready: ["a"]), at: 3, gives: [.report(.available)])
@@ -44,11 +44,11 @@ struct AgentStateMachineTests {
   }
 
   @Test mutating func `stop outlasts the connection, but not a worker that cannot be killed`() {
-    expect(.locked(current: ["a"], outdated: []), at: 0, gives: [.announceWorkers])
+    expect(.locked(current: ["a"], outdated: []), at: 0, gives: [.adoptWorkers])
     expect(.stopRequested(.removingFiles), at: 1, gives: [.terminate(worker: "a")])
     expect(.disconnected, at: 2, gives: [])
     expect(.observed(.available, ready: ["b"]), at: 3, gives: [])
-    #expect(machine.phase == .stopping(deadline: .seconds(10), ending: .removingFiles))
+    #expect(machine.phase == .stopping(deadline: .seconds(10), reason: .removingFiles))
     expect(.tick, at: 10, gives: [.kill(worker: "a")])
     #expect(machine.phase == .ended(.removingFiles))
   }

@@ -235,6 +235,27 @@ extension String {
     }
   }
 
+  @Test func `agent removes its files although the connection is lost during the stop`() throws {
+    let sandbox = try StudySandbox()
+    let files = sandbox.root.appending(path: "sweeps/s/lab1")
+    try FileManager.default.createDirectory(at: files, withIntermediateDirectories: true)
+    // The log does not fit into the pipe, so that the agent is still sending it when `head` exits.
+    try Data(count: 1_000_000).write(to: files.appending(path: "lab1-1.log"))
+    try sandbox.write(
+      """
+      {"studyDirectoryName": "s", "host": "lab1", "endpoint": "tcp://127.0.0.1:1", "key": "", "threads": 1, \
+      "workers": [{"number": 1, "name": "lab1-1", "logOffset": 0}], "device": "cpu", "python": "python3", \
+      "environment": {}, "isIdleOnly": false, "nice": 0}
+      finish
+
+      """, to: "input")
+    let shell = try ProgramRun(
+      ["-c", #""$0" agent <input | head -c 1000"#, ProgramRun.program.path], in: sandbox.root,
+      program: URL(filePath: "/bin/sh"))
+    #expect(try shell.waitForExit() == 0)
+    #expect(!FileManager.default.fileExists(atPath: files.path), "\(shell.errors)")
+  }
+
   @Test func `tunnel is suggested only if the network blocks a running worker`() throws {
     let sandbox = try StudySandbox()
     let path = try sandbox.run("keys", "make", "lab1").output.trimmingCharacters(in: .newlines)

@@ -4,8 +4,8 @@ package enum AgentCommand: String {
   case stop
 
   /// Stop the workers and remove their files, since the study is complete or the host was removed from the host file.
-  case finish
+  case stopAndCleanUp = "finish"
 
-  /// Forgets the failures of the workers; see `Launcher.handle`.
+  /// Reset the failure counts of the workers; see `Launcher.handle`.
   case resetFailures = "reset-failures"
 }

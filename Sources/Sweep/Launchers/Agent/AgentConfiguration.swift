@@ -40,9 +40,11 @@ struct AgentConfiguration: Codable, Equatable {
 
   var isIdleOnly = false
   var nice = 0
+
+  /// The cores or the part of a GPU that each worker reserves.
   var share: MachineShare?
 
-  /// Remains valid if another host with the same home directory replaces the file, unlike the path in `/proc/self/exe`.
+  /// Unlike the target of `/proc/self/exe`, it remains valid if a host with the same home directory replaces the file.
   static var programPath: String { CommandLine.arguments[0] }
 
   /// The end of the shell script that starts a worker: executes its command line, `"$@"`.
@@ -63,8 +65,6 @@ struct AgentConfiguration: Codable, Equatable {
     configuration.hours = nil
     configuration.isIdleOnly = false
     configuration.share = nil
-    let encoder = JSONEncoder()
-    encoder.outputFormatting = .sortedKeys
-    return sha256(try encoder.encode(configuration) + Data(Self.programPath.utf8))
+    return sha256(try JSONEncoder.stable.encode(configuration) + Data(Self.programPath.utf8))
   }
 }

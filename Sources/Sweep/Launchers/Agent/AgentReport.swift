@@ -8,13 +8,12 @@ package enum AgentReport: Codable, Equatable {
   /// A worker is running. It may have been running before the agent was started.
   case started(worker: Int)
 
-  /// No process of this worker is left from earlier agents. `identity` identifies the last such process, if it is
-  /// known.
+  /// This worker is not running. `identity` is that of its last process under a previous agent, if it is known.
   case absent(name: String, identity: String?)
 
   case log(worker: Int, bytes: Data)
 
-  /// A worker has exited; see `WorkerSlot.ExitReport`. `willRestart` says whether the agent will restart it.
+  /// A worker has exited; see `WorkerSlot.ExitReport`. `willRestart` is whether the agent will restart it.
   case exited(worker: Int, identity: String, description: String, crash: String?, isClean: Bool, willRestart: Bool)
 
   /// A problem to be displayed that does not stop the workers.

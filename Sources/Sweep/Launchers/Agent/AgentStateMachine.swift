@@ -2,39 +2,39 @@
 /// actions. Workers are identified by their names.
 ///
 /// Invariants:
-/// - A worker is started only while the agent is serving and the host is available, and never beside its last process.
+/// - A worker is started only in the phase `running` on an available host, and never while its previous process runs.
 /// - A process is terminated once, and killed only after `gracePeriod`.
 /// - A lost connection stops no worker, and does not interrupt a stop.
 package struct AgentStateMachine {
   package enum Phase: Equatable {
-    /// An older agent may still be waiting on a lost connection. It has no state to lose.
+    /// An older agent may still be waiting on a lost connection. It can be killed safely.
     case locking
 
-    /// Waits for the end of the workers that were started with another configuration.
+    /// Waits until the workers that were started with another configuration have exited.
     case replacing(deadline: Duration)
 
-    case serving
-    case stopping(deadline: Duration, ending: Ending)
-    case ended(Ending)
+    case running
+    case stopping(deadline: Duration, reason: ExitReason)
+    case ended(ExitReason)
   }
 
-  package enum Ending: Equatable {
-    case lockedOut
+  package enum ExitReason: Equatable {
+    case lockTimedOut
     case keepingFiles
     case removingFiles
   }
 
   package enum Input {
-    case lockRefused
+    case lockBusy
 
-    /// This is now the host's only agent, and has found the running workers of earlier ones.
+    /// This is now the host's only agent, and has found the running workers of previous ones.
     case locked(current: [String], outdated: [String])
 
-    /// The state of the host, and the workers that are due and have their share of it.
+    /// `ready` are the workers whose restart delay has passed, and whose cores or GPUs are reserved.
     case observed(HostAvailability, ready: [String])
 
     case exited(worker: String)
-    case stopRequested(Ending)
+    case stopRequested(ExitReason)
     case disconnected
     case tick
   }
@@ -43,8 +43,8 @@ package struct AgentStateMachine {
     case terminateOlderAgent
     case killOlderAgent
 
-    /// Report which workers are running, and which are not, so that their trials need not wait for a timeout.
-    case announceWorkers
+    /// Take over the running workers, and report the others, so that their trials need not wait for a timeout.
+    case adoptWorkers
 
     case report(HostAvailability)
     case start(worker: String)
@@ -66,7 +66,7 @@ package struct AgentStateMachine {
   /// A process that waits for a disk or a file server survives even SIGKILL.
   private static let stopTimeout = gracePeriod + .seconds(1)
 
-  /// After this time, a worker that is rejected or crashes has exited.
+  /// By this time, a worker that is rejected or crashes would have exited.
   private static let connectionTimeout = Duration.seconds(15)
 
   private static let agentGracePeriod = Duration.seconds(2)
@@ -91,27 +91,27 @@ package struct AgentStateMachine {
 
   private mutating func handle(_ input: Input, at now: Duration) -> [Action] {
     switch (input, phase) {
-    case (.lockRefused, .locking) where now < Self.lockTimeout:
+    case (.lockBusy, .locking) where now < Self.lockTimeout:
       return [now < Self.agentGracePeriod ? .terminateOlderAgent : .killOlderAgent]
-    case (.lockRefused, .locking):
-      phase = .ended(.lockedOut)
+    case (.lockBusy, .locking):
+      phase = .ended(.lockTimedOut)
     case (.locked(let current, let outdated), .locking):
       phase = .replacing(deadline: now + Self.stopTimeout)
       markRunning(current + outdated, at: now)
       return terminate(outdated, at: now)
-    case (.observed(let observed, let ready), .serving):
+    case (.observed(let observed, let ready), .running):
       let reports: [Action] = observed == availability ? [] : [.report(observed)]
       availability = observed
       guard observed == .available else { return reports + terminate(processes.keys.sorted(), at: now) }
-      let idle = ready.filter { processes[$0] == nil }
-      markRunning(idle, at: now)
-      return reports + idle.map(Action.start)
+      let notRunning = ready.filter { processes[$0] == nil }
+      markRunning(notRunning, at: now)
+      return reports + notRunning.map(Action.start)
     case (.exited(let worker), _):
       processes[worker] = nil
-    case (.stopRequested(let ending), .serving):
-      phase = .stopping(deadline: now + Self.stopTimeout, ending: ending)
+    case (.stopRequested(let reason), .running):
+      phase = .stopping(deadline: now + Self.stopTimeout, reason: reason)
       return terminate(processes.keys.sorted(), at: now)
-    case (.disconnected, .locking), (.disconnected, .replacing), (.disconnected, .serving):
+    case (.disconnected, .locking), (.disconnected, .replacing), (.disconnected, .running):
       phase = .ended(.keepingFiles)
     case (.tick, _):
       return expireTimers(at: now)
@@ -153,10 +153,10 @@ package struct AgentStateMachine {
     let areStopped = !processes.keys.contains(where: isTerminating)
     switch phase {
     case .replacing(let deadline) where areStopped || now >= deadline:
-      phase = .serving
-      return [.announceWorkers]
-    case .stopping(let deadline, let ending) where areStopped || now >= deadline:
-      phase = .ended(ending)
+      phase = .running
+      return [.adoptWorkers]
+    case .stopping(let deadline, let reason) where areStopped || now >= deadline:
+      phase = .ended(reason)
       return []
     default: return []
     }

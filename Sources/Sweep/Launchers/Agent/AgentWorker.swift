@@ -20,28 +20,28 @@ final class AgentWorker {
     fileprivate var isAlive: Bool { startTicks != nil && AgentWorker.startTicks(of: processID) == startTicks }
   }
 
-  let number: Int
   private let directory: URL
   let slot: WorkerSlot
-  var log: LogFollower
+  var log: LogReader
+
+  /// The running process; `nil` if there is none.
   private(set) var record: Record?
 
-  /// The identity of the process that an earlier agent has recorded, even if it has ended.
-  private(set) var formerIdentity: String?
+  /// The identity of the process that a previous agent has recorded, even if it has ended.
+  private(set) var previousIdentity: String?
 
   /// Whether this agent started the process and therefore can get its exit status.
   private var isChild = false
 
-  /// - Parameter number: counts from 1; 0 for a process that will only be inspected or stopped.
-  init(number: Int = 0, name: String, directory: URL, logOffset: UInt64 = 0) {
-    self.number = number
+  /// Adopts the process that a previous agent has recorded, if it is still running.
+  init(name: String, directory: URL, logOffset: UInt64 = 0) {
     self.directory = directory
     slot = WorkerSlot(name: name, in: directory)
-    log = LogFollower(path: slot.logPath, offset: logOffset)
+    log = LogReader(path: slot.logPath, offset: logOffset)
     guard let bytes = FileManager.default.contents(atPath: recordPath),
       let record = try? JSONDecoder().decode(Record.self, from: bytes)
     else { return }
-    formerIdentity = record.identity
+    previousIdentity = record.identity
     guard record.isAlive else { return }
     self.record = record
     slot.recordStart(of: record.processID, as: PeerIdentity(record.identity), at: .zero)
@@ -52,7 +52,7 @@ final class AgentWorker {
   private var recordPath: String { directory.appending(path: slot.name + Self.recordSuffix).path }
 
   /// Returns the workers that have a record in the directory. They include workers that the agent's configuration no
-  /// longer contains, and workers that have ended unnoticed.
+  /// longer contains, and workers that have exited while no agent was running.
   static func recorded(in directory: URL) throws -> [AgentWorker] {
     try FileManager.default.contentsOfDirectory(atPath: directory.path).filter { $0.hasSuffix(recordSuffix) }
       .map { AgentWorker(name: String($0.dropLast(recordSuffix.count)), directory: directory) }
@@ -71,19 +71,16 @@ final class AgentWorker {
       slot.name, "--identity", identity.description, "--directory", directory.path, "--key", keyFile,
     ]
     if let limit = configuration.cacheLimit { command += ["--cache-limit", "\(limit)"] }
-    // Backtraces need a program of the Swift toolchain, which is not copied to hosts.
-    let environment = ["SWIFT_BACKTRACE": "enable=no"].merging(configuration.environment) { $1 }
     // The shell waits for a line of input before it executes the worker, since the next agent would not find a worker
     // without a record.
     let (readEnd, writeEnd) = try makePipe(isBlocking: true)
     defer {
-      for end in [readEnd, writeEnd] {
-        close(end)
-      }
+      close(readEnd)
+      close(writeEnd)
     }
     let process = try ChildProcess.spawn(
       command: ["/bin/sh", "-c", "read -r go || exit 1; \(configuration.workerScript)", "sh"] + command,
-      standardInput: readEnd, environment: environment, log: slot.logPath, startsNewSession: true)
+      standardInput: readEnd, environment: configuration.environment, log: slot.logPath, startsNewSession: true)
     let record = Record(
       processID: process, startTicks: Self.startTicks(of: process), identity: identity.description,
       configurationDigest: try configuration.digest(of: settings))
@@ -95,9 +92,10 @@ final class AgentWorker {
   }
 
   /// Returns how the process has ended; `nil` if it is running, or if there is none.
+  /// - Parameter wasStopped: whether the agent has told it to exit. After any other normal exit, it is not restarted.
   func reap(at now: Duration, mayRestart: Bool, wasStopped: Bool) -> WorkerSlot.ExitReport? {
     guard let record else { return nil }
-    // `nil` while the process is running, and always for a process that an earlier agent started.
+    // The status is `nil` while the process is running, and always for a process that a previous agent started.
     let status = ChildProcess.exitStatus(of: record.processID)
     guard status != nil || (!isChild && !record.isAlive) else { return nil }
     self.record = nil

@@ -12,7 +12,7 @@ import ZeroMQ
 /// If the connection is lost, the agent exits, but its workers keep running, and the next agent finds them by their
 /// records. This is the event loop; `AgentStateMachine` decides.
 package final class HostAgent {
-  /// Logs, the host's users and the workers of earlier agents wake no event loop, and are looked at this often.
+  /// The interval for polling the logs, the host's users and adopted workers, which produce no events.
   private static let tickMilliseconds: Int32 = 200
 
   private let configuration: AgentConfiguration
@@ -23,10 +23,10 @@ package final class HostAgent {
   private var machine = AgentStateMachine()
   private var lock: FileLock?
 
-  /// The workers that earlier agents have recorded, until they are announced.
-  private var formerWorkers: [AgentWorker] = []
+  /// The workers that previous agents have recorded; empty after `adoptWorkers`.
+  private var previousWorkers: [AgentWorker] = []
 
-  /// The workers of the configuration, from then on.
+  /// The workers of the configuration, in its order; empty before `adoptWorkers`.
   private var workers: [AgentWorker] = []
 
   private var lockFile: String { directory.appending(path: "agent.lock").path }
@@ -35,8 +35,10 @@ package final class HostAgent {
 
   private var now: Duration { ContinuousClock.now - start }
 
-  /// Fails if standard input ends without a configuration. `base`: this program's directory on the host, which contains
-  /// a directory per study.
+  private var hasEnded: Bool { if case .ended = machine.phase { true } else { false } }
+
+  /// Returns `nil` if standard input ends without a configuration.
+  /// - Parameter base: this program's directory on the host, which contains a directory per study.
   package init?(directory base: URL) throws {
     var line: Data?
     while line == nil {
@@ -57,18 +59,21 @@ package final class HostAgent {
     signal(SIGPIPE, SIG_IGN)
     let signals = try SignalPipe([SIGTERM, SIGHUP, SIGCHLD])
     try directory.makeDirectory(mode: 0o700)
-    while true {
+    // After a disconnection, no more workers are reaped, so that the next agent can report their exits.
+    while !hasEnded {
       if machine.phase == .locking { try acquireLock() }
       try reapWorkers()
       try step(.tick)
-      if machine.phase == .serving { try readCommands() }
-      if machine.phase == .serving { try observeHost() }
+      if machine.phase == .running { try readCommands() }
+      if machine.phase == .running { try observeHost() }
       sendLogs()
-      if case .ended(let ending) = machine.phase { return try end(ending) }
-      try waitForEvents(signals)
-      // The exit of a worker can no longer be reported, and is left to the next agent.
-      if case .ended(let ending) = machine.phase { return try end(ending) }
+      if !hasEnded { try waitForEvents(signals) }
     }
+    if machine.phase == .ended(.lockTimedOut) { throw HeatsweepError("\(lockFile): locked by another process") }
+    guard machine.phase == .ended(.removingFiles) else { return }
+    try? FileManager.default.removeItem(at: directory)
+    // This removes the study's directory only if no host with the same home directory still has files there.
+    rmdir(directory.deletingLastPathComponent().path)
   }
 
   private func step(_ input: AgentStateMachine.Input) throws {
@@ -76,7 +81,7 @@ package final class HostAgent {
       switch action {
       case .terminateOlderAgent: signalOlderAgent(SIGTERM)
       case .killOlderAgent: signalOlderAgent(SIGKILL)
-      case .announceWorkers: try announceWorkers()
+      case .adoptWorkers: try adoptWorkers()
       case .report(let availability): report(.availability(availability))
       case .start(let name): try startWorker(named: name)
       case .terminate(let name): worker(named: name)?.terminate()
@@ -90,7 +95,7 @@ package final class HostAgent {
 
   private func waitForEvents(_ signals: SignalPipe) throws {
     // In the other phases, commands wait in the pipe.
-    let descriptors = [signals.readEnd] + (machine.phase == .serving ? [STDIN_FILENO] : [])
+    let descriptors = [signals.readEnd] + (machine.phase == .running ? [STDIN_FILENO] : [])
     var entries = descriptors.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
     poll(&entries, nfds_t(entries.count), Self.tickMilliseconds)
     // SIGCHLD, the exit of a worker, only ends the wait.
@@ -101,20 +106,19 @@ package final class HostAgent {
 
   private func acquireLock() throws {
     lock = try FileLock.acquire(lockFile)
-    guard lock != nil else { return try step(.lockRefused) }
+    guard lock != nil else { return try step(.lockBusy) }
     let digests = Dictionary(try configuration.workers.map { ($0.name, try configuration.digest(of: $0)) }) { $1 }
-    formerWorkers = try AgentWorker.recorded(in: directory)
-    let byIsCurrent = Dictionary(grouping: formerWorkers.filter(\.isRunning)) { worker in
-      worker.record?.configurationDigest == digests[worker.slot.name]
-    }.mapValues { $0.map(\.slot.name) }
-    try step(.locked(current: byIsCurrent[true] ?? [], outdated: byIsCurrent[false] ?? []))
+    previousWorkers = try AgentWorker.recorded(in: directory)
+    let running = previousWorkers.filter(\.isRunning)
+    let current = running.filter { $0.record?.configurationDigest == digests[$0.slot.name] }.map(\.slot.name)
+    try step(.locked(current: current, outdated: running.map(\.slot.name).filter { !current.contains($0) }))
   }
 
   private func readCommands() throws {
     while let line = try input.next() {
       switch AgentCommand(rawValue: String(decoding: line, as: UTF8.self)) {
       case .stop: try step(.stopRequested(.keepingFiles))
-      case .finish: try step(.stopRequested(.removingFiles))
+      case .stopAndCleanUp: try step(.stopRequested(.removingFiles))
       case .resetFailures:
         for worker in workers {
           worker.slot.resetFailures()
@@ -125,40 +129,45 @@ package final class HostAgent {
   }
 
   private func reapWorkers() throws {
-    for worker in formerWorkers + workers {
-      let name = worker.slot.name
-      guard
-        let exit = worker.reap(at: now, mayRestart: machine.phase == .serving, wasStopped: machine.isTerminating(name))
-      else { continue }
+    for worker in previousWorkers {
+      if reap(worker) != nil { try step(.exited(worker: worker.slot.name)) }
+    }
+    for (worker, settings) in zip(workers, configuration.workers) where !hasEnded {
+      guard let exit = reap(worker) else { continue }
       report(
         .exited(
-          worker: worker.number, identity: exit.identity.description, description: exit.description,
+          worker: settings.number, identity: exit.identity.description, description: exit.description,
           crash: exit.crash, isClean: exit.isClean, willRestart: worker.slot.nextStart != nil))
-      try step(.exited(worker: name))
+      try step(.exited(worker: settings.name))
     }
   }
 
-  private func observeHost() throws {
-    let availability = acquireHost()
-    let due = availability == .available ? workers.filter { $0.slot.isStartDue(at: now) } : []
-    try step(.observed(availability, ready: due.filter { $0.slot.acquire(configuration.share) }.map(\.slot.name)))
+  private func reap(_ worker: AgentWorker) -> WorkerSlot.ExitReport? {
+    worker.reap(at: now, mayRestart: machine.phase == .running, wasStopped: machine.isTerminating(worker.slot.name))
   }
 
-  /// Acquires the parts of the host that have become free, or leaves them to other studies while no workers may run.
-  private func acquireHost() -> HostAvailability {
-    guard !workers.isEmpty else { return .available }
-    let availability = availabilityByLimits
+  private func observeHost() throws {
+    let (availability, reserved) = reserveResources()
+    try step(.observed(availability, ready: reserved.filter { $0.isStartDue(at: now) }.map(\.name)))
+  }
+
+  /// Reserves the cores or GPUs that have become free, or releases them for other studies while no workers may run.
+  /// - Returns: the state of the host, and the workers that have the resources to run.
+  private func reserveResources() -> (availability: HostAvailability, reserved: [WorkerSlot]) {
+    guard !workers.isEmpty else { return (.available, []) }
+    let availability = availabilityByPolicy
     guard availability == .available else {
       for worker in workers {
         worker.slot.releaseShare()
       }
-      return availability
+      return (availability, [])
     }
-    let readyCount = workers.count { $0.slot.acquire(configuration.share) || $0.isRunning }
-    return readyCount > 0 ? .available : .occupied(use: configuration.share?.otherUse)
+    let reserved = workers.map(\.slot).filter { $0.acquire(configuration.share) }
+    let canRun = !reserved.isEmpty || workers.contains(where: \.isRunning)
+    return (canRun ? .available : .occupied(use: configuration.share?.otherUse), reserved)
   }
 
-  private var availabilityByLimits: HostAvailability {
+  private var availabilityByPolicy: HostAvailability {
     if let hours = configuration.hours, !hours.contains(minute: WorkingHours.currentMinute) {
       return .outside(hours: hours)
     }
@@ -169,52 +178,41 @@ package final class HostAgent {
   // MARK: Actions
 
   private func worker(named name: String) -> AgentWorker? {
-    (formerWorkers + workers).first { $0.slot.name == name }
+    (previousWorkers + workers).first { $0.slot.name == name }
   }
 
   private func signalOlderAgent(_ signal: Int32) {
     if let holder = FileLock.holder(lockFile), holder > 0 { kill(holder, signal) }
   }
 
-  private func announceWorkers() throws {
-    workers = configuration.workers.map {
-      AgentWorker(number: $0.number, name: $0.name, directory: directory, logOffset: $0.logOffset)
-    }
-    let names = (formerWorkers + workers).map(\.slot.name).uniqued()
+  private func adoptWorkers() throws {
+    workers = configuration.workers.map { AgentWorker(name: $0.name, directory: directory, logOffset: $0.logOffset) }
+    let names = (previousWorkers + workers).map(\.slot.name).uniqued()
     for name in names where !workers.contains(where: { $0.slot.name == name && $0.isRunning }) {
-      report(.absent(name: name, identity: worker(named: name)?.formerIdentity))
+      report(.absent(name: name, identity: worker(named: name)?.previousIdentity))
       try step(.exited(worker: name))
     }
-    formerWorkers = []
+    previousWorkers = []
     if !workers.isEmpty { try SecretFile.write(configuration.key, to: keyFile) }
-    try step(.observed(acquireHost(), ready: []))
-    for worker in workers where worker.isRunning {
-      report(.started(worker: worker.number))
+    try step(.observed(reserveResources().availability, ready: []))
+    for (worker, settings) in zip(workers, configuration.workers) where worker.isRunning {
+      report(.started(worker: settings.number))
     }
   }
 
   private func startWorker(named name: String) throws {
     for (worker, settings) in zip(workers, configuration.workers) where settings.name == name {
       try worker.start(settings, configuration, key: keyFile, at: now)
-      report(.started(worker: worker.number))
-    }
-  }
-
-  private func end(_ ending: AgentStateMachine.Ending) throws {
-    switch ending {
-    case .lockedOut: throw HeatsweepError("\(lockFile): locked by another process")
-    case .keepingFiles: break
-    case .removingFiles:
-      try? FileManager.default.removeItem(at: directory)
-      // Removes the study's directory if it is empty. Hosts with the same home directory may still have files there.
-      rmdir(directory.deletingLastPathComponent().path)
+      report(.started(worker: settings.number))
     }
   }
 
   private func sendLogs() {
-    for worker in workers {
-      while let bytes = worker.log.next() {
-        report(.log(worker: worker.number, bytes: bytes))
+    for (worker, settings) in zip(workers, configuration.workers) {
+      worker.log.rewindIfTruncated()
+      // Encoded as Base64, half of the maximum length still fits into a line.
+      while let bytes = worker.log.newBytes(maxCount: AgentReport.maxLineLength / 2), !bytes.isEmpty {
+        report(.log(worker: settings.number, bytes: bytes))
       }
     }
   }
@@ -229,12 +227,12 @@ package final class HostAgent {
           + "`tunnel: true` in the host file"))
   }
 
-  /// Exits if the connection is lost.
   private func report(_ report: AgentReport) {
     do {
       try FileHandle.standardOutput.write(contentsOf: JSONEncoder().encode(report) + Data("\n".utf8))
     } catch {
-      exit(EX_IOERR)
+      // A disconnection only changes the phase, and has no actions.
+      _ = machine.step(.disconnected, at: now)
     }
   }
 }

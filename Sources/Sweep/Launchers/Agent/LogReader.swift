@@ -1,19 +1,24 @@
 import Foundation
 
 /// Reads a log as it grows. The file is reopened for each read, since a download may replace it with a longer copy.
-struct LogReader {
+package struct LogReader {
   private let path: String
-  private var offset: UInt64 = 0
+  private var offset: UInt64
 
-  init(path: String) {
+  package init(path: String, offset: UInt64 = 0) {
     self.path = path
+    self.offset = offset
   }
 
   /// Returns the bytes since the last call; `nil` if the file cannot be opened.
-  mutating func newBytes() -> Data? {
+  package mutating func newBytes(maxCount: Int = .max) -> Data? {
     guard let file = FileHandle(forReadingAtPath: path), (try? file.seek(toOffset: offset)) != nil else { return nil }
-    let bytes = (try? file.readToEnd()) ?? Data()
+    let bytes = (try? file.read(upToCount: maxCount)) ?? Data()
     offset += UInt64(bytes.count)
     return bytes
+  }
+
+  mutating func rewindIfTruncated() {
+    if let size = try? FileHandle(forReadingAtPath: path)?.seekToEnd(), size < offset { offset = 0 }
   }
 }
