@@ -42,7 +42,7 @@ import Testing
     #expect(throws: DocumentError.self) { try file.reload() }
     #expect(file.hosts.map(\.name) == ["lab1"])
     var warnings: [String] = []
-    let resumed = try HostFile(path: path, formerText: Self.original) { warnings.append($0) }
+    let resumed = try HostFile(path: path, previousText: Self.original) { warnings.append($0) }
     #expect(resumed.hosts == file.hosts)
     #expect(warnings.count == 1 && warnings[0].contains(reason))
   }
@@ -64,7 +64,7 @@ import Testing
     let launch = folder.appending(path: StudyStore.launchedHostsFileName)
     try Data(Self.changed.utf8).write(to: launch)
     try #require(chmod(launch.path, 0o666) == 0)
-    let error = #expect(throws: DocumentError.self) { try SSHLauncher.stopWorkers(leftIn: folder) }
+    let error = #expect(throws: DocumentError.self) { try LaunchedHosts(directory: folder).stopWorkers() }
     #expect(error?.description.contains("can be written by all users") == true)
   }
 
@@ -89,7 +89,7 @@ import Testing
 
   @Test func `unchanged contents count whoever may write them`() throws {
     try write(Self.original, mode: 0o666)
-    var file = try HostFile(path: path, formerText: Self.original) { Issue.record("\($0)") }
+    var file = try HostFile(path: path, previousText: Self.original) { Issue.record("\($0)") }
     try write(Self.original, mode: 0o666)
     try refresh(&file)
     #expect(file.hosts.count == 1)

@@ -58,7 +58,7 @@ import ZeroMQ
     for worker in 1...2 {
       _ = machine.handle(.started(worker: worker), at: .zero)
     }
-    #expect(machine.phase == .running)
+    #expect(machine.phaseName == "running")
     return machine
   }
 
@@ -81,7 +81,7 @@ import ZeroMQ
     let actions = machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero)
     #expect(actions == [.startAgent(route, workers: 6)])
     #expect(machine.handle(.started(worker: 1), at: .zero) == [.statusChanged])
-    #expect(machine.phase == .running && machine.runningWorkers == [1])
+    #expect(machine.phaseName == "running" && machine.runningWorkers == [1])
   }
 
   @Test func `the program is copied to a host without it`() throws {
@@ -92,7 +92,7 @@ import ZeroMQ
         .statusChanged, .copy,
       ])
     let failed = machine.processExited(.exited(2), output: "", errors: "tar: no space\n", at: .seconds(1))
-    #expect(failed == [.statusChanged] && machine.phase == .waiting && machine.reason == "copying: tar: no space")
+    #expect(failed == [.statusChanged] && machine.phaseName == "waiting" && machine.reason == "copying: tar: no space")
     // From the check on: what was copied may be gone.
     #expect(machine.tick(at: .seconds(10)) == [.check])
     _ = machine.processExited(.exited(0), output: try facts(program: false), errors: "", at: .seconds(10))
@@ -132,7 +132,7 @@ import ZeroMQ
     var machine = try running()
     var settings = machine.host
     settings.threads = 2
-    #expect(machine.reconnect(at: .seconds(5)) == [.kill])
+    #expect(machine.reconnect() == [.kill])
     #expect(machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(5)).isEmpty)
     #expect(machine.tick(at: .seconds(5)) == [.check])
     _ = machine.processExited(.exited(0), output: try facts(), errors: "", at: .seconds(6))
@@ -141,9 +141,9 @@ import ZeroMQ
     _ = machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(6))
     _ = machine.tick(at: .seconds(6))
     // A host without a valid key is retried at once when it gets one.
-    _ = machine.processExited(.exited(255), output: "", errors: "no valid key", at: .seconds(6))
-    #expect(machine.phase == .waiting && machine.nextAttempt == .seconds(66))
-    #expect(machine.reconnect(at: .seconds(7)).isEmpty && machine.nextAttempt == .seconds(7))
+    _ = machine.processEnded(with: SSHFailure("no valid key", needsUserAction: true), at: .seconds(6))
+    #expect(machine.phaseName == "waiting" && machine.nextAttempt == .seconds(66))
+    #expect(machine.reconnect().isEmpty && machine.tick(at: .seconds(7)) == [.check])
   }
 
   @Test func `an unreachable host is retried with exponential backoff`() throws {
@@ -169,7 +169,7 @@ import ZeroMQ
     _ = machine.tick(at: .zero)
     let actions = machine.processExited(
       .exited(0), output: try facts(extra: "heatsweep-host system FreeBSD"), errors: "", at: .zero)
-    #expect(actions == [.statusChanged] && machine.phase == .failed)
+    #expect(actions == [.statusChanged] && machine.phaseName == "failed")
     #expect(machine.tick(at: .seconds(10_000)).isEmpty)
   }
 
@@ -179,7 +179,7 @@ import ZeroMQ
     let full = "heatsweep-host writable no\nheatsweep-host free /dev/disk 1000000 999000 1000 99% /home"
     #expect(
       machine.processExited(.exited(0), output: try facts(extra: full), errors: "", at: .zero) == [.statusChanged])
-    #expect(machine.phase == .waiting && machine.reason.contains("has 1 MB free, but 10 MB are required"))
+    #expect(machine.phaseName == "waiting" && machine.reason.contains("has 1 MB free, but 10 MB are required"))
     #expect(machine.tick(at: .seconds(59)).isEmpty)
     #expect(machine.tick(at: .seconds(60)) == [.check])
     guard
@@ -193,15 +193,14 @@ import ZeroMQ
 
   @Test func `only an incompatible host is given up`() throws {
     for (line, phase) in [
-      ("glibc", HostStateMachine.Phase.failed), ("architecture vax", .failed), ("writable no", .waiting),
-      ("executable no", .waiting),
+      ("glibc", "failed"), ("architecture vax", "failed"), ("writable no", "waiting"), ("executable no", "waiting"),
     ] {
       var machine = try machine()
       _ = machine.tick(at: .zero)
       // A later line replaces an earlier one.
       let output = try facts(extra: "heatsweep-host \(line)")
       _ = machine.processExited(.exited(0), output: output, errors: "", at: .zero)
-      #expect(machine.phase == phase, "\(line)")
+      #expect(machine.phaseName == phase, "\(line)")
     }
   }
 
@@ -211,14 +210,14 @@ import ZeroMQ
     #expect(machine.tick(at: .seconds(59)).isEmpty)
     #expect(machine.tick(at: .seconds(61)) == [.kill])
     #expect(machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(61)) == [.statusChanged])
-    #expect(machine.phase == .waiting)
+    #expect(machine.phaseName == "waiting")
   }
 
   @Test func `a lost connection is restored`() throws {
     var machine = try starting()
     _ = machine.handle(.started(worker: 1), at: .zero)
     #expect(machine.processExited(.exited(255), output: "", errors: "", at: .seconds(100)) == [.statusChanged])
-    #expect(machine.phase == .waiting && machine.reason == "the connection was lost")
+    #expect(machine.phaseName == "waiting" && machine.reason == "the connection was lost")
     #expect(machine.tick(at: .seconds(102)) == [.check])
   }
 
@@ -227,7 +226,7 @@ import ZeroMQ
     #expect(machine.handle(.warning(reason: "cannot reach\ttcp"), at: .zero) == [.notify("cannot reach tcp")])
     #expect(
       machine.processExited(.exited(1), output: "", errors: "Error: no\u{1B}[2J room\n", at: .zero) == [.statusChanged])
-    #expect(machine.phase == .waiting && machine.reason == "Error: no [2J room")
+    #expect(machine.phaseName == "waiting" && machine.reason == "Error: no [2J room")
   }
 
   @Test func `established connections are found in the kernel table`() {
@@ -272,17 +271,17 @@ import ZeroMQ
       ])
     #expect(machine.runningWorkers == [2])
     _ = machine.handle(failed(1, crash: "a"), at: .zero)
-    #expect(machine.phase == .running)
+    #expect(machine.phaseName == "running")
     #expect(machine.handle(failed(2, crash: "a"), at: .zero).last == .send(.stop))
     #expect(machine.processExited(.exited(0), output: "", errors: "", at: .zero) == [.statusChanged])
-    #expect(machine.phase == .waiting && machine.reason == "all its workers have failed: ended")
+    #expect(machine.phaseName == "waiting" && machine.reason == "all its workers have failed: ended")
     #expect(machine.tick(at: .seconds(2)) == [.check])
   }
 
   @Test func `a host is checked again if one of its workers has failed`() throws {
     var machine = try running()
     _ = machine.handle(failed(1), at: .seconds(5))
-    #expect(machine.phase == .running && machine.tick(at: .seconds(64)).isEmpty)
+    #expect(machine.phaseName == "running" && machine.tick(at: .seconds(64)).isEmpty)
     #expect(machine.tick(at: .seconds(65)) == [.kill])
     #expect(machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(65)).isEmpty)
     #expect(machine.tick(at: .seconds(65)) == [.check])
@@ -293,7 +292,7 @@ import ZeroMQ
     for worker in 1...2 {
       _ = machine.handle(failed(worker, isClean: true), at: .zero)
     }
-    #expect(machine.phase == .failed && machine.tick(at: .seconds(10_000)).isEmpty)
+    #expect(machine.phaseName == "failed" && machine.tick(at: .seconds(10_000)).isEmpty)
   }
 
   @Test func `restrictions of the agent are displayed`() throws {
@@ -325,9 +324,9 @@ import ZeroMQ
   }
 
   @Test func `the end of a launch notifies the agent before the connection is killed`() throws {
-    let end = HostStateMachine.Goal.end(isComplete: true)
+    let end = HostStateMachine.Goal.shutDown(isComplete: true)
     var machine = try running()
-    #expect(machine.setGoal(end, at: .zero) == [.send(.finish)])
+    #expect(machine.setGoal(end, at: .zero) == [.send(.stopAndCleanUp)])
     #expect(machine.setGoal(end, at: .zero).isEmpty && machine.setGoal(.run, at: .zero).isEmpty)
     #expect(machine.tick(at: .seconds(11)).isEmpty)
     #expect(machine.tick(at: .seconds(12)) == [.kill])
@@ -336,7 +335,7 @@ import ZeroMQ
         && machine.phase == .stopped)
 
     var waiting = try self.machine()
-    #expect(waiting.setGoal(.end(isComplete: false), at: .zero).isEmpty && waiting.phase == .stopped)
+    #expect(waiting.setGoal(.shutDown(isComplete: false), at: .zero).isEmpty && waiting.phase == .stopped)
     #expect(waiting.tick(at: .seconds(10)).isEmpty)
 
     var checking = try self.machine()
@@ -346,9 +345,27 @@ import ZeroMQ
       checking.processExited(.signalled(9), output: "", errors: "", at: .zero).isEmpty && checking.phase == .stopped)
   }
 
+  @Test func `a check that succeeds while the launch ends is not mistaken for a stop`() throws {
+    var machine = try machine(mayHaveWorkers: true)
+    _ = machine.tick(at: .zero)
+    _ = machine.setGoal(.shutDown(isComplete: false), at: .zero)
+    #expect(machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero).isEmpty)
+    #expect(machine.phase == .stopped && machine.mayHaveWorkers)
+  }
+
+  @Test func `a failed worker before a failed stop does not discard the next check`() throws {
+    var machine = try running()
+    _ = machine.handle(failed(1), at: .zero)
+    _ = machine.setGoal(.remove, at: .zero)
+    _ = machine.processExited(.exited(255), output: "", errors: "", at: .zero)
+    #expect(machine.tick(at: machine.nextAttempt) == [.check])
+    let actions = machine.processExited(.exited(0), output: try facts(), errors: "", at: .seconds(9))
+    #expect(actions.contains(.send(.stopAndCleanUp)))
+  }
+
   @Test func `a removed host stops its workers, and starts them when it returns`() throws {
     var machine = try running()
-    #expect(machine.setGoal(.leave, at: .zero) == [.send(.finish), .statusChanged])
+    #expect(machine.setGoal(.remove, at: .zero) == [.send(.stopAndCleanUp), .statusChanged])
     #expect(description(machine) == "stopping its workers")
     #expect(machine.processExited(.exited(0), output: "", errors: "", at: .seconds(3)) == [.statusChanged])
     #expect(machine.phase == .stopped)
@@ -360,7 +377,7 @@ import ZeroMQ
   @Test func `a removed host that is unreachable is stopped later`() throws {
     var machine = try running()
     _ = machine.processExited(.exited(255), output: "", errors: "", at: .zero)
-    _ = machine.setGoal(.leave, at: .zero)
+    _ = machine.setGoal(.remove, at: .zero)
     #expect(machine.tick(at: .zero) == [.check] && description(machine) == "stopping its workers")
     _ = machine.processExited(.exited(255), output: "", errors: "no route", at: .zero)
     #expect(description(machine) == "cannot stop its workers: no route")
@@ -370,17 +387,17 @@ import ZeroMQ
       Issue.record("\(actions)")
       return
     }
-    #expect(actions.dropFirst() == [.send(.finish), .statusChanged])
+    #expect(actions.dropFirst() == [.send(.stopAndCleanUp), .statusChanged])
     _ = machine.processExited(.exited(0), output: "", errors: "", at: .seconds(9))
     #expect(machine.phase == .stopped)
   }
 
   @Test func `workers of an earlier launch are stopped on a removed host`() throws {
     var new = try machine()
-    _ = new.setGoal(.leave, at: .zero)
+    _ = new.setGoal(.remove, at: .zero)
     #expect(new.phase == .stopped)
     var resumed = try machine(mayHaveWorkers: true)
-    _ = resumed.setGoal(.leave, at: .zero)
+    _ = resumed.setGoal(.remove, at: .zero)
     #expect(resumed.tick(at: .zero) == [.check])
     // Without the program there, no worker can be running.
     _ = resumed.processExited(.exited(0), output: try facts(program: false), errors: "", at: .zero)
@@ -391,7 +408,7 @@ import ZeroMQ
     var machine = try running()
     var moved = machine.host
     moved.address = "lab1.example.org"
-    #expect(machine.update(moved, at: .zero) == [.send(.finish), .statusChanged])
+    #expect(machine.update(moved, at: .zero) == [.send(.stopAndCleanUp), .statusChanged])
     #expect(machine.host.address == "lab1")
     #expect(machine.processExited(.exited(0), output: "", errors: "", at: .zero).isEmpty)
     #expect(machine.host == moved && machine.tick(at: .zero) == [.check])
@@ -420,4 +437,13 @@ import ZeroMQ
     #expect(try port("") == first)
     #expect(try port("Error: remote port forwarding failed for listen port \(first)") != first)
   }
+}
+
+extension HostStateMachine {
+  /// The name of the phase, without its payload.
+  fileprivate var phaseName: String { String("\(phase)".prefix(while: \.isLetter)) }
+
+  fileprivate var reason: String { failureReason ?? "" }
+
+  fileprivate var nextAttempt: Duration { if case .waiting(let time, _) = phase { time } else { .zero } }
 }

@@ -61,6 +61,14 @@ extension String {
 }
 
 extension URL {
+  /// The result of `stat`; `nil` if there is no such file.
+  package var fileStatus: stat? {
+    var status = stat()
+    return stat(path, &status) == 0 ? status : nil
+  }
+
+  package var inode: UInt64 { UInt64(fileStatus?.st_ino ?? 0) }
+
   /// - Throws: `HeatsweepError` with the path.
   package func makeDirectory(mode: Int = 0o755) throws {
     do {

@@ -48,9 +48,8 @@ package final class PartialFile {
   package static func removeInterrupted(in directory: String, keeping count: Int) {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
     let files = names.filter { $0.hasPrefix(".") && $0.hasSuffix(suffix) }.compactMap { name in
-      var status = stat()
       let path = "\(directory)/\(name)"
-      return stat(path, &status) == 0 ? (path: path, time: status.st_mtim.tv_sec) : nil
+      return URL(filePath: path).fileStatus.map { (path: path, time: $0.st_mtim.tv_sec) }
     }
     // A draft that can be acquired is not being received. Its deinitializer removes it.
     for file in files.sorted(by: { $0.time > $1.time }).dropFirst(count) {

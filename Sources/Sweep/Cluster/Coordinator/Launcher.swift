@@ -39,3 +39,14 @@ package enum LauncherEvent {
 
   case notification(Event)
 }
+
+/// The defaults suit a launcher whose workers are started and stopped by a batch system.
+extension Launcher {
+  package var hasWorkers: Bool { true }
+  package var keepsWorkersOnTermination: Bool { true }
+  package var isRunning: Bool { false }
+  package func start(endpoint: String) {}
+  package func stop(isComplete: Bool, at now: Duration) {}
+  package func kill() {}
+  package func handle(_ event: Event) {}
+}

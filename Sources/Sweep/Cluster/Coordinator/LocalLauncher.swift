@@ -113,8 +113,6 @@ package final class LocalLauncher: Launcher {
 
   package var hasWorkers: Bool { !slots.isEmpty }
 
-  package var keepsWorkersOnTermination: Bool { true }
-
   package var failure: String? {
     guard mayStart, hasWorkers, slots.allSatisfy({ $0.processID == nil && $0.nextStart == nil }) else { return nil }
     return "local workers keep exiting before they get a trial: \(lastExit); see their logs in \(logDirectory.path)"

@@ -63,10 +63,7 @@ package struct StudyControl {
     }
   }
 
-  private var owner: uid_t? {
-    var status = stat()
-    return stat(directory.path, &status) == 0 ? status.st_uid : nil
-  }
+  private var owner: uid_t? { directory.fileStatus?.st_uid }
 
   /// Returns the request in a file; `nil` unless the path is a valid file of the directory's owner.
   private func envelope(at path: String) -> Envelope? {

@@ -36,15 +36,15 @@ package struct StudyLogs: Sendable {
   }
 
   package func appendToStudy(_ line: String) {
-    Self.append(line, to: studyPath, maxBytes: 256 << 20)
+    Self.append(Self.timestamped(line), to: studyPath)
   }
 
   package func append(_ line: String, toTrial id: String) {
-    Self.append(line, to: path(ofTrial: id), maxBytes: Self.maxTrialBytes)
+    Self.append(Self.timestamped(line), to: path(ofTrial: id), maxBytes: Self.maxTrialBytes)
   }
 
   /// Errors are ignored, since logs are not worth stopping a study for.
-  private static func append(_ line: String, to path: String, maxBytes: UInt64) {
+  package static func append(_ bytes: Data, to path: String, maxBytes: UInt64 = 256 << 20) {
     // The output directory itself is not created, since the coordinator has to notice its removal.
     let folder = URL(filePath: path).deletingLastPathComponent()
     if folder.lastPathComponent != "logs" { mkdir(folder.deletingLastPathComponent().path, 0o755) }
@@ -53,16 +53,17 @@ package struct StudyLogs: Sendable {
     guard descriptor >= 0 else { return }
     let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
     guard let size = try? file.seekToEnd(), size < maxBytes else { return }
-    try? file.write(contentsOf: Data("\(timestamp) \(line)\n".utf8))
+    try? file.write(contentsOf: bytes)
   }
 
-  /// The date and time in the local time zone.
-  private static var timestamp: String {
+  /// Returns the line with the date and time in the local time zone.
+  private static func timestamped(_ line: String) -> Data {
     var now = time(nil)
     var parts = tm()
     localtime_r(&now, &parts)
-    return String(
+    let timestamp = String(
       format: "%04d-%02d-%02d %02d:%02d:%02d", parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday, parts.tm_hour,
       parts.tm_min, parts.tm_sec)
+    return Data("\(timestamp) \(line)\n".utf8)
   }
 }

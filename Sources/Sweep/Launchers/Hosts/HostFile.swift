@@ -1,16 +1,14 @@
 import Cluster
-import Coordination
 import Documents
-import Files
-import Foundation
 
 /// A YAML file with a list `hosts` and default settings for all hosts. It is read again when it changes during a study.
 ///
-/// It decides who gets the study's images. The file that the user names counts as it is, and a later change only if
-/// nobody else can have made it.
+/// The hosts get the study's images. So a file that the user names is trusted, but later changes are accepted only if
+/// no other user can have made them.
 package struct HostFile: Sendable {
   private static let expected = "a host file"
   private static let maxBytes = 262_144
+  private static let maxHosts = 1024
 
   /// The hosts in the last valid version of the file.
   package private(set) var hosts: [LaunchHost]
@@ -31,19 +29,14 @@ package struct HostFile: Sendable {
     try self.init(path: path) { try DocumentFile.text(path: path, expected: Self.expected, maxBytes: Self.maxBytes) }
   }
 
-  /// Reads a file that must be the user's own.
-  init(ownPath path: String) throws {
-    try self.init(path: path) { try Self.ownText(path: path, known: nil) }
-  }
-
-  /// Reads the file of an earlier launch. Its former contents count if it is gone, or others may have changed it.
-  package init(path: String, formerText: String, warn: (String) -> Void) throws {
+  /// Reads the file of a previous launch. Uses `previousText` if it is gone, or other users may have changed it.
+  package init(path: String, previousText: String, warn: (String) -> Void) throws {
     try self.init(path: path) {
       do {
-        return try Self.ownText(path: path, known: formerText)
+        return try Self.readIfOwned(path: path, trustedText: previousText)
       } catch {
         warn("\(error); using its contents of the last launch")
-        return formerText
+        return previousText
       }
     }
   }
@@ -57,27 +50,27 @@ package struct HostFile: Sendable {
     hosts = try Self.parse(text: text, name: path)
   }
 
-  /// Reads the file again if it has changed, and not since the last check, because an editor may still be writing it.
-  /// - Returns: whether `hosts` has changed. Throws `DocumentError` once per version that does not count.
+  /// Reads the file again if it has changed, once it is stable between two calls: an editor may still be writing it.
+  /// - Returns: whether `hosts` has changed. Throws `DocumentError` once per rejected version.
   package mutating func refresh() throws -> Bool {
     let current = FileVersion(path: path)
     defer { checkedVersion = current }
     guard current != parsedVersion, current == checkedVersion else { return false }
     parsedVersion = current
-    let former = hosts
+    let previous = hosts
     try reload()
-    return hosts != former
+    return hosts != previous
   }
 
   /// Reads the file again. Throws `DocumentError`, and changes nothing, if it is invalid or others may have changed it.
   package mutating func reload() throws {
-    let current = try Self.ownText(path: path, known: text)
+    let current = try Self.readIfOwned(path: path, trustedText: text)
     hosts = try Self.parse(text: current, name: path)
     text = current
   }
 
-  private static func ownText(path: String, known: String?) throws -> String {
-    try DocumentFile.ownText(path: path, expected: expected, maxBytes: maxBytes, known: known)
+  static func readIfOwned(path: String, trustedText: String?) throws -> String {
+    try DocumentFile.ownText(path: path, expected: expected, maxBytes: maxBytes, known: trustedText)
   }
 
   package static func parse(text: String, name: String) throws -> [LaunchHost] {
@@ -87,10 +80,10 @@ package struct HostFile: Sendable {
     try defaults.apply(fields)
     let list = try fields.required("hosts")
     let items = try list.items(expected: "hosts")
-    guard items.count <= 1024 else { throw list.error(expected: "at most 1024 hosts", found: "more") }
+    guard items.count <= maxHosts else { throw list.error(expected: "at most \(maxHosts) hosts", found: "more") }
     var names: Set<String> = []
     return try items.map { item in
-      let host = try host(item, defaults)
+      let host = try LaunchHost(item, defaults: defaults)
       guard host.name != LocalLauncher.namePrefix else {
         throw item.error(
           expected: "another `name`, since `\(host.name)-1` and so on are the names of local workers",
@@ -102,235 +95,5 @@ package struct HostFile: Sendable {
       }
       return host
     }
-  }
-
-  /// The names of its workers add a hyphen and a number, and may have up to 64 bytes.
-  private static let maxNameLength = 48
-
-  private static func host(_ item: DocumentField, _ defaults: LaunchHost) throws -> LaunchHost {
-    let known = (LaunchHost.identifyingFields + LaunchHost.fields).names
-    let fields = item.node.text == nil ? try item.fields(known: known) : nil
-    let addressField = try fields?.required("host") ?? item
-    var host = defaults
-    host.address = try addressField.text(expected: "the name or address of a host") {
-      $0.fullyMatches(Pattern.host) && $0.count <= 253
-    }
-    if let name = fields?["name"] {
-      host.name = try name.text(expected: "a name of 1 to \(maxNameLength) letters, digits, `.`, `-` and `_`") {
-        $0.fullyMatches(Pattern.word) && $0.count <= maxNameLength
-      }
-    } else {
-      guard host.address.count <= maxNameLength else {
-        throw addressField.error(
-          expected: "an additional `name` of at most \(maxNameLength) characters for this long address")
-      }
-      // Only IPv6 addresses contain characters that are not allowed in names.
-      let name = host.address.replacing(/[:%]/, with: "_")
-      host.name = name.hasPrefix("_") ? "host\(name)" : name
-    }
-    if let fields { try host.apply(fields) }
-    if host.isLocal {
-      // Some variables can make programs run commands, which a host file must not do on this machine.
-      if let field = fields?["environment"] {
-        throw field.error(
-          "not allowed for `local`; its workers have the environment variables of `heatsweep run --hosts`")
-      }
-      if let field = fields?["python"] {
-        throw field.error("not allowed for `local`; its workers use the `python3` of the active environment")
-      }
-      host.environment = [:]
-      host.python = LaunchHost.defaultPython
-    }
-    return host
-  }
-}
-
-/// A machine on which workers are started, with its settings from the host file.
-package struct LaunchHost: Sendable, Equatable {
-  /// The host's unique name, which is also used in the names of workers and logs.
-  package var name: String
-
-  /// The address for `ssh`, or an alias from the user's ssh configuration; `local` for this machine, which needs no
-  /// ssh.
-  package var address: String
-
-  package var user: String?
-  package var port: Int?
-
-  /// The jump host, `[USER@]HOST[:PORT]`, or several separated by commas.
-  package var jump: String?
-
-  package var identity: String?
-
-  /// Whether workers connect to the coordinator through the ssh connection.
-  package var tunnel = false
-
-  /// The number of worker processes; `nil` for the default, see `HostFacts.defaultWorkers`.
-  package var workers: Int?
-
-  package var device = DeviceSetting.auto
-
-  /// The host's interpreter that can import PyTorch, which GPUs need.
-  package var python = LaunchHost.defaultPython
-
-  package var workersPerGPU = 1
-  package var threads = 1
-
-  /// The directory for the program and checkpoints, absolute or relative to the user's home directory.
-  package var directory = LaunchHost.defaultDirectory
-
-  package var environment: [String: String] = [:]
-
-  /// The times of the day at which workers run, in the host's time zone; `nil` for always.
-  package var hours: WorkingHours?
-
-  /// Whether workers run only while the host has no active user; see `UserActivity`.
-  package var isIdleOnly = false
-
-  /// The niceness of the workers, from 0 to 19.
-  package var nice = 0
-
-  package static let defaultDirectory = ".local/share/heatsweep"
-  static let defaultPython = "python3"
-
-  package init(name: String, address: String) {
-    self.name = name
-    self.address = address
-  }
-
-  /// The name of a worker, its key and its log. Numbers count from 1.
-  func workerName(_ number: Int) -> String {
-    "\(name)-\(number)"
-  }
-
-  var isLocal: Bool { address == "local" }
-
-  var mayUseGPU: Bool { device == .auto || device == .gpu }
-
-  /// Returns these settings adapted to a study with its own `device`. Every host can train on the CPU, but the host
-  /// file may exclude GPUs.
-  package func forStudy(on studyDevice: DeviceSetting) -> LaunchHost {
-    var host = self
-    if studyDevice == .cpu || device == .auto { host.device = studyDevice }
-    return host
-  }
-
-  /// Whether an agent with the new settings finds the workers that were started with the old settings.
-  func hasSameLocation(as other: LaunchHost) -> Bool {
-    (address, user, port, jump, directory) == (other.address, other.user, other.port, other.jump, other.directory)
-  }
-}
-
-/// Settings that a host file can contain for all hosts or for a single host. The file may be from an untrusted source:
-/// neither ssh nor a shell can interpret the allowed characters as options or commands.
-extension LaunchHost {
-  /// The fields that only an item of `hosts` has.
-  package static let identifyingFields = [
-    FieldDefinition(
-      "host", "The host name or address, as for `ssh`; `local` for the machine on which you run the study."),
-    FieldDefinition(
-      "name",
-      "The name in displays and logs, of the host's key, and the prefix of its workers' names; `host` by default."),
-  ]
-
-  package static let fields = [
-    FieldDefinition("user", "As for `ssh`; by default that of the ssh configuration."),
-    FieldDefinition("port", "As for `ssh`; by default that of the ssh configuration."),
-    FieldDefinition("jump", "Jump hosts, `[USER@]HOST[:PORT]`, separated by commas."),
-    FieldDefinition("identity", "The private ssh key file; by default that of the ssh configuration."),
-    FieldDefinition(
-      "tunnel", "Whether workers connect through the ssh connection; `false` by default, and `true` with `jump`."),
-    FieldDefinition(
-      "workers",
-      """
-      The number of worker processes. By default, `workers_per_gpu` per GPU, or without GPUs the available cores \
-      divided by `threads`. Affinity masks and CPU limits of containers and batch jobs count.
-      """),
-    FieldDefinition("threads", "Threads per worker; 1 by default."),
-    FieldDefinition("device", "`auto` (default), `cpu` or `gpu`."),
-    FieldDefinition(
-      "python",
-      """
-      The Python interpreter on the host that can import PyTorch, which GPUs need; `python3` by default. Not for \
-      `local`.
-      """),
-    FieldDefinition("workers_per_gpu", "Worker processes that share a GPU; 1 by default."),
-    FieldDefinition(
-      "directory",
-      """
-      For the program and checkpoints, absolute or relative to the home directory; `.local/share/heatsweep` by \
-      default.
-      """),
-    FieldDefinition(
-      "environment", "Environment variables of the workers. Workers of `local` inherit those of `heatsweep run`."),
-    FieldDefinition(
-      "hours",
-      "Times of the day at which workers run, in the host's time zone: `20:00-7:00`, or a list; always by default."),
-    FieldDefinition("idle_only", "Whether workers run only while nobody uses the host; `false` by default."),
-    FieldDefinition(
-      "nice", "The `nice` value of the workers, 0 (default) to 19. Other programs have priority over high values."),
-  ]
-
-  fileprivate mutating func apply(_ fields: DocumentFields) throws {
-    user = try fields["user"]?.text(expected: "a user's name") { $0.fullyMatches(Pattern.user) } ?? user
-    port = try fields["port"]?.integer(in: 1...65_535) ?? port
-    jump =
-      try fields["jump"]?.text(expected: "[USER@]HOST[:PORT], or several separated by commas") {
-        $0.fullyMatches(Pattern.jump)
-      } ?? jump
-    identity = try fields["identity"].map(Self.keyFile) ?? identity
-    tunnel = try fields["tunnel"]?.bool() ?? tunnel
-    workers = try fields["workers"]?.integer(in: 1...1024) ?? workers
-    threads = try fields["threads"]?.integer(in: 1...1024) ?? threads
-    device = try fields["device"]?.choice(DeviceSetting.self) ?? device
-    python =
-      try fields["python"]?.text(expected: "a Python interpreter on the host, such as `/opt/ml/bin/python`") {
-        $0.fullyMatches("(?![~-])\(Pattern.path)")
-      } ?? python
-    workersPerGPU = try fields["workers_per_gpu"]?.integer(in: 1...32) ?? workersPerGPU
-    hours = try fields["hours"].map(WorkingHours.init) ?? hours
-    isIdleOnly = try fields["idle_only"]?.bool() ?? isIdleOnly
-    nice = try fields["nice"]?.integer(in: 0...19) ?? nice
-    if let field = fields["directory"] {
-      let expected = "a directory on the host, absolute or relative to the home directory: \(Pattern.pathDescription)"
-      // Commands would interpret a leading hyphen as an option.
-      let path = try field.text(expected: expected) { $0.fullyMatches("(~/)?(?![~-])\(Pattern.path)") }
-      directory = String(path.trimmingPrefix("~/"))
-    }
-    for (name, value) in try fields["environment"]?.entries(expected: "variables by name") ?? [] {
-      let variable = try name.text(expected: "the name of an environment variable except LD_...") {
-        $0.fullyMatches("(?!LD_)[A-Za-z_][A-Za-z0-9_]*")
-      }
-      environment[variable] = try value.text(expected: "a value without line breaks") {
-        $0.fullyMatches("\\P{Cc}{0,4096}")
-      }
-    }
-  }
-
-  private static func keyFile(_ field: DocumentField) throws -> String {
-    let expected = "a readable private ssh key"
-    let text = try field.text(expected: "\(expected): \(Pattern.pathDescription)") { $0.fullyMatches(Pattern.path) }
-    let path = UserDirectory.expandingTilde(in: text)
-    guard FileManager.default.isReadableFile(atPath: path) else {
-      throw field.error(expected: expected, found: "none at \(DocumentField.quoted(path))")
-    }
-    return path
-  }
-}
-
-private enum Pattern {
-  static let word = "[A-Za-z0-9][A-Za-z0-9._-]*"
-  static let user = "[A-Za-z0-9][A-Za-z0-9._@+-]*"
-  static let ipv6Address = "[0-9A-Fa-f.]*:[0-9A-Fa-f.:]*(%\(word))?"
-  static let host = "\(word)|\(ipv6Address)"
-  static let jump = "\(jumpHost)(,\(jumpHost))*"
-  private static let jumpHost = "([A-Za-z0-9][A-Za-z0-9._+-]*@)?(\(word)|\\[\(ipv6Address)\\])(:[0-9]{1,5})?"
-  static let path = "[\\p{L}\\p{M}\\p{N} /._+,@~-]{1,4096}"
-  static let pathDescription = "letters, digits, spaces and any of / . _ - + , @ ~"
-}
-
-extension String {
-  fileprivate func fullyMatches(_ pattern: String) -> Bool {
-    range(of: "\\A(?:\(pattern))\\z", options: .regularExpression) != nil
   }
 }

@@ -2,16 +2,16 @@ import Cluster
 import Files
 import Foundation
 
-/// A file in the output directory that says how to reach the hosts of a launch. It exists as long as workers may be
+/// A file in the output directory with the logins of a launch's hosts. It exists as long as workers may be
 /// running there, so that they can be stopped without their coordinator.
 package struct LaunchedHosts {
+  private let directory: URL
   private let path: String
 
   package init(directory: URL) {
+    self.directory = directory
     path = directory.appending(path: StudyStore.launchedHostsFileName).path
   }
-
-  package var exists: Bool { FileManager.default.fileExists(atPath: path) }
 
   /// Writes the hosts as a host file, so that its values are checked like those of any other.
   func write(_ hosts: [LaunchHost]) throws {
@@ -21,15 +21,34 @@ package struct LaunchedHosts {
         identity: host.identity.map { URL(filePath: $0).absoluteURL.path }, directory: host.directory)
     }
     // JSON is YAML.
-    let encoder = JSONEncoder()
-    encoder.outputFormatting = [.prettyPrinted, .sortedKeys, .withoutEscapingSlashes]
-    try DurableFile.write(encoder.encode(["hosts": locations]), to: path)
+    try DurableFile.write(JSONEncoder.pretty.encode(["hosts": locations]), to: path)
   }
 
-  /// Returns `nil` if no workers are left. Throws `DocumentError` if others may have written the file: it says where a
-  /// program is run under the user's account.
-  func read() throws -> HostFile? {
-    exists ? try HostFile(ownPath: path) : nil
+  /// Stops the workers on all hosts, which save their checkpoints. The output directory must be locked.
+  /// - Returns: a line for each host that could not be reached.
+  /// - Throws: `DocumentError` if other users may have written the file, since it lists hosts to log in to.
+  package func stopWorkers() throws -> [String] {
+    guard FileManager.default.fileExists(atPath: path) else { return [] }
+    let listed = try HostFile.parse(text: HostFile.readIfOwned(path: path, trustedText: nil), name: path)
+    let context = try HostContext(directory: directory, bundle: .current())
+    // ssh may exit before it has read its input.
+    signal(SIGPIPE, SIG_IGN)
+    // On the CPU, the check of a host does not import PyTorch.
+    var hosts = listed.map { ManagedHost($0.forStudy(on: .cpu), context: context) { _ in } }
+    var failures: [String] = []
+    let start = ContinuousClock.now
+    while !hosts.isEmpty {
+      let now = ContinuousClock.now - start
+      for host in hosts {
+        host.readOutput(at: now)
+        host.step(at: now) { $0.setGoal(.stopOrphans, at: now) + $0.tick(at: now) }
+        if let reason = host.state.failureReason { failures.append("\(host.settings.name): \(reason)") }
+      }
+      hosts.removeAll { $0.state.phase == .stopped || $0.state.failureReason != nil }
+      usleep(20_000)
+    }
+    if failures.isEmpty { remove() }
+    return failures
   }
 
   func remove() {
@@ -48,14 +67,14 @@ package struct LaunchedHosts {
 }
 
 extension StudyStore {
-  /// Ends a study that has no coordinator: stops the workers that it has left on its hosts. A study that has died is
-  /// stopped afterwards.
+  /// Ends a study that has no coordinator: stops the workers that it has left on its hosts, and changes the state
+  /// `died` to `stopped`.
   /// - Returns: a line for each host that could not be reached.
   package static func stopWithoutCoordinator(in directory: URL) throws -> [String] {
     var status = try StudyStatus(directory: directory) { _ in nil }
     let lock = try lock(directory)
     defer { withExtendedLifetime(lock) {} }
-    let failures = try SSHLauncher.stopWorkers(leftIn: directory)
+    let failures = try LaunchedHosts(directory: directory).stopWorkers()
     if status.state == .died {
       status.end()
       try StudyStore(StoredStudy(directory: directory)).save(status: status.json())

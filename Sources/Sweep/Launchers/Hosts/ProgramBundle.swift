@@ -22,21 +22,20 @@ package struct ProgramBundle: Sendable {
 
   /// The open files, by their path in the bundle. Their contents remain available if an upgrade replaces the files
   /// during a study.
-  let openFiles: [String: FileHandle]
+  private let openFiles: [String: FileHandle]
 
   package static let programName = "heatsweep"
 
-  /// The running program, even if its file has been replaced, and others in the same directory, which workers do not
-  /// need.
+  /// Returns the bundle of the running program, even if its file has been replaced.
+  /// - Parameter siblings: further executables in its directory to include. Workers need none.
   package static func current(with siblings: [String] = []) throws -> ProgramBundle {
     // `/proc/self/exe` would not work: `ldd`, which also gets this path, would find itself there.
-    let program = "/proc/\(getpid())/exe"
-    var files = [programName: URL(filePath: program)]
+    var files = [programName: URL(filePath: "/proc/\(getpid())/exe")]
     for name in siblings {
       files[name] = URL(filePath: CurrentExecutable.siblingPath(name))
     }
-    for program in [program] + siblings.map(CurrentExecutable.siblingPath) {
-      for (name, file) in try SharedLibraries.needed(by: program) {
+    for executable in files.values {
+      for (name, file) in try SharedLibraries.needed(by: executable.path) {
         files["lib/\(name)"] = file
       }
     }
@@ -45,22 +44,21 @@ package struct ProgramBundle: Sendable {
 
   package init(files: [String: URL]) throws {
     self.files = files
-    let openFiles = try files.mapValues { url in
+    openFiles = try files.mapValues { url in
       do {
         return try FileHandle(forReadingFrom: url)
       } catch {
         throw HeatsweepError("\(url.path): cannot read the file to copy it to hosts: \(reason(of: error))")
       }
     }
-    self.openFiles = openFiles
     let contents = try openFiles.mapValues {
-      try Data(contentsOf: URL(filePath: $0.sharedPath), options: .alwaysMapped)
+      try Data(contentsOf: URL(filePath: $0.procPath), options: .alwaysMapped)
     }
     fileDigests = contents.mapValues { blake2b($0) }
     let listing = fileDigests.map { "\($0) \($1)\n" }.sorted().joined()
     digest = String(blake2b(Data(listing.utf8)).prefix(32))
     size = contents.values.reduce(0) { $0 + $1.count }
-    requiredGlibcVersion = "2.\(contents.values.map(Self.newestGlibcVersion).max() ?? 0)"
+    requiredGlibcVersion = "2.\(try Self.newestGlibcVersion(requiredBy: openFiles.values.map(\.procPath)))"
     var names = utsname()
     uname(&names)
     architecture = withUnsafeBytes(of: &names.machine) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
@@ -75,66 +73,23 @@ package struct ProgramBundle: Sendable {
       "gzip -1", "--file", "-",
     ]
     for (name, file) in members {
-      words += ["--transform", "s|^\(file.sharedPath)$|\(name)|"]
+      words += ["--transform", "s|^\(file.procPath)$|\(name)|"]
     }
-    words += members.map(\.value.sharedPath)
+    words += members.map(\.value.procPath)
     return words.map(\.shellWord).joined(separator: " ")
   }
 
-  /// The minor version of glibc that a program or library requires: the highest one among its symbols, such as
-  /// `GLIBC_2.36`.
-  private static func newestGlibcVersion(requiredBy file: Data) -> Int {
-    let prefix = Array("GLIBC_2.".utf8)
-    let asciiDigits = UInt8(ascii: "0")...UInt8(ascii: "9")
-    return file.withUnsafeBytes { bytes in
-      var newest = 0
-      var next = 0
-      // Foundation's search function would need a second for all libraries.
-      while let start = bytes.baseAddress, next + prefix.count < bytes.count,
-        let found = memchr(start + next, Int32(prefix[0]), bytes.count - next - prefix.count)
-      {
-        next = start.distance(to: found) + 1
-        guard memcmp(found, prefix, prefix.count) == 0 else { continue }
-        // The prefix starts at `next - 1`.
-        let digits = bytes[(next - 1 + prefix.count)...].prefix(3).prefix { asciiDigits.contains($0) }
-        newest = max(newest, Int(String(decoding: digits, as: UTF8.self)) ?? 0)
-      }
-      return newest
-    }
-  }
-}
-
-/// The shared libraries that a program needs in addition to the system's C library.
-package enum SharedLibraries {
-  /// The libraries' paths according to `ldd`, by the name that the loader searches for.
-  static func needed(by program: String) throws -> [String: URL] {
-    let process = try PipedProcess(["/usr/bin/env", "ldd", program])
-    guard process.wait() == .exited(0) else {
-      throw HeatsweepError("ldd \(program) failed; it is required to find the program's libraries")
-    }
-    return try parse(process.outputText)
-  }
-
-  /// Parses lines such as `libzmq.so.5 => /lib/libzmq.so.5 (0x00007f0f19cea000)`.
-  package static func parse(_ text: String) throws -> [String: URL] {
-    // Libraries of glibc work only with the loader of the same version, so each host must use its own libraries.
-    let glibcLibrary = /^(ld-linux|lib(c|m|mvec|pthread|dl|rt|resolv|util|anl|nsl|thread_db|nss_files|nss_dns))(\.so|-)/
-    var libraries: [String: URL] = [:]
-    for line in text.split(whereSeparator: \.isNewline) {
-      let words = line.split(whereSeparator: \.isWhitespace).map(String.init)
-      // The loader and the kernel's vDSO have no arrow.
-      guard words.count >= 3, words[1] == "=>", !words[0].contains(glibcLibrary) else { continue }
-      guard words[2].hasPrefix("/") else {
-        throw HeatsweepError("\(words[0]): missing library, which the program needs")
-      }
-      libraries[words[0]] = URL(filePath: words[2])
-    }
-    return libraries
+  /// Returns the highest minor version among the files' symbol versions, such as `GLIBC_2.36`.
+  private static func newestGlibcVersion(requiredBy paths: [String]) throws -> Int {
+    // `grep` is faster than Foundation's search function, and `sort` keeps its output short.
+    let script = #"LC_ALL=C command -p grep -aohE 'GLIBC_2\.[0-9]{1,3}' "$@" | command -p sort -u"#
+    let search = try PipedProcess(["/bin/sh", "-c", script, "sh"] + paths)
+    search.wait()
+    return search.outputText.split(separator: "\n").compactMap { Int($0.trimmingPrefix("GLIBC_2.")) }.max() ?? 0
   }
 }
 
 extension FileHandle {
-  /// A path of the open file for other processes, valid until this process closes it, even if the file has no name any
-  /// more.
-  var sharedPath: String { "/proc/\(getpid())/fd/\(fileDescriptor)" }
+  /// A path by which other processes can read the file until this process closes it, even if it was deleted.
+  fileprivate var procPath: String { "/proc/\(getpid())/fd/\(fileDescriptor)" }
 }

@@ -1,3 +1,4 @@
+import Files
 import Foundation
 import Processes
 
@@ -10,25 +11,22 @@ package struct UserActivity {
   private var nextCheck: Duration = .zero
   private var activeUser: String?
 
-  package init() {}
-
-  /// The name of an active user, or `nil`. Up to 10 seconds old, because the check starts other programs.
-  package mutating func activeUser(at now: Duration) -> String? {
+  /// Returns the name of an active user, or `nil`. The result is cached, because the check starts other programs.
+  mutating func activeUser(at now: Duration) -> String? {
     guard now >= nextCheck else { return activeUser }
     nextCheck = now + Self.checkInterval
     activeUser = Self.terminalUser(at: time(nil)) ?? Self.desktopUser(in: Self.desktopSessions())
     return activeUser
   }
 
-  /// The owner of a terminal with recent input. `now`: seconds since 1970.
+  /// Returns the owner of a terminal with recent input. `now` is in seconds since 1970.
   package static func terminalUser(at now: Int) -> String? {
     let consoles = ((try? FileManager.default.contentsOfDirectory(atPath: "/dev")) ?? [])
       .filter { $0.wholeMatch(of: /tty\d+/) != nil }
     let terminals = ((try? FileManager.default.contentsOfDirectory(atPath: "/dev/pts")) ?? [])
       .filter { $0 != "ptmx" }.map { "pts/\($0)" }
     for name in consoles + terminals {
-      var status = stat()
-      guard stat("/dev/\(name)", &status) == 0 else { continue }
+      guard let status = URL(filePath: "/dev/\(name)").fileStatus else { continue }
       // The kernel sets the access time when a program reads input. Consoles exist even if they were never used.
       let lastInput = status.st_atim.tv_sec
       let wasUsed = name.hasPrefix("pts/") || lastInput > status.st_ctim.tv_sec
@@ -49,8 +47,8 @@ package struct UserActivity {
     return process?.outputText ?? ""
   }
 
-  /// The user of a desktop session that is in the foreground and not idle. `sessions`: a line `NAME=VALUE` per
-  /// property, and an empty line after each.
+  /// Returns the user of a desktop session that is in the foreground and not idle.
+  /// - Parameter sessions: a line `NAME=VALUE` per property, and an empty line after each session.
   package static func desktopUser(in sessions: String) -> String? {
     for session in sessions.components(separatedBy: "\n\n") {
       let lines = session.split(separator: "\n")

@@ -70,10 +70,7 @@ package struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertib
   }
 
   package var description: String {
-    func text(_ minutes: Int) -> String {
-      "\(minutes / 60):\(minutes % 60 < 10 ? "0" : "")\(minutes % 60)"
-    }
-
-    return intervals.map { "\(text($0.start))-\(text($0.end))" }.joined(separator: ", ")
+    intervals.map { String(format: "%d:%02d-%d:%02d", $0.start / 60, $0.start % 60, $0.end / 60, $0.end % 60) }
+      .joined(separator: ", ")
   }
 }

@@ -1,0 +1,158 @@
+import Cluster
+import Coordination
+import Files
+import Foundation
+import Processes
+
+/// The ssh process of one host. Passes its output to a `HostStateMachine`, and carries out the resulting actions.
+final class ManagedHost {
+  private(set) var state: HostStateMachine
+  var finishedTrials = 0
+
+  /// Releasing the process kills it.
+  var process: PipedProcess?
+
+  /// Whether a worker has connected to the coordinator, or the agent has reported a problem.
+  var hasReported = false
+
+  /// The public key of the host's workers; `nil` without a valid key.
+  var publicKey: String?
+
+  private let context: HostContext
+  private let emit: (LauncherEvent) -> Void
+  private var reportLines = LineBuffer(limit: AgentReport.maxLineLength)
+  private var lastStatus: Event?
+
+  /// Limits the number of messages that a faulty host can cause.
+  private var noticeLimiter = LogRateLimiter()
+
+  init(_ settings: LaunchHost, context: HostContext, emit: @escaping (LauncherEvent) -> Void) {
+    self.context = context
+    self.emit = emit
+    state = HostStateMachine(
+      host: settings, bundle: context.bundle, coordinatorAddress: context.coordinatorAddress,
+      seed: .random(in: 0...UInt64.max), mayHaveWorkers: context.isResumed)
+  }
+
+  var settings: LaunchHost { state.host }
+  var isRemoved: Bool { state.goal == .remove }
+
+  /// Passes an input to the state machine, and performs the actions that it returns.
+  func step(at now: Duration, _ input: (inout HostStateMachine) -> [HostAction]) {
+    for action in input(&state) {
+      do {
+        try perform(action, at: now)
+      } catch {
+        step(at: now) { $0.processEnded(with: error as? SSHFailure ?? SSHFailure("\(error)"), at: now) }
+      }
+    }
+  }
+
+  func readOutput(at now: Duration) {
+    guard let process else { return }
+    process.write()
+    let bytes = process.read()
+    do {
+      try reportLines.append(bytes)
+      while let line = try reportLines.next() {
+        // Other lines are the output of a check, or of the user's login scripts.
+        guard let report = try? JSONDecoder().decode(AgentReport.self, from: line) else { continue }
+        step(at: now) { $0.handle(report, at: now) }
+      }
+    } catch {
+      reportLines = LineBuffer(limit: AgentReport.maxLineLength)
+      notify("\(error)", at: now)
+      process.kill()
+    }
+    guard let status = process.exitStatus else { return }
+    self.process = nil
+    step(at: now) { $0.processExited(status, output: process.outputText, errors: process.errorText, at: now) }
+  }
+
+  private func perform(_ action: HostAction, at now: Duration) throws {
+    switch action {
+    case .check: try start(.check)
+    case .copy: try startCopy()
+    case .startAgent(let route, let count): try startAgent(route, workerCount: count)
+    case .send(let command): send(command.rawValue)
+    case .kill: process?.kill()
+    case .log(let number, let bytes): StudyLogs.append(bytes, to: logFile(of: number).path)
+    case .workerExited(let identity, let description, let crash):
+      emit(.workerExited(PeerIdentity(identity), description: description ?? "its process exited", crash: crash))
+      guard let description else { return }
+      hasReported = true
+      notify(description, at: now)
+    case .workerAbsent(let name, let identity):
+      // Reports about the workers of other hosts are not trusted.
+      guard settings.hasWorker(named: name) else { return }
+      emit(.formerWorkerEnded(name: name))
+      if let identity { emit(.workerExited(PeerIdentity(identity), description: "its process has ended", crash: nil)) }
+    case .notify(let line):
+      if state.isRunning { hasReported = true }
+      notify(line, at: now)
+    case .statusChanged: displayStatus(at: now)
+    }
+  }
+
+  private func displayStatus(at now: Duration) {
+    let status: Event = isRemoved ? .hostRemoved(name: settings.name) : .hostChanged(state.status(at: now))
+    guard !state.isShuttingDown, status != lastStatus else { return }
+    lastStatus = status
+    emit(.notification(status))
+  }
+
+  private func notify(_ line: String, at now: Duration) {
+    guard let line = noticeLimiter.filter(line, at: now) else { return }
+    emit(.notification(.notice("\(settings.name): \(line)")))
+  }
+
+  func send(_ line: String) {
+    process?.write(Data("\(line)\n".utf8))
+  }
+
+  private func logFile(of worker: Int) -> URL {
+    context.directory.appending(path: "logs/\(settings.workerName(worker)).log")
+  }
+
+  private func script(_ shell: RemoteShell) -> String {
+    let python = settings.mayUseGPU ? settings.python : nil
+    return shell.script(directory: settings.directory, digest: context.bundle.digest, python: python)
+  }
+
+  private func start(_ shell: RemoteShell, forward: (port: Int, to: String)? = nil) throws {
+    reportLines = LineBuffer(limit: AgentReport.maxLineLength)
+    process = try PipedProcess(SSHCommand.arguments(for: settings, remote: shell.command, forward: forward))
+    send(script(shell))
+  }
+
+  /// Pipes the script (`$0`) and then the archive into ssh (`$@`). The errors of `tar` are hidden, since a broken pipe
+  /// would be displayed instead of the error of ssh that has caused it.
+  private func startCopy() throws {
+    let pipeline = #"{ printf '%s\n' "$0"; \#(context.bundle.archiveCommand); } 2>/dev/null | "$@""#
+    let ssh = SSHCommand.arguments(for: settings, remote: RemoteShell.copy.command)
+    process = try PipedProcess(["/bin/sh", "-c", pipeline, script(.copy)] + ssh)
+  }
+
+  /// An agent without workers only stops running ones, and needs neither a key nor a tunnel.
+  private func startAgent(_ route: CoordinatorRoute, workerCount: Int) throws {
+    let key = try context.keys?.key(forHost: settings.name)
+    publicKey = key?.keyPair.publicKey
+    guard key != nil || workerCount == 0 else {
+      let fix = "create a new one with 'heatsweep keys make \(settings.name)'"
+      throw SSHFailure("no valid key: it was revoked; \(fix)", needsUserAction: true)
+    }
+    let workers = stride(from: 1, through: workerCount, by: 1).map { number in
+      let logSize = UInt64(logFile(of: number).fileStatus?.st_size ?? 0)
+      return AgentConfiguration.Worker(number: number, name: settings.workerName(number), logOffset: logSize)
+    }
+    let configuration = AgentConfiguration(
+      studyDirectoryName: context.studyDirectoryName, host: settings.name, endpoint: route.endpoint,
+      key: key?.text ?? "", workers: workers, threads: settings.threads,
+      device: settings.device, python: settings.python, environment: settings.environment,
+      cacheLimit: context.cacheLimit, hours: settings.hours, isIdleOnly: settings.isIdleOnly, nice: settings.nice,
+      share: state.facts?.share(settings))
+    let forward = route.forwardedPort.map { ($0, route.forwardTarget) }
+    try start(.agent, forward: workerCount > 0 ? forward : nil)
+    send(String(decoding: try JSONEncoder().encode(configuration), as: UTF8.self))
+  }
+}

@@ -1,0 +1,48 @@
+import Coordination
+import Foundation
+import Processes
+
+/// The reason why an ssh process has exited, or could not be started.
+package struct SSHFailure: Error {
+  private static let unknownHostKey = "Host key verification failed"
+  private static let loginDenied = "Permission denied ("
+
+  /// The last error message of ssh or the remote command, with a fix if one is known.
+  let message: String
+
+  /// Whether only the user can fix the problem, so that frequent attempts are pointless.
+  let needsUserAction: Bool
+
+  /// Whether the port of the tunnel is in use on the host, for example by a lost connection.
+  let isPortInUse: Bool
+
+  package init(_ message: String, needsUserAction: Bool = false) {
+    self.message = message.sanitized()
+    self.needsUserAction = needsUserAction
+    isPortInUse = false
+  }
+
+  init(_ status: ExitStatus, errors: String, host: LaunchHost) {
+    let lines = RemoteShell.errorLines(in: errors).map { String($0).sanitized() }
+    // ssh exits with 255 if its connection is lost, and the agent with 0 if its standard input ends.
+    let isConnectionLost = status == .exited(0) || status == .exited(255)
+    let fallback = isConnectionLost ? "the connection was lost" : "ended with \(status.description)"
+    message = Self.message(in: lines, host: host) ?? fallback
+    needsUserAction = lines.contains { $0.contains(Self.unknownHostKey) || $0.contains(Self.loginDenied) }
+    isPortInUse = errors.contains("port forwarding failed")
+  }
+
+  private static func message(in lines: [String], host: LaunchHost) -> String? {
+    guard let last = lines.last(where: { !$0.allSatisfy(\.isWhitespace) }) else { return nil }
+    // If the host key has changed, ssh explains the danger and the fix in several lines.
+    if let warning = lines.firstIndex(where: { $0.hasPrefix("@ ") && $0.contains("WARNING") }) {
+      let text = lines[warning...].map { $0.trimmingCharacters(in: CharacterSet(charactersIn: "@ ")) }
+      return text.filter { !$0.isEmpty }.joined(separator: " ")
+    }
+    if last.contains(unknownHostKey) {
+      let command = (["ssh"] + SSHCommand.loginOptions(for: host) + [host.address]).joined(separator: " ")
+      return "\(last) Connect once with `\(command)` and accept its key"
+    }
+    return last.contains(loginDenied) ? "\(last) Set up login without a password, for example with ssh-copy-id" : last
+  }
+}

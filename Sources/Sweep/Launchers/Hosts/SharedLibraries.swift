@@ -1,0 +1,32 @@
+import Files
+import Foundation
+import Processes
+
+/// The shared libraries that a program needs in addition to the system's C library.
+package enum SharedLibraries {
+  /// The libraries' paths according to `ldd`, by the name that the loader searches for.
+  static func needed(by program: String) throws -> [String: URL] {
+    let process = try PipedProcess(["/usr/bin/env", "ldd", program])
+    guard process.wait() == .exited(0) else {
+      throw HeatsweepError("ldd \(program) failed; it is required to find the program's libraries")
+    }
+    return try parse(process.outputText)
+  }
+
+  /// Parses lines such as `libzmq.so.5 => /lib/libzmq.so.5 (0x00007f0f19cea000)`.
+  package static func parse(_ text: String) throws -> [String: URL] {
+    // Libraries of glibc work only with the loader of the same version, so each host must use its own libraries.
+    let glibcLibrary = /^(ld-linux|lib(c|m|mvec|pthread|dl|rt|resolv|util|anl|nsl|thread_db|nss_files|nss_dns))(\.so|-)/
+    var libraries: [String: URL] = [:]
+    for line in text.split(whereSeparator: \.isNewline) {
+      let words = line.split(whereSeparator: \.isWhitespace).map(String.init)
+      // The loader and the kernel's vDSO have no arrow.
+      guard words.count >= 3, words[1] == "=>", !words[0].contains(glibcLibrary) else { continue }
+      guard words[2].hasPrefix("/") else {
+        throw HeatsweepError("\(words[0]): missing library, which the program needs")
+      }
+      libraries[words[0]] = URL(filePath: words[2])
+    }
+    return libraries
+  }
+}
