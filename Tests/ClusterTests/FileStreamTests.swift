@@ -1,4 +1,5 @@
 import Cluster
+import Coordination
 import Files
 import Foundation
 import Launchers
@@ -15,6 +16,15 @@ import Testing
 
   /// Sends files of 3 MB, and returns the bytes that the receiver has asked for.
   private func copy(_ paths: [String], breakingAfter limit: Int = .max) throws -> Int {
+    var total = 0
+    try send(paths, breakingAfter: limit) { stream in
+      try stream.receive(into: URL(filePath: folder.path), roots: ["models"]) { total = $1 }
+    }
+    return total
+  }
+
+  private func send(_ paths: [String], breakingAfter limit: Int = .max, to receive: (FileStream) throws -> Void) throws
+  {
     let forth = try makePipe(isBlocking: true)
     let back = try makePipe(isBlocking: true)
     Thread.detachNewThread {
@@ -29,10 +39,7 @@ import Testing
       close(forth.readEnd)
       close(back.writeEnd)
     }
-    var total = 0
-    try FileStream(input: forth.readEnd, output: back.writeEnd)
-      .receive(into: URL(filePath: folder.path), roots: ["models"]) { total = $1 }
-    return total
+    try receive(FileStream(input: forth.readEnd, output: back.writeEnd))
   }
 
   @Test func `interrupted copy leaves only whole files, and is continued`() throws {
@@ -44,6 +51,16 @@ import Testing
     try Data(count: 3_000_000).write(to: file)
     #expect(try copy(paths) == 3_000_000)
     #expect(try Data(contentsOf: file) == Data(repeating: 7, count: 3_000_000))
+  }
+
+  @Test func `unreadable store does not replace the study`() throws {
+    let directory = URL(filePath: folder.path)
+    let sweep = try Sweep(name: "s", studyText: "", trials: [PlannedTrial(id: "t", payload: Data([1]))])
+    _ = try StudyStore(directory: directory, sweep: sweep)
+    #expect(throws: HeatsweepError.self) {
+      try send([".received.sqlite"]) { try StudyCopy(of: directory).receive(from: $0) }
+    }
+    #expect(try StoredStudy(directory: directory).sweep.name == "s")
   }
 
   @Test(arguments: ["launch-options.json", "models/../a", "/models/a", "models2/a"])

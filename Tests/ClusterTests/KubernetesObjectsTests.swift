@@ -17,8 +17,8 @@ import Testing
     object("Job", component, status: #""conditions": [{"type": "\#(condition)", "status": "True"}]"#)
   }
 
-  private func objects(_ items: String...) throws -> KubernetesObjects {
-    KubernetesObjects(try KubernetesObject.list(json: #"{"items": [\#(items.joined(separator: ","))]}"#))
+  private func objects(_ items: String...) throws -> SubmissionObjects {
+    SubmissionObjects(try KubernetesObject.list(json: #"{"items": [\#(items.joined(separator: ","))]}"#))
   }
 
   @Test func `study ends with its coordinator, or with the failure of all workers`() throws {
@@ -57,10 +57,10 @@ import Testing
   }
 
   @Test(arguments: [
-    ("exceeded quota: q", "3", KubernetesObjects.Obstacle.Kind?.some(.quota)), ("violates", "3", .permanent),
+    ("exceeded quota: q", "3", SubmissionObjects.Obstacle.Kind?.some(.quota)), ("violates", "3", .permanent),
     ("exceeded quota: q", "1", nil),
   ])
-  func `refusal counts unless a pod is newer`(text: String, time: String, kind: KubernetesObjects.Obstacle.Kind?) throws
+  func `refusal counts unless a pod is newer`(text: String, time: String, kind: SubmissionObjects.Obstacle.Kind?) throws
   {
     let event = #"""
       {"kind": "Event", "metadata": {}, "involvedObject": {"uid": "Job-workers"}, "lastTimestamp": "\#(time)",

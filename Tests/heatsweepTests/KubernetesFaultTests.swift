@@ -112,6 +112,18 @@ struct KubernetesFaultTests {
     try cluster.expectFetched()
   }
 
+  @Test func `stop does not retry if kubectl is missing`() throws {
+    let cluster = try SimulatedCluster()
+    try cluster.submit(finishes: false)
+    var user = cluster.user
+    user.environment["HEATSWEEP_TEST_SPEEDUP"] = nil
+    user.environment["PATH"] = ProgramRun.program.deletingLastPathComponent().path
+    let start = ContinuousClock.now
+    #expect(try user.run("heatsweep stop output", code: 1).contains("kubectl is not on the PATH"))
+    // The retries would take two minutes.
+    #expect(.now - start < .seconds(60))
+  }
+
   @Test func `Ctrl-C ends a call that hangs`() throws {
     let cluster = try SimulatedCluster()
     var user = cluster.user

@@ -44,7 +44,7 @@ struct RemoveCommand: ParsableCommand {
     }
     // The two differ if the output directory was moved or copied after the submission.
     for case let directory? in [directory, submittedDirectory] {
-      try KubernetesJobs(directory: directory).abandon(submission)
+      try KubernetesJobs(directory: directory).discardRecord(of: submission)
     }
     print("\(submission.name): removed from \(cluster)")
   }

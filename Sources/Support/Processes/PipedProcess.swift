@@ -4,8 +4,8 @@ import Glibc
 /// A child process with nonblocking pipes for its standard streams. It is killed when the object is released.
 package final class PipedProcess {
   private let process: pid_t
-  private let input: FileHandle
-  private let output: FileHandle
+  package let input: FileHandle
+  package let output: FileHandle
   private let errors: FileHandle
   private var unwritten = Data()
   private var outputBytes = Data()

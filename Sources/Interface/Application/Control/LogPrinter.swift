@@ -61,7 +61,7 @@ package struct LogPrinter {
   /// - Returns: the answer of the coordinator's pod; `nil` unless the study is on Kubernetes and that pod is reachable.
   @discardableResult private mutating func printNewLines() -> PodProgress? {
     // This appends the new lines of the pod's log to the local file.
-    let remote = try? KubernetesJobs(directory: directory).progress(trial: trial?.id)
+    let remote = try? KubernetesJobs(directory: directory).fetchStatusAndLog(trial: trial?.id)
     if let bytes = log.newBytes() {
       hasFoundLog = true
       try? FileHandle.standardOutput.write(contentsOf: bytes)

@@ -9,11 +9,11 @@ package struct StatusReader {
   private static let startupTimeout = Duration.seconds(60)
 
   private let directory: URL
-  private let watch: BatchWatch
+  private let watch: BatchStatusCache
 
   package init(directory: URL) {
     self.directory = directory
-    watch = BatchWatch(directory: directory)
+    watch = BatchStatusCache(directory: directory)
   }
 
   func status() throws -> StudyStatus {
@@ -26,7 +26,7 @@ package struct StatusReader {
   /// downloaded first, and its report is written.
   package func statusAfterFetchingResults() throws -> StudyStatus {
     let current = try status()
-    guard current.queue?.isEmpty == true, KubernetesJobs(directory: directory).isUnattended else { return current }
+    guard current.queue?.isEmpty == true, KubernetesJobs(directory: directory).needsCleanup else { return current }
     do {
       try KubernetesResults(directory: directory).fetchIfEnded()
     } catch is KubernetesError {

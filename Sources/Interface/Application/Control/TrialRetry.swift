@@ -16,7 +16,7 @@ package enum TrialRetry {
   package func requeueForLaterRun(in directory: URL) throws {
     // Results that are downloaded from Kubernetes later would overwrite the change.
     let jobs = KubernetesJobs(directory: directory)
-    if jobs.isSubmitted { try jobs.requireEnded() }
+    if jobs.isSubmitted { try jobs.cleanUpPreviousSubmission() }
     try requeue(in: directory)
   }
 

@@ -69,7 +69,7 @@ struct CoordinatorSession {
     // The launch of a Slurm job was stored when it was submitted.
     if session.settings.backend != .slurm {
       try session.launch.store(in: directory)
-      try BatchSystem.submittedJobs(of: directory)?.forget()
+      try BatchSystem.submittedJobs(of: directory)?.removeSubmissionFolder()
     }
     if session.launch.endpoint != nil { Logger.console.info("listening on \(coordinator.endpoint)") }
     if let link = try dashboard?.open() { Logger.console.info("dashboard: \(link.logText)") }

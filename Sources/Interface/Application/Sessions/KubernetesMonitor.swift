@@ -57,7 +57,7 @@ final class KubernetesMonitor {
   }
 
   private func showProgress(in queue: BatchQueue) throws -> State {
-    let status = queue.error == nil ? try? jobs.progress().status : nil
+    let status = queue.error == nil ? try? jobs.fetchStatusAndLog().status : nil
     let isRunning = status?.isRunning == true
     let hasWorkers = status?.workers.isEmpty == false
     show(queue.lines)
@@ -82,7 +82,7 @@ final class KubernetesMonitor {
       return .active(canDetach: awaitedWorkers == nil, nextPoll: jobs.system.queryInterval * 4)
     }
     // The results are safe, and a failure to delete the volume has been logged as a warning.
-    try? jobs.requireEnded()
+    try? jobs.cleanUpPreviousSubmission()
     return try end()
   }
 

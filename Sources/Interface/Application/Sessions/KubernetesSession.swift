@@ -115,7 +115,7 @@ final class KubernetesSession {
     defer { progress.update(nil) }
     var kubectl = try Kubectl(context: settings.value(.context), namespace: settings.value(.namespace))
     kubectl.checkInterruption = checkInterruption
-    try kubectl.requireRights()
+    try kubectl.requirePermissions()
     let owner = try kubectl.user()
     progress.update("Preparing images and weights")
     let inputs = try session.studyRun.volumeInputs()

@@ -55,7 +55,7 @@ package struct Launch {
     try settings.validateStoredValues()
     try self.init(settings, mode: mode) { path in
       guard kept.contains(.hosts), let text = stored.hostFileText else { return try HostFile(path: path) }
-      return try HostFile(path: path, formerText: text) { Logger.console.warning("\($0)") }
+      return try HostFile(path: path, previousText: text) { Logger.console.warning("\($0)") }
     }
   }
 

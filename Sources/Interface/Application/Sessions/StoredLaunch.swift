@@ -90,7 +90,7 @@ struct StoredLaunch: Codable {
   }
 
   private func writeRecord(for directory: URL) throws {
-    let record = Record(studyDigest: try Self.studyDigest(in: directory), inode: Self.inode(of: directory))
+    let record = Record(studyDigest: try Self.studyDigest(in: directory), inode: directory.inode)
     do {
       try Self.recordFolder.makeDirectory(mode: 0o700)
       try SecretFile.write(String(decoding: JSONEncoder.stable.encode(record), as: UTF8.self), to: recordFile().path)
@@ -104,7 +104,7 @@ struct StoredLaunch: Codable {
   private func record(for directory: URL) -> Record? {
     guard let text = try? SecretFile.read(recordFile().path),
       let record = try? JSONDecoder().decode(Record.self, from: Data(text.utf8)),
-      path == Self.canonicalPath(of: directory) || record.inode == Self.inode(of: directory)
+      path == Self.canonicalPath(of: directory) || record.inode == directory.inode
     else { return nil }
     return record
   }
@@ -119,12 +119,6 @@ struct StoredLaunch: Codable {
 
   private static func canonicalPath(of directory: URL) -> String {
     directory.absoluteURL.resolvingSymlinksInPath().path
-  }
-
-  private static func inode(of directory: URL) -> UInt64 {
-    var status = stat()
-    stat(directory.path, &status)
-    return UInt64(status.st_ino)
   }
 
   /// Trust is bound to the study, since a modified one could send other files of the user to the hosts.

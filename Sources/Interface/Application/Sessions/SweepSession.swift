@@ -56,7 +56,7 @@ package struct SweepSession {
       if launch.mode == .dryRun { return try kubernetes.printManifests() }
       if retry == nil, try kubernetes.isRunning() { return try kubernetes.run() }
     }
-    try BatchSystem.submittedJobs(of: directory)?.requireEnded()
+    try BatchSystem.submittedJobs(of: directory)?.cleanUpPreviousSubmission()
     try checkTrainingVersion(retrying: retry)
     try retry?.requeue(in: directory)
     if studyRun.file == nil { Logger.console.info("\(launch.resumptionMessage)") }

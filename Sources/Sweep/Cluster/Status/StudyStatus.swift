@@ -71,7 +71,7 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   /// The hosts; `nil` if the coordinator launches no workers on hosts.
   package var hosts: [Host]?
 
-  /// The study's jobs; `nil` unless it was launched on a batch system. See `BatchWatch`.
+  /// The study's jobs; `nil` unless it was launched on a batch system. See `BatchStatusCache`.
   package var queue: BatchQueue?
 
   // MARK: Known only to the coordinator, and not published

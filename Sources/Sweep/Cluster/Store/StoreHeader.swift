@@ -40,14 +40,14 @@ package struct StoreHeader: Sendable {
 
   /// Throws `HeatsweepError` if the directory contains no study, or if what is read of it is damaged.
   package init(directory: URL) throws {
-    self = try Self.read(directory, in: .current) { header, _ in header }
+    self = try Self.read(directory, StudyStore.fileName, in: .current) { header, _ in header }
   }
 
   /// Reads the header, and whatever `body` needs, in one transaction.
-  static func read<Value>(_ directory: URL, in format: StoreFormat, _ body: (StoreHeader, Database) throws -> Value)
-    throws -> Value
-  {
-    let path = directory.appending(path: StudyStore.fileName).path
+  static func read<Value>(
+    _ directory: URL, _ fileName: String, in format: StoreFormat, _ body: (StoreHeader, Database) throws -> Value
+  ) throws -> Value {
+    let path = directory.appending(path: fileName).path
     var isDirectory: ObjCBool = false
     guard FileManager.default.fileExists(atPath: directory.path, isDirectory: &isDirectory) else {
       throw HeatsweepError("\(directory.path): no such directory")

@@ -20,8 +20,8 @@ package struct StoredStudy: Sendable {
   package var isRunning: Bool { header.isRunning }
 
   /// Throws `HeatsweepError` if the directory contains no study, or the study is damaged.
-  package init(directory: URL, format: StoreFormat = .current) throws {
-    self = try StoreHeader.read(directory, in: format) { try StoredStudy(directory, format, $0, $1) }
+  package init(directory: URL, fileName: String = StudyStore.fileName, format: StoreFormat = .current) throws {
+    self = try StoreHeader.read(directory, fileName, in: format) { try StoredStudy(directory, format, $0, $1) }
   }
 
   private init(_ directory: URL, _ format: StoreFormat, _ header: StoreHeader, _ database: Database) throws {

@@ -13,7 +13,7 @@ final class BatchCommand {
   /// The standard output so far.
   private(set) var output = Data()
 
-  /// - Parameter name: the program that errors name.
+  /// - Parameter name: the program's name in error messages.
   init(_ name: String, command: [String], timeout: Duration) throws {
     self.name = name
     self.timeout = timeout
@@ -25,7 +25,7 @@ final class BatchCommand {
     return folders.contains { FileManager.default.isExecutableFile(atPath: "\($0)/\(name)") }
   }
 
-  /// Returns the messages of a command that has failed, in one line.
+  /// Returns an error with the messages of a failed command, in one line.
   static func error(of name: String, _ status: ExitStatus, messages: String) -> HeatsweepError {
     // The log lines of kubectl repeat its error.
     let lines = messages.split(whereSeparator: \.isNewline)

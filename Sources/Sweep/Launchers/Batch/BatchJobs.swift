@@ -20,28 +20,25 @@ package protocol BatchJobs {
 
   func queue() throws -> BatchQueue
 
-  /// Returns the status of a study whose coordinator writes to another directory; `nil` if this one is current.
-  func remoteStatus(in queue: BatchQueue) -> StudyStatus?
-
   /// Ends the jobs, and waits until the directory has all that they have computed, including the last checkpoints.
   /// - Returns: whether there were any.
   @discardableResult func cancel() throws -> Bool
 
-  /// Prepares another launch of the study: removes what the last one has left on the cluster.
+  /// Fetches and removes what the previous submission has left on the cluster, so that the study can be launched again.
   /// - Throws: `HeatsweepError` if the coordinator's job has not ended.
-  func requireEnded() throws
+  func cleanUpPreviousSubmission() throws
 }
 
 extension BatchJobs {
   var folder: URL { directory.appending(path: system.folderName) }
 
-  /// The keys of the coordinator and its workers. Each submission makes new ones, since others may know those of a
-  /// directory that came from them.
+  /// The keys of the coordinator and its workers. Each submission makes new ones, since a directory copied from
+  /// someone else has keys that they know.
   package var keys: KeyDirectory { KeyDirectory(folder.appending(path: "keys")) }
 
   package var workerKeyFile: URL { keys.workerKeyFile(name: system.rawValue) }
 
-  /// The file that says why the jobs have failed.
+  /// The file with the reason why the jobs have failed.
   package var failurePath: String { folder.appending(path: "failure").path }
 
   /// Whether the study was last launched on this system.
@@ -53,17 +50,8 @@ extension BatchJobs {
     return String(decoding: bytes, as: UTF8.self).firstLine
   }
 
-  /// Returns the queue, which has an error if the system does not answer.
-  package func queueOrError() -> BatchQueue {
-    do {
-      return try queue()
-    } catch {
-      return BatchQueue(system, error: "\(error)")
-    }
-  }
-
   /// Removes the folder of the last submission. The directory must be locked.
-  package func forget() throws {
+  package func removeSubmissionFolder() throws {
     do {
       try FileManager.default.removeItem(at: folder)
     } catch {
@@ -74,16 +62,16 @@ extension BatchJobs {
   /// Creates the folder and the keys of a new submission. The directory must be locked.
   /// - Throws: `HeatsweepError` if the study is in a queue already.
   package func prepareSubmission() throws {
-    if let former = BatchSystem.submittedJobs(of: directory) {
-      try former.requireEnded()
-      try former.forget()
+    if let previous = BatchSystem.submittedJobs(of: directory) {
+      try previous.cleanUpPreviousSubmission()
+      try previous.removeSubmissionFolder()
     } else {
-      // These are the jobs of a directory that was at this path, and was removed.
+      // A deleted directory at the same path may have left jobs.
       try cancel()
     }
     try folder.makeDirectory()
     try directory.appending(path: "logs").makeDirectory()
-    // Workers would exit at once if it still said that an earlier run is complete.
+    // Workers would exit at once if the endpoint file still marked a previous run as complete.
     EndpointFile(directory: directory).remove()
     _ = try keys.makeWorkerKey(name: system.rawValue)
   }
@@ -103,7 +91,7 @@ extension BatchSystem {
   /// The folder of the last submission in an output directory, which exists until the study is launched in another way.
   package var folderName: String { "\(rawValue)-jobs" }
 
-  /// The time between two queries. The system serves all users of a cluster.
+  /// The time between two queries. It is long, since all users of a cluster share the scheduler.
   package var queryInterval: Duration { self == .slurm ? .seconds(10) : KubernetesTiming.queryInterval }
 
   /// Returns the jobs of a directory's last launch; `nil` unless that was on a batch system.

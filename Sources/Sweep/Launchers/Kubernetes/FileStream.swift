@@ -5,17 +5,17 @@ import Foundation
 /// Copies files between two processes through a pair of pipes, such as those of `kubectl exec`.
 ///
 /// The sender lists its files with their digests, and the receiver asks for those that it lacks, so that a repeated
-/// copy continues an interrupted one. Each file is checked and durable before it gets its name.
+/// copy continues an interrupted one. Each file is checked and durable before it is renamed into place.
 package struct FileStream {
   /// A fault of the connection, or of the other process.
   package enum Failure: Error, CustomStringConvertible {
-    case closed, silent, damaged
+    case closed, timedOut, corrupted
 
     package var description: String {
       switch self {
       case .closed: "the connection was closed"
-      case .silent: "no answer for \(KubernetesTiming.maxSilence.components.seconds) s"
-      case .damaged: "the data was damaged on its way"
+      case .timedOut: "no answer for \(KubernetesTiming.idleTimeout.components.seconds) s"
+      case .corrupted: "the data was damaged on its way"
       }
     }
   }
@@ -50,16 +50,18 @@ package struct FileStream {
   }
 
   private static let chunkBytes = 1 << 20
+  private static let maxFileBytes: UInt = 1 << 44
 
-  /// The byte that may precede a message. A process sends it while it computes digests, so that it is not silent.
+  /// The byte that may precede a message. A process sends it while it computes digests, so that the other does not time
+  /// out.
   private static let heartbeat = Data(" ".utf8)
 
   private let input: Int32
   private let output: Int32
   private let checkInterruption: () throws -> Void
 
-  /// The descriptors have to stay open, and no longer block.
-  /// - Parameter checkInterruption: called while the other process is silent; its errors stop the copy.
+  /// The descriptors have to stay open, and are set to non-blocking.
+  /// - Parameter checkInterruption: called while waiting for the other process; its errors stop the copy.
   package init(
     input: Int32 = STDIN_FILENO, output: Int32 = STDOUT_FILENO, checkInterruption: @escaping () throws -> Void = {}
   ) {
@@ -73,7 +75,7 @@ package struct FileStream {
 
   /// Sends files in their order, and returns when the receiver has stored them.
   package func send(_ files: [File], progress: Progress = { _, _ in }) throws {
-    let entries = try files.compactMap { file in try file.contents().map { try describe(file.path, $0) } }
+    let entries = try files.compactMap { file in try file.contents().map { try makeEntry(file.path, $0) } }
     try write(message: entries)
     let wanted = try readMessage(Set<String>.self)
     let total = Self.size(of: entries.filter { wanted.contains($0.path) })
@@ -81,7 +83,7 @@ package struct FileStream {
     for file in files where wanted.contains(file.path) {
       // A log may have grown since it was listed.
       guard let contents = try file.contents() else { continue }
-      try write(message: describe(file.path, contents))
+      try write(message: makeEntry(file.path, contents))
       for offset in stride(from: 0, to: contents.count, by: Self.chunkBytes) {
         try progress(copied + offset, total)
         try write(contents.dropFirst(offset).prefix(Self.chunkBytes))
@@ -98,8 +100,9 @@ package struct FileStream {
     into directory: URL, roots: [String], progress: Progress = { _, _ in }
   ) throws -> Set<String> {
     func location(of entry: Entry) throws -> URL {
-      let isPlain = entry.path.utf8.split(separator: UInt8(ascii: "/")).allSatisfy { !$0.starts(with: "..".utf8) }
-      guard isPlain, entry.size < 1 << 44, roots.contains(where: { "\(entry.path)/".hasPrefix("\($0)/") }) else {
+      let isInside = entry.path.utf8.split(separator: UInt8(ascii: "/")).allSatisfy { !$0.starts(with: "..".utf8) }
+      guard isInside, entry.size < Self.maxFileBytes, roots.contains(where: { "\(entry.path)/".hasPrefix("\($0)/") })
+      else {
         throw HeatsweepError("\(entry.path.firstLine): is not a file of a study")
       }
       return directory.appending(path: entry.path)
@@ -108,7 +111,7 @@ package struct FileStream {
     let entries = try readMessage([Entry].self)
     let wanted = try entries.filter { entry in
       let contents = try File(path: entry.path, at: location(of: entry)).contents()
-      return try contents.map { try describe(entry.path, $0) } != entry
+      return try contents.map { try makeEntry(entry.path, $0) } != entry
     }
     try write(message: wanted.map(\.path))
     let total = Self.size(of: wanted)
@@ -121,8 +124,8 @@ package struct FileStream {
     return Set(entries.map(\.path))
   }
 
-  /// The other process has to be waiting for a message.
-  private func describe(_ path: String, _ contents: Data) throws -> Entry {
+  /// Sends heartbeats while it computes the digest, so the other process has to be waiting for a message.
+  private func makeEntry(_ path: String, _ contents: Data) throws -> Entry {
     var hash = BLAKE2b()
     for offset in stride(from: 0, to: contents.count, by: Self.chunkBytes) {
       hash.update(contents.dropFirst(offset).prefix(Self.chunkBytes))
@@ -145,7 +148,7 @@ package struct FileStream {
         hash.update(chunk)
         try append(chunk)
       }
-      guard hash.hexDigest == entry.digest else { throw Failure.damaged }
+      guard hash.hexDigest == entry.digest else { throw Failure.corrupted }
     }
   }
 
@@ -161,14 +164,11 @@ package struct FileStream {
       first = try read(count: 1)
     }
     guard let count = UInt32(String(decoding: try first + read(count: 7), as: UTF8.self), radix: 16) else {
-      throw Failure.damaged
+      throw Failure.corrupted
     }
     let json = try read(count: Int(count))
-    do {
-      return try JSONDecoder().decode(Message.self, from: json)
-    } catch {
-      throw Failure.damaged
-    }
+    guard let message = try? JSONDecoder().decode(Message.self, from: json) else { throw Failure.corrupted }
+    return message
   }
 
   private func write(_ bytes: Data) throws {
@@ -194,12 +194,12 @@ package struct FileStream {
 
   /// Repeats a system call until it has transferred some bytes, and returns their number.
   private func transfer(_ descriptor: Int32, event: Int32, _ call: () -> Int) throws -> Int {
-    let deadline = ContinuousClock.now + KubernetesTiming.maxSilence
+    let deadline = ContinuousClock.now + KubernetesTiming.idleTimeout
     while true {
       let count = call()
       if count > 0 { return count }
       guard count < 0, errno == EAGAIN || errno == EINTR else { throw Failure.closed }
-      guard .now < deadline else { throw Failure.silent }
+      guard .now < deadline else { throw Failure.timedOut }
       try checkInterruption()
       var entry = pollfd(fd: descriptor, events: Int16(event), revents: 0)
       poll(&entry, 1, 100)

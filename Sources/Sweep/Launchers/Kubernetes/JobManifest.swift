@@ -2,7 +2,7 @@ import Foundation
 
 /// The manifest of the Job of the coordinator or the workers. Its pods pass the Pod Security Standard `restricted`.
 struct JobManifest {
-  /// The exit codes after SIGTERM, which are no failures. The second one occurs while the program starts.
+  /// The exit codes after SIGTERM, which are not failures. The second one occurs while the program starts.
   static let interruptionCodes = [Int(EX_TEMPFAIL), 128 + Int(SIGTERM)]
 
   /// The exit codes of errors that another attempt would repeat.
@@ -11,7 +11,7 @@ struct JobManifest {
   /// The conventional ID of an unprivileged user and group in containers.
   private static let nonrootID = 65532
 
-  let component: KubernetesObjects.Component
+  let component: SubmissionObjects.Component
   let image: String
   let arguments: [String]
   let cpus: Int

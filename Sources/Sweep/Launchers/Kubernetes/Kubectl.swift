@@ -1,21 +1,19 @@
 import Cluster
 import Coordination
-import Documents
 import Files
 import Foundation
 import Processes
 
-/// The user's `kubectl`, tied to a context and a namespace, so that a study is found after they have chosen others.
+/// The user's `kubectl`, tied to a context and a namespace, so that a study is found after the user switches them.
 ///
-/// A call ends at a time limit, and a copy if the pod stops answering. Those that need the cluster throw
-/// `KubernetesError`.
+/// All calls have timeouts. Those that need the cluster throw `KubernetesError`.
 package struct Kubectl: Codable, CustomStringConvertible {
   private enum CodingKeys: CodingKey {
     case context, namespace
   }
 
   /// The verbs and resources that a study needs in its namespace. The role `edit` has them all.
-  private static let rights = [
+  private static let permissions = [
     ("jobs", ["create", "list", "get", "patch", "delete"]), ("persistentvolumeclaims", ["create", "list", "delete"]),
     ("services", ["create", "list", "delete"]), ("secrets", ["create", "delete"]), ("pods", ["list", "get"]),
     ("pods/exec", ["create"]), ("events", ["list"]),
@@ -26,10 +24,10 @@ package struct Kubectl: Codable, CustomStringConvertible {
 
   package let namespace: String
 
-  /// Is called repeatedly while `kubectl` runs. If it throws an error, the call ends with that error.
+  /// Called repeatedly while `kubectl` runs. If it throws an error, the call ends with that error.
   package var checkInterruption: () throws -> Void = {}
 
-  var timeout = KubernetesTiming.maxCallTime
+  var timeout = KubernetesTiming.commandTimeout
 
   /// - Parameters:
   ///   - context: `nil` for the current one.
@@ -59,9 +57,10 @@ package struct Kubectl: Codable, CustomStringConvertible {
   private var options: [String] { ["--context=\(context)", "--namespace=\(namespace)"] }
 
   /// Starts `kubectl` without a context, for commands that need no cluster.
-  static func start(_ arguments: [String], timeout: Duration = KubernetesTiming.maxCallTime) throws -> BatchCommand {
+  static func start(_ arguments: [String], timeout: Duration = KubernetesTiming.commandTimeout) throws -> BatchCommand {
     guard BatchCommand.isInstalled("kubectl") else {
-      throw HeatsweepError("kubectl is not on the PATH; install it: https://kubernetes.io/docs/tasks/tools/")
+      throw KubernetesError(
+        "kubectl is not on the PATH; install it: https://kubernetes.io/docs/tasks/tools/", isPermanent: true)
     }
     return try BatchCommand("kubectl", command: ["kubectl"] + arguments, timeout: timeout)
   }
@@ -72,20 +71,19 @@ package struct Kubectl: Codable, CustomStringConvertible {
     defer { withExtendedLifetime(scratch) {} }
     let path = "\(scratch.path)/manifests"
     try DurableFile.write(Data(manifests.joined(separator: KubernetesManifests.separator).utf8), to: path)
-    do {
-      return try body("--filename=\(path)")
-    } catch let error as KubernetesError {
-      throw KubernetesError(ofKubectl: error.reason.replacing("error when creating \"\(path)\": ", with: ""))
-    }
+    return try body("--filename=\(path)")
   }
 
-  /// Returns the output.
+  /// Runs `kubectl` in the context and the namespace, and returns its output.
   @discardableResult func run(_ arguments: [String]) throws -> String {
     try checkInterruption()
     do {
       return try Self.start(options + arguments, timeout: timeout).wait(checkInterruption)
     } catch let error as HeatsweepError {
-      throw KubernetesError(ofKubectl: error.description)
+      let rejection = /\((Forbidden|Invalid|BadRequest)\)|is invalid|denied the request|error validating data/
+      // The path of a temporary manifest means nothing to the user.
+      let reason = error.description.replacing(/error when creating "[^"]*":\s/, with: "")
+      throw KubernetesError(reason, isPermanent: reason.contains(rejection))
     }
   }
 
@@ -97,7 +95,7 @@ package struct Kubectl: Codable, CustomStringConvertible {
     try Self.withFile(of: manifests) { _ = try run(["create", $0] + options) }
   }
 
-  /// Creates an object, unless an attempt whose answer was lost has done so.
+  /// Creates an object, unless an attempt whose response was lost has done so.
   func createIfMissing(_ manifest: String) throws {
     do {
       try create([manifest])
@@ -106,7 +104,7 @@ package struct Kubectl: Codable, CustomStringConvertible {
     }
   }
 
-  /// Returns the user's names on this machine and on the cluster, since people may share either of them.
+  /// Returns the user's names on this machine and on the cluster, since either account may be shared.
   package func user() throws -> String {
     let name = try run(["auth", "whoami", "--output=jsonpath={.status.userInfo.username}"]).firstLine
     guard !name.isEmpty else { throw KubernetesError("kubectl: `auth whoami` did not name a user") }
@@ -115,18 +113,18 @@ package struct Kubectl: Codable, CustomStringConvertible {
     return "\(login) as \(name)"
   }
 
-  /// Throws `HeatsweepError` with all rights that the user lacks. Without the right to delete, a study would start and
-  /// leave its volume behind.
-  package func requireRights() throws {
+  /// Throws `HeatsweepError` with all permissions that the user lacks. Without the permission to delete, a study would
+  /// start and leave its volume behind.
+  package func requirePermissions() throws {
     var missing: [String] = []
-    for (resource, verbs) in Self.rights {
-      let words = resource.replacing("/", with: " --subresource=").components(separatedBy: " ")
-      let questions = try verbs.map { try Self.start(options + ["auth", "can-i", $0] + words) }
-      for (verb, question) in zip(verbs, questions) {
+    for (resource, verbs) in Self.permissions {
+      let words = resource == "pods/exec" ? ["pods", "--subresource=exec"] : [resource]
+      let checks = try verbs.map { try Self.start(options + ["auth", "can-i", $0] + words) }
+      for (verb, check) in zip(verbs, checks) {
         do {
-          try question.wait(checkInterruption)
+          try check.wait(checkInterruption)
         } catch {
-          guard question.output.starts(with: "no".utf8) else { throw error }
+          guard check.output.starts(with: "no".utf8) else { throw error }
           missing.append("\(verb) \(resource)")
         }
       }
@@ -141,41 +139,22 @@ package struct Kubectl: Codable, CustomStringConvertible {
     try run(["exec"] + Self.target(pod) + arguments)
   }
 
-  /// Runs heatsweep in a pod, and lets `body` exchange files with it, for as long as the pod answers. From then on,
-  /// this process ignores SIGPIPE.
+  /// Runs heatsweep in a pod, and lets `body` exchange files with it, for as long as the pod responds.
   func execute(_ arguments: [String], in pod: String, _ body: (FileStream) throws -> Void) throws {
-    // A broken connection has to be an error, and not the end of this process.
+    // A broken connection has to throw an error instead of killing this process.
     signal(SIGPIPE, SIG_IGN)
-    let input = try Self.pipe(isBlocking: true)
-    let output = try Self.pipe(isBlocking: true)
-    let errors = try Self.pipe(isBlocking: false)
-    let process = try ChildProcess.spawn(
-      command: ["kubectl"] + options + ["exec", "--stdin"] + Self.target(pod) + arguments,
-      streams: (input.reader.fileDescriptor, output.writer.fileDescriptor, errors.writer.fileDescriptor))
-    for end in [input.reader, output.writer, errors.writer] {
-      try? end.close()
-    }
+    let process = try PipedProcess(["kubectl"] + options + ["exec", "--stdin"] + Self.target(pod) + arguments)
+    // The stream confirms each transfer, so `kubectl` can be killed as soon as `body` has returned.
+    defer { process.kill() }
     let stream = FileStream(
-      input: output.reader.fileDescriptor, output: input.writer.fileDescriptor, checkInterruption: checkInterruption)
-    let result = Result { try body(stream) }
-    try? input.writer.close()
-    try? output.reader.close()
-    // The stream confirms each transfer, so that `kubectl` has nothing more to say unless it has exited.
-    kill(-process, SIGKILL)
-    let status = ChildProcess.wait(for: process)
-    guard case .failure(let failure as FileStream.Failure) = result else { return try result.get() }
-    let messages = String(decoding: (try? errors.reader.readToEnd()) ?? Data(), as: UTF8.self)
-    let reason = failure == .closed ? "\(BatchCommand.error(of: "kubectl", status, messages: messages))" : "\(failure)"
-    throw KubernetesError("the copy was interrupted: \(reason)")
-  }
-
-  /// Returns a pipe whose ends close themselves, also if an error is thrown.
-  private static func pipe(isBlocking: Bool) throws -> (reader: FileHandle, writer: FileHandle) {
-    let (readEnd, writeEnd) = try makePipe(isBlocking: isBlocking)
-    return (
-      FileHandle(fileDescriptor: readEnd, closeOnDealloc: true),
-      FileHandle(fileDescriptor: writeEnd, closeOnDealloc: true)
-    )
+      input: process.output.fileDescriptor, output: process.input.fileDescriptor, checkInterruption: checkInterruption)
+    do {
+      try body(stream)
+    } catch let failure as FileStream.Failure {
+      process.kill()
+      let exitError = BatchCommand.error(of: "kubectl", process.wait(), messages: process.errorText)
+      throw KubernetesError("the copy was interrupted: \(failure == .closed ? "\(exitError)" : "\(failure)")")
+    }
   }
 
   private static func target(_ pod: String) -> [String] {

@@ -1,29 +1,23 @@
 import Coordination
 
-/// A problem that may pass: a call of `kubectl` has failed or hung, or a pod has not started.
+/// An error of the cluster, not of the study: a call of `kubectl` has failed or hung, or a pod has not started.
 ///
-/// It says nothing about the study, and a call that has failed may still have had its effect. So it never ends a study
-/// on the cluster, and each step that throws it can be repeated.
+/// It never ends a study on the cluster. A failed call may still have had its effect, so each step that throws this
+/// error is safe to repeat.
 package struct KubernetesError: Error, CustomStringConvertible {
   /// The problem, without a fix.
   package let reason: String
 
-  /// Whether the cluster has declined, so that another attempt would probably get the same answer.
-  let isRefusal: Bool
+  /// Whether another attempt would probably fail in the same way, as when the cluster has rejected a request.
+  let isPermanent: Bool
 
-  /// The fix as a clause; `nil` if none is known.
-  var fix: String?
+  /// A suggested remedy; `nil` if none is known.
+  let fix: String?
 
-  init(_ reason: String, isRefusal: Bool = false, fix: String? = nil) {
+  init(_ reason: String, isPermanent: Bool = false, fix: String? = nil) {
     self.reason = reason.sanitized(maxLength: 1000)
-    self.isRefusal = isRefusal
+    self.isPermanent = isPermanent
     self.fix = fix
-  }
-
-  /// Wraps the messages of `kubectl`.
-  init(ofKubectl messages: String) {
-    let refusal = /\((Forbidden|Invalid|BadRequest)\)|is invalid|denied the request|error validating data/
-    self.init(messages, isRefusal: messages.contains(refusal))
   }
 
   package var description: String { reason + (fix.map { "; \($0)" } ?? "") }

@@ -4,16 +4,16 @@ import Foundation
 import Logging
 import Terminal
 
-/// The studies that the user has on clusters, whatever has become of their output directories.
+/// The studies that the user has on clusters, even those whose output directories are gone.
 ///
-/// The objects themselves say whose they are. A file per submission in the user's home only says where to look.
+/// The objects have an owner annotation. A file per submission in the user's home only lists the namespace to search.
 package struct KubernetesInventory {
   package struct Entry: Encodable {
     package enum State: String, Encodable {
-      /// A pod for a copy to or from the volume is running, or waits.
+      /// A pod for a copy to or from the volume is running or pending.
       case copying
 
-      /// No worker is running yet, or again.
+      /// No worker is running at the moment.
       case waiting
 
       case running
@@ -36,9 +36,8 @@ package struct KubernetesInventory {
     }
   }
 
-  /// The time for the current context to answer if nothing was submitted there from this home. Its cluster may have
-  /// nothing to do with heatsweep.
-  private static let maxGuessTime = Duration.seconds(5)
+  /// The timeout for the current context if the user has submitted nothing there: it may be unrelated to heatsweep.
+  private static let defaultContextTimeout = Duration.seconds(5)
 
   private let folder = UserDirectory.state.appending(path: "kubernetes")
 
@@ -54,7 +53,7 @@ package struct KubernetesInventory {
     unlink(folder.appending(path: submission.name).path)
   }
 
-  private var known: [KubernetesSubmission] {
+  private var recordedSubmissions: [KubernetesSubmission] {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []
     return names.sorted().filter(KubernetesSubmission.isName).compactMap {
       try? JSONDecoder().decode(KubernetesSubmission.self, from: Data(contentsOf: folder.appending(path: $0)))
@@ -62,9 +61,9 @@ package struct KubernetesInventory {
   }
 
   /// Returns the user's studies in the namespaces of their submissions and in the current one. Warns of a namespace
-  /// that cannot be asked.
+  /// that is unreachable.
   package func entries() -> [Entry] {
-    let known = known
+    let known = recordedSubmissions
     var entries: [Entry] = []
     for (_, submissions) in Dictionary(grouping: known, by: \.kubectl.description).sorted(by: { $0.key < $1.key }) {
       do {
@@ -78,7 +77,7 @@ package struct KubernetesInventory {
     guard var current = try? Kubectl(context: nil, namespace: nil),
       !known.contains(where: { $0.kubectl.description == current.description })
     else { return entries }
-    current.timeout = Self.maxGuessTime
+    current.timeout = Self.defaultContextTimeout
     // Two contexts may lead to the same namespace.
     let names = entries.map(\.submission.name)
     return entries + ((try? Self.entries(in: current)) ?? []).filter { !names.contains($0.submission.name) }
@@ -90,7 +89,7 @@ package struct KubernetesInventory {
     let user = try kubectl.user()
     let groups = Dictionary(grouping: all) { $0.metadata.labels?[KubernetesManifests.instanceLabel] ?? "" }
     return groups.sorted { $0.key < $1.key }.compactMap { name, members in
-      let objects = KubernetesObjects(members)
+      let objects = SubmissionObjects(members)
       guard KubernetesSubmission.isName(name), objects.owner == user else { return nil }
       let state: Entry.State =
         if objects.hasEnded {
@@ -106,7 +105,7 @@ package struct KubernetesInventory {
 
   /// Returns the submission of a name, in the current namespace unless another one is known.
   package func submission(named name: String) throws -> KubernetesSubmission {
-    try known.first { $0.name == name }
+    try recordedSubmissions.first { $0.name == name }
       ?? KubernetesSubmission(kubectl: Kubectl(context: nil, namespace: nil), name: name)
   }
 }

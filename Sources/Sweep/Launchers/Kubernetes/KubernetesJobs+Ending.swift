@@ -5,9 +5,9 @@ import Logging
 import Processes
 import Terminal
 
-/// The way of a study back into its directory. Any command can continue it from any phase of the record.
+/// Fetches the results and deletes the cluster's objects. Any command can continue from any phase of the record.
 extension KubernetesJobs {
-  /// Copies the results so far from the running coordinator, unless all are here.
+  /// Copies the results so far from the running coordinator, unless the output directory has all of them.
   package func fetchSnapshot() throws {
     guard try activeName != nil else { return }
     try withLock { progress in
@@ -17,67 +17,60 @@ extension KubernetesJobs {
     }
   }
 
-  /// Whether the cluster may have objects of the study, and no command is moving it.
-  package var isUnattended: Bool { (try? record()) != nil && FileLock.holder(lockPath) == nil }
+  /// Whether the cluster may have objects of the study, and no command is transferring it.
+  package var needsCleanup: Bool { (try? record()) != nil && FileLock.holder(lockPath) == nil }
 
-  /// Makes one attempt to move the study back if its Jobs have ended, and to delete what is left on the cluster. Does
-  /// nothing while another command moves it.
+  /// Makes one attempt to fetch the results if the Jobs have ended, and to delete what is left on the cluster. Does
+  /// nothing while another command transfers the study.
   /// - Returns: whether this call has fetched the results.
   /// - Throws: `KubernetesError` if a later attempt may succeed.
   @discardableResult package func fetchIfEnded() throws -> Bool {
     guard try record() != nil, let lock = try FileLock.acquire(lockPath) else { return false }
     defer { withExtendedLifetime(lock) {} }
-    return try withProgress { progress in
-      let hasFetched = try fetchResults(progress)
-      do {
-        try removeUnlessOnVolume()
-      } catch let error as KubernetesError {
-        Logger.console.warning("\(error)")
-      }
-      return hasFetched
+    let wasOnVolume = try activeName != nil
+    do {
+      try withProgress(advance)
+    } catch let error as KubernetesError {
+      // Once the results are fetched, objects that could not be deleted are only worth a warning.
+      guard try activeName == nil else { throw error }
+      Logger.console.warning("\(error)")
     }
+    return try wasOnVolume && activeName == nil
   }
 
   @discardableResult package func cancel() throws -> Bool {
     guard try record() != nil else { return false }
     do {
-      try bringBack(stopsJobs: true)
-    } catch var error as KubernetesError where error.fix == nil {
-      error.fix = "the study goes on. To stop it, run again: \(command("stop"))"
-      throw error
+      try withLock { progress in
+        try progress.retrying {
+          try requestStop()
+          try advance(progress)
+        }
+      }
+    } catch let error as KubernetesError where error.fix == nil {
+      throw KubernetesError(error.reason, fix: "the study goes on. To stop it, run again: \(command("stop"))")
     }
     return true
-  }
-
-  /// Does what `fetchIfEnded` does, but waits for other commands, and makes several attempts.
-  private func bringBack(stopsJobs: Bool) throws {
-    try withLock { progress in
-      try retrying(progress) {
-        if stopsJobs { try requestStop() }
-        _ = try fetchResults(progress)
-        try removeUnlessOnVolume()
-      }
-    }
   }
 
   /// Makes the next `fetchIfEnded` end the Jobs, and keeps the reason for `status`.
   package func fail(reason: String) throws {
     try withLock { _ in
-      guard var record = try record(), record.phase == .submitted else { return }
-      try enter(.stopping(failure: reason.sanitized(maxLength: 1000)), &record)
+      guard let record = try record(), record.phase == .submitted else { return }
+      try record.write(phase: .stopping(failure: reason.sanitized(maxLength: 1000)), in: directory)
     }
   }
 
-  package func requireEnded() throws {
+  package func cleanUpPreviousSubmission() throws {
     guard try record() != nil else { return }
-    try bringBack(stopsJobs: false)
+    try withLock { progress in try progress.retrying { try advance(progress) } }
     guard try record() != nil else { return }
     try requireNoCoordinator(in: queue())
     throw HeatsweepError("\(directory.path): the study is still on Kubernetes; see: \(command("status"))")
   }
 
-  /// Lets the directory go on with the results that it has, since the objects of a submission were deleted.
-  package func abandon(_ submission: KubernetesSubmission) throws {
+  /// Discards the record of a submission whose objects were deleted. The directory keeps the results that it has.
+  package func discardRecord(of submission: KubernetesSubmission) throws {
     guard (try? self.submission)?.name == submission.name else { return }
     try withLock { _ in
       guard try self.submission?.name == submission.name else { return }
@@ -87,44 +80,69 @@ extension KubernetesJobs {
   }
 
   private func requestStop() throws {
-    guard var record = try record(), record.phase == .submitted else { return }
+    guard let record = try record(), record.phase == .submitted else { return }
     let objects = try record.submission.objects()
     guard !objects.hasEnded else { return }
     try requireOwnership(record, objects)
-    try enter(.stopping(failure: nil), &record)
+    try record.write(phase: .stopping(failure: nil), in: directory)
   }
 
-  /// Returns `false` if the directory has the results already, or if the study goes on.
-  private func fetchResults(_ progress: Progress) throws -> Bool {
-    guard var record = try record(), record.phase.isOnVolume else { return false }
-    let submission = record.submission
-    do {
-      let objects = try submission.objects()
-      guard objects.hasEnded || record.phase != .submitted else { return false }
-      // The name of the context may now stand for another cluster, which says nothing about the Jobs.
-      guard objects.claim != nil else {
-        throw HeatsweepError(
-          """
-          \(directory.path): its volume \(submission.name)-volume is not in \(submission.kubectl); check KUBECONFIG. \
-          If it was deleted, go on with the results that are here: \(command("remove"))
-          """)
+  /// Completes one phase of the record after the other, until the objects are deleted or the Jobs are still running.
+  private func advance(_ progress: StepProgress) throws {
+    while let record = try record() {
+      switch record.phase {
+      case .submitted:
+        let objects = try record.submission.objects()
+        guard objects.hasEnded else { return }
+        try requireVolume(of: record.submission, in: objects)
+        let failure = objects.failure(of: .coordinator) ?? objects.failure(of: .workers)
+        try record.write(phase: .ended(failure: failure), in: directory)
+      case .stopping, .ended:
+        let fix = "the volume keeps the results. To fetch them, run: \(command("status")) --watch"
+        try storingProblem(in: record, fix: fix) { try fetchResults(of: record, progress) }
+        try finishFetch(of: record)
+      case .submitting, .fetched:
+        let name = record.submission.name
+        let fix = "all results are here. To delete \(name) on the cluster, run: \(command("stop"))"
+        try storingProblem(in: record, fix: fix) { try deleteObjects(of: record) }
+        guard record.phase == .submitting else { return }
+        return Logger.console.notice("the submission of \(name) to Kubernetes was interrupted, and is undone")
       }
-      if record.phase == .submitted {
-        try enter(.ended(failure: objects.failure(of: .coordinator) ?? objects.failure(of: .workers)), &record)
-      }
-      if !objects.hasEnded {
-        try requireOwnership(record, objects)
-        try submission.stopWorkers(progress: progress)
-      }
-      try submission.deleteJobs([.coordinator, .workers], progress: progress)
-      try download(from: submission.transferPod(waitsForRoom: false, progress: progress), submission.kubectl, progress)
-    } catch var error as KubernetesError {
-      guard record.phase != .submitted else { throw error }
-      record.problem = error.reason
-      try record.write(in: directory)
-      error.fix = "the volume keeps the results. To fetch them, run: \(command("status")) --watch"
-      throw error
     }
+  }
+
+  /// Performs a step. If the cluster fails, stores the reason for `status`, and throws the error with a fix.
+  private func storingProblem(in record: KubernetesRecord, fix: String, _ step: () throws -> Void) throws {
+    do {
+      try step()
+    } catch let error as KubernetesError {
+      try record.write(phase: record.phase, problem: error.reason, in: directory)
+      throw KubernetesError(error.reason, isPermanent: error.isPermanent, fix: fix)
+    }
+  }
+
+  private func fetchResults(of record: KubernetesRecord, _ progress: StepProgress) throws {
+    let submission = record.submission
+    let objects = try submission.objects()
+    try requireVolume(of: submission, in: objects)
+    if !objects.hasEnded {
+      try requireOwnership(record, objects)
+      try submission.stopWorkers(progress)
+    }
+    try submission.deleteJobs([.coordinator, .workers], progress)
+    let pod = try submission.transferPod(timeout: KubernetesTiming.podTimeout, progress)
+    try download(from: pod, submission.kubectl, progress)
+  }
+
+  private func download(from pod: String, _ kubectl: Kubectl, _ progress: StepProgress) throws {
+    try progress.show("Listing the results")
+    try kubectl.execute(["pod", "send"], in: pod) { stream in
+      try StudyCopy(of: directory).receive(from: stream, progress: progress.showingCopy(of: "the results"))
+    }
+  }
+
+  /// Replaces the failure file that came from the volume if the record has a more specific outcome.
+  private func finishFetch(of record: KubernetesRecord) throws {
     guard try self.record() != nil else {
       throw HeatsweepError("\(directory.path): was moved or deleted; to find its study, run: heatsweep list")
     }
@@ -133,33 +151,11 @@ extension KubernetesJobs {
     case .stopping(nil): unlink(failurePath)
     default: break
     }
-    try enter(.fetched, &record)
-    return true
+    try record.write(phase: .fetched, in: directory)
   }
 
-  private func download(from pod: String, _ kubectl: Kubectl, _ progress: Progress) throws {
-    try progress("Listing the results")
-    try kubectl.execute(["pod", "send"], in: pod) { stream in
-      try StudyCopy(of: directory).receive(from: stream) { try progress(Self.copyLine("the results", $0, $1)) }
-    }
-  }
-
-  private func removeUnlessOnVolume() throws {
-    guard var record = try record(), !record.phase.isOnVolume else { return }
-    do {
-      try remove(record)
-    } catch var error as KubernetesError {
-      record.problem = error.reason
-      try record.write(in: directory)
-      error.fix = "all results are here. To delete \(record.submission.name) on the cluster, run: \(command("stop"))"
-      throw error
-    }
-    guard record.phase == .submitting else { return }
-    Logger.console.notice("the submission of \(record.submission.name) to Kubernetes was interrupted, and is undone")
-  }
-
-  /// Deletes all objects, unless they belong to another directory. This one must have all results.
-  func remove(_ record: KubernetesRecord) throws {
+  /// Deletes the record, and all objects unless they belong to another directory. This one must have all results.
+  func deleteObjects(of record: KubernetesRecord) throws {
     let submission = record.submission
     if try owns(record, submission.objects()) {
       try submission.deleteAll()
@@ -170,13 +166,23 @@ extension KubernetesJobs {
     KubernetesRecord.remove(in: directory)
   }
 
+  /// Without the volume, missing Jobs prove nothing, since the context's name may now refer to another cluster.
+  private func requireVolume(of submission: KubernetesSubmission, in objects: SubmissionObjects) throws {
+    guard objects.claim == nil else { return }
+    throw HeatsweepError(
+      """
+      \(directory.path): its volume \(submission.name)-volume is not in \(submission.kubectl); check KUBECONFIG. \
+      If it was deleted, go on with the results that are here: \(command("remove"))
+      """)
+  }
+
   /// Returns whether this user has submitted the objects, from this directory.
-  private func owns(_ record: KubernetesRecord, _ objects: KubernetesObjects) throws -> Bool {
+  private func owns(_ record: KubernetesRecord, _ objects: SubmissionObjects) throws -> Bool {
     guard record.isOriginal(directory) else { return false }
     return try objects.owner.map { try $0 == record.submission.kubectl.user() } ?? true
   }
 
-  private func requireOwnership(_ record: KubernetesRecord, _ objects: KubernetesObjects) throws {
+  private func requireOwnership(_ record: KubernetesRecord, _ objects: SubmissionObjects) throws {
     guard try !owns(record, objects) else { return }
     throw HeatsweepError(
       """

@@ -3,14 +3,14 @@ import Files
 import Foundation
 import Processes
 
-/// What a study on Kubernetes is doing, and what it waits for. Nothing here changes the cluster.
+/// Queries the state of a study on Kubernetes, without changing the cluster.
 extension KubernetesJobs {
   /// The queue has entries only while trials may be trained.
   package func queue() throws -> BatchQueue {
     var queue = BatchQueue(system, tasks: [])
     guard let record = try record() else { return queue }
     do {
-      let objects = record.phase == .fetched ? KubernetesObjects([]) : try record.submission.objects()
+      let objects = record.phase == .fetched ? SubmissionObjects([]) : try record.submission.objects()
       if record.phase == .submitted { queue = objects.queue }
       queue.advice = queue.isEmpty ? adviceOnTransfer(record, objects) : adviceOnJobs(objects)
     } catch let error as KubernetesError {
@@ -20,9 +20,9 @@ extension KubernetesJobs {
     return queue
   }
 
-  /// Returns `nil` if trials are being trained, or are about to be.
-  private func adviceOnJobs(_ objects: KubernetesObjects) -> String? {
-    for component in [KubernetesObjects.Component.coordinator, .workers] {
+  /// Returns the reason why no trials are trained, and the command that helps; `nil` if they are being trained.
+  private func adviceOnJobs(_ objects: SubmissionObjects) -> String? {
+    for component in [SubmissionObjects.Component.coordinator, .workers] {
       guard objects.runningPod(of: component) == nil, let obstacle = objects.obstacle(of: component) else { continue }
       return "waiting for the \(component) to start: \(obstacle.reason); to give up, run: \(command("stop"))"
     }
@@ -33,19 +33,19 @@ extension KubernetesJobs {
     return "waiting for process \(process) to start the workers; if it does not, run: \(command("run"))"
   }
 
-  private func adviceOnTransfer(_ record: KubernetesRecord, _ objects: KubernetesObjects) -> String {
+  private func adviceOnTransfer(_ record: KubernetesRecord, _ objects: SubmissionObjects) -> String {
     let obstacle = objects.obstacle(of: .transfer).map { "the pod of the transfer cannot start: \($0.reason)" }
     let problem = (obstacle ?? record.problem).map { " (\($0))" } ?? ""
-    let place = "\(record.submission.name) in \(record.submission.kubectl)"
+    let location = "\(record.submission.name) in \(record.submission.kubectl)"
     switch (record.phase, FileLock.holder(lockPath)) {
     case (.submitting, let process?):
       return "waiting for process \(process) to copy the study\(problem); to give up, run: \(command("stop"))"
     case (.submitting, nil), (.fetched, _):
-      return "\(place) has a copy of the study\(problem); to delete it, run: \(command("stop"))"
+      return "\(location) has a copy of the study\(problem); to delete it, run: \(command("stop"))"
     case (_, let process?):
       return "waiting for process \(process) to fetch the results\(problem); to wait, run: \(command("status")) --watch"
     case (_, nil):
-      return "the results are in \(place)\(problem); to fetch them, run: \(command("status")) --watch"
+      return "the results are in \(location)\(problem); to fetch them, run: \(command("status")) --watch"
     }
   }
 
@@ -54,40 +54,36 @@ extension KubernetesJobs {
     "heatsweep \(name) \(directory.path.shellWord)"
   }
 
-  /// Without a coordinator that answers, the counts are the last ones that were seen. The study is under way until its
-  /// results are here, and `running` only while it can train.
-  package func remoteStatus(in queue: BatchQueue) -> StudyStatus? {
-    guard let phase = (try? record())?.phase,
-      phase.isOnVolume || (phase == .submitting && FileLock.holder(lockPath) != nil)
-    else { return nil }
+  /// Returns the coordinator's status or, if it is unreachable, the last one that was seen. Until its results are
+  /// fetched, a study that cannot train is `queued`.
+  func remoteStatus(in queue: BatchQueue) -> StudyStatus? {
+    guard let phase = try? record()?.phase else { return nil }
+    let isUploading = phase == .submitting && FileLock.holder(lockPath) != nil
+    guard phase.isOnVolume || isUploading else { return nil }
     let hasPod = queue.entries.contains { $0.role == .coordinator && ["running", "succeeded"].contains($0.state) }
+    // The queue has advice exactly if something keeps the coordinator or the workers from starting.
     let canTrain = hasPod && queue.advice == nil
-    if canTrain, let status = try? progress().status, status.isRunning { return status }
+    if canTrain, let status = try? fetchStatusAndLog().status, status.isRunning { return status }
     guard var status = try? StudyStatus(json: Data(contentsOf: statusFile)) else { return nil }
-    let state = canTrain || (queue.error != nil && phase == .submitted) ? status.state : .queued
+    let mayBeTraining = canTrain || (phase == .submitted && queue.error != nil)
+    let state = mayBeTraining ? status.state : .queued
+    // The counts of trials remain, but the workers and rates are outdated.
     status.end()
     status.state = state
     return status
   }
 
-  /// Asks the coordinator's pod for its status, and appends the new lines of a log to the directory's copy.
+  /// Gets the status from the coordinator's pod and caches it, and appends the new lines of a log to its local copy.
   /// - Parameter trial: the ID of the log's trial; `nil` for the study's log.
-  @discardableResult package func progress(trial: String? = nil) throws -> PodProgress {
+  package func fetchStatusAndLog(trial: String? = nil) throws -> PodProgress {
     let logs = StudyLogs(of: directory)
-    let path = trial.map(logs.path) ?? logs.studyPath
+    let path = trial.map(logs.path(ofTrial:)) ?? logs.studyPath
     let offset = (try? FileHandle(forReadingAtPath: path)?.seekToEnd()) ?? 0
-    let answer = try execute(["pod", "progress", "--offset=\(offset)"] + (trial.map { ["--trial=\($0)"] } ?? []))
-    let progress = try PodProgress(json: Data(answer.utf8))
+    let output = try execute(["pod", "progress", "--offset=\(offset)"] + (trial.map { ["--trial=\($0)"] } ?? []))
+    let progress = try PodProgress(json: Data(output.utf8))
     if progress.status.isRunning { try? DurableFile.write(progress.status.json(), to: statusFile.path) }
     // The directory may have been moved meanwhile, and must not be created again.
-    guard !progress.log.isEmpty, isSubmitted else { return progress }
-    try URL(filePath: path).deletingLastPathComponent().makeDirectory()
-    let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o644)
-    guard descriptor >= 0 else { throw FileError(path: path, action: "open", code: errno) }
-    // Commands that do this at the same time write the same bytes to the same place.
-    let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-    try file.seek(toOffset: offset)
-    try file.write(contentsOf: progress.log)
+    if isSubmitted { try progress.writeLog(to: path, at: offset) }
     return progress
   }
 
@@ -97,14 +93,17 @@ extension KubernetesJobs {
     do {
       return try kubectl.execute(arguments, in: pod)
     } catch let error as KubernetesError {
+      // The command's errors name the study's path in the pod, which means nothing to the user.
       throw KubernetesError(error.reason.replacing("kubectl: \(PodFiles.study.path)", with: directory.path))
     }
   }
 
-  func coordinatorPod() throws -> (Kubectl, String) {
-    guard let record = try record(), record.phase == .submitted, let pod = try record.submission.coordinatorPod() else {
-      throw HeatsweepError("\(directory.path): the coordinator's pod is not running; see: \(command("status"))")
+  func coordinatorPod() throws -> (kubectl: Kubectl, pod: String) {
+    if let record = try record(), record.phase == .submitted {
+      let selector = "\(record.submission.selector),\(KubernetesManifests.componentLabel)=coordinator"
+      let pods = SubmissionObjects(try record.submission.kubectl.list(["pods", selector]))
+      if let pod = pods.runningPod(of: .coordinator) { return (record.submission.kubectl, pod) }
     }
-    return (record.submission.kubectl, pod)
+    throw HeatsweepError("\(directory.path): the coordinator's pod is not running; see: \(command("status"))")
   }
 }

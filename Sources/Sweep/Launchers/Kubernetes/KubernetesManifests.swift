@@ -6,15 +6,14 @@ import Foundation
 package struct KubernetesManifests {
   /// The manifests in YAML or JSON, with their patches and their final names.
   package struct Rendered {
-    /// The claim of the volume, the Secret and the Service.
-    let resources: [String]
+    var claim: String
+    let secret: String
+    let service: String
+    let coordinatorJob: String
+    let workersJob: String
 
-    /// The Jobs of the coordinator and the workers.
-    let jobs: [String]
-
-    var claim: String { resources[0] }
-    var coordinatorJob: String { jobs[0] }
-    package var text: String { (resources + jobs).joined(separator: KubernetesManifests.separator) }
+    var jobs: [String] { [coordinatorJob, workersJob] }
+    package var text: String { ([claim, secret, service] + jobs).joined(separator: KubernetesManifests.separator) }
   }
 
   package static let port = 5555
@@ -26,15 +25,19 @@ package struct KubernetesManifests {
   static let instanceLabel = "app.kubernetes.io/instance"
   static let componentLabel = "app.kubernetes.io/component"
 
-  /// The annotations by which `heatsweep list` knows a study without its directory.
+  /// The annotations by which `heatsweep list` identifies a study without its directory.
   static let ownerAnnotation = "heatsweep/owner"
 
   static let directoryAnnotation = "heatsweep/directory"
 
+  /// The annotation of the PVC that stores the manifest of the transfer Job. It is not kept in the output directory,
+  /// which may come from someone else.
+  static let transferAnnotation = "heatsweep/transfer"
+
   /// The space that the volume has beyond `inputBytes`.
   private static let spareGibibytes = 20
 
-  /// The beginning of the names of all objects. It is random, since users of a namespace may have equal paths.
+  /// The prefix of the names of all objects. It is random, since users of a namespace may have equal paths.
   let name = "heatsweep-" + UUID().uuidString.prefix(8).lowercased()
 
   let image: String
@@ -63,17 +66,80 @@ package struct KubernetesManifests {
   }
 
   /// - Parameter keys: the contents of the Secret's files, by name.
-  /// - Throws: `HeatsweepError` if a patch is missing or does not fit.
+  /// - Throws: `HeatsweepError` if a patch is missing or does not apply.
   package func render(keys: [String: String] = [:]) throws -> Rendered {
-    let originalJobs = [coordinator.text, workers.text]
-    let originals = [claim, secret(keys), service] + originalJobs
+    let originals = [claim, secret(keys), service, coordinator.text, workers.text]
     let documents = try patched(originals)
     let jobs = documents.filter { $0.contains("\nkind: Job\n") }
-    guard documents.count == originals.count, jobs.count == originalJobs.count else {
+    guard documents.count == originals.count, jobs.count == 2 else {
       throw HeatsweepError(
         patches.isEmpty ? "kubectl kustomize: its output is incomplete; try again" : "--patch: cannot delete an object")
     }
-    return Rendered(resources: documents.filter { !jobs.contains($0) }, jobs: jobs)
+    let others = documents.filter { !jobs.contains($0) }
+    return Rendered(
+      claim: others[0], secret: others[1], service: others[2], coordinatorJob: jobs[0], workersJob: jobs[1])
+  }
+
+  /// Returns the documents with their final names, labels and patches, in the same order.
+  private func patched(_ documents: [String]) throws -> [String] {
+    let scratch = try PrivateDirectory()
+    defer { withExtendedLifetime(scratch) {} }
+    for path in patches where access(path, R_OK) != 0 {
+      throw HeatsweepError("--patch: \(FileError(path: path, action: "read", code: errno))")
+    }
+    let kustomization = """
+      resources: [study.yaml]
+      sortOptions: {order: fifo}
+      namePrefix: \(name)-
+      labels: [{pairs: {app.kubernetes.io/name: heatsweep, \(Self.instanceLabel): \(name)}, includeTemplates: true}]
+      patches: \(patches.map { ["path": URL(filePath: $0).absoluteURL.path] }.asYAML)
+      """
+    try DurableFile.write(Data(kustomization.utf8), to: "\(scratch.path)/kustomization.yaml")
+    try DurableFile.write(Data(documents.joined(separator: Self.separator).utf8), to: "\(scratch.path)/study.yaml")
+    let kustomize = try Kubectl.start(["kustomize", "--load-restrictor=LoadRestrictionsNone", scratch.path])
+    do {
+      return try kustomize.wait().trimmingCharacters(in: .newlines).components(separatedBy: Self.separator)
+    } catch let error where !patches.isEmpty {
+      throw HeatsweepError(
+        """
+        --patch \(patches.joined(separator: ", ")): \(error); expected patches of the Job `workers` or `coordinator`, \
+        or of the PersistentVolumeClaim `volume`
+        """)
+    }
+  }
+
+  /// Stores the manifest of the transfer Job in an annotation of the claim. That Job is the coordinator's with another
+  /// command, so that it gets the same patches, and shows whether the coordinator can start.
+  func addingTransfer(to rendered: Rendered) throws -> Rendered {
+    let labels = #""labels": {"\#(Self.componentLabel)": "transfer"}"#
+    let transfer = try Self.applying(
+      """
+      {"metadata": {"name": "\(name)-transfer", \(labels)},
+       "spec": {"backoffLimit": 0, "activeDeadlineSeconds": 86400, "ttlSecondsAfterFinished": 60, "template": {
+         "metadata": {\(labels)}, "spec": {"containers": [{"name": "heatsweep", "args": ["pod", "wait"]}]}}}}
+      """, to: rendered.coordinatorJob, format: "json")
+    let annotation = ["metadata": ["annotations": [Self.transferAnnotation: transfer]]].asYAML
+    var annotated = rendered
+    annotated.claim = try Self.applying(annotation, to: rendered.claim, format: "yaml")
+    return annotated
+  }
+
+  /// Returns the Job of a claim's annotation; `nil` if it is any other object. Users who edit PVCs in the
+  /// namespace can change the annotation, and must not get other kinds of objects created with this user's permissions.
+  package static func transferJob(in annotation: String) -> String? {
+    guard let object = try? JSONSerialization.jsonObject(with: Data(annotation.utf8)) as? [String: Any],
+      object["apiVersion"] as? String == "batch/v1", object["kind"] as? String == "Job"
+    else { return nil }
+    // Other fields are dropped, since `kubectl` would read an object with `items` as a list of any objects.
+    let job = object.filter { ["apiVersion", "kind", "metadata", "spec"].contains($0.key) }
+    let json = try? JSONSerialization.data(withJSONObject: job, options: .withoutEscapingSlashes)
+    return json.map { String(decoding: $0, as: UTF8.self) }
+  }
+
+  private static func applying(_ patch: String, to manifest: String, format: String) throws -> String {
+    try Kubectl.withFile(of: [manifest]) {
+      try Kubectl.start(["patch", "--local", $0, "--patch=\(patch)", "--output=\(format)"]).wait()
+    }
   }
 
   private var coordinatorLabels: String { "{\(Self.instanceLabel): \(name), \(Self.componentLabel): coordinator}" }
@@ -124,11 +190,11 @@ package struct KubernetesManifests {
       volumeSource: "persistentVolumeClaim: {claimName: volume}", affinity: "{}")
   }
 
-  /// The Job is suspended until the coordinator runs. With indices, each worker has its own count of failures, and its
-  /// own delay before it is replaced.
+  /// The Job is suspended until the coordinator runs. In the completion mode `Indexed`, each worker has its own failure
+  /// count and backoff.
   ///
   /// The affinity matches any node, but only while the coordinator is scheduled. So a pending worker cannot take the
-  /// place of a coordinator that is being replaced. A priority class would do that too, but needs cluster-wide rights.
+  /// capacity that a restarting coordinator needs. A priority class would require cluster-wide permissions.
   private var workers: JobManifest {
     let connection = ["worker", "--pod", "--connect", "tcp://\(name)-coordinator:\(Self.port)"]
     let term = "{topologyKey: kubernetes.io/os, labelSelector: {matchLabels: \(coordinatorLabels)}}"
@@ -144,5 +210,12 @@ package struct KubernetesManifests {
       environmentVariable: "{name: CPUS, valueFrom: {resourceFieldRef: {resource: requests.cpu}}}",
       volumeSource: "emptyDir: {}",
       affinity: "{podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [\(term)]}}")
+  }
+}
+
+extension Encodable {
+  /// The value as JSON, which is valid YAML in which all strings are quoted.
+  var asYAML: String {
+    String(decoding: (try? JSONEncoder.stable.encode(self)) ?? Data(), as: UTF8.self)
   }
 }

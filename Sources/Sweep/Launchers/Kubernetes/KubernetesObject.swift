@@ -18,10 +18,13 @@ package struct KubernetesObject: Decodable {
     let suspend: Bool?
   }
 
-  /// A condition, or the state of a container.
-  struct Detail: Decodable {
+  struct Condition: Decodable {
     let type: String?
     let status: String?
+    let message: String?
+  }
+
+  struct ContainerState: Decodable {
     let reason: String?
     let message: String?
     let exitCode: Int?
@@ -29,16 +32,14 @@ package struct KubernetesObject: Decodable {
   }
 
   struct Container: Decodable {
-    let image: String?
-
-    /// The details of `waiting`, `running` or `terminated`.
-    let state: [String: Detail]?
+    /// The only key is `waiting`, `running` or `terminated`.
+    let state: [String: ContainerState]?
   }
 
   struct Status: Decodable {
     let phase: String?
     let message: String?
-    let conditions: [Detail]?
+    let conditions: [Condition]?
     let containerStatuses: [Container]?
   }
 
@@ -47,7 +48,7 @@ package struct KubernetesObject: Decodable {
   let spec: Spec?
   let status: Status?
 
-  /// The subject of an event. The following fields are those of events, too.
+  /// The subject of an event. The following fields also belong to events.
   let involvedObject: Metadata?
 
   let type: String?
@@ -75,23 +76,29 @@ package struct KubernetesObject: Decodable {
 
   var isRunning: Bool { status?.phase == "Running" && !isDeleted }
 
-  func condition(_ type: String, is value: String = "True") -> Detail? {
+  var hasFailed: Bool { status?.phase == "Failed" }
+
+  var hasTerminated: Bool { hasFailed || status?.phase == "Succeeded" }
+
+  func condition(_ type: String, is value: String = "True") -> Condition? {
     status?.conditions?.first { $0.type == type && $0.status == value }
   }
 
-  func container(in state: String) -> Detail? {
+  func containerState(named state: String) -> ContainerState? {
     status?.containerStatuses?.lazy.compactMap { $0.state?[state] }.first
   }
 
   /// The reason why a pod has failed, with the fix if it is known; `nil` unless it has, or if it was only interrupted.
   var failure: String? {
-    guard status?.phase == "Failed" else { return nil }
-    guard let end = container(in: "terminated"), let code = end.exitCode else { return status?.message }
-    if end.reason == "OOMKilled" { return "out of memory; raise the limit with --patch" }
+    guard hasFailed else { return nil }
+    guard let termination = containerState(named: "terminated"), let code = termination.exitCode else {
+      return status?.message
+    }
+    if termination.reason == "OOMKilled" { return "out of memory; raise the limit with --patch" }
     guard code != 0, !JobManifest.interruptionCodes.contains(code) else { return nil }
-    let lines = (end.message ?? "").split(separator: "\n")
+    let lines = (termination.message ?? "").split(separator: "\n")
     let line = lines.last { $0.hasPrefix("Error: ") }?.trimmingPrefix("Error: ") ?? lines.last
-    let lacksProgram = end.reason == "StartError" || code == 64
+    let lacksProgram = termination.reason == "StartError" || code == Int(EX_USAGE)
     return "exit code \(code)" + (line.map { ": \($0)" } ?? "")
       + (lacksProgram ? "; --image needs this build of heatsweep on its PATH" : "")
   }

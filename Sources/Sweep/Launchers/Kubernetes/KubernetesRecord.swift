@@ -15,7 +15,7 @@ struct KubernetesRecord: Codable {
     /// The Jobs have to end, on request or for the given reason, and the results have to be fetched.
     case stopping(failure: String?)
 
-    /// The Jobs have ended, and the results have to be fetched. Kubernetes soon forgets why a Job has failed.
+    /// The Jobs have ended, and the results have to be fetched. Kubernetes soon deletes the reason of a failure.
     case ended(failure: String?)
 
     /// The directory has all results, and the objects have to be deleted.
@@ -26,12 +26,12 @@ struct KubernetesRecord: Codable {
   }
 
   var submission: KubernetesSubmission
-  var phase = Phase.submitting
+  private(set) var phase = Phase.submitting
 
   /// The reason why the last attempt to complete the phase has failed; `nil` unless one has.
-  var problem: String?
+  private(set) var problem: String?
 
-  /// The place of the directory at the submission.
+  /// The path of the directory when it was submitted.
   let path: String
 
   private let inode: UInt64
@@ -40,7 +40,7 @@ struct KubernetesRecord: Codable {
   init(_ submission: KubernetesSubmission, in directory: URL) {
     self.submission = submission
     path = directory.path
-    inode = Self.inode(of: directory)
+    inode = directory.inode
     host = ProcessInfo.processInfo.hostName
   }
 
@@ -56,8 +56,12 @@ struct KubernetesRecord: Codable {
     return record
   }
 
-  func write(in directory: URL) throws {
-    try DurableFile.write(JSONEncoder.pretty.encode(self), to: Self.file(in: directory).path)
+  /// Stores a copy of this record with the given phase and problem.
+  func write(phase: Phase, problem: String? = nil, in directory: URL) throws {
+    var record = self
+    record.phase = phase
+    record.problem = problem
+    try DurableFile.write(JSONEncoder.pretty.encode(record), to: Self.file(in: directory).path)
   }
 
   static func remove(in directory: URL) {
@@ -66,19 +70,13 @@ struct KubernetesRecord: Codable {
 
   /// Returns whether a directory is the one that was submitted, perhaps moved, and not a copy of it.
   func isOriginal(_ directory: URL) -> Bool {
-    if path == directory.path || inode == Self.inode(of: directory) { return true }
-    // A move to another disk differs from a copy only in that nothing is left behind.
+    if path == directory.path || inode == directory.inode { return true }
+    // A move to another disk differs from a copy only in that the original no longer exists.
     return host == ProcessInfo.processInfo.hostName
       && (try? Self.read(in: URL(filePath: path)))?.submission.name != submission.name
   }
 
   private static func file(in directory: URL) -> URL {
     directory.appending(path: "\(BatchSystem.kubernetes.folderName)/submission.json")
-  }
-
-  private static func inode(of directory: URL) -> UInt64 {
-    var status = stat()
-    stat(directory.path, &status)
-    return UInt64(status.st_ino)
   }
 }

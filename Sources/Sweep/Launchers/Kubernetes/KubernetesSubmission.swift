@@ -7,12 +7,9 @@ import Terminal
 
 /// The objects of one launch of a study on a cluster: finds them, waits for them, and deletes them.
 ///
-/// Each step starts from what the cluster has, so that it can be repeated after a `KubernetesError`.
+/// Each step starts from the current state of the cluster, so that it can be repeated after a `KubernetesError`.
 package struct KubernetesSubmission: Codable {
-  typealias Component = KubernetesObjects.Component
-
-  /// Receives a line about the current step. Its errors stop the step.
-  typealias Progress = (String) throws -> Void
+  typealias Component = SubmissionObjects.Component
 
   /// The kinds of its objects, except for the Secret.
   static let kinds = "jobs,pods,persistentvolumeclaims,services"
@@ -26,25 +23,19 @@ package struct KubernetesSubmission: Codable {
     text.wholeMatch(of: /heatsweep-[0-9a-f]{8}/) != nil
   }
 
-  private var selector: String { "--selector=\(KubernetesManifests.instanceLabel)=\(name)" }
+  var selector: String { "--selector=\(KubernetesManifests.instanceLabel)=\(name)" }
 
   private func job(_ component: Component) -> String {
     "job/\(name)-\(component)"
   }
 
-  func objects() throws -> KubernetesObjects {
+  func objects() throws -> SubmissionObjects {
     let own = try kubectl.list([Self.kinds, selector])
-    let objects = KubernetesObjects(own)
+    let objects = SubmissionObjects(own)
     guard objects.needsEvents else { return objects }
-    // A claim without a storage class is not worth a warning to Kubernetes.
+    // Kubernetes reports a claim without a storage class as a normal event, not as a warning.
     let filters = ["type=Warning"] + (objects.claim?.isPending == true ? ["reason=FailedBinding"] : [])
-    return KubernetesObjects(try own + filters.flatMap { try kubectl.list(["events", "--field-selector=\($0)"]) })
-  }
-
-  /// Returns the name of the coordinator's pod; `nil` unless it is running.
-  func coordinatorPod() throws -> String? {
-    let pods = try kubectl.list(["pods", "\(selector),\(KubernetesManifests.componentLabel)=\(Component.coordinator)"])
-    return KubernetesObjects(pods).runningPod(of: .coordinator)
+    return SubmissionObjects(try own + filters.flatMap { try kubectl.list(["events", "--field-selector=\($0)"]) })
   }
 
   private func patch(_ component: Component, _ json: String) throws {
@@ -52,8 +43,8 @@ package struct KubernetesSubmission: Codable {
   }
 
   /// Makes each Job the owner of the other. Kubernetes deletes a Job soon after it has ended, and then deletes what it
-  /// owns. So no pod outlives the study, although no pod has any right and the user's machine may be off.
-  private func tieJobs() throws {
+  /// owns. So no pod outlives the study, although pods have no permissions and the user's machine may be off.
+  private func setMutualOwners() throws {
     let objects = try objects()
     guard !objects.hasEnded else { return }
     for (component, other) in [(Component.workers, Component.coordinator), (.coordinator, .workers)] {
@@ -65,80 +56,52 @@ package struct KubernetesSubmission: Codable {
 
   /// Sets the number of workers once the coordinator runs, and waits until they have started or wait for a node.
   ///
-  /// There are no more workers than the quota allows. Otherwise, one would take the coordinator's part of the quota
-  /// when that is replaced.
+  /// The number is reduced to what the quota admits. Otherwise, a pending worker would take the coordinator's part of
+  /// the quota while its pod is replaced.
   /// - Throws: `HeatsweepError` if a pod cannot start.
-  func startWorkers(count: Int, progress: Progress) throws {
-    try tieJobs()
-    let started = try wait(for: .coordinator, progress) { objects, _ in
-      objects.hasEnded || objects.runningPod(of: .coordinator) != nil
-    }
-    guard !started.hasEnded else { return }
+  func startWorkers(count: Int, _ progress: StepProgress) throws {
+    try setMutualOwners()
+    guard try !wait(for: .coordinator, progress).objects.hasEnded else { return }
     try patch(.workers, #"{"spec": {"suspend": false, "parallelism": \#(count), "completions": \#(count)}}"#)
-    var allowedCount = count
-    try wait(for: .workers, progress) { objects, unchangedTime in
-      let obstacle = objects.obstacle(of: .workers)
-      let isLasting = unchangedTime >= KubernetesTiming.queryInterval
-      if obstacle?.kind == .quota, objects.activeCount(of: .workers) > 0, isLasting {
-        allowedCount = objects.activeCount(of: .workers)
-        return true
-      }
-      let areCreated = objects.pods(of: .workers).count >= count && obstacle?.kind != .quota
-      let hasStarted = objects.pods(of: .workers).contains { $0.isRunning || $0.failure != nil }
-      let isSettled = hasStarted || obstacle?.kind == .temporary
-      // Another command may be stopping the study.
-      return objects.hasEnded || objects.areWorkersSuspended || (areCreated && isSettled)
-    }
-    guard allowedCount < count else { return }
-    try startWorkers(count: allowedCount, progress: progress)
-    Logger.console.warning("the quota of \(kubectl) has room for \(allowedCount) of \(count.counted("worker"))")
+    guard case .limited(let allowed) = try wait(for: .workers, progress).state, allowed < count else { return }
+    try startWorkers(count: allowed, progress)
+    Logger.console.warning("the quota of \(kubectl) has room for \(allowed) of \(count.counted("worker"))")
   }
 
-  /// Ends the workers, which hand their checkpoints to the coordinator.
-  func stopWorkers(progress: Progress) throws {
+  /// Ends the workers, which upload their checkpoints to the coordinator.
+  func stopWorkers(_ progress: StepProgress) throws {
     try patch(.workers, #"{"spec": {"suspend": true}}"#)
     try waitForEnd(of: [.workers], progress)
   }
 
-  /// Returns the name of a pod that has the volume. The coordinator must not be running.
+  /// Returns the name of a pod that mounts the volume. The coordinator must not be running.
   ///
-  /// A pod of an earlier attempt is used, since it may have waited long for its node. If nobody uses it, it exits.
-  /// - Parameter waitsForRoom: whether to wait without a limit for a node or a volume.
-  func transferPod(waitsForRoom: Bool, progress: Progress) throws -> String {
+  /// A pod of a previous attempt is reused, since it may have waited long for its node. It exits when it is idle.
+  func transferPod(timeout: Duration?, _ progress: StepProgress) throws -> String {
     let found = try objects()
     let annotation = found.claim?.metadata.annotations?[KubernetesManifests.transferAnnotation]
     guard let manifest = annotation.flatMap(KubernetesManifests.transferJob) else {
       throw HeatsweepError("\(kubectl): the volume \(name)-volume is gone, or has no Job for transfers")
     }
-    // A Job whose pods were refused would try again only after a delay.
-    if found.hasEnded(.transfer) || (found.obstacle(of: .transfer)?.kind ?? .temporary) != .temporary {
-      if found.job(.transfer) != nil { try deleteJobs([.transfer], progress: progress) }
+    // A blocked Job is replaced, since it would retry only after a delay.
+    let isBlocked = found.obstacle(of: .transfer).map { $0.kind != .temporary } ?? false
+    if found.hasEnded(.transfer) || isBlocked {
+      if found.job(.transfer) != nil { try deleteJobs([.transfer], progress) }
       try kubectl.createIfMissing(manifest)
     }
-    let objects = try wait(for: .transfer, progress) { objects, unchangedTime in
-      if objects.hasEnded(.transfer) || objects.runningPod(of: .transfer) != nil { return true }
-      guard let obstacle = objects.obstacle(of: .transfer) else {
-        return !waitsForRoom && unchangedTime >= KubernetesTiming.maxPodTime
-      }
-      return (!waitsForRoom || obstacle.kind != .temporary) && unchangedTime >= KubernetesTiming.patience
-    }
+    let objects = try wait(for: .transfer, timeout: timeout, progress).objects
     if let pod = objects.runningPod(of: .transfer) { return pod }
-    if let failure = objects.failure(of: .transfer) { throw KubernetesError(failure, isRefusal: true) }
-    guard let obstacle = objects.obstacle(of: .transfer) else {
-      throw KubernetesError("the pod of the transfer has not started")
-    }
-    throw KubernetesError(
-      "the pod of the transfer cannot start: \(obstacle.reason)", isRefusal: obstacle.kind != .temporary,
-      fix: obstacle.fix)
+    if let failure = objects.failure(of: .transfer) { throw KubernetesError(failure, isPermanent: true) }
+    throw KubernetesError("the pod of the transfer has not started")
   }
 
-  /// Returns when the pods of these Jobs have ended.
-  func deleteJobs(_ components: [Component], progress: Progress) throws {
+  /// Deletes Jobs, and waits until their pods have ended.
+  func deleteJobs(_ components: [Component], _ progress: StepProgress) throws {
     try delete(components.map(job))
     try waitForEnd(of: components, progress)
   }
 
-  /// Deletes all objects, including the volume. The Service goes last, so that `list` finds whatever is left.
+  /// Deletes all objects, including the volume. The Service is deleted last, so that `list` finds whatever is left.
   func deleteAll() throws {
     try delete(Component.allCases.map(job) + ["pvc/\(name)-volume", "secret/\(name)-keys"])
     try delete(["service/\(name)-coordinator"])
@@ -161,31 +124,26 @@ package struct KubernetesSubmission: Codable {
     try kubectl.run(["delete", "--ignore-not-found", "--wait=false"] + objects)
   }
 
-  private func waitForEnd(of components: [Component], _ progress: Progress) throws {
+  private func waitForEnd(of components: [Component], _ progress: StepProgress) throws {
     let start = ContinuousClock.now
     while true {
-      let objects = KubernetesObjects(try kubectl.list(["pods", selector]))
-      let remaining = components.filter { component in
-        objects.pods(of: component).contains { !["Succeeded", "Failed"].contains($0.status?.phase) }
-      }
+      let objects = SubmissionObjects(try kubectl.list(["pods", selector]))
+      let remaining = components.filter { !objects.pods(of: $0).allSatisfy(\.hasTerminated) }
       guard let first = remaining.first else { return }
-      if .now - start > KubernetesTiming.maxPodTime {
-        // The pods of a failed node are listed until it is removed.
+      if .now - start > KubernetesTiming.podTimeout {
+        // The pods of a failed node are listed until it is removed. Those of workers do not mount the volume.
         guard remaining != [.workers] else { return }
         throw KubernetesError("\(kubectl): the pods of \(name) do not end; a node may have failed")
       }
-      try KubernetesTiming.pause(for: KubernetesTiming.shortQueryInterval) {
-        try progress("Waiting for the \(first) to end")
-      }
+      try progress.pause(for: KubernetesTiming.shortQueryInterval, showing: "Waiting for the \(first) to end")
     }
   }
 
-  /// - Parameter isDone: also gets the time for which the Job has had the same pods and kind of obstacle.
-  /// - Throws: `HeatsweepError` if an obstacle lasts against which waiting does not help.
-  @discardableResult private func wait(
-    for component: Component, _ progress: Progress, until isDone: (KubernetesObjects, Duration) -> Bool
-  ) throws -> KubernetesObjects {
-    var last: (obstacle: KubernetesObjects.Obstacle.Kind?, podCount: Int) = (nil, 0)
+  /// Polls the cluster until the pods of a Job have started. Throws if they are blocked.
+  private func wait(
+    for component: Component, timeout: Duration? = nil, _ progress: StepProgress
+  ) throws -> (state: SubmissionObjects.StartState, objects: SubmissionObjects) {
+    var last: (obstacle: SubmissionObjects.Obstacle.Kind?, podCount: Int) = (nil, 0)
     var lastChange = ContinuousClock.now
     while true {
       let objects = try objects()
@@ -193,16 +151,22 @@ package struct KubernetesSubmission: Codable {
       let current = (obstacle?.kind, objects.activeCount(of: component))
       if current != last { lastChange = .now }
       last = current
-      let unchangedTime = ContinuousClock.now - lastChange
-      if isDone(objects, unchangedTime) { return objects }
-      let isLasting = unchangedTime >= KubernetesTiming.patience
-      if let obstacle, obstacle.kind != .temporary, isLasting {
-        let fix = obstacle.fix.map { "; \($0)" } ?? ""
-        throw HeatsweepError("\(kubectl): a pod of the \(component) cannot start: \(obstacle.reason)\(fix)")
-      }
-      let reason = obstacle.flatMap { $0.kind == .temporary ? ": \($0.reason)" : nil }
-      let interval = isLasting ? KubernetesTiming.queryInterval : KubernetesTiming.shortQueryInterval
-      try KubernetesTiming.pause(for: interval) { try progress("Waiting for the \(component) to start\(reason ?? "")") }
+      let state = objects.startState(of: component, unchangedFor: .now - lastChange, timeout: timeout)
+      if case .blocked(let obstacle) = state { throw error(for: obstacle, of: component) }
+      guard state == .waiting else { return (state, objects) }
+      let reason = obstacle.flatMap { $0.kind == .temporary ? ": \($0.reason)" : nil } ?? ""
+      let hasStalled = .now - lastChange >= KubernetesTiming.obstacleGracePeriod
+      let interval = hasStalled ? KubernetesTiming.queryInterval : KubernetesTiming.shortQueryInterval
+      try progress.pause(for: interval, showing: "Waiting for the \(component) to start\(reason)")
     }
+  }
+
+  /// A blocked transfer can be repeated, whereas a blocked coordinator or worker fails a new study.
+  private func error(for obstacle: SubmissionObjects.Obstacle, of component: Component) -> any Error {
+    let problem = "pod of the \(component) cannot start: \(obstacle.reason)"
+    guard component == .transfer else {
+      return HeatsweepError("\(kubectl): a \(problem)\(obstacle.fix.map { "; \($0)" } ?? "")")
+    }
+    return KubernetesError("the \(problem)", isPermanent: obstacle.kind != .temporary, fix: obstacle.fix)
   }
 }

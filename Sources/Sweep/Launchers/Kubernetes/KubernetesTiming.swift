@@ -1,6 +1,6 @@
 import Foundation
 
-/// The times for which the user's machine waits for Kubernetes.
+/// The timeouts and polling intervals for Kubernetes on the user's machine.
 package enum KubernetesTiming {
   /// Tests divide all times by this number, since a call that hangs would cost each of them a minute.
   private static let speedup = max(1, Int(ProcessInfo.processInfo.environment["HEATSWEEP_TEST_SPEEDUP"] ?? "") ?? 1)
@@ -11,20 +11,19 @@ package enum KubernetesTiming {
   /// The time between two queries of a command that waits for a pod.
   static let shortQueryInterval = Duration.milliseconds(600) / speedup
 
-  /// The time after which a call of `kubectl` counts as hanging.
-  static let maxCallTime = Duration.seconds(50) / speedup
+  /// The time limit for a call of `kubectl`.
+  static let commandTimeout = Duration.seconds(50) / speedup
 
-  /// The silence after which a copy counts as hanging. A slow volume needs a while to store a large file.
-  static let maxSilence = Duration.seconds(90) / speedup
+  /// The time without data after which a copy fails. A slow volume needs a while to store a large file.
+  static let idleTimeout = Duration.seconds(90) / speedup
 
-  /// The time for which an obstacle has to last before it counts. A registry may fail once, and a quota takes a moment
-  /// to notice that a pod has gone.
-  static let patience = Duration.seconds(15) / speedup
+  /// The time for which an obstacle is ignored. An image pull may fail once, and a quota is updated with a delay.
+  static let obstacleGracePeriod = Duration.seconds(15) / speedup
 
   /// The time for a pod to start or end without a known obstacle. It exceeds the grace period of the pods.
-  static let maxPodTime = Duration.seconds(150) / speedup
+  static let podTimeout = Duration.seconds(150) / speedup
 
-  /// The pauses between the attempts of a step. Together they outlast an outage of two minutes.
+  /// The pauses between the attempts of a step. Together they cover an outage of two minutes.
   static let retryDelays = [1, 2, 4, 8, 15, 30, 30, 30].map { Duration.seconds($0) / speedup }
 
   /// Waits, and calls `checkInterruption` often.

@@ -1,7 +1,7 @@
 import Cluster
 import Foundation
 
-/// The places of a study's files in its pods.
+/// The paths of a study's files in its pods.
 package enum PodFiles {
   /// The persistent volume, which only the coordinator and the transfers mount.
   package static let volume = URL(filePath: "/volume")
@@ -18,7 +18,7 @@ package enum PodFiles {
   /// The files of the Secret that the pod may read.
   static let keys = URL(filePath: "/keys")
 
-  /// Returns a copy of the pod's keys. Those of a Secret belong to another user, and a group can read them.
+  /// Returns a private copy of the pod's keys, since the files of a Secret are owned by root and group-readable.
   package static func copyKeys() throws -> PrivateDirectory {
     let copy = try PrivateDirectory()
     for name in try FileManager.default.contentsOfDirectory(atPath: keys.path) where !name.hasPrefix(".") {

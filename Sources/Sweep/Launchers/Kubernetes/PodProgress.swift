@@ -1,12 +1,13 @@
 import Cluster
+import Files
 import Foundation
 
-/// The answer of a coordinator's pod to a command that watches its study.
+/// The status and new log lines that a coordinator's pod sends to a command that watches its study.
 package struct PodProgress: JSONRepresentable {
   package let status: StudyStatus
 
-  /// The bytes of a log from the offset that was asked for.
-  let log: Data
+  /// The bytes of a log from the requested offset.
+  private let log: Data
 
   /// Whether the log is that of a trial that has ended.
   package let hasTrialEnded: Bool
@@ -17,8 +18,18 @@ package struct PodProgress: JSONRepresentable {
     let trials = trial == nil ? [] : try StudyReader(directory: PodFiles.study).changedTrials()
     hasTrialEnded = trials.contains { $0.id == trial && $0.state.isFinal }
     let logs = StudyLogs(of: PodFiles.study)
-    let file = FileHandle(forReadingAtPath: trial.map(logs.path) ?? logs.studyPath)
-    try file?.seek(toOffset: offset)
-    log = try file?.readToEnd() ?? Data()
+    var reader = LogReader(path: trial.map(logs.path(ofTrial:)) ?? logs.studyPath, offset: offset)
+    log = reader.newBytes() ?? Data()
+  }
+
+  /// Writes to the local copy of the log. Concurrent commands are safe: they write the same bytes at the same offset.
+  func writeLog(to path: String, at offset: UInt64) throws {
+    guard !log.isEmpty else { return }
+    try URL(filePath: path).deletingLastPathComponent().makeDirectory()
+    let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o644)
+    guard descriptor >= 0 else { throw FileError(path: path, action: "open", code: errno) }
+    let file = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
+    try file.seek(toOffset: offset)
+    try file.write(contentsOf: log)
   }
 }

@@ -6,7 +6,7 @@ import SQLite
 /// The files of an output directory that move to a volume and back: all that a coordinator writes, except for what can
 /// be computed again.
 package struct StudyCopy {
-  /// The name under which the store is sent. It gets its own name when all files that it refers to have arrived.
+  /// The name under which the store is sent. It is renamed into place when all files that it refers to have arrived.
   private static let storeName = ".received.sqlite"
 
   /// The file `search.json` has the answers to the queries of trials.
@@ -44,17 +44,18 @@ package struct StudyCopy {
     try stream.send(files + [FileStream.File(path: Self.storeName, at: snapshot)], progress: progress)
   }
 
-  /// Replaces the directory's study. If the copy is interrupted, the directory keeps its former store.
+  /// Replaces the directory's study. If the copy is interrupted or unreadable, the directory keeps its store.
   package func receive(from stream: FileStream, progress: FileStream.Progress = { _, _ in }) throws {
-    let former = try Self.roots.flatMap(paths)
+    let existing = try Self.roots.flatMap(paths)
     let received = try stream.receive(into: directory, roots: Self.roots + [Self.storeName], progress: progress)
-    // The write-ahead log of the former store would damage the new one.
+    // Reading the received store validates it before it replaces the previous one.
+    _ = try StoredStudy(directory: directory, fileName: Self.storeName)
+    // The write-ahead log of the previous store would damage the new one.
     unlink("\(storePath)-wal")
     unlink("\(storePath)-shm")
     try DurableFile.rename(directory.appending(path: Self.storeName).path, to: storePath)
-    _ = try StoredStudy(directory: directory)
-    // Other files that the sender lacks may be the user's.
-    for path in former where !received.contains(path) {
+    // Only stale checkpoints, partial files and the failure file are deleted, since others may be the user's.
+    for path in existing where !received.contains(path) {
       guard path.contains(/\/checkpoint[^\/]*$|\.partial$|-jobs\/failure$/) else { continue }
       unlink(directory.appending(path: path).path)
     }

@@ -1,6 +1,6 @@
 import Foundation
 
-/// Starts commands of Slurm, such as `sbatch`, so that the variables of the user's shell cannot mislead them.
+/// Starts commands of Slurm, such as `sbatch`, so that the variables of the user's shell do not affect them.
 package enum SlurmCommand {
   /// Slurm's commands read options from variables with these prefixes, and jobs inherit them. In a shell that `srun`
   /// has started, they describe another job: the cores that it is bound to, for example, which new jobs do not have.
@@ -8,7 +8,7 @@ package enum SlurmCommand {
     "SLURM_", "SLURMD_", "SBATCH_", "SRUN_", "SALLOC_", "SQUEUE_", "SCANCEL_", "SCONTROL_", "PMI_", "PMIX_",
   ]
 
-  /// The variables with which sites say where Slurm is, and users where their jobs run and who pays for them.
+  /// The variables that locate the site's Slurm, and the user's choice of account, partition and the like.
   private static let keptVariables: Set = [
     "SLURM_CONF", "SLURM_CONF_SERVER", "SLURM_CLUSTERS", "SLURM_JWT", "SBATCH_ACCOUNT", "SBATCH_PARTITION",
     "SBATCH_QOS", "SBATCH_RESERVATION", "SBATCH_WCKEY",

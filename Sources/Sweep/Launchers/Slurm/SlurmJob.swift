@@ -4,18 +4,8 @@ import Foundation
 
 /// A job to submit to Slurm, and its batch script.
 package struct SlurmJob {
-  /// Shell commands that run before the program, such as `module load`.
-  package struct Prologue {
-    let commands: [String]
-
-    /// The directory in which they run, if the node has it.
-    let directory: String
-
-    package init(commands: [String], directory: String) {
-      self.commands = commands
-      self.directory = directory
-    }
-  }
+  /// Shell commands that run before the program, such as `module load`, and their directory, if the node has it.
+  package typealias Prologue = (commands: [String], directory: String)
 
   let role: BatchQueue.Role
 
@@ -48,10 +38,10 @@ package struct SlurmJob {
     let line = command.map(\.shellWord).joined(separator: " ")
     guard role == .workers else { return line }
     let threads = command.contains("--threads") ? "" : #" --threads "${SLURM_CPUS_PER_TASK:-1}""#
-    return line + threads + #" --batch-job "$heatsweep_marker""#
+    return line + threads + #" --batch-job "$heatsweep_trial_started""#
   }
 
-  /// Names have a prefix, since the prologue runs in the same shell.
+  /// Shell variables and functions are prefixed, since the prologue runs in the same shell.
   private func header(_ jobs: SlurmJobs) -> String {
     #"""
     #!/bin/bash
@@ -75,7 +65,7 @@ package struct SlurmJob {
       fi
     }
 
-    # Whether an exit code asks for a restart, as before the time limit. 143 is SIGTERM while the program starts.
+    # Whether an exit code asks for a restart: EX_TEMPFAIL, as before the time limit, or SIGTERM during startup.
     heatsweep_wants_restart() { (($1 == 75 || $1 == 143)); }
 
     heatsweep_cancel_workers() { scancel --user="$UID" --name="$heatsweep_workers"; }
@@ -91,6 +81,7 @@ package struct SlurmJob {
       [[ $state != requeued ]] || return
       if [[ $state == running ]]; then
         heatsweep_wants_restart "$code" && scontrol requeue "$SLURM_JOB_ID" && return
+        # 3 and 130 are not failures of the job: some trials have failed, or the user has stopped the study.
         if ((code != 0 && code != 3 && code != 130)); then
           reason=$(sed -n 's/^Error: /: /p' "$heatsweep_log" | tail -n 1)
           reason="job $SLURM_JOB_ID of the coordinator ended with exit code $code$reason; see $heatsweep_log"
@@ -102,7 +93,7 @@ package struct SlurmJob {
     }
     trap heatsweep_finish EXIT
 
-    # The log is private, since it has the address of the live page, with its token.
+    # The log is private, since it has the address of the dashboard, with its token.
     heatsweep_log=$heatsweep_logs/coordinator-$SLURM_JOB_ID.log
     (umask 077 && : >>"$heatsweep_log") && exec >>"$heatsweep_log" 2>&1 || exit 1
     """#
@@ -110,7 +101,7 @@ package struct SlurmJob {
   private static let workerStart = #"""
     exec >>"$heatsweep_logs/worker-$SLURM_ARRAY_JOB_ID-$SLURM_ARRAY_TASK_ID.log" 2>&1 || exit 1
 
-    # The coordinator's job cannot cancel the workers if it is cancelled before its start, or lost with its node.
+    # The coordinator's job cannot cancel the workers if it is cancelled before its start, or if its node fails.
     heatsweep_require_coordinator() {
       local job
       job=$(squeue --all --noheader --user="$UID" --name="$heatsweep_coordinator" --format=%i) || return
@@ -139,7 +130,7 @@ package struct SlurmJob {
       """#
   }
 
-  /// The program runs as a job step, since only steps are warned of a time limit or a preemption.
+  /// The program runs as a job step, since only steps get a signal before a time limit or a preemption.
   private static func step(_ commandLine: String) -> String {
     #"""
     # If the job is cancelled or requeued, the script waits until the program has saved its progress.
@@ -152,18 +143,19 @@ package struct SlurmJob {
   private static func workerLoop(_ step: String) -> String {
     #"""
     # A worker that has crashed or was killed is started again. It creates this file when it gets a trial.
-    heatsweep_marker=$heatsweep_logs/.trial-$SLURM_ARRAY_JOB_ID-$SLURM_ARRAY_TASK_ID
+    heatsweep_trial_started=$heatsweep_logs/.trial-$SLURM_ARRAY_JOB_ID-$SLURM_ARRAY_TASK_ID
     heatsweep_failures=0
     while true; do
     \#(step)
       heatsweep_code=$?
-      rm "$heatsweep_marker" 2>/dev/null && heatsweep_failures=0
+      rm "$heatsweep_trial_started" 2>/dev/null && heatsweep_failures=0
       ((heatsweep_code != 0)) && [[ $(heatsweep_state) == running ]] || break
       if heatsweep_wants_restart "$heatsweep_code"; then
         heatsweep_require_coordinator
         scontrol requeue "${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID"
         break
       fi
+      # Only a worker that was ended by a signal is restarted.
       ((heatsweep_code > 128)) || break
       if ((++heatsweep_failures >= \#(WorkerSlot.maxConsecutiveFailures))); then
         echo "Error: the worker has ended $heatsweep_failures times in a row without getting another trial"

@@ -20,10 +20,7 @@ package struct SlurmJobs: BatchJobs {
   }
 
   /// The user who has submitted the jobs.
-  private var user: uid_t {
-    var status = stat()
-    return stat(folder.path, &status) == 0 ? status.st_uid : geteuid()
-  }
+  private var user: uid_t { folder.fileStatus?.st_uid ?? geteuid() }
 
   func name(of role: BatchQueue.Role) -> String {
     "heatsweep-\(sha256(Data(directory.path.utf8)).prefix(12))-\(role.rawValue)"
@@ -32,10 +29,8 @@ package struct SlurmJobs: BatchJobs {
   /// Starts `squeue`, whose output is a `BatchQueue`.
   func startQuery() throws -> BatchCommand {
     let names = BatchQueue.Role.allCases.map(name).joined(separator: ",")
-    return try SlurmCommand.start(
-      "squeue",
-      ["--all", "--noheader", "--array", "--user=\(user)", "--name=\(names)", "--format=\(BatchQueue.squeueFormat)"]
-    )
+    let options = ["--all", "--noheader", "--array", "--user=\(user)", "--name=\(names)"]
+    return try SlurmCommand.start("squeue", options + ["--format=\(BatchQueue.squeueFormat)"])
   }
 
   package func queue() throws -> BatchQueue {
@@ -43,14 +38,9 @@ package struct SlurmJobs: BatchJobs {
     return BatchQueue(squeueOutput: try startQuery().wait())
   }
 
-  /// All nodes share the directory.
-  package func remoteStatus(in queue: BatchQueue) -> StudyStatus? {
-    nil
-  }
-
   /// Cancels workers that have outlived their coordinator.
-  package func requireEnded() throws {
-    // A machine without Slurm has a copy of the directory, or at least no way to find out.
+  package func cleanUpPreviousSubmission() throws {
+    // Without Slurm, there is no queue to check. This is probably a copy of the directory on another machine.
     guard SlurmCommand.isInstalled else { return }
     let queue = try queue()
     try requireNoCoordinator(in: queue)
@@ -72,10 +62,11 @@ package struct SlurmJobs: BatchJobs {
       guard ContinuousClock.now < deadline else {
         throw HeatsweepError("\(directory.path): its jobs do not end; \(queue.lines.joined(separator: "; "))")
       }
-      // Workers go first, since those that wait for the coordinator's start would begin when it is cancelled.
+      // Workers are cancelled first, since those that wait for the coordinator's start would begin when it is
+      // cancelled.
       for role in [BatchQueue.Role.workers, .coordinator]
       where queue.entries.contains(where: { $0.role == role && $0.state != "completing" }) {
-        // This fails for a job that has just ended. The queue says whether it has worked.
+        // This fails for a job that has just ended. The next query verifies the cancellation.
         _ = try? SlurmCommand.start("scancel", ["--user=\(user)", "--name=\(name(of: role))"]).wait()
       }
       usleep(500_000)
@@ -88,12 +79,13 @@ package struct SlurmJobs: BatchJobs {
   package func submit(_ request: Request) throws -> (line: String, release: () throws -> Void) {
     let (coordinator, workers, count) = request
     do {
-      let first = try submit(coordinator, defaults: ["--signal=TERM@60"], required: ["--hold"])
-      let array = try submit(
-        workers, defaults: ["--signal=TERM@120", "--dependency=after:\(first)"], required: ["--array=1-\(count)"])
-      let line = "submitted to Slurm; coordinator: job \(first); workers: job \(array)"
+      let coordinatorID = try submit(coordinator, defaults: ["--signal=TERM@60"], required: ["--hold"])
+      let workersID = try submit(
+        workers, defaults: ["--signal=TERM@120", "--dependency=after:\(coordinatorID)"],
+        required: ["--array=1-\(count)"])
+      let line = "submitted to Slurm; coordinator: job \(coordinatorID); workers: job \(workersID)"
       StudyLogs(of: directory).appendToStudy(line)
-      return (line, { try SlurmCommand.start("scontrol", ["release", first]).wait() })
+      return (line, { try SlurmCommand.start("scontrol", ["release", coordinatorID]).wait() })
     } catch {
       _ = try? cancel()
       throw error

@@ -1,20 +1,22 @@
 import Cluster
 import Foundation
 
-/// Adds what a batch system says to the status of a study. It may be called often, but asks only now and then.
-package final class BatchWatch {
-  private struct Answer {
+/// Adds the queue of a batch system to the status of a study. It may be called often, since it rate-limits its queries.
+package final class BatchStatusCache {
+  private struct Query {
     let queue: BatchQueue
+
+    /// `nil` if the coordinator shares the output directory, as on Slurm.
     let remoteStatus: StudyStatus?
 
-    /// The state that the directory had.
+    /// The stored state at the time of the query. A change of it invalidates the query.
     let state: StudyState
 
     let time = ContinuousClock.now
   }
 
   private let directory: URL
-  private var last: Answer?
+  private var last: Query?
 
   package init(directory: URL) {
     self.directory = directory
@@ -25,28 +27,33 @@ package final class BatchWatch {
   package func status(stored: () throws -> StudyStatus) throws -> StudyStatus {
     var status = try stored()
     guard let jobs = BatchSystem.submittedJobs(of: directory) else { return status }
-    let answer = answer(of: jobs, in: status.state)
-    if let remoteStatus = answer.remoteStatus {
+    let query = query(jobs, in: status.state)
+    if let remoteStatus = query.remoteStatus {
       status = remoteStatus
-    } else if !status.isRunning, !answer.queue.contains(.coordinator) {
+    } else if !status.isRunning, !query.queue.contains(.coordinator) {
       // The coordinator may have begun or ended meanwhile. It writes all its files before it leaves the queue.
       status = try stored()
     }
-    status.add(answer.queue, failure: jobs.failure)
+    status.add(query.queue, failure: jobs.failure)
     return status
   }
 
-  /// Makes the next call ask the batch system.
+  /// Makes the next call query the batch system.
   package func reset() {
     last = nil
   }
 
-  private func answer(of jobs: any BatchJobs, in state: StudyState) -> Answer {
+  private func query(_ jobs: any BatchJobs, in state: StudyState) -> Query {
     if let last, last.state == state, .now - last.time < jobs.system.queryInterval { return last }
-    let queue = jobs.queueOrError()
-    let answer = Answer(queue: queue, remoteStatus: jobs.remoteStatus(in: queue), state: state)
-    last = answer
-    return answer
+    let queue: BatchQueue
+    do {
+      queue = try jobs.queue()
+    } catch {
+      queue = BatchQueue(jobs.system, error: "\(error)")
+    }
+    let query = Query(queue: queue, remoteStatus: (jobs as? KubernetesJobs)?.remoteStatus(in: queue), state: state)
+    last = query
+    return query
   }
 }
 
@@ -54,7 +61,7 @@ extension StudyStatus {
   /// - Parameter failure: the reason why the jobs have failed, if they have.
   package mutating func add(_ queue: BatchQueue, failure: String?) {
     self.queue = queue
-    // In any other state, a coordinator is running or has said how the study has ended.
+    // In any other state, a coordinator is running or has recorded how the study has ended.
     guard state == .stopped || state == .died else { return }
     if queue.contains(.coordinator) {
       state = .queued
@@ -64,6 +71,6 @@ extension StudyStatus {
     }
   }
 
-  /// Whether the study is under way on a volume, so that its directory lacks the latest results.
+  /// Whether the study is active on Kubernetes, so that its directory lacks the latest results.
   package var isOnKubernetes: Bool { isUnderway && queue?.system == .kubernetes }
 }

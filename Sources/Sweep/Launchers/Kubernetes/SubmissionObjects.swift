@@ -1,8 +1,8 @@
 import Cluster
 import Coordination
 
-/// The objects of a study at one moment, and what follows from them: what runs, what has ended, and what cannot start.
-package struct KubernetesObjects {
+/// A snapshot of the Kubernetes objects of a submission, which shows whether its Jobs run, have ended or are blocked.
+package struct SubmissionObjects {
   /// The Jobs of a study.
   package enum Component: String, CaseIterable, Sendable {
     case coordinator, workers
@@ -26,7 +26,7 @@ package struct KubernetesObjects {
     package let kind: Kind
     package let reason: String
 
-    /// The change of the options of `run` that avoids it; `nil` if none is known.
+    /// A suggested change of the options of `run`; `nil` if none is known.
     let fix: String?
 
     init(_ kind: Kind, _ reason: String, fix: String? = nil) {
@@ -74,7 +74,7 @@ package struct KubernetesObjects {
     pods(of: component).first(where: \.isRunning)?.name
   }
 
-  /// Whether a pod is missing or pending, for a reason that only events tell.
+  /// Whether a pod is missing or pending, for a reason that is reported only in events.
   var needsEvents: Bool {
     Component.allCases.contains { lacksPods($0) || pods(of: $0).contains(where: \.isPending) }
   }
@@ -96,27 +96,29 @@ package struct KubernetesObjects {
     return "the job of the \(component) has failed: \(reason)".sanitized(maxLength: 1000)
   }
 
-  /// Returns the gravest reason why pods of a Job do not start; `nil` if none is known.
+  /// Returns the most severe reason why pods of a Job do not start; `nil` if none is known.
   package func obstacle(of component: Component) -> Obstacle? {
-    let obstacles = ([refusal(of: component)] + pods(of: component).map(obstacle)).compactMap(\.self)
+    let obstacles = [podCreationObstacle(of: component)].compactMap(\.self) + pods(of: component).compactMap(obstacle)
     return obstacles.first { $0.kind != .temporary } ?? obstacles.first
   }
 
   package var queue: BatchQueue {
     guard !hasEnded else { return BatchQueue(.kubernetes, tasks: []) }
-    return BatchQueue(.kubernetes, tasks: tasks(of: .coordinator, as: .coordinator) + tasks(of: .workers, as: .workers))
+    return BatchQueue(
+      .kubernetes, tasks: entries(of: .coordinator, as: .coordinator) + entries(of: .workers, as: .workers))
   }
 
-  private func tasks(of component: Component, as role: BatchQueue.Role) -> [BatchQueue.Entry] {
+  private func entries(of component: Component, as role: BatchQueue.Role) -> [BatchQueue.Entry] {
     guard let job = job(component) else { return [] }
     // Pods that were interrupted are listed until their Job ends, although others have replaced them.
-    let tasks = pods(of: component).filter { $0.status?.phase != "Failed" || $0.failure != nil }.map { pod in
+    let tasks = pods(of: component).filter { !$0.hasFailed || $0.failure != nil }.map { pod in
       BatchQueue.Entry(
         role: role, job: job.name, state: pod.isDeleted ? "terminating" : pod.status?.phase?.lowercased() ?? "unknown",
         reason: pod.failure ?? obstacle(of: pod)?.reason, node: role == .coordinator ? pod.spec?.nodeName : nil)
     }
     let state = job.spec?.suspend == true ? "suspended" : "waiting"
-    let missing = BatchQueue.Entry(role: role, job: job.name, state: state, reason: refusal(of: component)?.reason)
+    let missing = BatchQueue.Entry(
+      role: role, job: job.name, state: state, reason: podCreationObstacle(of: component)?.reason)
     return tasks + Array(repeating: missing, count: max(0, (job.spec?.parallelism ?? 1) - tasks.count))
   }
 
@@ -136,11 +138,11 @@ package struct KubernetesObjects {
       .max { $0.lastTimestamp ?? "" < $1.lastTimestamp ?? "" }
   }
 
-  /// Returns the reason why the API refuses the pods of a Job.
-  private func refusal(of component: Component) -> Obstacle? {
-    // Events are kept for an hour, and say nothing about pods that have come or gone since.
+  /// Returns the reason why the API server rejects the pods of a Job.
+  private func podCreationObstacle(of component: Component) -> Obstacle? {
+    // Events are kept for an hour, so one that is older than the last change of the pods is outdated.
     let changes = pods(of: component).compactMap {
-      $0.container(in: "terminated")?.finishedAt ?? $0.metadata.creationTimestamp
+      $0.containerState(named: "terminated")?.finishedAt ?? $0.metadata.creationTimestamp
     }
     guard lacksPods(component), let event = job(component).flatMap(lastProblem), event.reason == "FailedCreate",
       event.lastTimestamp ?? "" >= changes.max() ?? ""
@@ -153,7 +155,8 @@ package struct KubernetesObjects {
 
   private func obstacle(of pod: KubernetesObject) -> Obstacle? {
     guard pod.isPending else { return nil }
-    if let waiting = pod.container(in: "waiting"), let reason = waiting.reason, reason.contains(/Err|Image/) {
+    // This matches reasons such as ErrImagePull, ImagePullBackOff and CreateContainerConfigError.
+    if let waiting = pod.containerState(named: "waiting"), let reason = waiting.reason, reason.contains(/Err|Image/) {
       let fix = reason.contains("Image") ? "check --image, or add `imagePullSecrets` with --patch" : nil
       return Obstacle(.permanent, waiting.message ?? reason, fix: fix)
     }
@@ -163,7 +166,7 @@ package struct KubernetesObjects {
       return Obstacle(.permanent, "no volume: \(message)", fix: "set `storageClassName` with --patch")
     }
     let message = pod.condition("PodScheduled", is: "False")?.message ?? lastProblem(of: pod)?.message
-    // The scheduler goes on to explain why it evicts no other pod.
+    // The scheduler's details about preemption are removed.
     return message.map { Obstacle(.temporary, $0.replacing(/\.? (no new claims|preemption:).*/, with: "")) }
   }
 }
