@@ -229,7 +229,7 @@ let interface = group(
       dependencies: [
         "Application", "Attribution", "CProcessor", "Cluster", "Coordination", "Dashboard", "DatasetSources",
         "Datasets", "Documents", "Files", "Images", "Kernels", "Launchers", "Mitigations", "ModelExchange", "Models",
-        "Networks", "Processes", "Report", "Statistics", "Studies", "StudyRuns", "Terminal", "ZeroMQ", logging,
+        "Networks", "Processes", "Report", "Studies", "StudyRuns", "Terminal", "ZeroMQ", logging,
         .product(name: "ArgumentParser", package: "swift-argument-parser"),
       ]),
     .target(

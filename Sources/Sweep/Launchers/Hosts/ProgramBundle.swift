@@ -58,7 +58,7 @@ package struct ProgramBundle: Sendable {
     let listing = fileDigests.map { "\($0) \($1)\n" }.sorted().joined()
     digest = String(blake2b(Data(listing.utf8)).prefix(32))
     size = contents.values.reduce(0) { $0 + $1.count }
-    requiredGlibcVersion = "2.\(try Self.newestGlibcVersion(requiredBy: openFiles.values.map(\.procPath)))"
+    requiredGlibcVersion = "2.\(contents.values.map(Self.newestGlibcVersion).max() ?? 0)"
     var names = utsname()
     uname(&names)
     architecture = withUnsafeBytes(of: &names.machine) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
@@ -79,13 +79,26 @@ package struct ProgramBundle: Sendable {
     return words.map(\.shellWord).joined(separator: " ")
   }
 
-  /// Returns the highest minor version among the files' symbol versions, such as `GLIBC_2.36`.
-  private static func newestGlibcVersion(requiredBy paths: [String]) throws -> Int {
-    // `grep` is faster than Foundation's search function, and `sort` keeps its output short.
-    let script = #"LC_ALL=C command -p grep -aohE 'GLIBC_2\.[0-9]{1,3}' "$@" | command -p sort -u"#
-    let search = try PipedProcess(["/bin/sh", "-c", script, "sh"] + paths)
-    search.wait()
-    return search.outputText.split(separator: "\n").compactMap { Int($0.trimmingPrefix("GLIBC_2.")) }.max() ?? 0
+  /// Returns the minor version of glibc that a program or library requires: the highest one among its symbols, such as
+  /// `GLIBC_2.36`.
+  private static func newestGlibcVersion(requiredBy file: Data) -> Int {
+    let prefix = Array("GLIBC_2.".utf8)
+    let asciiDigits = UInt8(ascii: "0")...UInt8(ascii: "9")
+    return file.withUnsafeBytes { bytes in
+      var newest = 0
+      var next = 0
+      // Foundation's search function would need a second for all libraries.
+      while let start = bytes.baseAddress, next + prefix.count < bytes.count,
+        let found = memchr(start + next, Int32(prefix[0]), bytes.count - next - prefix.count)
+      {
+        next = start.distance(to: found) + 1
+        guard memcmp(found, prefix, prefix.count) == 0 else { continue }
+        // The prefix starts at `next - 1`.
+        let digits = bytes[(next - 1 + prefix.count)...].prefix(3).prefix { asciiDigits.contains($0) }
+        newest = max(newest, Int(String(decoding: digits, as: UTF8.self)) ?? 0)
+      }
+      return newest
+    }
   }
 }
 
