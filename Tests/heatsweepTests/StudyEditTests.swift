@@ -138,7 +138,7 @@ extension EndToEndTests {
       let weights = sandbox.file("models/size-cce-01/weights.safetensors")
       try Data("damaged".utf8).write(to: weights)
       let misuse = try sandbox.run("run", "output", "--retry", "1", "--queue-only", "--workers", "2")
-      #expect(try misuse.waitForExit() == 64 && misuse.errors.contains("--queue-only launches nothing"))
+      #expect(try misuse.waitForExit() == 64 && misuse.errors.contains("--queue-only does not start"))
       let queue = try sandbox.run("run", "output", "--retry", "1", "--queue-only")
       #expect(try queue.waitForExit() == 0 && queue.messages == "", "\(queue.errors)")
       #expect(try sandbox.run("status", "output").output.contains("7/8 trials finished"))

@@ -14,7 +14,8 @@ package struct CacheSettings {
   package let explicitLimit: Double?
 
   package init(path: String?, limit: Double?) {
-    self.path = path
+    // An empty path usually comes from a variable that is not set.
+    self.path = path == "" ? nil : path
     explicitLimit = limit
   }
 
@@ -26,8 +27,8 @@ package struct CacheSettings {
   /// The cache directory; `nil` if a limit of 0 disables the cache.
   var directory: URL? {
     guard limit > 0 else { return nil }
-    let paths = [path, ProcessInfo.processInfo.environment["HEATSWEEP_CACHE"]].compactMap(\.self)
-    return paths.first { !$0.isEmpty }.map { URL(filePath: $0) } ?? UserDirectory.cache
+    let path = path ?? ProcessInfo.processInfo.environment["HEATSWEEP_CACHE"] ?? ""
+    return path.isEmpty ? UserDirectory.cache : URL(filePath: path)
   }
 
   /// Throws `UsageError` if the limit is out of range.
@@ -60,7 +61,7 @@ package struct CacheSettings {
   /// - Parameter warn: called with one line if the cache cannot be used; `nil` to print it.
   package func makeDatasetStore(warn: (@Sendable (String) -> Void)? = nil) -> DatasetStore {
     let progress = ProgressLine()
-    let folder = directory?.privateFolder("datasets")
+    let folder = directory?.perUserFolder("datasets")
     return DatasetStore(
       cache: folder.map { DatasetCache(url: $0, build: Self.buildID) },
       report: { progress.update($0) }, warn: warn ?? { progress.print("warning: \($0)") })
@@ -74,7 +75,7 @@ package struct CacheSettings {
   /// - Parameter warn: called at most once, with one line, if features cannot be stored.
   package func makeFeatureCache(warn: @escaping @Sendable (String) -> Void) -> FeatureCache {
     FeatureCache(
-      directory: directory?.privateFolder("features"), maxBytes: maxFeatureBytes,
+      directory: directory?.perUserFolder("features"), maxBytes: maxFeatureBytes,
       warn: warn)
   }
 }
@@ -83,7 +84,7 @@ extension URL {
   /// Returns a folder in this cache directory. If the directory or the folder belongs to another user, the current user
   /// gets a separate one beside it: images are private, and models should not be trained on features that others can
   /// change.
-  fileprivate func privateFolder(_ name: String) -> URL {
+  fileprivate func perUserFolder(_ name: String) -> URL {
     let folder = appending(path: name)
     var status = stat()
     let exists = stat(folder.path, &status) == 0 || stat(path, &status) == 0

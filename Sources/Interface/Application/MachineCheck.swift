@@ -114,7 +114,7 @@ package struct MachineCheck {
     ]
   }
 
-  /// Whether the output directory is writable, and the disk has enough space.
+  /// Checks that the output directory is writable, and the disk has enough space.
   private var outputCheck: CheckResult {
     let directory = DiskSpace(directory: output).nearestExisting
     let probe = directory.appending(path: ".heatsweep-doctor-\(UUID().uuidString)")
@@ -133,7 +133,7 @@ package struct MachineCheck {
       "output directory", message, fix: "free some space; 100 compact models take about 0.1 GB, 100 VGG16 models 6 GB")
   }
 
-  /// Whether the disk has enough space for the feature cache; empty without a cache.
+  /// Checks that the disk has enough space for the feature cache; empty without a cache.
   private var cacheChecks: [CheckResult] {
     guard let directory = cache.directory else { return [] }
     let limit = Double(cache.maxFeatureBytes)

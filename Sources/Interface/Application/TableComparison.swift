@@ -7,6 +7,9 @@ import Terminal
 
 /// Compares groups of rows in a CSV file by rank tests.
 package struct TableComparison {
+  /// The column of `results.csv` that has the arms, which are the groups by default.
+  package static let armColumn = "arm"
+
   private let file: String
   private let group: String
   private let pair: String?
@@ -26,7 +29,7 @@ package struct TableComparison {
   /// Compares all pairs of groups by the values of some columns, with Holm's correction within each experiment.
   package func comparisons(by metrics: [String]) throws -> [CorrectedComparison] {
     let table = try CSVTable(path: file)
-    if group == "arm", !table.columns.contains(group) {
+    if group == Self.armColumn, !table.columns.contains(group) {
       throw HeatsweepError("\(file): has no column `arm`; name the column that contains the groups with --group")
     }
     // All folds of a cross-validation have the same pooled value, which would make any difference significant.
@@ -43,69 +46,55 @@ package struct TableComparison {
     }
   }
 
-  /// The comparisons within each experiment: arms of different experiments are not comparable, even if they have the
-  /// same name.
+  /// In the `results.csv` of a study, compares only included models, and only within each experiment, since arms of
+  /// different experiments are not comparable. An option that names one of these columns overrides its rule.
   private func compareExperiments(in table: CSVTable, by metric: String) throws -> [Comparison] {
     let isStudy = Set(["experiment", "included"]).isSubset(of: table.columns)
-
-    /// The default filters for the `results.csv` of a study apply only to columns that no option names.
-    func isUnnamed(_ column: String) -> Bool {
-      group != column && !conditions.contains { $0.column == column }
-    }
-
-    var rowConditions = conditions
-    if isStudy, isUnnamed("included") { rowConditions.append(RowCondition(column: "included", value: "true")) }
-    guard isStudy, isUnnamed("experiment") else {
-      let column = try groupedColumn(metric, of: table, where: rowConditions)
-      if let error = validationError(of: column, metric) { throw error }
-      return try comparePairs(of: column, metric, experiment: nil)
+    let namedColumns = [group] + conditions.map(\.column)
+    var filter = conditions
+    if isStudy, !namedColumns.contains("included") { filter.append(RowCondition(column: "included", value: "true")) }
+    guard isStudy, !namedColumns.contains("experiment") else {
+      return try comparePairs(of: groups(of: table, by: metric, where: filter), metric, experiment: nil)
     }
     let index = try table.index(ofColumn: "experiment")
-    let selected = try GroupedColumn(table: table, value: metric, group: "experiment", where: rowConditions).groups
-    // Some metrics are undefined for some datasets, which must not keep the other experiments from being compared.
+    let selected = try GroupedColumn(table: table, value: metric, group: "experiment", where: filter).groups.map(\.name)
     var comparisons: [Comparison] = []
     for name in table.rows.map({ $0.cells[index] }).uniqued() {
-      guard selected.contains(where: { $0.name == name }) else {
-        let filter = rowConditions.map(\.description).joined(separator: ", ")
-        Logger.console.warning("experiment \(name) is not compared: \(file): has no rows of it where \(filter)")
+      guard selected.contains(name) else {
+        let text = filter.map(\.description).joined(separator: ", ")
+        Logger.console.warning("experiment \(name) is not compared: \(file): has no rows of it where \(text)")
         continue
       }
-      let isInExperiment = RowCondition(column: "experiment", value: name)
-      let column = try groupedColumn(metric, of: table, where: rowConditions + [isInExperiment])
-      if let error = validationError(of: column, metric) {
-        Logger.console.warning("experiment \(name) is not compared: \(error.description)")
-      } else {
+      let column = try groups(of: table, by: metric, where: filter + [RowCondition(column: "experiment", value: name)])
+      do {
         comparisons += try comparePairs(of: column, metric, experiment: name)
+      } catch let error as CSVError {
+        // Some metrics are undefined for some datasets, which must not prevent the other comparisons.
+        Logger.console.warning("experiment \(name) is not compared: \(error.description)")
       }
     }
     guard !comparisons.isEmpty else { throw HeatsweepError("\(file): no experiment can be compared by \(metric)") }
     return comparisons
   }
 
-  private func groupedColumn(_ metric: String, of table: CSVTable, where conditions: [RowCondition]) throws
-    -> GroupedColumn
-  {
-    // In the results of a study, matched trials have the same `match_id`.
+  private func groups(of table: CSVTable, by metric: String, where filter: [RowCondition]) throws -> GroupedColumn {
+    // In the results of a study, paired trials have the same `match_id`.
     let matchID = pair ?? table.columns.first { $0 == "match_id" }
-    return try GroupedColumn(table: table, value: metric, group: group, matchID: matchID, where: conditions)
-  }
-
-  /// Returns the reason why the groups cannot be compared; `nil` if they can.
-  private func validationError(of column: GroupedColumn, _ metric: String) -> CSVError? {
-    let groups = column.groups
-    guard groups.count >= 2 else {
-      let found = groups.first.map { "only \(CSVError.quoted($0.name))" } ?? "none"
-      return CSVError(file: file, column: group, expected: "at least two groups", found: found)
-    }
-    guard let empty = groups.first(where: \.values.isEmpty) else { return nil }
-    return CSVError(
-      file: file, column: metric, expected: "a number in group \(CSVError.quoted(empty.name))",
-      found: "only empty cells")
+    return try GroupedColumn(table: table, value: metric, group: group, matchID: matchID, where: filter)
   }
 
   /// Compares all pairs of groups, in the order of the table.
+  /// - Throws: `CSVError` unless there are at least two groups, each with a value.
   private func comparePairs(of column: GroupedColumn, _ metric: String, experiment: String?) throws -> [Comparison] {
     let groups = column.groups
+    guard groups.count >= 2 else {
+      let found = groups.first.map { "only \(CSVError.quoted($0.name))" } ?? "none"
+      throw CSVError(file: file, column: group, expected: "at least two groups", found: found)
+    }
+    if let empty = groups.first(where: \.values.isEmpty) {
+      let expected = "a number in group \(CSVError.quoted(empty.name))"
+      throw CSVError(file: file, column: metric, expected: expected, found: "only empty cells")
+    }
     if column.skippedRowCount > 0 {
       let scope = experiment.map { " of experiment \($0)" } ?? ""
       Logger.console.info(

@@ -36,7 +36,7 @@ struct CompareCommand: ParsableCommand {
     help: .value("column", "Metric of the study, or column with the values to compare; repeatable."))
   var values: [String]
 
-  @Option(help: .value("column", "Column with the group of each row (default: arm).")) var group: String?
+  @Option(help: .value("column", "Column with the group of each row.")) var group = TableComparison.armColumn
 
   @Option(help: .value("column", "Column that identifies matched pairs: rows with the same value are a pair."))
   var pair: String?
@@ -65,7 +65,7 @@ struct CompareCommand: ParsableCommand {
   private var resultsTable: String { URL(filePath: file).appending(path: "results.csv").relativePath.shellWord }
 
   private func compareArms() throws {
-    guard group == nil, pair == nil, conditions.isEmpty else {
+    guard group == TableComparison.armColumn, pair == nil, conditions.isEmpty else {
       throw HeatsweepError("\(file): --group, --pair and --where need a CSV file, such as \(resultsTable)")
     }
     let metrics = try values.uniqued().map(metric(named:))
@@ -89,7 +89,7 @@ struct CompareCommand: ParsableCommand {
   }
 
   private func compareRows() throws {
-    let comparison = TableComparison(file: file, group: group ?? "arm", pair: pair, conditions: conditions)
+    let comparison = TableComparison(file: file, group: group, pair: pair, conditions: conditions)
     let results = try comparison.comparisons(by: values)
     guard !json else { return try printJSON(results) }
     ComparisonTable(results, format: format).show()

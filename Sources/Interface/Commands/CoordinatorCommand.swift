@@ -48,11 +48,6 @@ struct CoordinatorCommand: ParsableCommand {
     values[.workers] = workers > 0 ? ["\(workers)"] : nil
     values[.onFinish] = unattended.onFinish.map { [$0] }
     let launch = try Launch(LaunchSettings(values), mode: unattended.detach ? .detached : .attached)
-    let studyRun = try study.load(
-      subset, folderOptions: folder.options, output: output, datasets: launch.settings.cache.makeDatasetStore())
-    let session = SweepSession(
-      studyRun: studyRun, launch: launch, archivesOldResults: study.source.isFolderOfImages,
-      mixesTrainingVersions: versions.mixTrainingVersions)
-    try session.start()
+    try study.start(launch, subset, folder, versions, output: output)
   }
 }

@@ -33,7 +33,7 @@ struct FetchCommand: ParsableCommand {
 
   @Option(
     help: .value(
-      "folder", "Copy the files from this folder instead, such as a copy of the one that fetch printed elsewhere."),
+      "folder", "Copy the files from this folder instead, such as one that was downloaded on another machine."),
     completion: .directory)
   var from: String?
 

@@ -26,7 +26,7 @@ struct LayersCommand: ParsableCommand {
     help: .value("model", "Architecture, as in the field 'model' of a study, or an ONNX file."))
   var model: String
 
-  @Option(help: .value("size", "Input height and width (default: 105x135).")) var size: PixelSize?
+  @Option(help: .value("size", "Input size as HEIGHTxWIDTH (default: 105x135).")) var size: PixelSize?
 
   @Option(help: .value("count", "Channels of the images for an architecture: 1 (gray) or 3 (color).")) var channels = 1
 

@@ -36,7 +36,7 @@ struct ResumptionOptions: ParsableArguments {
   }
 
   /// The name of one of these options that is set, for error messages; `nil` if none is.
-  var anySetOption: String? {
+  var firstSetOption: String? {
     if data != nil { return "--data" }
     if local { return "--local" }
     if !without.isEmpty { return "--without" }

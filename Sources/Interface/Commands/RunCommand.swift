@@ -58,7 +58,7 @@ struct RunCommand: ParsableCommand {
       try validateResumption()
     } else {
       try validating { try options.settings.validateCombination(in: options.mode) }
-      if let option = resumption.anySetOption {
+      if let option = resumption.firstSetOption {
         throw ValidationError("\(option) needs the output directory of a study, and \(study.path) is not one")
       }
     }
@@ -67,7 +67,8 @@ struct RunCommand: ParsableCommand {
   func run() throws {
     try options.unattended.detachIfRequested()
     if !study.source.isOutputDirectory {
-      try start()
+      let launch = try Launch(options.settings, mode: options.mode)
+      try study.start(launch, subset, folder, versions, output: output)
     } else if resumption.queueOnly {
       try resumption.trialRetry?.requeueForLaterRun(in: URL(filePath: study.path))
     } else {
@@ -79,7 +80,7 @@ struct RunCommand: ParsableCommand {
     if resumption.queueOnly {
       if options.kubernetes.isDryRun { throw ValidationError("expected either --queue-only or --dry-run") }
       guard options.values.isEmpty, resumption.removedOptions.isEmpty, resumption.data == nil else {
-        throw ValidationError("--queue-only launches nothing; give the other options when you run the study")
+        throw ValidationError("--queue-only does not start the study; give the other options when you run the study")
       }
     }
     if resumption.local, let option = options.settings.backend.option {
@@ -91,23 +92,14 @@ struct RunCommand: ParsableCommand {
     }
   }
 
-  private func start() throws {
-    let launch = try Launch(options.settings, mode: options.mode)
-    let studyRun = try study.load(
-      subset, folderOptions: folder.options, output: output, datasets: launch.settings.cache.makeDatasetStore())
-    let session = SweepSession(
-      studyRun: studyRun, launch: launch, archivesOldResults: study.source.isFolderOfImages,
-      mixesTrainingVersions: versions.mixTrainingVersions)
-    try session.start()
-  }
-
   private func resume(_ directory: URL) throws {
     let launch = try Launch(
       resuming: directory, with: options.settings, without: resumption.removedOptions, mode: options.mode)
     let studyRun = try StudyRun(
-      resuming: directory, movedFiles: resumption.data.map { URL(filePath: $0) },
+      resuming: directory, dataFolder: resumption.data.map { URL(filePath: $0) },
       datasets: launch.settings.cache.makeDatasetStore())
-    let session = SweepSession(studyRun: studyRun, launch: launch, mixesTrainingVersions: versions.mixTrainingVersions)
+    let session = try SweepSession(
+      studyRun: studyRun, launch: launch, mixesTrainingVersions: versions.mixTrainingVersions)
     try session.start(retrying: resumption.trialRetry)
   }
 }

@@ -27,6 +27,18 @@ struct StudyArgument: ParsableArguments {
     let file = try whole.subset(trials: subset?.trials, images: subset?.images)
     return try source.load(file, shard: subset?.shard, output: output, datasets: datasets)
   }
+
+  /// Loads the study, and runs or submits it.
+  func start(
+    _ launch: Launch, _ subset: SubsetOptions, _ folder: FolderOptions, _ versions: TrainingVersionOption,
+    output: String?
+  ) throws {
+    let datasets = launch.settings.cache.makeDatasetStore()
+    let session = try SweepSession(
+      studyRun: load(subset, folderOptions: folder.options, output: output, datasets: datasets), launch: launch,
+      archivesOldResults: source.isFolderOfImages, mixesTrainingVersions: versions.mixTrainingVersions)
+    try session.start()
+  }
 }
 
 /// The options that go into the study file that is written for a folder of images.
@@ -45,7 +57,7 @@ struct FolderOptions: ParsableArguments {
   @Option(help: .value("n", "The number of epochs.")) var epochs: Int?
 
   @Option(
-    help: .value("folder", "Images in which the shortcut misleads, to retrain the last layer."), completion: .directory)
+    help: .value("folder", "Images that contradict the shortcut, to retrain the last layer."), completion: .directory)
   var counterexamples: String?
 
   func validate() throws {

@@ -31,7 +31,8 @@ struct TestCommand: ParsableCommand {
   @Argument(help: .value("folder", "Folder of new images, or a table."), completion: .directory) var folder: String
   @OptionGroup var patterns: PatternOptions
 
-  @Option(help: .value("when", "For a model file: auto swaps the backgrounds in photographs, but not in scans."))
+  @Option(
+    help: .value("when", "Background swap test of a model file; auto runs it for photographs, but not for scans."))
   var swapTest = EvaluationPlan.SwapPolicy.auto
 
   @OptionGroup var mismatch: MismatchOption
@@ -64,7 +65,8 @@ struct TestCommand: ParsableCommand {
       throw HeatsweepError("\(model.path): --hosts is for the models of a study; name its directory")
     }
     let audit = try ModelAudit(pipeline, foreign: foreign, path: model.path, on: dataset)
-    let (report, summary) = try audit.run(swapPolicy: swapTest)
+    let command = (["heatsweep"] + CommandLine.arguments.dropFirst().map(\.shellWord)).joined(separator: " ")
+    let (report, summary) = try audit.run(swapPolicy: swapTest, command: command)
     print(summary.joined(separator: "\n"))
     print("\nreport: \(try report.write(to: audit.directory).relativePath)")
   }

@@ -48,7 +48,7 @@ struct WorkerCommand: ParsableCommand {
   @Flag(help: .hidden) var supervised = false
 
   // The batch script of `run --slurm` passes a file that the worker creates when it gets a trial.
-  @Option(help: .hidden) var batchJob: String?
+  @Option(name: .customLong("batch-job"), help: .hidden) var trialStartedFile: String?
 
   // The worker is a pod of `run --kubernetes`.
   @Flag(name: .customLong("pod"), help: .hidden) var isPod = false
@@ -73,8 +73,8 @@ struct WorkerCommand: ParsableCommand {
     switch try worker.run() {
     case .drained:
       // With this exit code, Slurm and Kubernetes restart a worker that they have preempted.
-      let isScheduled = batchJob != nil || isPod
-      if isScheduled, worker.wasTerminated { throw ExitCode(EX_TEMPFAIL) }
+      let isPreemptible = trialStartedFile != nil || isPod
+      if isPreemptible, worker.wasTerminated { throw ExitCode(EX_TEMPFAIL) }
     case .coordinatorLost where isPod && !worker.hasJoined:
       Logger.console.error("\(connect): no answer; check that network policies allow this port and DNS")
       // This exit code counts toward the Job's `backoffLimit`, so that the pod is not replaced forever.
@@ -90,7 +90,7 @@ struct WorkerCommand: ParsableCommand {
 
   private func makeWorker(keyFile: URL?) throws -> Worker {
     let python = device.python.path ?? TrainingDevice.defaultPython
-    let acquired = try TrainingDevice.acquire(device.setting ?? .auto, python: python)
+    let (acquired, fallbackReason) = try TrainingDevice.acquire(device.setting ?? .auto, python: python)
     let options = try workerOptions(keyFile: keyFile, gpu: acquired.gpu)
     let warnings = MachineWarnings()
     let runner = StudyTrialRunner(
@@ -100,7 +100,7 @@ struct WorkerCommand: ParsableCommand {
     let log = Logger(label: "heatsweep") { StreamLogHandler.standardError(label: $0) }
     let worker = try Worker(options: options, runner: runner, log: log)
     // This is logged after the worker has validated its options, so that an error is the only output.
-    if let reason = acquired.fallbackReason { log.info("training on the CPU: \(reason)") }
+    if let fallbackReason { log.info("training on the CPU: \(fallbackReason)") }
     return worker
   }
 
@@ -113,7 +113,7 @@ struct WorkerCommand: ParsableCommand {
     options.identity = identity
     options.threads = threads
     options.isSupervised = supervised
-    options.trialMarker = batchJob.map { URL(filePath: $0) }
+    options.trialMarker = trialStartedFile.map { URL(filePath: $0) }
     if isPod { options.timing.coordinatorTimeout = KubernetesManifests.coordinatorTimeout }
     return options
   }

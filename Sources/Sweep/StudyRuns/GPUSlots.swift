@@ -11,7 +11,7 @@ package struct GPUSlots: Sendable {
     fileprivate let lock: FileLock
   }
 
-  /// The maximum number of workers per GPU. More are of no use on any GPU.
+  /// The maximum number of workers per GPU. More do not increase the throughput of any GPU.
   private static let maxSlots = 32
 
   private let directory: URL
@@ -25,7 +25,7 @@ package struct GPUSlots: Sendable {
   /// see `reduceSharing`.
   package func acquire(_ gpus: [TorchInstallation.GPU]) throws -> Slot? {
     try directory.makeDirectory(mode: 0o700)
-    try requirePrivateDirectory()
+    try requireOwnDirectory()
     return try FileLock.withLock(directory.appending(path: "lock").path) {
       let candidates = gpus.map { gpu in (gpu: gpu, usedSlots: usedSlots(of: gpu)) }
         .filter { $0.usedSlots.count < maxWorkers(on: $0.gpu, usedSlots: $0.usedSlots) }
@@ -55,7 +55,7 @@ package struct GPUSlots: Sendable {
   }
 
   /// The name of the directory is predictable, so another user could have created it with links to this user's files.
-  private func requirePrivateDirectory() throws {
+  private func requireOwnDirectory() throws {
     var status = stat()
     guard lstat(directory.path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR, status.st_uid == geteuid() else {
       throw HeatsweepError("\(directory.path): expected a directory of this user; remove it, or set TMPDIR")

@@ -20,8 +20,8 @@ package struct InterimReportWriter {
   package static func observer(of run: StudyRun) -> BackgroundObserver {
     BackgroundObserver(directory: run.directory) { status, notify in
       var writer = Self(directory: run.directory, notify: notify, trials: run.trials.map { ($0.replicate, .pending) })
-      // A resumed study begins with a pause, or a few added trials would wait for two reports of all results.
-      writer.throttle.pause(after: timePerResult * status.trials.finished)
+      // The first report of a resumed study is delayed, since its final one may follow at once.
+      writer.throttle.recordWork(lasting: timePerResult * status.trials.finished)
       return { changes, isLastCall in
         if !isLastCall { writer.update(changes) }
       }
@@ -49,7 +49,7 @@ package struct InterimReportWriter {
     guard !isFinished, finishedRounds > reportedRounds, throttle.isReady else { return }
     reportedRounds = finishedRounds
     let duration = ContinuousClock().measure { writeReport() }
-    throttle.pause(after: duration)
+    throttle.recordWork(lasting: duration)
   }
 
   private mutating func writeReport() {

@@ -1,7 +1,7 @@
 import Cluster
 import Synchronization
 
-/// Passes warnings about a worker's machine, such as an unusable cache, to the study whose trial is running.
+/// Passes warnings about a worker's machine, such as an unusable cache, to the coordinator of the current trial.
 package final class MachineWarnings: Sendable {
   private let session = Mutex<TrialSession?>(nil)
 

@@ -58,15 +58,15 @@ extension StudyDirectory {
   ]
 
   /// The files that may exist before the store of a study is created.
-  private static let earlyFiles =
-    ["study.lock", "logs", "endpoint", "launch.json", StudyStore.launchedHostsFileName, PageFiles.tokenName]
+  private static let filesAllowedWithoutStore =
+    ["study.lock", "logs", "endpoint", "launch.json", StudyStore.launchedHostsFileName, PageFiles.tokenName, "keys"]
     + BatchSystem.allCases.map(\.folderName)
 
   /// Throws `HeatsweepError` if a directory contains unrelated files but no study.
   package static func checkForUnrelatedFiles(in directory: URL) throws {
     guard !containsStudy(directory) else { return }
     let files = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
-    let unrelated = files.filter { !$0.hasPrefix(".") && $0 != "lost+found" && !earlyFiles.contains($0) }
+    let unrelated = files.filter { !$0.hasPrefix(".") && $0 != "lost+found" && !filesAllowedWithoutStore.contains($0) }
     guard let example = unrelated.min() else { return }
     throw HeatsweepError(
       """

@@ -44,7 +44,7 @@ package struct StudyDirectory: Sendable {
   /// Returns the progress of a study, without reading its results.
   package static func status(of url: URL) throws -> StudyStatus {
     try StudyStatus(directory: url) { header in
-      // A study with custom losses or models cannot be decoded here, but its progress can be shown.
+      // A study with custom losses or models cannot be decoded here, but its progress can be examples.
       (try? decode(Study.self, from: header.resolvedStudy, in: url))?.subset?.description
     }
   }
@@ -108,12 +108,13 @@ package struct StudyDirectory: Sendable {
   }
 
   /// Analyzes the results, without writing a file.
-  /// - Parameter shown: the example images of the figures.
-  package func report(showing shown: ModelExamples = ModelExamples()) -> StudyReport {
+  /// - Parameter examples: the example images of the figures.
+  package func report(showing examples: ModelExamples = ModelExamples()) -> StudyReport {
     var datasets: [DatasetRecord] = []
     // The digest is taken first, so that a test that ends meanwhile makes the report outdated.
     let digest = StoredSummary.digest(of: stored.header, in: url)
-    var caveats: [Caveat] = hasDamagedExternalTests ? [.unreadableExternalTests(file: Self.externalFileName)] : []
+    let externalTests = try? readExternalTests()
+    var caveats: [Caveat] = externalTests == nil ? [.unreadableExternalTests(file: Self.externalFileName)] : []
     do {
       datasets = try storedDatasets()
     } catch {
@@ -123,8 +124,9 @@ package struct StudyDirectory: Sendable {
     var report = StudyReport(
       study: study, studyText: stored.sweep.studyText,
       analysisPlan: analysisPlan, records: records,
-      images: shown.images, examples: shown.maps, regions: shown.regions, swaps: shown.swaps, datasets: datasets,
-      externalTests: externalTests, caveats: caveats,
+      images: examples.images, examples: examples.maps, regions: examples.regions, swaps: examples.swaps,
+      datasets: datasets,
+      externalTests: externalTests ?? [], caveats: caveats,
       versions: .current, isContinuing: isRunning || stored.trials.contains { $0.state == .otherShard })
     report.resultsDigest = digest
     return report

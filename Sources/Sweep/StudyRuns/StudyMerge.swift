@@ -118,7 +118,7 @@ package struct StudyMerge {
       }
       return test
     }
-    var lines = parts.filter(\.hasDamagedExternalTests).map { part in
+    var lines = parts.filter { (try? $0.readExternalTests()) == nil }.map { part in
       "\(part.url.path): \(StudyDirectory.externalFileName) cannot be read, so that its test sets are left out"
     }
     let omitted = Set(all.joined().map(\.name)).subtracting(merged.map(\.name))

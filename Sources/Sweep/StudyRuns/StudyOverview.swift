@@ -24,15 +24,15 @@ package struct StudyOverview: WatchedStatus {
       return StudyOverview(status: status, directory: directory.relativePath, results: results(at: status), link: link)
     }
 
-    private mutating func results(at status: StudyStatus) -> Availability {
-      guard !status.isOnKubernetes else { return .onCluster }
+    private mutating func results(at status: StudyStatus) -> LoadResult {
+      guard !status.isOnKubernetes else { return .onKubernetes }
       if let cached, status.isRunning {
         guard cached.trials != status.trials, throttle.isReady else { return .read(cached.results) }
       }
       do {
         let start = ContinuousClock.now
         let results = try Results(in: directory, at: status)
-        throttle.pause(after: .now - start)
+        throttle.recordWork(lasting: .now - start)
         cached = (status.trials, results)
         return .read(results)
       } catch {
@@ -41,9 +41,9 @@ package struct StudyOverview: WatchedStatus {
     }
   }
 
-  fileprivate enum Availability {
+  fileprivate enum LoadResult {
     case read(Results)
-    case onCluster
+    case onKubernetes
 
     /// The results cannot be read, for example since the study uses custom losses or models of another program.
     case unreadable(any Error)
@@ -100,7 +100,7 @@ package struct StudyOverview: WatchedStatus {
 
   package let status: StudyStatus
   private let directory: String
-  private let results: Availability
+  private let results: LoadResult
 
   /// The link of the dashboard; `nil` unless this user is serving it.
   private let link: PageLink?
@@ -115,8 +115,8 @@ package struct StudyOverview: WatchedStatus {
   package var resultLines: [String] {
     var lines = [link.map { "dashboard: \($0.outputText)" } ?? Self.dashboardAdvice(directory: directory)]
     switch results {
-    case .onCluster:
-      // `heatsweep report` needs a running coordinator. Without one, the status of the queue says what to do.
+    case .onKubernetes:
+      // `heatsweep report` needs a running coordinator. Without one, the status of the jobs already has a hint.
       let fix =
         status.queue?.advice == nil ? "; to fetch those so far, run: heatsweep report \(directory.shellWord)" : ""
       lines = ["no results are shown: they are on the cluster\(fix)"]

@@ -15,7 +15,7 @@ extension StudyRun {
     options.otherShards = otherShards
   }
 
-  /// Returns the option that lets hosts share the cached features of frozen backbones.
+  /// Returns the configuration with which hosts share the cached features of frozen backbones.
   package func featureSharing(maxBytes: Int) -> FileSharing {
     let sharingTrials = Set(trials.featureKeys.keys)
     return FileSharing(isUsed: { sharingTrials.contains($0) }, maxBytes: maxBytes)

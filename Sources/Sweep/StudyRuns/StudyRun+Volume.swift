@@ -22,7 +22,7 @@ extension StudyRun {
   /// Returns the prepared images and the pretrained weights, by their paths relative to the volume.
   package func volumeInputs() throws -> [String: Data] {
     var inputs: [String: Data] = [:]
-    // Demos are generated here too, since some start from downloaded files.
+    // Synthetic datasets are generated here too, since some start from downloaded files.
     for source in trials.map(ImageSets.Source.init) {
       let cached = source.imageSource.customDataset.map { URL(filePath: Self.volumeCache.path(digest: $0.fileDigest)) }
       let path = "\(PodFiles.imageFolder)/\(cached?.lastPathComponent ?? source.fileName)"

@@ -1,4 +1,5 @@
 import Cluster
+import Coordination
 import Datasets
 import Files
 import Foundation
@@ -25,13 +26,16 @@ package struct StudyRun: Sendable {
   /// The path of the study file, for suggested commands; `nil` if the study is resumed from its directory.
   package var file: String?
 
-  /// The folder with demo images that another machine has generated; `nil` to generate them here.
+  package var isResumed: Bool { file == nil }
+
+  /// The folder with synthetic images that another machine has generated; `nil` to generate them here.
   var generatedImages: URL?
 
   /// The numbers of the trials that other shards train; `nil` for the same ones as in the previous run.
   let otherShards: Set<Int>?
 
-  /// Plans the trials of a study file. If the directory has results, their precision and sampled values are reused.
+  /// Plans the trials of a study file. If the directory has results, their floating-point type and sampled values are
+  /// reused.
   /// - Parameters:
   ///   - text: the contents of the study file.
   ///   - datasets: the store that the study was resolved with.
@@ -57,13 +61,13 @@ package struct StudyRun: Sendable {
   }
 
   /// Reads the study of an output directory, and checks that its images and weights are still available.
-  /// - Parameter movedFiles: the new location of the study's images and weights; `nil` to look beside the directory if
-  ///   they are missing.
+  /// - Parameter dataFolder: the new location of the study's images and weights; `nil` to search the parent of the
+  ///   directory if they are missing.
   /// - Throws: `HeatsweepError` if the directory contains no study, or one of a newer version; `WeightsError` if
   ///   pretrained weights are missing or have changed.
-  package init(resuming directory: URL, movedFiles: URL? = nil, datasets: DatasetStore = DatasetStore()) throws {
+  package init(resuming directory: URL, dataFolder: URL? = nil, datasets: DatasetStore = DatasetStore()) throws {
     try self.init(storedIn: directory, datasets: datasets)
-    let relocation = FileRelocation(near: directory, namedFolder: movedFiles)
+    let relocation = FileRelocation(near: directory, namedFolder: dataFolder)
     let storedTrials = trials
     study = relocation.relocated(study)
     trials = storedTrials.map(relocation.relocated)
@@ -102,6 +106,15 @@ package struct StudyRun: Sendable {
     guard !records.isEmpty else { return [] }
     try DurableFile.write(try JSONEncoder.stable.encode(records), to: file.path)
     return records
+  }
+
+  /// Removes the checkpoints of finished trials, which remain if a process is killed just after a result is stored.
+  package func removeLeftoverCheckpoints(of trials: [StoredTrial]) {
+    for trial in trials where trial.state == .done {
+      for checkpoint in Checkpoints(directory: StudyDirectory.modelDirectory(ofTrial: trial.id, in: directory)).all {
+        try? FileManager.default.removeItem(at: checkpoint.url)
+      }
+    }
   }
 
   /// Throws unless the images of custom datasets are available, and those at new paths are the same as before.

@@ -58,7 +58,7 @@ package struct StudyTrialRunner: TrialRunner {
     }
     let inputs = try loadInputs(of: trial, in: session)
     let trainer = try makeTrainer(for: trial, inputs, in: session)
-    // A study for CPUs may have workers that could use a GPU.
+    // `device: cpu` also holds on a worker that has a GPU.
     let usedDevice = trial.requiredDevice == .cpu ? .cpu : device
     var result = try usedDevice.run(trainer.run)
     var machine = MachineInfo.current

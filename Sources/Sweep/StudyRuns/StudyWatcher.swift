@@ -8,25 +8,25 @@ package final class StudyWatcher: Sendable {
   package typealias ChangeHandler = (_ changes: [StoredTrial], _ isLastCall: Bool) -> Void
 
   private let finishRequest = DispatchSemaphore(value: 0)
-  private let thread = DispatchGroup()
+  private let running = DispatchGroup()
 
   /// - Parameter makeHandler: creates the handler on the watcher's thread, where all its calls run. If it returns
   ///   `nil`, the thread ends.
   package init(_ directory: URL, _ makeHandler: @escaping @Sendable () -> ChangeHandler?) {
-    thread.enter()
-    let worker = Thread {
+    running.enter()
+    let thread = Thread {
       if let handler = makeHandler() { self.watch(directory, with: handler) }
-      self.thread.leave()
+      self.running.leave()
     }
     // Handlers write reports, which need as large a stack as on the main thread.
-    worker.stackSize = 8 << 20
-    worker.start()
+    thread.stackSize = 8 << 20
+    thread.start()
   }
 
   /// Calls the handler for the last time, and waits for it.
   package func finish(timeout: DispatchTime = .distantFuture) {
     finishRequest.signal()
-    _ = thread.wait(timeout: timeout)
+    _ = running.wait(timeout: timeout)
   }
 
   private func watch(_ directory: URL, with handle: ChangeHandler) {

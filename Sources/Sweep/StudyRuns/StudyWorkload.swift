@@ -8,10 +8,10 @@ import Synchronization
 import Training
 import TrialResults
 
-/// The trials of a study as its coordinator sees them.
+/// The coordinator's side of a study's trials: serves their data, answers their queries, and validates their results.
 final class StudyWorkload: Workload {
   /// Rankings of a search that take longer than this are throttled, since they run on the coordinator's thread.
-  private static let slowRanking = Duration.milliseconds(250)
+  private static let throttleThreshold = Duration.milliseconds(250)
 
   private let run: StudyRun
   private let search: SearchService?
@@ -59,7 +59,7 @@ final class StudyWorkload: Workload {
     let start = ContinuousClock.now
     let text = run.study.leaderboard(of: all, in: experiment).progressText(after: all[number])
     let duration = ContinuousClock.now - start
-    if duration > Self.slowRanking { rankingThrottle.withLock { $0.pause(after: duration) } }
+    if duration > Self.throttleThreshold { rankingThrottle.withLock { $0.recordWork(lasting: duration) } }
     return text
   }
 

@@ -7,8 +7,8 @@ struct Throttle {
   /// Whether the pause after the previous work is over.
   var isReady: Bool { .now >= nextStart }
 
-  /// Starts the pause that follows work of some duration.
-  mutating func pause(after duration: Duration) {
+  /// Records work that has just ended, after which the throttle is not ready for a proportional time.
+  mutating func recordWork(lasting duration: Duration) {
     nextStart = .now + duration * Self.pauseFactor
   }
 }

@@ -7,37 +7,37 @@ import PyTorch
 import Terminal
 
 /// The device on which a worker process trains.
-package struct TrainingDevice: Sendable {
-  private static let slots = GPUSlots()
+package enum TrainingDevice: Sendable {
+  /// The CPU, with heatsweep's own kernels.
+  case cpu
 
-  /// The device of PyTorch with its name; `nil` for the CPU with heatsweep's own kernels.
-  private var torch: (device: TorchDevice, name: String)?
-
-  /// The reservation of the GPU; `nil` for CPUs.
-  private var slot: GPUSlots.Slot?
-
-  /// The reason why `auto` has selected the CPU; `nil` in all other cases.
-  package private(set) var fallbackReason: String?
-
-  /// The name of the GPU; `nil` for the CPU.
-  package var gpu: String? { torch?.name }
+  /// A device of PyTorch: a GPU, which the worker has reserved with the slot, or for tests the CPU.
+  case torch(TorchDevice, name: String, slot: GPUSlots.Slot?)
 
   /// The Python interpreter unless the user names another one.
   package static let defaultPython = "python3"
 
-  package static let cpu = TrainingDevice()
+  private static let slots = GPUSlots()
+
+  /// The name of PyTorch's device, which results record as their GPU; `nil` for heatsweep's own kernels.
+  package var gpu: String? { if case .torch(_, let name, _) = self { name } else { nil } }
 
   /// Finds the device for this process, which keeps it until it exits.
-  package static func acquire(_ setting: DeviceSetting, python: String) throws -> TrainingDevice {
+  /// - Returns: the device and, if `auto` has fallen back to the CPU, the reason.
+  package static func acquire(
+    _ setting: DeviceSetting, python: String
+  ) throws -> (device: TrainingDevice, fallbackReason: String?) {
     switch setting {
-    case .cpu: return .cpu
-    case .torchCPU: return try checked(TorchDevice(TorchInstallation(python: python), .cpu), name: "PyTorch's CPU")
-    case .gpu: return try acquireGPU(python: python)
-    case .auto:
+    case .cpu: return (.cpu, nil)
+    case .torchCPU:
+      return (
+        try selfTested(TorchDevice(TorchInstallation(python: python), .cpu), name: "PyTorch's CPU", slot: nil), nil
+      )
+    case .gpu, .auto:
       do {
-        return try acquireGPU(python: python)
-      } catch {
-        return TrainingDevice(fallbackReason: "\(error)")
+        return (try acquireGPU(python: python), nil)
+      } catch let error where setting == .auto {
+        return (.cpu, "\(error)")
       }
     }
   }
@@ -47,30 +47,29 @@ package struct TrainingDevice: Sendable {
     guard let slot = try slots.acquire(installation.gpus) else {
       throw HeatsweepError("the GPUs do not have enough memory for more workers")
     }
-    var device = try checked(TorchDevice(installation, slot.gpu.type, index: slot.gpu.index), name: slot.gpu.name)
-    device.slot = slot
-    return device
+    let device = try TorchDevice(installation, slot.gpu.type, index: slot.gpu.index)
+    return try selfTested(device, name: slot.gpu.name, slot: slot)
   }
 
   /// - Throws: `HeatsweepError` if the device computes other results than the CPU.
-  private static func checked(_ device: TorchDevice, name: String) throws -> TrainingDevice {
+  private static func selfTested(_ device: TorchDevice, name: String, slot: GPUSlots.Slot?) throws -> TrainingDevice {
     do {
       try device.describingErrors { try DeviceCheck.run(on: device) }
     } catch {
       throw HeatsweepError("\(name): \(error)")
     }
-    return TrainingDevice(torch: (device, name))
+    return .torch(device, name: name, slot: slot)
   }
 
   /// Runs a computation on this device.
   ///
   /// Ends the process if its GPU has stopped working, or cannot hold the models of all workers that share it. The trial
   /// then resumes in another process.
-  func run<Result>(attempts: Int = 2, _ body: () throws -> Result) throws -> Result {
-    guard let (device, name) = torch else { return try body() }
-    do {
-      return try device.run(body)
-    } catch let error as DeviceError {
+  func run<Result>(_ body: () throws -> Result) throws -> Result {
+    guard case .torch(let device, let name, let slot) = self else { return try body() }
+
+    /// Returns only after an out-of-memory error of a worker that has the GPU to itself.
+    func handle(_ error: DeviceError) throws {
       guard case .outOfMemory = error else {
         if (try? device.check()) == nil { Self.endProcess("\(name): \(error); the GPU has stopped working") }
         throw error
@@ -78,8 +77,18 @@ package struct TrainingDevice: Sendable {
       if let slot, try Self.slots.reduceSharing(of: slot) {
         Self.endProcess("\(name): \(error); continuing with fewer workers on this GPU")
       }
-      // Workers that have just exited may have freed enough memory.
-      if attempts > 1 { return try run(attempts: attempts - 1, body) }
+    }
+
+    do {
+      return try device.run(body)
+    } catch let error as DeviceError {
+      try handle(error)
+    }
+    // Workers that have just exited may have freed enough memory for a second attempt.
+    do {
+      return try device.run(body)
+    } catch let error as DeviceError {
+      try handle(error)
       throw HeatsweepError("\(name): \(error). Reduce `batch_size`, or use a GPU with more memory")
     }
   }

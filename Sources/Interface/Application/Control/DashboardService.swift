@@ -41,7 +41,7 @@ package struct DashboardService {
     let dashboard = try DashboardObserver(at: address, directory: directory)
     defer { dashboard.page.close() }
     var generation = try StudyDirectory.status(of: directory).generation
-    show(try dashboard.open())
+    printLink(try dashboard.open())
     Logger.console.info("Ctrl-C ends the dashboard, and does not affect the study")
     var shown: Snapshot?
     while true {
@@ -56,7 +56,7 @@ package struct DashboardService {
         dashboard.page.server.publish(.status(status, status.state))
       }
       shown = snapshot
-      // If another server of this dashboard has ended, `heatsweep status` now shows the link of this one.
+      // The link is registered again, in case another server of this dashboard has held the registration and exited.
       _ = try dashboard.page.registerLink()
       sleep(1)
     }
@@ -65,7 +65,7 @@ package struct DashboardService {
   private func waitForOtherServer(at address: WebAddress?) throws {
     guard let files = try PageFiles.existing(for: .study(directory)), let link = files.servedLink(at: address)
     else { return }
-    show(link)
+    printLink(link)
     Logger.console.info("another command serves it; this one takes over when that ends")
     while files.servedLink(at: address) != nil {
       sleep(1)
@@ -74,7 +74,7 @@ package struct DashboardService {
     sleep(1)
   }
 
-  private func show(_ link: PageLink) {
+  private func printLink(_ link: PageLink) {
     // Unlike `print`, this is not buffered.
     try? FileHandle.standardOutput.write(contentsOf: Data("dashboard: \(link.outputText)\n".utf8))
   }

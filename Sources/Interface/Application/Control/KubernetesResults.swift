@@ -3,7 +3,7 @@ import Foundation
 import Launchers
 import StudyRuns
 
-/// The access of commands to a study that may be on Kubernetes.
+/// Downloads the results of a study that may be on Kubernetes, and forwards commands to its coordinator there.
 package struct KubernetesResults {
   private let directory: URL
 

@@ -9,15 +9,15 @@ package struct StatusReader {
   private static let startupTimeout = Duration.seconds(60)
 
   private let directory: URL
-  private let watch: BatchStatusCache
+  private let cache: BatchStatusCache
 
   package init(directory: URL) {
     self.directory = directory
-    watch = BatchStatusCache(directory: directory)
+    cache = BatchStatusCache(directory: directory)
   }
 
   func status() throws -> StudyStatus {
-    var status = try watch.status { try StudyDirectory.status(of: directory) }
+    var status = try cache.status { try StudyDirectory.status(of: directory) }
     if StoredLaunch.exists(in: directory) { status.resumeCommand = Launch.resumeCommand(for: directory) }
     return status
   }
@@ -32,7 +32,7 @@ package struct StatusReader {
     } catch is KubernetesError {
       // The error is stored, and shown in the status.
     }
-    watch.reset()
+    cache.reset()
     return try status()
   }
 

@@ -34,7 +34,7 @@ package struct StudyStopper {
     print("the study stops when the running trials are finished")
   }
 
-  /// Stops what runs without a coordinator on this machine: the jobs of a cluster, and the workers of a dead one.
+  /// Stops what runs without a coordinator on this machine: the jobs of a cluster, and orphaned workers.
   private func stopWithoutCoordinator() throws {
     let hadJobs = try cancelJobs()
     let status = try StatusReader(directory: directory).statusAfterFetchingResults()
@@ -53,7 +53,7 @@ package struct StudyStopper {
 
   /// Returns whether the study had jobs or other objects on a cluster.
   private func cancelJobs() throws -> Bool {
-    // These are read first, since cancelling downloads the results and forgets the submission.
+    // These are read first, since cancelling downloads the results and deletes the record of the submission.
     let kubernetes = KubernetesJobs(directory: directory)
     let hadSubmission = try kubernetes.submission != nil
     let hadResultsOnVolume = try kubernetes.activeName != nil

@@ -12,7 +12,7 @@ package enum TrialCancellation {
   /// All unfinished trials of an arm.
   case arm(String)
 
-  /// Cancels the trials, through the coordinator if one is running, and prints what has become of each.
+  /// Cancels the trials, through the coordinator if one is running, and prints the final state of each.
   package func apply(in directory: URL) throws {
     let control = StudyControl(directory: directory)
     try control.requireOwner()

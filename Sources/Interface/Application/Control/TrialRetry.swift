@@ -12,7 +12,7 @@ package enum TrialRetry {
   /// The trials with these IDs or numbers.
   case trials([String])
 
-  /// Requeues the trials of a study that no command is about to run.
+  /// Requeues the trials without starting the study.
   package func requeueForLaterRun(in directory: URL) throws {
     // Results that are downloaded from Kubernetes later would overwrite the change.
     let jobs = KubernetesJobs(directory: directory)

@@ -15,7 +15,7 @@ import Terminal
 final class MaskEditor: Sendable {
   private static let samplesPerPage = 24
 
-  /// The distance between samples. As a large prime, it visits all images, and mixes their classes and splits.
+  /// The distance between samples. As a large prime, it mixes classes and splits, and rarely repeats an image.
   private static let sampleStride = 7919
 
   private enum Request {
@@ -91,7 +91,6 @@ final class MaskEditor: Sendable {
   func edit(at address: WebAddress) throws {
     let pageServer = try PageServer(at: address, for: .editor(directory))
     defer { pageServer.close() }
-    try directory.makeDirectory()
     let link = try pageServer.registerLink()
     let finished = DispatchSemaphore(value: 0)
     let page = EditablePage(styles: MaskPage.styles, scripts: [MaskPage.script]) { [self] in

@@ -7,7 +7,7 @@ import Studies
 
 /// Computes the heatmaps of `heatsweep predict`, and writes each as a PNG overlay and as a NumPy array.
 package struct HeatmapWriter {
-  /// Overlays are enlarged by an integer factor until their shorter or their longer side would exceed these.
+  /// Overlays are enlarged by the largest integer factor that keeps their sides within these limits, in pixels.
   private static let maxOverlaySides = (shorter: 256, longer: 8192)
 
   private let directory: URL
@@ -16,7 +16,8 @@ package struct HeatmapWriter {
 
   /// - Parameters:
   ///   - methods: empty for HiResCAM.
-  ///   - explainedClass: `nil` for the predicted class, or for the true one if it is known and the method prefers it.
+  ///   - explainedClass: `nil` for the predicted class, or for the true one if it is known and the method explains
+  ///     that.
   package init(directory: URL, methods: [AttributionMethodKind], explainedClass: String?) {
     self.directory = directory
     self.methods = methods.isEmpty ? [.hirescam] : methods.uniqued()

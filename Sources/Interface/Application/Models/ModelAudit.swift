@@ -59,7 +59,25 @@ package struct ModelAudit {
   }
 
   /// Runs all tests, and returns the report and its lines for a terminal.
-  package func run(swapPolicy: EvaluationPlan.SwapPolicy) throws -> (report: AuditReport, summary: [String]) {
+  /// - Parameter command: the command line that repeats the tests, for the report.
+  package func run(
+    swapPolicy: EvaluationPlan.SwapPolicy, command: String
+  ) throws -> (report: AuditReport, summary: [String]) {
+    let (audit, oodLevels) = try measure(swapPolicy: swapPolicy)
+    let oodCount = oodLevels.count { $0 == .outOfDistribution }
+    let details = oodLevels.isEmpty ? [] : ["out-of-distribution: \(oodCount) of \(images.count.counted("image"))"]
+    var notes = warnings + details
+    if let assumptions = foreign?.assumptionLine { notes.insert(assumptions, at: 0) }
+    if DistributionShift(oodLevels, patients: images.imagesByPatient).isOutOfDistribution {
+      let warning = "\(dataset.path): \(DistributionShift.testSetWarning)"
+      Logger.console.warning("\(warning)")
+      notes.append(warning)
+    }
+    let report = AuditReport(audit, model: path, testSet: dataset.path, command: command, notes: notes)
+    return (report, report.summary(details: details))
+  }
+
+  private func measure(swapPolicy: EvaluationPlan.SwapPolicy) throws -> (audit: Audit, oodLevels: [OODLevel]) {
     let progress = ProgressLine()
     defer { progress.update(nil) }
     let decisions = try pipeline.decisions(for: images) { _, range, _ in
@@ -77,31 +95,20 @@ package struct ModelAudit {
     progress.update("Checking the assumptions")
     let conventions = try checkConventions()
     try testBackground(swapPolicy, into: &result, &examples, progress: progress)
-    progress.update(nil)
     let audit = Audit(
       format: images.format, files: images.names, result: result, byImage: byImage, byPatient: byPatient,
       examples: examples, conventions: conventions)
-    var notes = (foreign?.assumptionLine.map { [$0] } ?? []) + warnings
-    let details = decisions.oodLevels.isEmpty ? [] : [oodSummary(decisions.oodLevels)]
-    notes += details
-    if DistributionShift(decisions.oodLevels, patients: images.imagesByPatient).isOutOfDistribution {
-      let warning = "\(dataset.path): \(DistributionShift.testSetWarning)"
-      Logger.console.warning("\(warning)")
-      notes.append(warning)
-    }
-    let command = (["heatsweep"] + CommandLine.arguments.dropFirst().map(\.shellWord)).joined(separator: " ")
-    let report = AuditReport(audit, model: path, testSet: dataset.path, command: command, notes: notes)
-    return (report, report.summary(details: details))
+    return (audit, decisions.oodLevels)
   }
 
   /// Returns the predictions for the patients; `nil` unless there are patients, and each has a single class.
-  private func patientPredictions(_ all: Pipeline.Decisions) -> ClassifierPredictions? {
+  private func patientPredictions(_ decisions: Pipeline.Decisions) -> ClassifierPredictions? {
     let patients = images.imagesByPatient
     guard images.hasPatients, patients.allSatisfy({ Set($0.map { images.classIndices[$0] }).count == 1 }) else {
       return nil
     }
     return ClassifierPredictions(
-      patients.map { all.patients[$0[0]] }, trueClasses: patients.map { images.classIndices[$0[0]] })
+      patients.map { decisions.patients[$0[0]] }, trueClasses: patients.map { images.classIndices[$0[0]] })
   }
 
   /// Returns the HiResCAM heatmap of each image at `indices`; all are `nil` if the network has no feature map.
@@ -146,9 +153,5 @@ package struct ModelAudit {
     }
     progress.update("Swapping the backgrounds")
     try test.run(pipeline, into: &result, &examples)
-  }
-
-  private func oodSummary(_ levels: [OODLevel]) -> String {
-    "out-of-distribution: \(levels.count { $0 == .outOfDistribution }) of \(images.count.counted("image"))"
   }
 }

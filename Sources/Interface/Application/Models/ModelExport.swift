@@ -68,8 +68,8 @@ package struct ModelExport {
     return file
   }
 
-  /// PyTorch loads the weights into the architecture of one model. That can also represent the calibration and the mean
-  /// of several models if they fold into its last dense layer, without adding layers.
+  /// PyTorch loads the weights into the architecture of one model. Calibration and ensembling are therefore included
+  /// only if they can be folded into the last dense layer.
   private func safetensors() throws -> Safetensors {
     let first = pipeline.models[0].branches[0].network
     var parameters = first.parameters

@@ -75,13 +75,13 @@ package struct PredictionInput {
     progress.update(nil)
     try unusable.check(skipping: skipsDamagedFiles)
     if let listing = unusable.listing { Logger.console.warning("\(listing)") }
-    for line in list.omissions + remarks.lines + Self.abridged(warnings) {
+    for line in list.omissions + remarks.lines + Self.collapsed(warnings) {
       Logger.console.warning("\(line)")
     }
   }
 
   /// Returns only the first warning, with the number of the others, since all chunks tend to have the same.
-  private static func abridged(_ warnings: [String]) -> [String] {
+  private static func collapsed(_ warnings: [String]) -> [String] {
     guard warnings.count > 1 else { return warnings }
     return ["\(warnings[0]) (and \((warnings.count - 1).counted("more such warning")))"]
   }

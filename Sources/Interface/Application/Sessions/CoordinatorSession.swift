@@ -7,7 +7,6 @@ import Logging
 import Processes
 import StudyRuns
 import Terminal
-import Training
 
 /// A run of a study whose coordinator is this process.
 struct CoordinatorSession {
@@ -26,20 +25,19 @@ struct CoordinatorSession {
   init(_ session: SweepSession) throws {
     let settings = session.settings
     let directory = session.directory
-    let webAddress = try settings.value(.web).map { try WebAddress($0) }
-    try session.prepareDirectory()
-    let device = try settings.device(for: session.studyRun.study.device)
     self.session = session
+    // A missing GPU is found before the directory is changed.
+    localWorkers = try LocalWorkers(count: session.launch.localWorkers, on: session.device, settings)
+    try session.prepareDirectory()
     isFirstRun = !StudyDirectory.containsStudy(directory)
-    localWorkers = try LocalWorkers(count: session.launch.localWorkers, on: device, settings)
     sshLauncher = try session.launch.hostFile.map {
       try SSHLauncher(
-        hostFile: $0, device: device, cacheLimit: settings.cache.explicitLimit, directory: directory,
+        hostFile: $0, device: session.device, cacheLimit: settings.cache.explicitLimit, directory: directory,
         keys: settings.keys)
     }
-    dashboard = try webAddress.flatMap { try Self.makeDashboard(at: $0, for: directory) }
+    dashboard = try session.launch.webAddress.flatMap { try Self.makeDashboard(at: $0, for: directory) }
     var observers: [any StudyObserver] = [
-      session.launch.mode == .detached ? DetachingDisplay(of: session, launcher: sshLauncher) : makeDisplay(),
+      session.launch.mode == .detached ? DetachingDisplay(directory: directory, launcher: sshLauncher) : makeDisplay(),
       InterimReportWriter.observer(of: session.studyRun),
     ]
     if let dashboard { observers.append(dashboard) }
@@ -52,7 +50,7 @@ struct CoordinatorSession {
   }
 
   /// Runs the trials, and writes the report.
-  /// - Throws: `ExitRequest` if the study is stopped, and errors before the first trial. The ending has later ones.
+  /// - Throws: `ExitRequest` if the study is stopped, and errors before the first trial. Later errors are returned.
   func run() throws -> StudyEnding {
     defer { dashboard?.page.close() }
     try begin()
@@ -74,8 +72,7 @@ struct CoordinatorSession {
     if session.launch.endpoint != nil { Logger.console.info("listening on \(coordinator.endpoint)") }
     if let link = try dashboard?.open() { Logger.console.info("dashboard: \(link.logText)") }
     if let subset = studyRun.study.subset {
-      let estimate = fullStudyEstimate().map { "; \($0)" } ?? ""
-      Logger.console.info("running a subset of the study: \(subset.description); \(subsetSize)\(estimate)")
+      session.logStart(of: subset, localWorkers: localWorkers.count)
     } else {
       session.warnOfDiskSpace()
     }
@@ -92,15 +89,10 @@ struct CoordinatorSession {
   private func trainAndReport() throws -> StudyEnding {
     let start = ContinuousClock.now
     let trials = try train()
-    removeLeftoverCheckpoints(of: trials)
+    studyRun.removeLeftoverCheckpoints(of: trials)
     let (report, conclusion) = try coordinator.conclude(session.writeReport)
     dashboard?.finish(coordinator.status.state, conclusion)
-    if studyRun.study.subset != nil {
-      let duration = ((ContinuousClock.now - start) / .seconds(1)).formattedDuration
-      let estimate = fullStudyEstimate() ?? "no estimate for the full study, since an arm has no trained model"
-      Logger.console.info("subset finished: \(subsetSize) in \(duration); \(estimate)")
-      session.warnOfDiskSpace()
-    }
+    if studyRun.study.subset != nil { session.logEndOfSubset(after: .now - start, localWorkers: localWorkers.count) }
     if trials.contains(where: { $0.state == .otherShard }) {
       let command = "heatsweep merge \(directory.relativePath.shellWord) OTHER... --output DIRECTORY"
       Logger.console.info("this shard is finished; to combine it with the others, run: \(command)")
@@ -123,31 +115,6 @@ struct CoordinatorSession {
     }
     Logger.console.info("\(StudyOverview.dashboardAdvice(directory: directory.relativePath))")
     throw ExitRequest.stopped(resumingWith: Launch.resumeCommand(for: directory))
-  }
-
-  /// Removes the checkpoints of finished trials, which remain if a process is killed just after a result is stored.
-  private func removeLeftoverCheckpoints(of trials: [StoredTrial]) {
-    for trial in trials where trial.state == .done {
-      for checkpoint in Checkpoints(directory: StudyDirectory.modelDirectory(ofTrial: trial.id, in: directory)).all {
-        try? FileManager.default.removeItem(at: checkpoint.url)
-      }
-    }
-  }
-
-  private var subsetSize: String { "\(studyRun.trials.count) of \(studyRun.study.fullTrialCount) trials" }
-
-  /// Describes the time and disk space of the full study; `nil` if an arm has no trained model to estimate from.
-  private func fullStudyEstimate() -> String? {
-    guard let results = try? StudyDirectory(directory),
-      let seconds = results.study.fullStudySeconds(from: results.records)
-    else { return nil }
-    // Workers on other machines count once they have returned a result.
-    let knownWorkers = max(localWorkers.count, Set(results.records.compactMap(\.worker)).count, 1)
-    let workers = min(knownWorkers, results.study.fullTrialCount)
-    return """
-      the full study would take about \((seconds / Double(workers)).formattedDuration) with \
-      \(workers.counted("worker")), and \(session.estimatedBytes.formattedBytes) of disk space
-      """
   }
 
   /// Returns `nil` if `heatsweep status --web` already serves the dashboard at this address.

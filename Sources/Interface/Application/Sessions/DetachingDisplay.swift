@@ -12,13 +12,13 @@ final class DetachingDisplay: StudyObserver {
   /// The longest wait for the hosts, in seconds. A slow connection or a hung disk must not block the terminal.
   private static let maxDelay = 120.0
 
-  private let session: SweepSession
+  private let directory: URL
   private let launcher: SSHLauncher?
   private let display = PlainDisplay()
   private var isDetached = false
 
-  init(of session: SweepSession, launcher: SSHLauncher?) {
-    self.session = session
+  init(directory: URL, launcher: SSHLauncher?) {
+    self.directory = directory
     self.launcher = launcher
   }
 
@@ -36,9 +36,9 @@ final class DetachingDisplay: StudyObserver {
   private func detach() {
     guard !isDetached else { return }
     isDetached = true
-    Logger.console.info("running in the background as process \(getpid())\n\(session.usageHints)")
+    Logger.console.info("running in the background as process \(getpid())\n\(Launch.usageHints(for: directory))")
     do {
-      try BackgroundProcess.leaveTerminal(log: StudyLogs(of: session.directory).studyPath)
+      try BackgroundProcess.leaveTerminal(log: StudyLogs(of: directory).studyPath)
     } catch {
       Logger.console.warning("\(error); staying in the foreground")
     }

@@ -49,18 +49,19 @@ package struct DistributedTest {
 
 extension StudyDirectory {
   /// Tests the models on an external test set, and stores the results.
-  /// - Parameter hosts: `nil` to test in this process.
+  /// - Parameter distributedTest: `nil` to test in this process.
   /// - Throws: `DistributedTest.Stopped` if the user stops the hosts.
-  package func test(on dataset: ExternalDataset, datasets: DatasetStore, using hosts: DistributedTest?) throws {
+  package func test(on dataset: ExternalDataset, datasets: DatasetStore, using distributedTest: DistributedTest?) throws
+  {
     let warn = { (line: String) in Logger.console.warning("\(line)") }
-    guard let hosts else { return try test(on: dataset, datasets: datasets, warn: warn) }
+    guard let distributedTest else { return try test(on: dataset, datasets: datasets, warn: warn) }
     var run: ExternalRun?
     try test(on: dataset, datasets: datasets, warn: warn) { works in
       // The coordinator's display replaces the progress line.
       datasets.report(nil)
       let started = try ExternalRun(works, of: self)
       run = started
-      return try hosts.classify(started)
+      return try distributedTest.classify(started)
     }
     // The chunks are kept until the results are stored, so that an interrupted test can be resumed.
     run?.removeDirectory()

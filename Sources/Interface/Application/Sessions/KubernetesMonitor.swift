@@ -95,7 +95,7 @@ final class KubernetesMonitor {
     return .ended
   }
 
-  /// Prints the notices that the previous call did not have.
+  /// Prints the notices that are new since the last call.
   private func show(_ notices: [String]) {
     for notice in notices where !shownNotices.contains(notice) {
       progress.print(notice)

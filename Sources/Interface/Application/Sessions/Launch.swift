@@ -1,4 +1,5 @@
 import Cluster
+import Dashboard
 import Files
 import Foundation
 import Launchers
@@ -6,7 +7,7 @@ import Logging
 import Terminal
 import ZeroMQ
 
-/// How a study is launched: its validated options, from a command line or from its output directory.
+/// The launch configuration of a study: its validated options, from a command line or from its output directory.
 package struct Launch {
   /// What the command does with its terminal. Unlike the settings, this is not stored.
   package enum Mode {
@@ -27,6 +28,9 @@ package struct Launch {
   package let endpoint: Endpoint?
 
   let advertisedAddresses: [AdvertisedAddress]
+
+  /// The address of the dashboard; `nil` for none.
+  let webAddress: WebAddress?
 
   /// The number of workers on this machine; `nil` for the default, which depends on the device.
   var localWorkers: Int? {
@@ -65,6 +69,7 @@ package struct Launch {
     self.settings = mode == .dryRun ? settings : try Self.pinningCluster(in: settings)
     hostFile = try settings.paths(.hosts).last.map(readHostFile)
     advertisedAddresses = try settings.values(.advertise).map(AdvertisedAddress.init)
+    webAddress = try settings.value(.web).map { try WebAddress($0) }
     endpoint = try settings.value(.bind).map { text in
       try settings.backend == .externalWorkers ? Endpoint(text) : Endpoint(forHosts: text)
     }
@@ -101,6 +106,16 @@ package struct Launch {
   /// Stores the launch in an output directory, which must be locked and contain the study.
   func store(in directory: URL) throws {
     try StoredLaunch.write(settings, hostFileText: hostFile?.text, to: directory)
+  }
+
+  /// Returns the commands that control a study in the background, as indented lines.
+  static func usageHints(for directory: URL) -> String {
+    let path = directory.relativePath.shellWord
+    return """
+        progress: heatsweep status \(path) --watch
+        messages: heatsweep logs \(path)
+        to stop:  heatsweep stop \(path)
+      """
   }
 
   /// Returns the shell command that resumes the study of a directory.

@@ -1,7 +1,7 @@
 import Coordination
 
 extension LaunchSettings {
-  /// The options of `sbatch` with which jobs would not be found or not run, and the fix for each.
+  /// The options of `sbatch` that break the tracking or the start of the jobs, and the fix for each.
   private static let unsupportedSbatchOptions: [(long: String, short: String?, fix: String)] = [
     ("--array", "-a", "give the number of workers with --slurm"),
     ("--clusters", "-M", "set SLURM_CLUSTERS instead, also for 'status' and 'stop'"),
@@ -32,16 +32,14 @@ extension LaunchSettings {
       throw UsageError("expected either \(backendOptions[0].flag) or \(backendOptions[1].flag)")
     }
     try options.map(\.name).forEach(requireSupportedByBackend)
-    switch backend {
-    case .kubernetes where !contains(.image): throw UsageError("--kubernetes requires --image")
-    case .kubernetes where contains(.web):
+    if backend == .kubernetes, !contains(.image) { throw UsageError("--kubernetes requires --image") }
+    if backend == .kubernetes, contains(.web) {
       throw UsageError("--web cannot be used with --kubernetes; remove it, or add --without web if it is stored")
-    case .kubernetes: break
-    case _ where mode == .dryRun:
-      throw UsageError("--dry-run requires --kubernetes; to check a study, run 'heatsweep check'")
-    case .externalWorkers where !contains(.bind): throw UsageError("--external-workers requires --bind")
-    default: break
     }
+    if backend != .kubernetes, mode == .dryRun {
+      throw UsageError("--dry-run requires --kubernetes; to check a study, run 'heatsweep check'")
+    }
+    if backend == .externalWorkers, !contains(.bind) { throw UsageError("--external-workers requires --bind") }
     if let workers = number(.workers) {
       try UsageError.require("--workers", workers, in: (backend == .local ? 1 : 0)...1024)
     }

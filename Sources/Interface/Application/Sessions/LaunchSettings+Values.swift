@@ -24,6 +24,9 @@ extension LaunchSettings {
     values(name).map(URL.currentDirectory().abbreviating)
   }
 
+  /// The number of worker jobs on Slurm or Kubernetes; 0 for other backends.
+  var workerJobCount: Int { number(.slurm) ?? number(.kubernetes) ?? 0 }
+
   package var cache: CacheSettings {
     CacheSettings(path: value(.cache), limit: value(.cacheLimit).flatMap { Double($0) })
   }

@@ -138,7 +138,7 @@ package struct LaunchSettings: Codable, Equatable {
   /// Returns the stored options that stay in effect with a new command line. If it changes the backend, the options
   /// that were specific to the old one are dropped.
   /// - Parameter removed: the options that the command line unsets.
-  func notOverridden(by new: LaunchSettings, removing removed: [Name]) -> LaunchSettings {
+  func inherited(by new: LaunchSettings, removing removed: [Name]) -> LaunchSettings {
     let remaining = filter { !removed.contains($0.name) }
     let newBackend = new.backend == .local ? remaining.backend : new.backend
     let compatible = newBackend == backend ? remaining : remaining.filter { !$0.name.isBackendSpecific }

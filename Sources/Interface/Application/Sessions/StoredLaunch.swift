@@ -12,7 +12,7 @@ import Terminal
 /// only used if a record in the user's home, named by the file's digest, proves that this user has stored them for this
 /// study and directory.
 struct StoredLaunch: Codable {
-  private struct Record: Codable {
+  private struct TrustRecord: Codable {
     let studyDigest: String
 
     /// The inode of the directory, which stays the same if it is moved within its file system, and differs in a copy.
@@ -61,7 +61,7 @@ struct StoredLaunch: Codable {
   func trustedSettings(
     in directory: URL, overriddenBy new: LaunchSettings, removing removed: [LaunchSettings.Name]
   ) throws -> LaunchSettings {
-    let kept = settings.notOverridden(by: new, removing: removed)
+    let kept = settings.inherited(by: new, removing: removed)
     let unsafeOptions = kept.filter { !$0.isSafe }
     guard !unsafeOptions.options.isEmpty, try !isTrusted(in: directory) else { return kept }
     let problem = """
@@ -90,7 +90,7 @@ struct StoredLaunch: Codable {
   }
 
   private func writeRecord(for directory: URL) throws {
-    let record = Record(studyDigest: try Self.studyDigest(in: directory), inode: directory.inode)
+    let record = TrustRecord(studyDigest: try Self.studyDigest(in: directory), inode: directory.inode)
     do {
       try Self.recordFolder.makeDirectory(mode: 0o700)
       try SecretFile.write(String(decoding: JSONEncoder.stable.encode(record), as: UTF8.self), to: recordFile().path)
@@ -101,9 +101,9 @@ struct StoredLaunch: Codable {
   }
 
   /// Returns `nil` unless the user has stored these options in this directory.
-  private func record(for directory: URL) -> Record? {
+  private func record(for directory: URL) -> TrustRecord? {
     guard let text = try? SecretFile.read(recordFile().path),
-      let record = try? JSONDecoder().decode(Record.self, from: Data(text.utf8)),
+      let record = try? JSONDecoder().decode(TrustRecord.self, from: Data(text.utf8)),
       path == Self.canonicalPath(of: directory) || record.inode == directory.inode
     else { return nil }
     return record

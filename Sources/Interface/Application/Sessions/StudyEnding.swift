@@ -34,7 +34,7 @@ struct StudyEnding {
 
   /// Writes the ending to the study's log, and runs the command of `--on-finish`. The directory must not be locked, so
   /// that this command can run the study again.
-  func publish(_ settings: LaunchSettings) {
+  func logAndRunHook(of settings: LaunchSettings) {
     StudyLogs(of: directory).appendToStudy("\(state.rawValue): \(verdict)")
     guard let hook = settings[.onFinish], let command = hook.values.last else { return }
     // A failure of the command is only a warning, since the results are stored.
@@ -64,7 +64,7 @@ struct StudyEnding {
     ]
     let input = [verdict, incompleteSummary].compactMap(\.self).joined(separator: "\n")
     // The script runs the command ($1) with the input ($2) in the working directory ($3). If that is gone, it uses the
-    // home directory: the current one may belong to someone else, whose files relative paths would then name.
+    // home directory: the current one may belong to someone else, and relative paths would then refer to their files.
     let script = #"cd "$3" || cd || exit; printf '%s\n' "$2" | /bin/sh -c "$1""#
     let process = try ChildProcess.spawn(
       command: ["/bin/sh", "-c", script, "sh", command, input, workingDirectory],

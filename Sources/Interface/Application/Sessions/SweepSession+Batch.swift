@@ -8,26 +8,27 @@ import StudyRuns
 import Terminal
 
 extension SweepSession {
-  /// Stores the study and its launch, and submits the jobs that run it.
-  /// - Parameters:
-  ///   - makeJobs: called once the directory exists.
-  ///   - request: called once the study is stored; returns `nil` if no jobs are needed.
-  func submit<Jobs: BatchJobs>(_ makeJobs: (URL) -> Jobs, request: (Jobs) throws -> Jobs.Request?) throws {
+  /// Prepares the output directory for a submission, and creates it if necessary.
+  func createDirectory() throws {
     try prepareDirectory()
     try directory.makeDirectory()
-    let jobs = makeJobs(directory)
-    let submitted = try withExtendedLifetime(StudyStore.lock(directory)) {
-      try jobs.prepareSubmission()
-      try storeStudy()
-      return try request(jobs).map { request in
-        // The study is registered first, since a submission may take long, or be interrupted.
-        StudyRegistry.add(directory)
-        return try jobs.submit(request)
-      }
-    }
-    guard let submitted else { return }
-    Logger.console.info("\(submitted.line)")
-    try submitted.release()
+  }
+
+  /// Stores the study and its launch, and submits the jobs that run it.
+  /// - Parameter makeRequest: called once the study is stored; returns `nil` if no jobs are needed.
+  func submit<Jobs: BatchJobs>(to jobs: Jobs, makeRequest: () throws -> Jobs.Request?) throws {
+    var lock: FileLock? = try StudyStore.lock(directory)
+    try jobs.prepareSubmission()
+    try storeStudy()
+    guard let request = try makeRequest() else { return }
+    // The study is registered first, since a submission may take long, or be interrupted.
+    StudyRegistry.add(directory)
+    let (message, startJobs) = try jobs.submit(request)
+    // The jobs are held until now, since their coordinator needs the lock.
+    withExtendedLifetime(lock) {}
+    lock = nil
+    Logger.console.info("\(message)")
+    try startJobs()
   }
 
   private func storeStudy() throws {

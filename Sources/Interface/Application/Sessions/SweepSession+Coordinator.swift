@@ -56,13 +56,15 @@ extension Coordinator {
     }
 
     guard launcher != nil, options.endpoint == nil else { return try listen(at: options.endpoint) }
-    if case .listening(let previous)? = try? EndpointFile(directory: directory).read(),
-      case .tcp(_, let port)? = previous.last?.transport
-    {
-      do {
-        return try listen(at: Endpoint(.tcp(host: "0.0.0.0", port: port)))
-      } catch let error as ZeroMQError where error.kind == .portInUse {}
+    do {
+      return try listen(at: Endpoint(.tcp(host: "0.0.0.0", port: previousPort(in: directory) ?? 0)))
+    } catch let error as ZeroMQError where error.kind == .portInUse {
+      return try listen(at: Endpoint(.tcp(host: "0.0.0.0", port: 0)))
     }
-    return try listen(at: Endpoint(.tcp(host: "0.0.0.0", port: 0)))
+  }
+
+  private static func previousPort(in directory: URL) -> Int? {
+    guard case .listening(let endpoints)? = try? EndpointFile(directory: directory).read() else { return nil }
+    return if case .tcp(_, let port)? = endpoints.last?.transport { port } else { nil }
   }
 }

@@ -9,7 +9,7 @@ extension SweepSession {
   /// Runs the pending external tests, writes the report, and logs its findings.
   func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
     let results = try StudyDirectory(showingProgress: directory)
-    results.runPendingExternalTests(datasets: studyRun.datasets, on: launch.distributedTest())
+    results.runPendingExternalTests(datasets: studyRun.datasets, using: launch.distributedTest())
     let (report, file) = try results.writeReportShowingProgress()
     Logger.console.info("\(StudyOverview.dashboardAdvice(directory: directory.relativePath))")
     for line in [""] + report.summary(directory: directory.relativePath, studyFile: studyRun.file) + [""] {
@@ -22,11 +22,12 @@ extension SweepSession {
 
 extension StudyDirectory {
   /// Errors are only warnings, since the study is complete without these tests, and they can be repeated.
-  /// - Parameter hosts: `nil` to test in this process.
-  func runPendingExternalTests(datasets: DatasetStore, on hosts: @autoclosure () -> DistributedTest? = nil) {
+  /// - Parameter distributedTest: `nil` to test in this process.
+  func runPendingExternalTests(datasets: DatasetStore, using distributedTest: @autoclosure () -> DistributedTest? = nil)
+  {
     for dataset in pendingExternalTests {
       do {
-        try test(on: dataset, datasets: datasets, using: hosts())
+        try test(on: dataset, datasets: datasets, using: distributedTest())
       } catch is DistributedTest.Stopped {
         let command = Launch.resumeCommand(for: url)
         Logger.console.warning("\(dataset.path): the test was stopped; to resume it, run: \(command)")

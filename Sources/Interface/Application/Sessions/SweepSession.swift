@@ -1,4 +1,5 @@
 import Cluster
+import Coordination
 import Files
 import Foundation
 import Launchers
@@ -14,6 +15,9 @@ package struct SweepSession {
   let studyRun: StudyRun
   let launch: Launch
 
+  /// The device of the workers, from the study file and the options.
+  let device: DeviceSetting
+
   /// Whether results of other images or settings are moved to another directory instead of causing an error. This
   /// suits the study of a folder, to which users add images.
   private let archivesOldResults: Bool
@@ -23,7 +27,8 @@ package struct SweepSession {
 
   package init(
     studyRun: StudyRun, launch: Launch, archivesOldResults: Bool = false, mixesTrainingVersions: Bool = false
-  ) {
+  ) throws {
+    device = try launch.settings.device(for: studyRun.study.device)
     self.studyRun = studyRun
     self.launch = launch
     self.archivesOldResults = archivesOldResults
@@ -34,41 +39,30 @@ package struct SweepSession {
 
   var settings: LaunchSettings { launch.settings }
 
-  /// The commands that control a study in the background, as indented lines.
-  var usageHints: String {
-    let path = directory.relativePath.shellWord
-    return """
-        progress: heatsweep status \(path) --watch
-        messages: heatsweep logs \(path)
-        to stop:  heatsweep stop \(path)
-      """
-  }
-
-  /// The estimated size of the output directory of the full study, in bytes.
+  /// The estimated size of the output directory in bytes, without the limits of `--trials` and `--images`.
   var estimatedBytes: Double { studyRun.study.fullStudyBytes(like: studyRun.trials) }
 
   /// Runs or submits the study.
   /// - Parameter retry: the finished trials to train again.
   /// - Throws: the `ExitRequest` of the study's state if it ends without being complete.
   package func start(retrying retry: TrialRetry? = nil) throws {
-    let kubernetes = settings.number(.kubernetes).map { KubernetesSession(session: self, workerCount: $0) }
-    if let kubernetes {
-      if launch.mode == .dryRun { return try kubernetes.printManifests() }
-      if retry == nil, try kubernetes.isRunning() { return try kubernetes.run() }
+    switch settings.backend {
+    case .kubernetes: try KubernetesSession(self).start(retrying: retry)
+    case .slurm: try SlurmSession(self).submit(retrying: retry)
+    case .local, .hosts, .externalWorkers:
+      try prepareNextRun(retrying: retry)
+      let ending = try CoordinatorSession(self).run()
+      ending.logAndRunHook(of: settings)
+      try ending.requireComplete()
     }
+  }
+
+  /// Checks that a study may run again, removes what its previous run has left on a cluster, and requeues trials.
+  func prepareNextRun(retrying retry: TrialRetry?) throws {
     try BatchSystem.submittedJobs(of: directory)?.cleanUpPreviousSubmission()
     try checkTrainingVersion(retrying: retry)
     try retry?.requeue(in: directory)
-    if studyRun.file == nil { Logger.console.info("\(launch.resumptionMessage)") }
-    if let kubernetes {
-      try kubernetes.run()
-    } else if let count = settings.number(.slurm) {
-      try submitToSlurm(workerCount: count)
-    } else {
-      let ending = try CoordinatorSession(self).run()
-      ending.publish(settings)
-      try ending.requireComplete()
-    }
+    if studyRun.isResumed { Logger.console.info("\(launch.resumptionMessage)") }
   }
 
   /// Throws `HeatsweepError` for a `TrainingChange` that the user has not accepted. Call it before anything is written,

@@ -67,8 +67,8 @@ struct StudyPlan {
   /// A warning if the estimate assumes cached features that exceed the default limit of the cache.
   private var cacheWarning: String? {
     // All trials of an arm have the same network, unless the arm has categorical choices.
-    let samples = rows.flatMap { $0.arm.searchSpace.subspaces.count > 1 ? $0.trials[...] : $0.trials.prefix(1) }
-    let sizes = samples.filter { $0.featurePlan != .recomputed && $0.arm.isPretrained }.map { trial in
+    let representatives = rows.flatMap { $0.arm.searchSpace.subspaces.count > 1 ? $0.trials[...] : $0.trials.prefix(1) }
+    let sizes = representatives.filter { $0.featurePlan != .recomputed && $0.arm.isPretrained }.map { trial in
       let counts = trial.experiment.images
       let bytesPerImage = trial.trainedNetwork.featureShape.count * MemoryLayout<Float>.size
       return bytesPerImage * (counts.training + counts.validation + counts.test)

@@ -73,7 +73,8 @@ struct PodCommand: ParsableCommand {
     func run() throws {
       try FileLock.withLock(transferLock) {
         try StudyCopy(of: PodFiles.study).receive(from: FileStream())
-        // A killed coordinator cannot record anything, so this is the default, which it deletes or replaces on exit.
+        // A killed coordinator cannot record anything, so this reason is written in advance. Its exit replaces or
+        // deletes it.
         try recordFailure(
           "the jobs have ended before the study: they were deleted, or their pods have failed; a new run shows why")
         try FileStream().receive(into: PodFiles.volume, roots: [PodFiles.imageFolder, PodFiles.dataFolder])

@@ -22,7 +22,7 @@ struct SlurmCoordinatorCommand: ParsableCommand {
       throw HeatsweepError("\(results.directory): was launched in another way since this job was submitted")
     }
     let settings = LaunchSettings(options.values, in: hookDirectory)
-    try SweepSession.runSlurmJob(
+    try SlurmSession.runJob(
       in: results.url, launch: Launch(settings, mode: .attached), mixesTrainingVersions: versions.mixTrainingVersions)
   }
 }

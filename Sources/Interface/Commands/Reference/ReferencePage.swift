@@ -11,7 +11,7 @@ import Studies
 import StudyRuns
 
 /// A page of the manual that is generated from the registries of fields, mitigations, metrics and commands.
-/// It includes the entries that extensions add.
+/// It includes the entries that plug-ins of the library add.
 enum ReferencePage: String, CaseIterable {
   case fields, data, mitigations, metrics, hosts, files, commands
 

@@ -1,7 +1,9 @@
 /// A difference between two revisions of a study, such as `epochs (3, now 5)`.
 package struct SettingChange: Hashable, CustomStringConvertible {
   package enum Detail: Hashable {
+    /// Only the field is known.
     case unknown
+
     case values(old: String, new: String)
 
     /// The setting names files whose contents have changed, as the text describes.
@@ -20,6 +22,13 @@ package struct SettingChange: Hashable, CustomStringConvertible {
 
   /// The first component of `field`.
   package var topLevelField: String { String(field.prefix { $0 != "." }) }
+
+  package var isSeed: Bool { field == "seed" }
+
+  /// Whether the dataset as a whole has changed, as opposed to one of its fields.
+  package var isDataset: Bool { field == "data" }
+
+  package var isOfContents: Bool { if case .contents = detail { true } else { false } }
 
   package var description: String {
     switch detail {

@@ -2,13 +2,13 @@ import Datasets
 import Documents
 import Studies
 
-/// Explains why a trial needs retraining, in terms of the user's own fields, values and images.
+/// Explains why a trial needs retraining, in terms of the fields of the study file and the changed images.
 package struct StudyDiff {
   /// A trial, and the study file that planned it.
   package struct Revision {
     fileprivate let trial: Trial
 
-    /// The arm, the experiment and the study as they are written, in the order of precedence.
+    /// The YAML mappings of the arm, the experiment and the study, in the order of precedence.
     private let scopes: [YAMLNode]
 
     /// - Parameter file: `nil` if the study has no file that can be read.
@@ -28,8 +28,8 @@ package struct StudyDiff {
     }
   }
 
-  /// The fields other than `data` whose value is the path of a file.
-  private static let fieldsWithFiles = ["weights", "data.group"]
+  /// The inputs of training that are single files, and the fields of the study file that name them.
+  private static let fileFields = ["weights": "weights", "group": "data.group"]
 
   private let datasets: DatasetStore
 
@@ -44,28 +44,28 @@ package struct StudyDiff {
   package mutating func changes(from old: Revision, to new: Revision) -> [SettingChange] {
     var changes = new.trial.trainingChanges(since: old.trial)
     if old.trial.seed != new.trial.seed { changes += Self.editsExceptSeed(from: old, to: new) }
-    if changes.contains(SettingChange("data")) {
+    if changes.contains(where: \.isDataset) {
       // Settings that neither file has are derived from the data, such as the default of `batch_size`.
       changes = changes.filter { change in
         let field = change.topLevelField
-        return field == "data" || old.value(of: field) != nil || new.value(of: field) != nil
+        return change.isDataset || old.value(of: field) != nil || new.value(of: field) != nil
       }
     }
-    return changes.flatMap { $0.detail == .unknown ? details(of: $0.field, from: old, to: new) : [$0] }
+    return changes.flatMap { $0.detail == .unknown ? explain($0, from: old, to: new) : [$0] }
   }
 
-  /// Returns the edits of a field or, if it reads the same in both files, the changes of the files that it names.
-  private mutating func details(of input: String, from old: Revision, to new: Revision) -> [SettingChange] {
-    let field = input == "group" ? "data.group" : input
+  /// Returns the edits of a field or, if it has the same text in both files, the changes of the files that it names.
+  private mutating func explain(_ change: SettingChange, from old: Revision, to new: Revision) -> [SettingChange] {
+    let field = Self.fileFields[change.field] ?? change.field
     let edits = Self.edits(of: field, from: old.value(of: field), to: new.value(of: field))
     guard edits.isEmpty else { return edits }
-    if field == "data", let before = old.dataset, let after = new.dataset {
+    if change.isDataset, let before = old.dataset, let after = new.dataset {
       return [SettingChange(field, .contents(imageChange(from: before, to: after)))]
     }
-    if Self.fieldsWithFiles.contains(field), let name = new.value(of: field)?.text {
+    if Self.fileFields[change.field] != nil, let name = new.value(of: field)?.text {
       return [SettingChange(field, .contents("the contents of \(name) have changed"))]
     }
-    return [SettingChange(input)]
+    return [change]
   }
 
   /// Another seed also changes splits and sampled values, so only the study files show what else was edited.

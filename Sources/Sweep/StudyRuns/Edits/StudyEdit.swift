@@ -41,7 +41,7 @@ struct StudyEdit {
         directory with --output
         """)
     }
-    guard matching.conflicts.isEmpty else { throw try EditConflict(matching, of: stored, to: edited) }
+    try matching.requireNoConflicts(between: stored, and: edited)
     reevaluated = try matches.compactMap { match in
       guard !match.new.hasSameEvaluation(as: match.old), let data = match.stored.result else { return nil }
       let result = try JSONDecoder().decode(TrialResult.self, from: data)
@@ -67,7 +67,7 @@ struct StudyEdit {
     // metrics.
     let checkpoints = try makeCheckpoints()
     if !reevaluated.isEmpty { try store.retry(reevaluated.map(\.match.stored.number), checkpoints: checkpoints) }
-    let plan = try JSONEncoder.stable.encode(updatedPlan())
+    let plan = try JSONEncoder.stable.encode(updatedAnalysisPlan())
     let sweep = try Sweep(
       name: edited.study.name, studyText: edited.sweep.studyText, resolvedStudy: edited.sweep.resolvedStudy,
       analysisPlan: plan, trials: edited.sweep.trials)
@@ -107,7 +107,7 @@ struct StudyEdit {
   }
 
   /// Returns the analysis plan of the edited study, in which changes of comparisons with results are marked post hoc.
-  private func updatedPlan() throws -> AnalysisPlan {
+  private func updatedAnalysisPlan() throws -> AnalysisPlan {
     let newIDs = Dictionary(matches.map { ($0.old.armID, $0.new.armID) }) { _, last in last }
     // Decoding thousands of trials again would take a second.
     let decoded = Dictionary(uniqueKeysWithValues: matches.map { ($0.stored.number, $0.old) })
@@ -119,8 +119,9 @@ struct StudyEdit {
     }
     var plan = try JSONDecoder().decode(AnalysisPlan.self, from: stored.sweep.analysisPlan)
     plan.update(
-      to: edited.study, newName: { newIDs[ArmID(experiment: $0, arm: $1)]?.arm ?? $1 },
-      hasResults: { armsWithResults.contains(ArmID(experiment: $0, arm: $1)) }, time: Date().timeIntervalSince1970)
+      to: edited.study, newName: { experiment, arm in newIDs[ArmID(experiment: experiment, arm: arm)]?.arm ?? arm },
+      hasResults: { experiment, arm in armsWithResults.contains(ArmID(experiment: experiment, arm: arm)) },
+      time: Date().timeIntervalSince1970)
     return plan
   }
 }

@@ -5,7 +5,7 @@ import Images
 /// The images of a chunk as workers get them, without their classes and without the names of files and patients: their
 /// pixels and masks, a line break, and a line of JSON.
 enum ChunkFile {
-  private struct Description: Codable {
+  private struct Footer: Codable {
     let format: ImageFormat
     let metadata: SplitMetadata
   }
@@ -33,14 +33,14 @@ enum ChunkFile {
       hasMask: images.hasMask, names: noNames, groupIndices: images.groupIndices, patientIndices: images.patientIndices,
       patientNames: images.patientNames.isEmpty ? nil : noNames,
       viewNames: images.viewNames.isEmpty ? nil : images.viewNames)
-    return file + [separator] + (try JSONEncoder.stable.encode(Description(format: format, metadata: metadata)))
+    return file + [separator] + (try JSONEncoder.stable.encode(Footer(format: format, metadata: metadata)))
   }
 
   static func decode(_ file: Data) throws -> ImageDataset {
     guard let end = file.lastIndex(of: separator),
-      let description = try? JSONDecoder().decode(Description.self, from: file[end...]),
-      description.metadata.isValid(description.format, pixelsEnd: end)
+      let footer = try? JSONDecoder().decode(Footer.self, from: file[end...]),
+      footer.metadata.isValid(footer.format, pixelsEnd: end)
     else { throw HeatsweepError("the images of the external test are damaged") }
-    return ImageDataset(format: description.format, file: file, metadata: description.metadata)
+    return ImageDataset(format: footer.format, file: file, metadata: footer.metadata)
   }
 }

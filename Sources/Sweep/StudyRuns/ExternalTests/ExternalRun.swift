@@ -4,7 +4,7 @@ import Files
 import Foundation
 
 /// An external test as the cluster runs it: a sweep with a trial per chunk, in a directory of its own within the
-/// study's directory. The same models and images have the same directory, so that an interrupted test is resumed.
+/// study's directory. The same models and images map to the same directory, so that an interrupted test is resumed.
 package struct ExternalRun: Workload {
   private typealias Loader = @Sendable () throws -> (bytes: Data, path: String?)?
 
@@ -83,7 +83,7 @@ package struct ExternalRun: Workload {
   /// Removes the directory of the test, once its results are stored with the study.
   package func removeDirectory() {
     try? FileManager.default.removeItem(at: directory)
-    // Fails while it has other tests.
+    // This removes the parent only if it is empty.
     rmdir(directory.deletingLastPathComponent().path)
   }
 

@@ -11,7 +11,8 @@ package struct ExternalWork: Sendable {
   /// Classifies all chunks. Returns the predictions by experiment, chunk and model.
   package typealias Classifier = ([ExternalWork]) throws -> [[[ChunkPredictions]]]
 
-  /// This takes about a minute with a large frozen network, and bounds the work that is lost if a worker dies.
+  /// A chunk of this size takes about a minute with a large frozen network, and bounds the work that is lost if a
+  /// worker dies.
   private static let maxChunkSize = 200
 
   /// Small test sets are divided into this many chunks, so that they occupy many workers, too.
@@ -34,7 +35,7 @@ package struct ExternalWork: Sendable {
     self.external = external
     self.records = records
     let images = external.images
-    // The result of a chunk has to fit into a message, although its last patient may exceed the size.
+    // The result of a chunk has to fit into a message, with a margin, since its last patient may overflow the chunk.
     let bytesPerImage = records.count * ChunkPredictions.maxBytesPerImage(classCount: images.format.classes.count)
     let batchCount = max(1, images.count / Self.minChunkCount / ImageBatch.size)
     let size = min(batchCount * ImageBatch.size, Self.maxChunkSize, MessageLimits.payloadSize / 4 / bytesPerImage)

@@ -81,7 +81,7 @@ extension DashboardTrial {
   /// A stored trial, with the metrics that the page shows for its experiment.
   package init(_ record: TrialRecord, _ stored: StoredTrial, in study: DashboardStudy) {
     let trial = record.trial
-    // The page lists every trial that has a `reason` as a problem, which pruning is not.
+    // The page lists every trial that has a `reason` as a problem. Pruned trials are not problems.
     let problem = record.state == .pruned ? nil : record.exclusionReason
     let reason = problem ?? (stored.state == .backoff ? stored.failureReason : nil)
     self.init(

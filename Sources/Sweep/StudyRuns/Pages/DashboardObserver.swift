@@ -4,7 +4,8 @@ import Dashboard
 import Foundation
 import Report
 
-/// Serves the dashboard of a study. It reads results from the study's directory, and is told the status.
+/// Serves the dashboard of a study. It reads results from the study's directory, and receives its status from the
+/// caller.
 package final class DashboardObserver: StudyObserver {
   /// The longest wait for the last results when the study ends.
   private static let finishTimeout = DispatchTimeInterval.seconds(15)

@@ -4,9 +4,9 @@ import Foundation
 import Report
 import TrialResults
 
-/// Turns the models that have finished last into the heatmaps of a study's dashboard.
+/// Turns the models that have finished most recently into the heatmaps of a study's dashboard.
 package struct HeatmapFeed {
-  /// Returns the example heatmaps of a model, which is in a directory of models.
+  /// Reads the example heatmaps of a trial from the directory `models`, and renders them.
   package typealias Renderer = @Sendable (TrialRecord, _ models: URL) throws -> [ClassHeatmap]
 
   let results: StudyDirectory
@@ -27,7 +27,7 @@ package struct HeatmapFeed {
     let start = ContinuousClock.now
     let updates = unsent.map { DashboardUpdate.heatmaps(heatmaps(of: $0)) }
     unsent = []
-    throttle.pause(after: .now - start)
+    throttle.recordWork(lasting: .now - start)
     return updates
   }
 

@@ -17,7 +17,7 @@ package struct PageFiles {
     /// The folders that may have the files, the preferred one first.
     ///
     /// The files of a study are in its directory, unless that belongs to another user or its file system ignores
-    /// permissions. Otherwise they are in the user's home, as for the mask editor, whose output is often shared.
+    /// permissions. In those cases, they are in the user's home, as for the mask editor, whose output is often shared.
     fileprivate var folders: [URL] {
       switch self {
       case .editor(let folder): return [Self.homeFolder(for: folder)]
@@ -113,7 +113,7 @@ package struct PageFiles {
   }
 
   /// Stores the address of a server, which counts as serving until the lock is released.
-  /// - Returns: `nil` if another server has done so.
+  /// - Returns: `nil` if another server holds the lock.
   func register(_ link: PageLink) throws -> FileLock? {
     guard let lock = try FileLock.acquire(path(Self.lockName)) else { return nil }
     let json = try JSONEncoder.stable.encode(Address(address: link.address.description, machine: link.machine))

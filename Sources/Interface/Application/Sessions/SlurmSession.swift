@@ -1,0 +1,79 @@
+import Cluster
+import Files
+import Foundation
+import Launchers
+import Logging
+import Processes
+import StudyRuns
+import Terminal
+
+/// A run of a study on Slurm: its submission on the login node, and the job of its coordinator.
+package struct SlurmSession {
+  private let session: SweepSession
+
+  init(_ session: SweepSession) {
+    self.session = session
+  }
+
+  private var settings: LaunchSettings { session.settings }
+
+  /// Runs a stored study as the coordinator's job.
+  package static func runJob(in directory: URL, launch: Launch, mixesTrainingVersions: Bool) throws {
+    let ending: StudyEnding
+    do {
+      let studyRun = try StudyRun(resuming: directory, datasets: launch.settings.cache.makeDatasetStore())
+      let session = try SweepSession(studyRun: studyRun, launch: launch, mixesTrainingVersions: mixesTrainingVersions)
+      // The program may have been upgraded while the job was queued.
+      try session.checkTrainingVersion()
+      ending = try CoordinatorSession(session).run()
+    } catch let error where !(error is ExitRequest) {
+      // Jobs start unattended, so `--on-finish` also gets these errors, unless another coordinator runs the study.
+      guard !StudyStore.isLocked(directory), let status = try? StudyDirectory.status(of: directory) else { throw error }
+      ending = StudyEnding(directory: directory, status: status, result: .failure(error))
+    }
+    ending.logAndRunHook(of: launch.settings)
+    try ending.requireComplete()
+  }
+
+  /// Submits the study, and returns.
+  func submit(retrying retry: TrialRetry?) throws {
+    guard SlurmCommand.isInstalled else {
+      throw HeatsweepError("--slurm: sbatch is not on the PATH; run this command on a login node of the cluster")
+    }
+    try session.prepareNextRun(retrying: retry)
+    guard try !session.studyRun.isComplete() else {
+      let path = session.directory.relativePath.shellWord
+      Logger.console.info(
+        "the study is complete, so nothing was submitted; for its results, run: heatsweep status \(path)")
+      return
+    }
+    try session.createDirectory()
+    let jobs = SlurmJobs(directory: session.directory)
+    try session.submit(to: jobs) { (coordinatorJob(of: jobs), workerJob(of: jobs), settings.workerJobCount) }
+    Logger.console.info("\(Launch.usageHints(for: session.directory))")
+  }
+
+  private var prologue: SlurmJob.Prologue {
+    SlurmJob.Prologue(commands: settings.values(.prologue), directory: settings[.prologue]?.directory ?? "/")
+  }
+
+  /// The options are part of the script, which Slurm keeps, so that they cannot change while the job is queued.
+  private func coordinatorJob(of jobs: SlurmJobs) -> SlurmJob {
+    var command = [CurrentExecutable.path, "slurm-coordinator", jobs.directory.path]
+    if let hook = settings[.onFinish] { command += ["--hook-directory", hook.directory] }
+    if session.mixesTrainingVersions { command.append("--mix-training-versions") }
+    return SlurmJob(
+      .coordinator, options: settings.values(.coordinatorOption), prologue: prologue,
+      command: command + settings.arguments)
+  }
+
+  private func workerJob(of jobs: SlurmJobs) -> SlurmJob {
+    var command = [
+      CurrentExecutable.path, "worker", "--connect", jobs.directory.path, "--key", jobs.workerKeyFile.path,
+    ]
+    command += ["--device", session.device.rawValue]
+    command += settings.arguments(for: .threads, .python, .cache, .cacheLimit)
+    let cores = settings.number(.threads).map { ["--cpus-per-task=\($0)"] } ?? []
+    return SlurmJob(.workers, options: cores + settings.values(.sbatch), prologue: prologue, command: command)
+  }
+}

@@ -1,0 +1,35 @@
+import Logging
+import Studies
+import StudyRuns
+
+/// The messages for a run with `--trials` or `--images`, which estimate the cost of the study without these limits.
+extension SweepSession {
+  func logStart(of subset: StudySubset, localWorkers: Int) {
+    let estimate = fullStudyEstimate(localWorkers: localWorkers).map { "; \($0)" } ?? ""
+    Logger.console.info("running a subset of the study: \(subset.description); \(subsetSize)\(estimate)")
+  }
+
+  func logEndOfSubset(after duration: Duration, localWorkers: Int) {
+    let estimate =
+      fullStudyEstimate(localWorkers: localWorkers)
+      ?? "no estimate for the full study, since an arm has no trained model"
+    Logger.console.info("subset finished: \(subsetSize) in \((duration / .seconds(1)).formattedDuration); \(estimate)")
+    warnOfDiskSpace()
+  }
+
+  private var subsetSize: String { "\(studyRun.trials.count) of \(studyRun.study.fullTrialCount) trials" }
+
+  /// Returns `nil` if an arm has no trained model to estimate from.
+  private func fullStudyEstimate(localWorkers: Int) -> String? {
+    guard let results = try? StudyDirectory(directory),
+      let seconds = results.study.fullStudySeconds(from: results.records)
+    else { return nil }
+    // Workers on other machines count once they have returned a result.
+    let knownWorkers = max(localWorkers, Set(results.records.compactMap(\.worker)).count, 1)
+    let workers = min(knownWorkers, results.study.fullTrialCount)
+    return """
+      the full study would take about \((seconds / Double(workers)).formattedDuration) with \
+      \(workers.counted("worker")), and \(estimatedBytes.formattedBytes) of disk space
+      """
+  }
+}

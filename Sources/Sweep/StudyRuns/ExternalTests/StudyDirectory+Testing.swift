@@ -1,0 +1,80 @@
+import Datasets
+import Files
+import Models
+import TrialResults
+
+extension StudyDirectory {
+  /// Tests all models that are included in comparisons on an external test set, and stores the results.
+  /// - Parameters:
+  ///   - datasets: provides the training images, which are excluded if the test set contains them.
+  ///   - classifier: runs the models; `nil` to run them in this process.
+  package func test(
+    on dataset: ExternalDataset, datasets: DatasetStore, warn: (String) -> Void,
+    classifier: ExternalWork.Classifier? = nil
+  ) throws {
+    // This clears the progress line.
+    defer { datasets.report(nil) }
+    let works = try study.experiments.compactMap { experiment -> ExternalWork? in
+      let included = records.filter { $0.isIncluded && $0.trial.experiment.name == experiment.name }
+      guard !included.isEmpty else { return nil }
+      let models = try included.map(model(of:))
+      var images = try ExternalImages(dataset.withAbsolutePath, for: experiment, datasets: datasets, warn: warn)
+      images.exclude(ImageHashes(unionOf: models.map(\.trainingImages)))
+      return ExternalWork(experiment, external: images, models: models, records: included)
+    }
+    guard !works.isEmpty else { throw HeatsweepError("\(url.path): no trained model is included in the comparisons") }
+    // The test gets its name when it is stored, since the name depends on the other tests.
+    var test = ExternalTest(name: "", dataset: dataset.withAbsolutePath)
+    let predictions = try classifier?(works) ?? works.map { try $0.predictions(report: datasets.report) }
+    for (work, chunks) in zip(works, predictions) {
+      try test.add(chunks, of: work)
+    }
+    for omission in test.omissions {
+      warn("\(dataset.path): \(omission.text)")
+    }
+    for line in test.unusableFiles {
+      warn("left out \(line)")
+    }
+    try store(test, warn: warn)
+  }
+}
+
+extension ExternalTest {
+  /// Adds the results of an experiment's models.
+  /// - Parameter chunks: the predictions by chunk and model.
+  fileprivate mutating func add(_ chunks: [[ChunkPredictions]], of work: ExternalWork) throws {
+    let images = work.external.images
+    var stored = work.external.withoutPredictions
+    for (index, trial) in work.records.map(\.trial).enumerated() {
+      let predictions = ChunkPredictions(joining: chunks.map { $0[index] }, of: work.chunks)
+      stored.logits[trial.id] = predictions.logits
+      stored.patientDecisions[trial.id] = predictions.patientDecisions
+      if !predictions.oodLevels.isEmpty { stored.oodLevels[trial.id] = predictions.oodLevels }
+      if let overlap = predictions.regionOverlap { regionOverlaps[trial.id] = overlap }
+    }
+    add(stored, of: work.experiment, records: work.records)
+    try addRegionExamples(of: work)
+    var warnings = work.external.omissions
+    if let warning = work.models.viewWarning(for: images) { warnings.append(DatasetWarning(warning)) }
+    if stored.isOutOfDistribution { warnings.append(DatasetWarning(DistributionShift.testSetWarning)) }
+    omissions = (omissions + warnings).uniqued()
+    unusableFiles = (unusableFiles + work.external.unusableFiles.lines).uniqued()
+  }
+
+  /// Adds example images for the first model of each arm that predicts regions.
+  private mutating func addRegionExamples(of work: ExternalWork) throws {
+    let images = work.external.images
+    var armsWithExamples: Set<String> = []
+    // All models use the same example images, whose frozen features the batch caches.
+    var sharedBatch: ImageBatch?
+    for (model, trial) in zip(work.models, work.records.map(\.trial)) where regionOverlaps[trial.id] != nil {
+      guard armsWithExamples.insert(trial.arm.name).inserted else { continue }
+      let examples = try TrialExamples(regionsIn: images) { indices in
+        let batch = sharedBatch ?? ImageBatch(images, indices)
+        sharedBatch = batch
+        return try model.regions(in: batch)
+      }
+      regionExamples[trial.id] = try examples.encoded(format: images.format)
+    }
+  }
+}
