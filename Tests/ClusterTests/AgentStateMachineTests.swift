@@ -12,42 +12,42 @@ struct AgentStateMachineTests {
     #expect(actions == expected, sourceLocation: sourceLocation)
   }
 
-  @Test mutating func `older agent is terminated, then killed, then given way to`() {
-    expect(.lockBusy, at: 0, gives: [.terminateOlderAgent])
-    expect(.lockBusy, at: 2, gives: [.killOlderAgent])
+  @Test mutating func `previous agent is terminated, then killed, then given way to`() {
+    expect(.lockBusy, at: 0, gives: [.terminatePreviousAgent])
+    expect(.lockBusy, at: 2, gives: [.killPreviousAgent])
     expect(.lockBusy, at: 10, gives: [])
     #expect(machine.phase == .ended(.lockTimedOut))
   }
 
   @Test mutating func `outdated worker ends before any starts, and current one keeps running`() {
     expect(.locked(current: ["a"], outdated: ["b"]), at: 0, gives: [.terminate(worker: "b")])
-    expect(.observed(.available, ready: ["b", "c"]), at: 1, gives: [])
+    expect(.hostPolled(.available, ready: ["b", "c"]), at: 1, gives: [])
     expect(.exited(worker: "b"), at: 2, gives: [.adoptWorkers])
-    expect(.observed(.available, ready: ["a", "b"]), at: 2, gives: [.start(worker: "b")])
+    expect(.hostPolled(.available, ready: ["a", "b"]), at: 2, gives: [.start(worker: "b")])
     expect(.tick, at: 14, gives: [])
     expect(.tick, at: 15, gives: [.checkConnection])
     expect(.tick, at: 30, gives: [])
     expect(.disconnected, at: 31, gives: [])
-    #expect(machine.phase == .ended(.keepingFiles))
+    #expect(machine.phase == .ended(.disconnected))
   }
 
   @Test mutating func `worker that hangs is killed even if the host has become available again`() {
     let inUse = HostAvailability.inUse(user: "alice")
     expect(.locked(current: ["a"], outdated: []), at: 0, gives: [.adoptWorkers])
-    expect(.observed(inUse, ready: ["b"]), at: 1, gives: [.report(inUse), .terminate(worker: "a")])
-    expect(.observed(inUse, ready: ["b"]), at: 2, gives: [])
-    expect(.observed(.available, ready: ["a"]), at: 3, gives: [.report(.available)])
+    expect(.hostPolled(inUse, ready: ["b"]), at: 1, gives: [.report(inUse), .terminate(worker: "a")])
+    expect(.hostPolled(inUse, ready: ["b"]), at: 2, gives: [])
+    expect(.hostPolled(.available, ready: ["a"]), at: 3, gives: [.report(.available)])
     expect(.tick, at: 8, gives: [])
     expect(.tick, at: 9, gives: [.kill(worker: "a")])
     expect(.exited(worker: "a"), at: 9, gives: [])
-    expect(.observed(.available, ready: ["a"]), at: 9, gives: [.start(worker: "a")])
+    expect(.hostPolled(.available, ready: ["a"]), at: 9, gives: [.start(worker: "a")])
   }
 
   @Test mutating func `stop outlasts the connection, but not a worker that cannot be killed`() {
     expect(.locked(current: ["a"], outdated: []), at: 0, gives: [.adoptWorkers])
     expect(.stopRequested(.removingFiles), at: 1, gives: [.terminate(worker: "a")])
     expect(.disconnected, at: 2, gives: [])
-    expect(.observed(.available, ready: ["b"]), at: 3, gives: [])
+    expect(.hostPolled(.available, ready: ["b"]), at: 3, gives: [])
     #expect(machine.phase == .stopping(deadline: .seconds(10), reason: .removingFiles))
     expect(.tick, at: 10, gives: [.kill(worker: "a")])
     #expect(machine.phase == .ended(.removingFiles))

@@ -256,6 +256,22 @@ extension String {
     #expect(!FileManager.default.fileExists(atPath: files.path), "\(shell.errors)")
   }
 
+  @Test func `agent that cannot report starts no worker, and does not confirm a stop`() throws {
+    let sandbox = try StudySandbox()
+    try sandbox.write(
+      """
+      {"studyDirectoryName": "s", "host": "lab1", "endpoint": "tcp://127.0.0.1:1", "key": "", "threads": 1, \
+      "workers": [{"number": 1, "name": "lab1-1", "logOffset": 0}], "device": "cpu", "python": "python3", \
+      "environment": {}, "isIdleOnly": false, "nice": 0}
+
+      """, to: "input")
+    let shell = try ProgramRun(
+      ["-c", #""$0" agent <input >/dev/full"#, ProgramRun.program.path], in: sandbox.root,
+      program: URL(filePath: "/bin/sh"))
+    #expect(try shell.waitForExit() == EX_IOERR, "\(shell.errors)")
+    #expect(!FileManager.default.fileExists(atPath: sandbox.root.path + "/sweeps/s/lab1/lab1-1.process"))
+  }
+
   @Test func `tunnel is suggested only if the network blocks a running worker`() throws {
     let sandbox = try StudySandbox()
     let path = try sandbox.run("keys", "make", "lab1").output.trimmingCharacters(in: .newlines)

@@ -7,11 +7,11 @@
 /// - A lost connection stops no worker, and does not interrupt a stop.
 package struct AgentStateMachine {
   package enum Phase: Equatable {
-    /// An older agent may still be waiting on a lost connection. It can be killed safely.
+    /// Waits for the lock, which a previous agent with a lost connection may still hold. That agent can be killed safely.
     case locking
 
     /// Waits until the workers that were started with another configuration have exited.
-    case replacing(deadline: Duration)
+    case stoppingOutdatedWorkers(deadline: Duration)
 
     case running
     case stopping(deadline: Duration, reason: ExitReason)
@@ -20,18 +20,20 @@ package struct AgentStateMachine {
 
   package enum ExitReason: Equatable {
     case lockTimedOut
-    case keepingFiles
-    case removingFiles
+    case disconnected
+
+    /// The workers were stopped on request.
+    case keepingFiles, removingFiles
   }
 
   package enum Input {
     case lockBusy
 
-    /// This is now the host's only agent, and has found the running workers of previous ones.
+    /// The agent has the lock, and has found running workers. `outdated` ones were started with another configuration.
     case locked(current: [String], outdated: [String])
 
     /// `ready` are the workers whose restart delay has passed, and whose cores or GPUs are reserved.
-    case observed(HostAvailability, ready: [String])
+    case hostPolled(HostAvailability, ready: [String])
 
     case exited(worker: String)
     case stopRequested(ExitReason)
@@ -40,8 +42,8 @@ package struct AgentStateMachine {
   }
 
   package enum Action: Equatable {
-    case terminateOlderAgent
-    case killOlderAgent
+    case terminatePreviousAgent
+    case killPreviousAgent
 
     /// Take over the running workers, and report the others, so that their trials need not wait for a timeout.
     case adoptWorkers
@@ -66,7 +68,7 @@ package struct AgentStateMachine {
   /// A process that waits for a disk or a file server survives even SIGKILL.
   private static let stopTimeout = gracePeriod + .seconds(1)
 
-  /// By this time, a worker that is rejected or crashes would have exited.
+  /// The time after which a running worker should be connected. A rejected or crashing one exits sooner.
   private static let connectionTimeout = Duration.seconds(15)
 
   private static let agentGracePeriod = Duration.seconds(2)
@@ -78,6 +80,8 @@ package struct AgentStateMachine {
   private var hasCheckedConnection = false
 
   package init() {}
+
+  var exitReason: ExitReason? { if case .ended(let reason) = phase { reason } else { nil } }
 
   package func isTerminating(_ worker: String) -> Bool {
     if case .terminating = processes[worker] { true } else { false }
@@ -92,14 +96,14 @@ package struct AgentStateMachine {
   private mutating func handle(_ input: Input, at now: Duration) -> [Action] {
     switch (input, phase) {
     case (.lockBusy, .locking) where now < Self.lockTimeout:
-      return [now < Self.agentGracePeriod ? .terminateOlderAgent : .killOlderAgent]
+      return [now < Self.agentGracePeriod ? .terminatePreviousAgent : .killPreviousAgent]
     case (.lockBusy, .locking):
       phase = .ended(.lockTimedOut)
     case (.locked(let current, let outdated), .locking):
-      phase = .replacing(deadline: now + Self.stopTimeout)
+      phase = .stoppingOutdatedWorkers(deadline: now + Self.stopTimeout)
       markRunning(current + outdated, at: now)
       return terminate(outdated, at: now)
-    case (.observed(let observed, let ready), .running):
+    case (.hostPolled(let observed, let ready), .running):
       let reports: [Action] = observed == availability ? [] : [.report(observed)]
       availability = observed
       guard observed == .available else { return reports + terminate(processes.keys.sorted(), at: now) }
@@ -111,8 +115,8 @@ package struct AgentStateMachine {
     case (.stopRequested(let reason), .running):
       phase = .stopping(deadline: now + Self.stopTimeout, reason: reason)
       return terminate(processes.keys.sorted(), at: now)
-    case (.disconnected, .locking), (.disconnected, .replacing), (.disconnected, .running):
-      phase = .ended(.keepingFiles)
+    case (.disconnected, .locking), (.disconnected, .stoppingOutdatedWorkers), (.disconnected, .running):
+      phase = .ended(.disconnected)
     case (.tick, _):
       return expireTimers(at: now)
     default: break
@@ -152,7 +156,7 @@ package struct AgentStateMachine {
   private mutating func advancePhase(at now: Duration) -> [Action] {
     let areStopped = !processes.keys.contains(where: isTerminating)
     switch phase {
-    case .replacing(let deadline) where areStopped || now >= deadline:
+    case .stoppingOutdatedWorkers(let deadline) where areStopped || now >= deadline:
       phase = .running
       return [.adoptWorkers]
     case .stopping(let deadline, let reason) where areStopped || now >= deadline:

@@ -21,8 +21,13 @@ final class AgentWorker {
   }
 
   private let directory: URL
-  let slot: WorkerSlot
   var log: LogReader
+
+  /// The worker's restart delay, failure count and reserved cores or GPU.
+  let slot: WorkerSlot
+
+  /// The worker's entry in the configuration; `nil` if it is known only from the record of a previous agent.
+  let settings: AgentConfiguration.Worker?
 
   /// The running process; `nil` if there is none.
   private(set) var record: Record?
@@ -34,10 +39,11 @@ final class AgentWorker {
   private var isChild = false
 
   /// Adopts the process that a previous agent has recorded, if it is still running.
-  init(name: String, directory: URL, logOffset: UInt64 = 0) {
+  init(name: String, directory: URL, settings: AgentConfiguration.Worker? = nil) {
     self.directory = directory
+    self.settings = settings
     slot = WorkerSlot(name: name, in: directory)
-    log = LogReader(path: slot.logPath, offset: logOffset)
+    log = LogReader(path: slot.logPath, offset: settings?.logOffset ?? 0)
     guard let bytes = FileManager.default.contents(atPath: recordPath),
       let record = try? JSONDecoder().decode(Record.self, from: bytes)
     else { return }
@@ -49,7 +55,7 @@ final class AgentWorker {
 
   private static let recordSuffix = ".process"
 
-  private var recordPath: String { directory.appending(path: slot.name + Self.recordSuffix).path }
+  private var recordPath: String { directory.appending(path: name + Self.recordSuffix).path }
 
   /// Returns the workers that have a record in the directory. They include workers that the agent's configuration no
   /// longer contains, and workers that have exited while no agent was running.
@@ -58,17 +64,16 @@ final class AgentWorker {
       .map { AgentWorker(name: String($0.dropLast(recordSuffix.count)), directory: directory) }
   }
 
+  var name: String { slot.name }
   var isRunning: Bool { record != nil }
 
   /// Starts the process in a new Unix session, so that it survives the end of the ssh connection.
-  func start(
-    _ settings: AgentConfiguration.Worker, _ configuration: AgentConfiguration, key keyFile: String, at now: Duration
-  ) throws {
+  func start(_ configuration: AgentConfiguration, digest: String, keyFile: String, at now: Duration) throws {
     let identity = slot.makeIdentity()
     var command = [
       AgentConfiguration.programPath, "worker", "--connect", configuration.endpoint, "--threads",
       "\(configuration.threads)", "--device", configuration.device.rawValue, "--python", configuration.python, "--name",
-      slot.name, "--identity", identity.description, "--directory", directory.path, "--key", keyFile,
+      name, "--identity", identity.description, "--directory", directory.path, "--key", keyFile,
     ]
     if let limit = configuration.cacheLimit { command += ["--cache-limit", "\(limit)"] }
     // The shell waits for a line of input before it executes the worker, since the next agent would not find a worker
@@ -83,7 +88,7 @@ final class AgentWorker {
       standardInput: readEnd, environment: configuration.environment, log: slot.logPath, startsNewSession: true)
     let record = Record(
       processID: process, startTicks: Self.startTicks(of: process), identity: identity.description,
-      configurationDigest: try configuration.digest(of: settings))
+      configurationDigest: digest)
     try DurableFile.write(JSONEncoder().encode(record), to: recordPath)
     _ = "go\n".withCString { write(writeEnd, $0, strlen($0)) }
     self.record = record

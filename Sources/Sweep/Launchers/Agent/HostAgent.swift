@@ -12,6 +12,8 @@ import ZeroMQ
 /// If the connection is lost, the agent exits, but its workers keep running, and the next agent finds them by their
 /// records. This is the event loop; `AgentStateMachine` decides.
 package final class HostAgent {
+  static let disconnectedExitCode = EX_IOERR
+
   /// The interval for polling the logs, the host's users and adopted workers, which produce no events.
   private static let tickMilliseconds: Int32 = 200
 
@@ -23,10 +25,10 @@ package final class HostAgent {
   private var machine = AgentStateMachine()
   private var lock: FileLock?
 
-  /// The workers that previous agents have recorded; empty after `adoptWorkers`.
-  private var previousWorkers: [AgentWorker] = []
+  /// Whether a report could not be written. The event loop passes this on to the state machine.
+  private var isConnectionLost = false
 
-  /// The workers of the configuration, in its order; empty before `adoptWorkers`.
+  /// The workers that previous agents have recorded, until `adoptWorkers` replaces them by those of the configuration.
   private var workers: [AgentWorker] = []
 
   private var lockFile: String { directory.appending(path: "agent.lock").path }
@@ -34,8 +36,6 @@ package final class HostAgent {
   private var keyFile: String { directory.appending(path: "\(configuration.host).key").path }
 
   private var now: Duration { ContinuousClock.now - start }
-
-  private var hasEnded: Bool { if case .ended = machine.phase { true } else { false } }
 
   /// Returns `nil` if standard input ends without a configuration.
   /// - Parameter base: this program's directory on the host, which contains a directory per study.
@@ -59,28 +59,31 @@ package final class HostAgent {
     signal(SIGPIPE, SIG_IGN)
     let signals = try SignalPipe([SIGTERM, SIGHUP, SIGCHLD])
     try directory.makeDirectory(mode: 0o700)
-    // After a disconnection, no more workers are reaped, so that the next agent can report their exits.
-    while !hasEnded {
-      if machine.phase == .locking { try acquireLock() }
-      try reapWorkers()
-      try step(.tick)
-      if machine.phase == .running { try readCommands() }
-      if machine.phase == .running { try observeHost() }
-      sendLogs()
-      if !hasEnded { try waitForEvents(signals) }
+    while true {
+      try pollInputs()
+      if machine.exitReason == nil { try waitForEvents(signals) }
+      if let reason = machine.exitReason { return try finish(reason) }
     }
-    if machine.phase == .ended(.lockTimedOut) { throw HeatsweepError("\(lockFile): locked by another process") }
-    guard machine.phase == .ended(.removingFiles) else { return }
-    try? FileManager.default.removeItem(at: directory)
-    // This removes the study's directory only if no host with the same home directory still has files there.
-    rmdir(directory.deletingLastPathComponent().path)
+  }
+
+  private func finish(_ reason: AgentStateMachine.ExitReason) throws {
+    switch reason {
+    case .lockTimedOut: throw HeatsweepError("\(lockFile): locked by another process")
+    // The status 0 would tell the coordinator that the workers were stopped.
+    case .disconnected: exit(Self.disconnectedExitCode)
+    case .keepingFiles: break
+    case .removingFiles:
+      try? FileManager.default.removeItem(at: directory)
+      // This removes the study's directory only if no host with the same home directory still has files there.
+      rmdir(directory.deletingLastPathComponent().path)
+    }
   }
 
   private func step(_ input: AgentStateMachine.Input) throws {
     for action in machine.step(input, at: now) {
       switch action {
-      case .terminateOlderAgent: signalOlderAgent(SIGTERM)
-      case .killOlderAgent: signalOlderAgent(SIGKILL)
+      case .terminatePreviousAgent: signalPreviousAgent(SIGTERM)
+      case .killPreviousAgent: signalPreviousAgent(SIGKILL)
       case .adoptWorkers: try adoptWorkers()
       case .report(let availability): report(.availability(availability))
       case .start(let name): try startWorker(named: name)
@@ -93,12 +96,22 @@ package final class HostAgent {
 
   // MARK: Inputs
 
+  private func pollInputs() throws {
+    if machine.phase == .locking { try acquireLock() }
+    try reapWorkers()
+    try step(.tick)
+    if machine.phase == .running { try readCommands() }
+    if machine.phase == .running { try pollHost() }
+    sendLogs()
+    if isConnectionLost { try step(.disconnected) }
+  }
+
   private func waitForEvents(_ signals: SignalPipe) throws {
-    // In the other phases, commands wait in the pipe.
+    // Commands are read only in the phase `running`. Until then, they stay in the pipe.
     let descriptors = [signals.readEnd] + (machine.phase == .running ? [STDIN_FILENO] : [])
     var entries = descriptors.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
     poll(&entries, nfds_t(entries.count), Self.tickMilliseconds)
-    // SIGCHLD, the exit of a worker, only ends the wait.
+    // SIGCHLD only wakes up the event loop, which then reaps the worker.
     let isTerminated = signals.receiveSignals().contains { $0 != SIGCHLD }
     let hasInput = entries.contains { $0.fd == STDIN_FILENO && $0.revents != 0 }
     if try isTerminated || (hasInput && !input.fill(from: STDIN_FILENO)) { try step(.disconnected) }
@@ -108,10 +121,10 @@ package final class HostAgent {
     lock = try FileLock.acquire(lockFile)
     guard lock != nil else { return try step(.lockBusy) }
     let digests = Dictionary(try configuration.workers.map { ($0.name, try configuration.digest(of: $0)) }) { $1 }
-    previousWorkers = try AgentWorker.recorded(in: directory)
-    let running = previousWorkers.filter(\.isRunning)
-    let current = running.filter { $0.record?.configurationDigest == digests[$0.slot.name] }.map(\.slot.name)
-    try step(.locked(current: current, outdated: running.map(\.slot.name).filter { !current.contains($0) }))
+    workers = try AgentWorker.recorded(in: directory)
+    let running = workers.filter(\.isRunning)
+    let current = running.filter { $0.record?.configurationDigest == digests[$0.name] }.map(\.name)
+    try step(.locked(current: current, outdated: running.map(\.name).filter { !current.contains($0) }))
   }
 
   private func readCommands() throws {
@@ -129,26 +142,25 @@ package final class HostAgent {
   }
 
   private func reapWorkers() throws {
-    for worker in previousWorkers {
-      if reap(worker) != nil { try step(.exited(worker: worker.slot.name)) }
-    }
-    for (worker, settings) in zip(workers, configuration.workers) where !hasEnded {
-      guard let exit = reap(worker) else { continue }
-      report(
-        .exited(
-          worker: settings.number, identity: exit.identity.description, description: exit.description,
-          crash: exit.crash, isClean: exit.isClean, willRestart: worker.slot.nextStart != nil))
-      try step(.exited(worker: settings.name))
+    for worker in workers {
+      let mayRestart = machine.phase == .running
+      // Reaping deletes the record, which the next agent needs to report an exit that this one cannot report.
+      if mayRestart, isConnectionLost { return }
+      let wasStopped = machine.isTerminating(worker.name)
+      guard let exit = worker.reap(at: now, mayRestart: mayRestart, wasStopped: wasStopped) else { continue }
+      if let number = worker.settings?.number {
+        report(
+          .exited(
+            worker: number, identity: exit.identity.description, description: exit.description, crash: exit.crash,
+            isClean: exit.isClean, willRestart: worker.slot.nextStart != nil))
+      }
+      try step(.exited(worker: worker.name))
     }
   }
 
-  private func reap(_ worker: AgentWorker) -> WorkerSlot.ExitReport? {
-    worker.reap(at: now, mayRestart: machine.phase == .running, wasStopped: machine.isTerminating(worker.slot.name))
-  }
-
-  private func observeHost() throws {
+  private func pollHost() throws {
     let (availability, reserved) = reserveResources()
-    try step(.observed(availability, ready: reserved.filter { $0.isStartDue(at: now) }.map(\.name)))
+    try step(.hostPolled(availability, ready: reserved.filter { $0.isStartDue(at: now) }.map(\.name)))
   }
 
   /// Reserves the cores or GPUs that have become free, or releases them for other studies while no workers may run.
@@ -178,41 +190,42 @@ package final class HostAgent {
   // MARK: Actions
 
   private func worker(named name: String) -> AgentWorker? {
-    (previousWorkers + workers).first { $0.slot.name == name }
+    workers.first { $0.name == name }
   }
 
-  private func signalOlderAgent(_ signal: Int32) {
+  private func signalPreviousAgent(_ signal: Int32) {
     if let holder = FileLock.holder(lockFile), holder > 0 { kill(holder, signal) }
   }
 
   private func adoptWorkers() throws {
-    workers = configuration.workers.map { AgentWorker(name: $0.name, directory: directory, logOffset: $0.logOffset) }
-    let names = (previousWorkers + workers).map(\.slot.name).uniqued()
-    for name in names where !workers.contains(where: { $0.slot.name == name && $0.isRunning }) {
-      report(.absent(name: name, identity: worker(named: name)?.previousIdentity))
+    let previous = workers
+    workers = configuration.workers.map { AgentWorker(name: $0.name, directory: directory, settings: $0) }
+    let known = previous + workers
+    for name in known.map(\.name).uniqued() where worker(named: name)?.isRunning != true {
+      report(.absent(name: name, identity: known.first { $0.name == name }?.previousIdentity))
       try step(.exited(worker: name))
     }
-    previousWorkers = []
     if !workers.isEmpty { try SecretFile.write(configuration.key, to: keyFile) }
-    try step(.observed(reserveResources().availability, ready: []))
-    for (worker, settings) in zip(workers, configuration.workers) where worker.isRunning {
+    try step(.hostPolled(reserveResources().availability, ready: []))
+    for settings in workers.filter(\.isRunning).compactMap(\.settings) {
       report(.started(worker: settings.number))
     }
   }
 
+  /// Starts no worker if the connection is lost, since nothing would supervise it after this agent's exit.
   private func startWorker(named name: String) throws {
-    for (worker, settings) in zip(workers, configuration.workers) where settings.name == name {
-      try worker.start(settings, configuration, key: keyFile, at: now)
-      report(.started(worker: settings.number))
-    }
+    guard !isConnectionLost, let worker = worker(named: name), let settings = worker.settings else { return }
+    try worker.start(configuration, digest: configuration.digest(of: settings), keyFile: keyFile, at: now)
+    report(.started(worker: settings.number))
   }
 
   private func sendLogs() {
-    for (worker, settings) in zip(workers, configuration.workers) {
+    for worker in workers {
+      guard let number = worker.settings?.number else { continue }
       worker.log.rewindIfTruncated()
       // Encoded as Base64, half of the maximum length still fits into a line.
       while let bytes = worker.log.newBytes(maxCount: AgentReport.maxLineLength / 2), !bytes.isEmpty {
-        report(.log(worker: settings.number, bytes: bytes))
+        report(.log(worker: number, bytes: bytes))
       }
     }
   }
@@ -231,8 +244,7 @@ package final class HostAgent {
     do {
       try FileHandle.standardOutput.write(contentsOf: JSONEncoder().encode(report) + Data("\n".utf8))
     } catch {
-      // A disconnection only changes the phase, and has no actions.
-      _ = machine.step(.disconnected, at: now)
+      isConnectionLost = true
     }
   }
 }

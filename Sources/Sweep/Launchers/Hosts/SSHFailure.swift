@@ -24,8 +24,8 @@ package struct SSHFailure: Error {
 
   init(_ status: ExitStatus, errors: String, host: LaunchHost) {
     let lines = RemoteShell.errorLines(in: errors).map { String($0).sanitized() }
-    // ssh exits with 255 if its connection is lost, and the agent with 0 if its standard input ends.
-    let isConnectionLost = status == .exited(0) || status == .exited(255)
+    // ssh exits with 255 if its connection is lost, and a script with 0 if its standard input ends.
+    let isConnectionLost = [.exited(0), .exited(255), .exited(HostAgent.disconnectedExitCode)].contains(status)
     let fallback = isConnectionLost ? "the connection was lost" : "ended with \(status.description)"
     message = Self.message(in: lines, host: host) ?? fallback
     needsUserAction = lines.contains { $0.contains(Self.unknownHostKey) || $0.contains(Self.loginDenied) }
