@@ -53,10 +53,15 @@ import Testing
     #expect(try Data(contentsOf: file) == Data(repeating: 7, count: 3_000_000))
   }
 
-  @Test func `unreadable store does not replace the study`() throws {
+  @Test(arguments: [false, true]) func `unreadable store does not replace the study`(isLockedElsewhere: Bool) throws {
     let directory = URL(filePath: folder.path)
     let sweep = try Sweep(name: "s", studyText: "", trials: [PlannedTrial(id: "t", payload: Data([1]))])
     _ = try StudyStore(directory: directory, sweep: sweep)
+    let lockFile = directory.appending(path: "study.lock")
+    let lock = isLockedElsewhere ? try FileLock.acquire(lockFile.path) : nil
+    defer { withExtendedLifetime(lock) {} }
+    try Data("1\nanother-machine\n".utf8).write(to: lockFile)
+    #expect(FileLock.isHeldOnOtherMachine(lockFile.path) == isLockedElsewhere)
     #expect(throws: HeatsweepError.self) {
       try send([".received.sqlite"]) { try StudyCopy(of: directory).receive(from: $0) }
     }

@@ -52,22 +52,22 @@ import Testing
       "conditions": [{"type": "PodScheduled", "status": "False", "message": "2 Insufficient cpu. preemption: no"}]
       """
     let all = try objects(object("Job", "coordinator"), object("Job"), object("Pod", status: status))
-    #expect(all.obstacle(of: .workers)?.kind == .temporary)
+    #expect(all.pendingReason(of: .workers)?.kind == .temporary)
     #expect(all.queue.lines.last == "Kubernetes: workers, job workers: 1 waiting, 1 pending (2 Insufficient cpu)")
   }
 
   @Test(arguments: [
-    ("exceeded quota: q", "3", SubmissionObjects.Obstacle.Kind?.some(.quota)), ("violates", "3", .permanent),
+    ("exceeded quota: q", "3", SubmissionObjects.PendingReason.Kind?.some(.quota)), ("violates", "3", .permanent),
     ("exceeded quota: q", "1", nil),
   ])
-  func `refusal counts unless a pod is newer`(text: String, time: String, kind: SubmissionObjects.Obstacle.Kind?) throws
+  func `refusal counts unless a pod is newer`(text: String, time: String, kind: SubmissionObjects.PendingReason.Kind?) throws
   {
     let event = #"""
       {"kind": "Event", "metadata": {}, "involvedObject": {"uid": "Job-workers"}, "lastTimestamp": "\#(time)",
        "type": "Warning", "reason": "FailedCreate", "message": "Error creating: pods \"a\" is forbidden: \#(text)"}
       """#
     let all = try objects(object("Job"), object("Pod", status: #""phase": "Running""#), event)
-    #expect(all.obstacle(of: .workers)?.kind == kind)
+    #expect(all.pendingReason(of: .workers)?.kind == kind)
   }
 
   @Test(arguments: [

@@ -112,14 +112,14 @@ struct KubernetesFaultTests {
     try cluster.expectFetched()
   }
 
-  @Test func `stop does not retry if kubectl is missing`() throws {
+  @Test(arguments: ["stop", "run"]) func `command does not retry if kubectl is missing`(command: String) throws {
     let cluster = try SimulatedCluster()
     try cluster.submit(finishes: false)
     var user = cluster.user
     user.environment["HEATSWEEP_TEST_SPEEDUP"] = nil
     user.environment["PATH"] = ProgramRun.program.deletingLastPathComponent().path
     let start = ContinuousClock.now
-    #expect(try user.run("heatsweep stop output", code: 1).contains("kubectl is not on the PATH"))
+    #expect(try user.run("heatsweep \(command) output", code: 1).contains("kubectl is not on the PATH"))
     // The retries would take two minutes.
     #expect(.now - start < .seconds(60))
   }

@@ -47,7 +47,7 @@ final class KubernetesMonitor {
 
   /// Continues in the background, with a log file in place of the terminal.
   func detach() throws {
-    try BackgroundProcess.leaveTerminal(log: jobs.followerLogPath)
+    try BackgroundProcess.leaveTerminal(log: jobs.monitorLogPath)
     progress = ProgressLine()
     shownNotices = []
   }

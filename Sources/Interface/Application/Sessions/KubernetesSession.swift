@@ -86,7 +86,7 @@ final class KubernetesSession {
       try session.launch.store(in: directory)
     }
     let jobs = KubernetesJobs(directory: directory, checkInterruption: checkInterruption)
-    monitorLock = try jobs.lockAsFollower()
+    monitorLock = try jobs.lockAsMonitor()
     do {
       try jobs.startWorkers(count: workerCount)
     } catch let error as HeatsweepError where isNew {

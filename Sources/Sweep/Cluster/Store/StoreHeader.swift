@@ -61,7 +61,8 @@ package struct StoreHeader: Sendable {
       throw HeatsweepError("\(directory.path): contains no study (no \(StudyStore.fileName))")
     }
     let isRunning = StudyStore.isLocked(directory)
-    let copy = try StoreCopy(ifNeededFor: directory)
+    // A coordinator writes only its own store, so a file with another name is read in place.
+    let copy = fileName == StudyStore.fileName ? try StoreCopy(ifNeededFor: directory) : nil
     defer { withExtendedLifetime(copy) {} }
     return try withReadableErrors(path: path) {
       guard StoreSchema.hasValidHeaderAndLength(copy?.path ?? path) else { throw Database.Failure.corrupted }

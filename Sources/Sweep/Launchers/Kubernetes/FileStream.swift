@@ -7,7 +7,7 @@ import Foundation
 /// The sender lists its files with their digests, and the receiver asks for those that it lacks, so that a repeated
 /// copy continues an interrupted one. Each file is checked and durable before it is renamed into place.
 package struct FileStream {
-  /// A fault of the connection, or of the other process.
+  /// A failure of the connection, or of the other process.
   package enum Failure: Error, CustomStringConvertible {
     case closed, timedOut, corrupted
 

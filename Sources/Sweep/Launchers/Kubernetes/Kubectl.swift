@@ -4,7 +4,7 @@ import Files
 import Foundation
 import Processes
 
-/// The user's `kubectl`, tied to a context and a namespace, so that a study is found after the user switches them.
+/// The user's `kubectl`, tied to a context and a namespace, so that a study is found after the user selects others.
 ///
 /// All calls have timeouts. Those that need the cluster throw `KubernetesError`.
 package struct Kubectl: Codable, CustomStringConvertible {
@@ -80,10 +80,10 @@ package struct Kubectl: Codable, CustomStringConvertible {
     do {
       return try Self.start(options + arguments, timeout: timeout).wait(checkInterruption)
     } catch let error as HeatsweepError {
-      let rejection = /\((Forbidden|Invalid|BadRequest)\)|is invalid|denied the request|error validating data/
+      let permanentRejection = /\((Forbidden|Invalid|BadRequest)\)|is invalid|denied the request|error validating data/
       // The path of a temporary manifest means nothing to the user.
       let reason = error.description.replacing(/error when creating "[^"]*":\s/, with: "")
-      throw KubernetesError(reason, isPermanent: reason.contains(rejection))
+      throw KubernetesError(reason, isPermanent: reason.contains(permanentRejection))
     }
   }
 
@@ -108,7 +108,6 @@ package struct Kubectl: Codable, CustomStringConvertible {
   package func user() throws -> String {
     let name = try run(["auth", "whoami", "--output=jsonpath={.status.userInfo.username}"]).firstLine
     guard !name.isEmpty else { throw KubernetesError("kubectl: `auth whoami` did not name a user") }
-    // The entry is copied before the next call could overwrite it.
     let login = getpwuid(geteuid()).map { String(cString: $0.pointee.pw_name) } ?? "\(geteuid())"
     return "\(login) as \(name)"
   }

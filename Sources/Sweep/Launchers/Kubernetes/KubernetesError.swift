@@ -5,7 +5,7 @@ import Coordination
 /// It never ends a study on the cluster. A failed call may still have had its effect, so each step that throws this
 /// error is safe to repeat.
 package struct KubernetesError: Error, CustomStringConvertible {
-  /// The problem, without a fix.
+  /// A description of the problem, without `fix`.
   package let reason: String
 
   /// Whether another attempt would probably fail in the same way, as when the cluster has rejected a request.

@@ -36,14 +36,14 @@ package struct KubernetesInventory {
     }
   }
 
-  /// The timeout for the current context if the user has submitted nothing there: it may be unrelated to heatsweep.
+  /// The timeout for the current context if the user has submitted nothing there, since it may be unreachable.
   private static let defaultContextTimeout = Duration.seconds(5)
 
   private let folder = UserDirectory.state.appending(path: "kubernetes")
 
   package init() {}
 
-  /// Errors are ignored: a study runs without a home directory, too.
+  /// Records the namespace of a submission. Errors are ignored, since a study does not need a home directory.
   func add(_ submission: KubernetesSubmission) {
     try? folder.makeDirectory(mode: 0o700)
     try? DurableFile.write(JSONEncoder.stable.encode(submission), to: folder.appending(path: submission.name).path)

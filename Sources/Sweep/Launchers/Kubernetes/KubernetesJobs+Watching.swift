@@ -5,7 +5,8 @@ import Processes
 
 /// Queries the state of a study on Kubernetes, without changing the cluster.
 extension KubernetesJobs {
-  /// The queue has entries only while trials may be trained.
+  /// Returns the queue, which has entries only while trials may be trained. Its `advice` tells the user what the study
+  /// is waiting for, and which command helps.
   package func queue() throws -> BatchQueue {
     var queue = BatchQueue(system, tasks: [])
     guard let record = try record() else { return queue }
@@ -15,7 +16,7 @@ extension KubernetesJobs {
       queue.advice = queue.isEmpty ? adviceOnTransfer(record, objects) : adviceOnJobs(objects)
     } catch let error as KubernetesError {
       queue = BatchQueue(system, error: error.reason)
-      queue.advice = "waiting for kubectl to reach \(record.submission.kubectl); then run: \(command("status"))"
+      queue.advice = "waiting for kubectl to reach \(record.submission.kubectl); then run: \(commandLine("status"))"
     }
     return queue
   }
@@ -23,51 +24,51 @@ extension KubernetesJobs {
   /// Returns the reason why no trials are trained, and the command that helps; `nil` if they are being trained.
   private func adviceOnJobs(_ objects: SubmissionObjects) -> String? {
     for component in [SubmissionObjects.Component.coordinator, .workers] {
-      guard objects.runningPod(of: component) == nil, let obstacle = objects.obstacle(of: component) else { continue }
-      return "waiting for the \(component) to start: \(obstacle.reason); to give up, run: \(command("stop"))"
+      guard objects.runningPod(of: component) == nil, let reason = objects.pendingReason(of: component) else { continue }
+      return "waiting for the \(component) to start: \(reason.message); to give up, run: \(commandLine("stop"))"
     }
     guard objects.areWorkersSuspended else { return nil }
-    guard let process = FileLock.holder(followerLockPath) else {
-      return "the workers are suspended; to start them, run: \(command("run"))"
+    guard let process = FileLock.holder(monitorLockPath) else {
+      return "the workers are suspended; to start them, run: \(commandLine("run"))"
     }
-    return "waiting for process \(process) to start the workers; if it does not, run: \(command("run"))"
+    return "waiting for process \(process) to start the workers; if it does not, run: \(commandLine("run"))"
   }
 
   private func adviceOnTransfer(_ record: KubernetesRecord, _ objects: SubmissionObjects) -> String {
-    let obstacle = objects.obstacle(of: .transfer).map { "the pod of the transfer cannot start: \($0.reason)" }
-    let problem = (obstacle ?? record.problem).map { " (\($0))" } ?? ""
+    let reason = objects.pendingReason(of: .transfer).map { "the pod of the transfer cannot start: \($0.message)" }
+    let problem = (reason ?? record.problem).map { " (\($0))" } ?? ""
     let location = "\(record.submission.name) in \(record.submission.kubectl)"
     switch (record.phase, FileLock.holder(lockPath)) {
     case (.submitting, let process?):
-      return "waiting for process \(process) to copy the study\(problem); to give up, run: \(command("stop"))"
+      return "waiting for process \(process) to copy the study\(problem); to give up, run: \(commandLine("stop"))"
     case (.submitting, nil), (.fetched, _):
-      return "\(location) has a copy of the study\(problem); to delete it, run: \(command("stop"))"
+      return "\(location) has a copy of the study\(problem); to delete it, run: \(commandLine("stop"))"
     case (_, let process?):
-      return "waiting for process \(process) to fetch the results\(problem); to wait, run: \(command("status")) --watch"
+      return "waiting for process \(process) to fetch the results\(problem); to wait, run: \(commandLine("status")) --watch"
     case (_, nil):
-      return "the results are in \(location)\(problem); to fetch them, run: \(command("status")) --watch"
+      return "the results are in \(location)\(problem); to fetch them, run: \(commandLine("status")) --watch"
     }
   }
 
-  /// Returns the shell command of a subcommand for this directory.
-  func command(_ name: String) -> String {
+  /// Returns the command line that runs a subcommand of heatsweep on this directory, for messages.
+  func commandLine(_ name: String) -> String {
     "heatsweep \(name) \(directory.path.shellWord)"
   }
 
   /// Returns the coordinator's status or, if it is unreachable, the last one that was seen. Until its results are
   /// fetched, a study that cannot train is `queued`.
-  func remoteStatus(in queue: BatchQueue) -> StudyStatus? {
+  package func remoteStatus(in queue: BatchQueue) -> StudyStatus? {
     guard let phase = try? record()?.phase else { return nil }
     let isUploading = phase == .submitting && FileLock.holder(lockPath) != nil
     guard phase.isOnVolume || isUploading else { return nil }
     let hasPod = queue.entries.contains { $0.role == .coordinator && ["running", "succeeded"].contains($0.state) }
-    // The queue has advice exactly if something keeps the coordinator or the workers from starting.
+    // A queue with entries has advice only if the coordinator or the workers cannot start.
     let canTrain = hasPod && queue.advice == nil
     if canTrain, let status = try? fetchStatusAndLog().status, status.isRunning { return status }
     guard var status = try? StudyStatus(json: Data(contentsOf: statusFile)) else { return nil }
     let mayBeTraining = canTrain || (phase == .submitted && queue.error != nil)
     let state = mayBeTraining ? status.state : .queued
-    // The counts of trials remain, but the workers and rates are outdated.
+    // `end` keeps the counts of trials, and clears the outdated workers and rates.
     status.end()
     status.state = state
     return status
@@ -104,6 +105,6 @@ extension KubernetesJobs {
       let pods = SubmissionObjects(try record.submission.kubectl.list(["pods", selector]))
       if let pod = pods.runningPod(of: .coordinator) { return (record.submission.kubectl, pod) }
     }
-    throw HeatsweepError("\(directory.path): the coordinator's pod is not running; see: \(command("status"))")
+    throw HeatsweepError("\(directory.path): the coordinator's pod is not running; see: \(commandLine("status"))")
   }
 }

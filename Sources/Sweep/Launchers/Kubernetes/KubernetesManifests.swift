@@ -30,14 +30,14 @@ package struct KubernetesManifests {
 
   static let directoryAnnotation = "heatsweep/directory"
 
-  /// The annotation of the PVC that stores the manifest of the transfer Job. It is not kept in the output directory,
+  /// The annotation of the volume claim that stores the manifest of the transfer Job. It is not kept in the output directory,
   /// which may come from someone else.
   static let transferAnnotation = "heatsweep/transfer"
 
   /// The space that the volume has beyond `inputBytes`.
   private static let spareGibibytes = 20
 
-  /// The prefix of the names of all objects. It is random, since users of a namespace may have equal paths.
+  /// The prefix of the names of all objects. It is random, since users of a namespace may use the same output path.
   let name = "heatsweep-" + UUID().uuidString.prefix(8).lowercased()
 
   let image: String
@@ -75,6 +75,7 @@ package struct KubernetesManifests {
       throw HeatsweepError(
         patches.isEmpty ? "kubectl kustomize: its output is incomplete; try again" : "--patch: cannot delete an object")
     }
+    // Kustomize keeps the order of `originals`.
     let others = documents.filter { !jobs.contains($0) }
     return Rendered(
       claim: others[0], secret: others[1], service: others[2], coordinatorJob: jobs[0], workersJob: jobs[1])
@@ -124,7 +125,7 @@ package struct KubernetesManifests {
     return annotated
   }
 
-  /// Returns the Job of a claim's annotation; `nil` if it is any other object. Users who edit PVCs in the
+  /// Returns the Job of a claim's annotation; `nil` if it is any other object. Users who edit claims in the
   /// namespace can change the annotation, and must not get other kinds of objects created with this user's permissions.
   package static func transferJob(in annotation: String) -> String? {
     guard let object = try? JSONSerialization.jsonObject(with: Data(annotation.utf8)) as? [String: Any],
@@ -184,7 +185,7 @@ package struct KubernetesManifests {
   private var coordinator: JobManifest {
     JobManifest(
       component: .coordinator, image: image, arguments: ["pod", "coordinator"] + coordinatorOptions, cpus: 1,
-      keyFiles: ["coordinator.key", "allowed"], annotations: annotations, onError: "FailJob",
+      keyFiles: ["coordinator.key", "allowed"], annotations: annotations, podFailureAction: "FailJob",
       specFields: ["backoffLimit: 6", "ttlSecondsAfterFinished: 10"],
       environmentVariable: "{name: XDG_DATA_HOME, value: \(PodFiles.volume.path)}",
       volumeSource: "persistentVolumeClaim: {claimName: volume}", affinity: "{}")
@@ -202,7 +203,7 @@ package struct KubernetesManifests {
     let arguments = connection + files + ["--threads", threads.map(String.init) ?? "$(CPUS)"] + workerOptions
     return JobManifest(
       component: .workers, image: image, arguments: arguments, cpus: threads ?? 1, keyFiles: ["worker.key"],
-      annotations: annotations, onError: "FailIndex",
+      annotations: annotations, podFailureAction: "FailIndex",
       specFields: [
         "suspend: true", "completionMode: Indexed", "completions: \(workerCount)", "parallelism: \(workerCount)",
         "backoffLimitPerIndex: \(WorkerSlot.maxConsecutiveFailures - 1)", "ttlSecondsAfterFinished: 60",

@@ -15,7 +15,8 @@ struct KubernetesRecord: Codable {
     /// The Jobs have to end, on request or for the given reason, and the results have to be fetched.
     case stopping(failure: String?)
 
-    /// The Jobs have ended, and the results have to be fetched. Kubernetes soon deletes the reason of a failure.
+    /// The Jobs have ended, and the results have to be fetched. The reason for a failure is stored, since
+    /// Kubernetes deletes it soon.
     case ended(failure: String?)
 
     /// The directory has all results, and the objects have to be deleted.
@@ -47,7 +48,7 @@ struct KubernetesRecord: Codable {
   /// Returns `nil` if the directory has no record. Throws `HeatsweepError` if it is damaged.
   static func read(in directory: URL) throws -> KubernetesRecord? {
     let file = file(in: directory)
-    let fix = "restore it, or remove it to go on with the results that are here"
+    let fix = "restore it, or remove it to continue with the local results"
     guard let record = try JSONDecoder().decodeIfPresent(Self.self, at: file, fix: fix) else { return nil }
     // A directory from someone else must not name other objects of the user.
     guard KubernetesSubmission.isName(record.submission.name) else {
@@ -69,7 +70,7 @@ struct KubernetesRecord: Codable {
   }
 
   /// Returns whether a directory is the one that was submitted, perhaps moved, and not a copy of it.
-  func isOriginal(_ directory: URL) -> Bool {
+  func isSubmittedDirectory(_ directory: URL) -> Bool {
     if path == directory.path || inode == directory.inode { return true }
     // A move to another disk differs from a copy only in that the original no longer exists.
     return host == ProcessInfo.processInfo.hostName

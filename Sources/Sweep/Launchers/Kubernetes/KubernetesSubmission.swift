@@ -5,7 +5,7 @@ import Foundation
 import Logging
 import Terminal
 
-/// The objects of one launch of a study on a cluster: finds them, waits for them, and deletes them.
+/// The objects of one submission of a study on a cluster: finds them, waits for them, and deletes them.
 ///
 /// Each step starts from the current state of the cluster, so that it can be repeated after a `KubernetesError`.
 package struct KubernetesSubmission: Codable {
@@ -61,9 +61,11 @@ package struct KubernetesSubmission: Codable {
   /// - Throws: `HeatsweepError` if a pod cannot start.
   func startWorkers(count: Int, _ progress: StepProgress) throws {
     try setMutualOwners()
-    guard try !wait(for: .coordinator, progress).objects.hasEnded else { return }
+    let coordinatorStart = try wait(for: .coordinator, progress)
+    guard !coordinatorStart.objects.hasEnded else { return }
     try patch(.workers, #"{"spec": {"suspend": false, "parallelism": \#(count), "completions": \#(count)}}"#)
-    guard case .limited(let allowed) = try wait(for: .workers, progress).state, allowed < count else { return }
+    let workersStart = try wait(for: .workers, progress)
+    guard case .limitedByQuota(let allowed) = workersStart.state, allowed < count else { return }
     try startWorkers(count: allowed, progress)
     Logger.console.warning("the quota of \(kubectl) has room for \(allowed) of \(count.counted("worker"))")
   }
@@ -76,20 +78,20 @@ package struct KubernetesSubmission: Codable {
 
   /// Returns the name of a pod that mounts the volume. The coordinator must not be running.
   ///
-  /// A pod of a previous attempt is reused, since it may have waited long for its node. It exits when it is idle.
-  func transferPod(timeout: Duration?, _ progress: StepProgress) throws -> String {
+  /// A pod of a previous attempt is reused, since it may have waited long for its node. Pods exit after an idle timeout.
+  func transferPod(waitsIndefinitely: Bool, _ progress: StepProgress) throws -> String {
     let found = try objects()
     let annotation = found.claim?.metadata.annotations?[KubernetesManifests.transferAnnotation]
     guard let manifest = annotation.flatMap(KubernetesManifests.transferJob) else {
       throw HeatsweepError("\(kubectl): the volume \(name)-volume is gone, or has no Job for transfers")
     }
     // A blocked Job is replaced, since it would retry only after a delay.
-    let isBlocked = found.obstacle(of: .transfer).map { $0.kind != .temporary } ?? false
+    let isBlocked = found.pendingReason(of: .transfer).map { $0.kind != .temporary } ?? false
     if found.hasEnded(.transfer) || isBlocked {
       if found.job(.transfer) != nil { try deleteJobs([.transfer], progress) }
       try kubectl.createIfMissing(manifest)
     }
-    let objects = try wait(for: .transfer, timeout: timeout, progress).objects
+    let objects = try wait(for: .transfer, waitsIndefinitely: waitsIndefinitely, progress).objects
     if let pod = objects.runningPod(of: .transfer) { return pod }
     if let failure = objects.failure(of: .transfer) { throw KubernetesError(failure, isPermanent: true) }
     throw KubernetesError("the pod of the transfer has not started")
@@ -141,32 +143,33 @@ package struct KubernetesSubmission: Codable {
 
   /// Polls the cluster until the pods of a Job have started. Throws if they are blocked.
   private func wait(
-    for component: Component, timeout: Duration? = nil, _ progress: StepProgress
+    for component: Component, waitsIndefinitely: Bool = true, _ progress: StepProgress
   ) throws -> (state: SubmissionObjects.StartState, objects: SubmissionObjects) {
-    var last: (obstacle: SubmissionObjects.Obstacle.Kind?, podCount: Int) = (nil, 0)
+    var last: (reason: SubmissionObjects.PendingReason.Kind?, podCount: Int) = (nil, 0)
     var lastChange = ContinuousClock.now
     while true {
       let objects = try objects()
-      let obstacle = objects.obstacle(of: component)
-      let current = (obstacle?.kind, objects.activeCount(of: component))
+      let reason = objects.pendingReason(of: component)
+      let current = (reason?.kind, objects.activeCount(of: component))
       if current != last { lastChange = .now }
       last = current
-      let state = objects.startState(of: component, unchangedFor: .now - lastChange, timeout: timeout)
-      if case .blocked(let obstacle) = state { throw error(for: obstacle, of: component) }
+      let state = objects.startState(of: component, unchangedFor: .now - lastChange, waitsIndefinitely: waitsIndefinitely)
+      if case .blocked(let reason) = state { throw error(for: reason, of: component) }
       guard state == .waiting else { return (state, objects) }
-      let reason = obstacle.flatMap { $0.kind == .temporary ? ": \($0.reason)" : nil } ?? ""
-      let hasStalled = .now - lastChange >= KubernetesTiming.obstacleGracePeriod
+      let detail = reason.flatMap { $0.kind == .temporary ? ": \($0.message)" : nil } ?? ""
+      let hasStalled = .now - lastChange >= KubernetesTiming.pendingGracePeriod
       let interval = hasStalled ? KubernetesTiming.queryInterval : KubernetesTiming.shortQueryInterval
-      try progress.pause(for: interval, showing: "Waiting for the \(component) to start\(reason)")
+      try progress.pause(for: interval, showing: "Waiting for the \(component) to start\(detail)")
     }
   }
 
-  /// A blocked transfer can be repeated, whereas a blocked coordinator or worker fails a new study.
-  private func error(for obstacle: SubmissionObjects.Obstacle, of component: Component) -> any Error {
-    let problem = "pod of the \(component) cannot start: \(obstacle.reason)"
+  /// Returns a `KubernetesError` for a transfer, which can be repeated later. For the coordinator and the workers,
+  /// returns a `HeatsweepError`, which makes a new submission fail.
+  private func error(for reason: SubmissionObjects.PendingReason, of component: Component) -> any Error {
+    let problem = "pod of the \(component) cannot start: \(reason.message)"
     guard component == .transfer else {
-      return HeatsweepError("\(kubectl): a \(problem)\(obstacle.fix.map { "; \($0)" } ?? "")")
+      return HeatsweepError("\(kubectl): a \(problem)\(reason.fix.map { "; \($0)" } ?? "")")
     }
-    return KubernetesError("the \(problem)", isPermanent: obstacle.kind != .temporary, fix: obstacle.fix)
+    return KubernetesError("the \(problem)", isPermanent: reason.kind != .temporary, fix: reason.fix)
   }
 }

@@ -2,10 +2,10 @@ import Foundation
 
 /// The timeouts and polling intervals for Kubernetes on the user's machine.
 package enum KubernetesTiming {
-  /// Tests divide all times by this number, since a call that hangs would cost each of them a minute.
+  /// The divisor of all times. Tests set it, since a call that hangs would cost each of them a minute.
   private static let speedup = max(1, Int(ProcessInfo.processInfo.environment["HEATSWEEP_TEST_SPEEDUP"] ?? "") ?? 1)
 
-  /// The time between two queries of a command that follows a study.
+  /// The time between two queries of a command that monitors a study.
   static let queryInterval = Duration.seconds(3) / speedup
 
   /// The time between two queries of a command that waits for a pod.
@@ -17,14 +17,19 @@ package enum KubernetesTiming {
   /// The time without data after which a copy fails. A slow volume needs a while to store a large file.
   static let idleTimeout = Duration.seconds(90) / speedup
 
-  /// The time for which an obstacle is ignored. An image pull may fail once, and a quota is updated with a delay.
-  static let obstacleGracePeriod = Duration.seconds(15) / speedup
+  /// The time for which a `PendingReason` is ignored, since an image pull may fail once, and quotas lag behind.
+  static let pendingGracePeriod = Duration.seconds(15) / speedup
 
-  /// The time for a pod to start or end without a known obstacle. It exceeds the grace period of the pods.
+  /// The time for a pod to start or end without a known `PendingReason`. It exceeds the grace period of the pods.
   static let podTimeout = Duration.seconds(150) / speedup
 
   /// The pauses between the attempts of a step. Together they cover an outage of two minutes.
   static let retryDelays = [1, 2, 4, 8, 15, 30, 30, 30].map { Duration.seconds($0) / speedup }
+
+  /// The `retryDelays`, of which the last one is repeated forever.
+  static var endlessRetryDelays: some Sequence<Duration> {
+    (0...).lazy.map { retryDelays[min($0, retryDelays.count - 1)] }
+  }
 
   /// Waits, and calls `checkInterruption` often.
   package static func pause(for duration: Duration, _ checkInterruption: () throws -> Void) rethrows {

@@ -21,9 +21,10 @@ package struct StepProgress {
     try KubernetesTiming.pause(for: duration) { try show(text) }
   }
 
-  /// Repeats a step for two minutes while it throws a `KubernetesError` that is not permanent.
-  func retrying(_ step: () throws -> Void) throws {
-    for delay in KubernetesTiming.retryDelays {
+  /// Repeats a step after each of the delays, as long as it throws a `KubernetesError` that is not permanent.
+  func retrying(after delays: some Sequence<Duration> = KubernetesTiming.retryDelays, _ step: () throws -> Void) throws
+  {
+    for delay in delays {
       do {
         return try step()
       } catch let error as KubernetesError where !error.isPermanent {
@@ -31,17 +32,5 @@ package struct StepProgress {
       }
     }
     try step()
-  }
-
-  /// Repeats a step as long as it throws any `KubernetesError`.
-  func retryingForever(_ step: () throws -> Void) throws {
-    let delays = KubernetesTiming.retryDelays
-    for attempt in 0... {
-      do {
-        return try step()
-      } catch let error as KubernetesError {
-        try pause(for: delays[min(attempt, delays.count - 1)], showing: "\(error.reason); retrying")
-      }
-    }
   }
 }

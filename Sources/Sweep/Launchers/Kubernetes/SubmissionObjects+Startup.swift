@@ -2,29 +2,30 @@ extension SubmissionObjects {
   /// The progress of the pods of a Job that a command waits for.
   enum StartState: Equatable {
     case waiting
+    case startedOrEnded
 
-    /// The pods have started, or there is no reason to wait for them any longer.
-    case finished
+    /// The pods have not started in time, for no known reason.
+    case timedOut
 
     /// The namespace's quota admits only some of the workers.
-    case limited(workerCount: Int)
+    case limitedByQuota(workerCount: Int)
 
-    case blocked(Obstacle)
+    case blocked(PendingReason)
   }
 
   /// - Parameters:
-  ///   - time: the time for which the Job has had the same number of active pods and the same kind of obstacle.
-  ///   - timeout: the limit of `time` without any obstacle; `nil` to wait for a node or a volume without a limit.
-  func startState(of component: Component, unchangedFor time: Duration, timeout: Duration?) -> StartState {
-    let obstacle = obstacle(of: component)
+  ///   - time: the time for which the Job has had the same number of active pods and the same kind of `PendingReason`.
+  ///   - waitsIndefinitely: whether to wait without a time limit, unless waiting cannot help.
+  func startState(of component: Component, unchangedFor time: Duration, waitsIndefinitely: Bool) -> StartState {
+    let reason = pendingReason(of: component)
     let count = activeCount(of: component)
-    if component == .workers, obstacle?.kind == .quota, count > 0, time >= KubernetesTiming.queryInterval {
-      return .limited(workerCount: count)
+    if component == .workers, reason?.kind == .quota, count > 0, time >= KubernetesTiming.queryInterval {
+      return .limitedByQuota(workerCount: count)
     }
-    if hasStartedOrEnded(component) { return .finished }
-    guard let obstacle else { return timeout.map { time >= $0 ? .finished : .waiting } ?? .waiting }
-    let isWorthWaiting = obstacle.kind == .temporary && timeout == nil
-    return isWorthWaiting || time < KubernetesTiming.obstacleGracePeriod ? .waiting : .blocked(obstacle)
+    if hasStartedOrEnded(component) { return .startedOrEnded }
+    if waitsIndefinitely, reason == nil || reason?.kind == .temporary { return .waiting }
+    guard let reason else { return time < KubernetesTiming.podTimeout ? .waiting : .timedOut }
+    return time < KubernetesTiming.pendingGracePeriod ? .waiting : .blocked(reason)
   }
 
   private func hasStartedOrEnded(_ component: Component) -> Bool {
@@ -39,8 +40,9 @@ extension SubmissionObjects {
   /// Whether all pods of the workers exist, and one has started or they only wait for capacity.
   private var haveWorkersStarted: Bool {
     let pods = pods(of: .workers)
-    let obstacle = obstacle(of: .workers)?.kind
-    guard pods.count >= job(.workers)?.spec?.parallelism ?? 1, obstacle != .quota else { return false }
-    return obstacle == .temporary || pods.contains { $0.isRunning || $0.failure != nil }
+    let reason = pendingReason(of: .workers)?.kind
+    let requestedCount = job(.workers)?.spec?.parallelism ?? 1
+    guard pods.count >= requestedCount, reason != .quota else { return false }
+    return reason == .temporary || pods.contains { $0.isRunning || $0.failure != nil }
   }
 }

@@ -3,16 +3,16 @@ import Coordination
 
 /// A snapshot of the Kubernetes objects of a submission, which shows whether its Jobs run, have ended or are blocked.
 package struct SubmissionObjects {
-  /// The Jobs of a study.
+  /// A Job of a study, by the value of its label `app.kubernetes.io/component`.
   package enum Component: String, CaseIterable, Sendable {
     case coordinator, workers
 
-    /// The Job whose pod gives access to the volume before and after the coordinator's.
+    /// The Job whose pod gives access to the volume before and after the coordinator runs.
     case transfer
   }
 
   /// A reason why a pod does not start.
-  package struct Obstacle: Equatable {
+  package struct PendingReason: Equatable {
     package enum Kind: Sendable {
       /// Waiting may help, as for a free node.
       case temporary
@@ -24,15 +24,15 @@ package struct SubmissionObjects {
     }
 
     package let kind: Kind
-    package let reason: String
+    package let message: String
 
     /// A suggested change of the options of `run`; `nil` if none is known.
     let fix: String?
 
-    init(_ kind: Kind, _ reason: String, fix: String? = nil) {
+    init(_ kind: Kind, _ message: String, fix: String? = nil) {
       self.fix = fix
       self.kind = kind
-      self.reason = reason.sanitized(maxLength: 900)
+      self.message = message.sanitized(maxLength: 900)
     }
   }
 
@@ -97,9 +97,9 @@ package struct SubmissionObjects {
   }
 
   /// Returns the most severe reason why pods of a Job do not start; `nil` if none is known.
-  package func obstacle(of component: Component) -> Obstacle? {
-    let obstacles = [podCreationObstacle(of: component)].compactMap(\.self) + pods(of: component).compactMap(obstacle)
-    return obstacles.first { $0.kind != .temporary } ?? obstacles.first
+  package func pendingReason(of component: Component) -> PendingReason? {
+    let reasons = [podCreationFailure(of: component)].compactMap(\.self) + pods(of: component).compactMap(pendingReason)
+    return reasons.first { $0.kind != .temporary } ?? reasons.first
   }
 
   package var queue: BatchQueue {
@@ -114,11 +114,11 @@ package struct SubmissionObjects {
     let tasks = pods(of: component).filter { !$0.hasFailed || $0.failure != nil }.map { pod in
       BatchQueue.Entry(
         role: role, job: job.name, state: pod.isDeleted ? "terminating" : pod.status?.phase?.lowercased() ?? "unknown",
-        reason: pod.failure ?? obstacle(of: pod)?.reason, node: role == .coordinator ? pod.spec?.nodeName : nil)
+        reason: pod.failure ?? pendingReason(of: pod)?.message, node: role == .coordinator ? pod.spec?.nodeName : nil)
     }
     let state = job.spec?.suspend == true ? "suspended" : "waiting"
     let missing = BatchQueue.Entry(
-      role: role, job: job.name, state: state, reason: podCreationObstacle(of: component)?.reason)
+      role: role, job: job.name, state: state, reason: podCreationFailure(of: component)?.message)
     return tasks + Array(repeating: missing, count: max(0, (job.spec?.parallelism ?? 1) - tasks.count))
   }
 
@@ -132,41 +132,41 @@ package struct SubmissionObjects {
   }
 
   /// Returns the last event of an object that reports a problem.
-  private func lastProblem(of object: KubernetesObject) -> KubernetesObject? {
+  private func lastWarningEvent(of object: KubernetesObject) -> KubernetesObject? {
     all.filter { $0.kind == "Event" && $0.involvedObject?.uid == object.metadata.uid }
       .filter { ($0.type == "Warning" && $0.reason != "FailedScheduling") || $0.reason == "FailedBinding" }
       .max { $0.lastTimestamp ?? "" < $1.lastTimestamp ?? "" }
   }
 
   /// Returns the reason why the API server rejects the pods of a Job.
-  private func podCreationObstacle(of component: Component) -> Obstacle? {
+  private func podCreationFailure(of component: Component) -> PendingReason? {
     // Events are kept for an hour, so one that is older than the last change of the pods is outdated.
     let changes = pods(of: component).compactMap {
       $0.containerState(named: "terminated")?.finishedAt ?? $0.metadata.creationTimestamp
     }
-    guard lacksPods(component), let event = job(component).flatMap(lastProblem), event.reason == "FailedCreate",
+    guard lacksPods(component), let event = job(component).flatMap(lastWarningEvent), event.reason == "FailedCreate",
       event.lastTimestamp ?? "" >= changes.max() ?? ""
     else { return nil }
     // The name of the pod differs in each attempt.
     let reason = (event.message ?? "").replacing(/^.*Error creating: (pods "[^"]*" is forbidden: )?/, with: "")
-    guard reason.hasPrefix("exceeded quota") else { return Obstacle(.permanent, reason, fix: "adapt it with --patch") }
-    return Obstacle(.quota, reason, fix: "free some of the quota, or ask for less with --patch")
+    guard reason.hasPrefix("exceeded quota") else { return PendingReason(.permanent, reason, fix: "adapt it with --patch") }
+    return PendingReason(.quota, reason, fix: "free some of the quota, or ask for less with --patch")
   }
 
-  private func obstacle(of pod: KubernetesObject) -> Obstacle? {
+  private func pendingReason(of pod: KubernetesObject) -> PendingReason? {
     guard pod.isPending else { return nil }
     // This matches reasons such as ErrImagePull, ImagePullBackOff and CreateContainerConfigError.
     if let waiting = pod.containerState(named: "waiting"), let reason = waiting.reason, reason.contains(/Err|Image/) {
       let fix = reason.contains("Image") ? "check --image, or add `imagePullSecrets` with --patch" : nil
-      return Obstacle(.permanent, waiting.message ?? reason, fix: fix)
+      return PendingReason(.permanent, waiting.message ?? reason, fix: fix)
     }
-    if let claim, claim.isPending, let event = lastProblem(of: claim), let message = event.message {
+    if let claim, claim.isPending, let event = lastWarningEvent(of: claim), let message = event.message {
       let hasNoClass = event.reason == "FailedBinding" || message.contains(/storageclass.* not found/)
-      guard hasNoClass else { return Obstacle(.temporary, "no volume: \(message)") }
-      return Obstacle(.permanent, "no volume: \(message)", fix: "set `storageClassName` with --patch")
+      guard hasNoClass else { return PendingReason(.temporary, "no volume: \(message)") }
+      return PendingReason(.permanent, "no volume: \(message)", fix: "set `storageClassName` with --patch")
     }
-    let message = pod.condition("PodScheduled", is: "False")?.message ?? lastProblem(of: pod)?.message
+    let message = pod.condition("PodScheduled", is: "False")?.message ?? lastWarningEvent(of: pod)?.message
     // The scheduler's details about preemption are removed.
-    return message.map { Obstacle(.temporary, $0.replacing(/\.? (no new claims|preemption:).*/, with: "")) }
+    return message.map { PendingReason(.temporary, $0.replacing(/\.? (no new claims|preemption:).*/, with: "")) }
   }
 }

@@ -1,0 +1,218 @@
+import Coordination
+import Files
+import Foundation
+import Logging
+import Processes
+import Terminal
+
+/// Fetches the results and deletes the cluster's objects. Any command can continue from any phase of the
+/// `KubernetesRecord`.
+extension KubernetesJobs {
+  /// Copies the results so far from the running coordinator, unless the output directory has all of them.
+  package func fetchSnapshot() throws {
+    // The first check avoids creating a lock file for a study that is not on Kubernetes.
+    guard try activeName != nil else { return }
+    try withLock { progress in
+      guard try activeName != nil else { return }
+      let (kubectl, pod) = try coordinatorPod()
+      try download(from: pod, kubectl, progress)
+    }
+  }
+
+  /// Whether the cluster may have objects of the study, and no command is transferring it.
+  package var needsCleanup: Bool { (try? record()) != nil && FileLock.holder(lockPath) == nil }
+
+  /// Makes one attempt to fetch the results if the Jobs have ended, and to delete what is left on the cluster. Does
+  /// nothing while another command transfers the study.
+  /// - Returns: whether this call has fetched the results.
+  /// - Throws: `KubernetesError` if a later attempt may succeed.
+  @discardableResult package func fetchIfEnded() throws -> Bool {
+    guard try record() != nil, let lock = try FileLock.acquire(lockPath) else { return false }
+    defer { withExtendedLifetime(lock) {} }
+    let hasFetched = try withProgress(fetchResultsIfEnded)
+    do {
+      try deleteUnneededObjects()
+    } catch let error as KubernetesError {
+      // The directory has all results, so objects that could not be deleted are only worth a warning.
+      Logger.console.warning("\(error)")
+    }
+    return hasFetched
+  }
+
+  @discardableResult package func cancel() throws -> Bool {
+    guard try record() != nil else { return false }
+    do {
+      try withLock { progress in
+        try progress.retrying {
+          try requestStop()
+          try fetchAndDeleteIfEnded(progress)
+        }
+      }
+    } catch let error as KubernetesError where error.fix == nil {
+      throw KubernetesError(error.reason, fix: "the study is still running. To stop it, run again: \(commandLine("stop"))")
+    }
+    return true
+  }
+
+  /// Makes the next `fetchIfEnded` end the Jobs, and keeps the reason for `status`.
+  package func fail(reason: String) throws {
+    try withLock { _ in
+      guard let record = try record(), record.phase == .submitted else { return }
+      try record.write(phase: .stopping(failure: reason.sanitized(maxLength: 1000)), in: directory)
+    }
+  }
+
+  package func cleanUpPreviousSubmission() throws {
+    guard try record() != nil else { return }
+    try withLock { progress in try progress.retrying { try fetchAndDeleteIfEnded(progress) } }
+    guard try record() != nil else { return }
+    try requireNoCoordinator(in: queue())
+    throw HeatsweepError("\(directory.path): the study is still on Kubernetes; see: \(commandLine("status"))")
+  }
+
+  /// Discards the record of a submission whose objects were deleted. The directory keeps the results that it has.
+  package func discardRecord(of submission: KubernetesSubmission) throws {
+    guard (try? self.submission)?.name == submission.name else { return }
+    try withLock { _ in
+      guard try self.submission?.name == submission.name else { return }
+      unlink(failurePath)
+      KubernetesRecord.remove(in: directory)
+    }
+  }
+
+  private func requestStop() throws {
+    guard let record = try record(), record.phase == .submitted else { return }
+    let objects = try record.submission.objects()
+    guard !objects.hasEnded else { return }
+    try requireOwnership(record, objects)
+    try record.write(phase: .stopping(failure: nil), in: directory)
+  }
+
+  private func fetchAndDeleteIfEnded(_ progress: StepProgress) throws {
+    _ = try fetchResultsIfEnded(progress)
+    try deleteUnneededObjects()
+  }
+
+  /// Advances the record to the phase `fetched` unless the Jobs are still running. Returns whether it has done so.
+  private func fetchResultsIfEnded(_ progress: StepProgress) throws -> Bool {
+    try recordEndOfJobs()
+    guard let record = try record() else { return false }
+    switch record.phase {
+    case .submitting, .submitted, .fetched: return false
+    case .stopping(let failure):
+      try fetchResults(of: record, progress)
+      // The reason for the stop replaces any failure that the coordinator has written while it was stopped.
+      try storeFailure(failure)
+    case .ended(let failure):
+      try fetchResults(of: record, progress)
+      // Unless Kubernetes has reported a failure, the failure file from the volume is kept.
+      if let failure { try storeFailure(failure) }
+    }
+    try record.write(phase: .fetched, in: directory)
+    return true
+  }
+
+  private func recordEndOfJobs() throws {
+    guard let record = try record(), record.phase == .submitted else { return }
+    let objects = try record.submission.objects()
+    guard objects.hasEnded else { return }
+    try requireVolume(of: record.submission, in: objects)
+    let failure = objects.failure(of: .coordinator) ?? objects.failure(of: .workers)
+    try record.write(phase: .ended(failure: failure), in: directory)
+  }
+
+  /// Ends the Jobs, and downloads the study from the volume.
+  private func fetchResults(of record: KubernetesRecord, _ progress: StepProgress) throws {
+    let submission = record.submission
+    let fix = "the volume keeps the results. To fetch them, run: \(commandLine("status")) --watch"
+    try recordingError(in: record, fix: fix) {
+      let objects = try submission.objects()
+      try requireVolume(of: submission, in: objects)
+      if !objects.hasEnded {
+        try requireOwnership(record, objects)
+        try submission.stopWorkers(progress)
+      }
+      try submission.deleteJobs([.coordinator, .workers], progress)
+      let pod = try submission.transferPod(waitsIndefinitely: false, progress)
+      try download(from: pod, submission.kubectl, progress)
+    }
+    // If the directory was moved during the download, it may lack results, so the volume has to be kept.
+    guard try self.record() != nil else {
+      throw HeatsweepError("\(directory.path): was moved or deleted; to find its study, run: heatsweep list")
+    }
+  }
+
+  private func download(from pod: String, _ kubectl: Kubectl, _ progress: StepProgress) throws {
+    try progress.show("Listing the results")
+    try kubectl.execute(["pod", "send"], in: pod) { stream in
+      try StudyCopy(of: directory).receive(from: stream, progress: progress.showingCopy(of: "the results"))
+    }
+  }
+
+  private func storeFailure(_ failure: String?) throws {
+    if let failure {
+      try DurableFile.write(Data(failure.utf8), to: failurePath)
+    } else {
+      unlink(failurePath)
+    }
+  }
+
+  /// Deletes the objects of a submission that was interrupted, or whose results were fetched.
+  private func deleteUnneededObjects() throws {
+    guard let record = try record(), !record.phase.isOnVolume else { return }
+    let name = record.submission.name
+    let fix = "all results are here. To delete \(name) on the cluster, run: \(commandLine("stop"))"
+    try recordingError(in: record, fix: fix) { try deleteObjects(of: record) }
+    if record.phase == .submitting {
+      Logger.console.notice("the submission of \(name) to Kubernetes was interrupted, and was rolled back")
+    }
+  }
+
+  /// Performs a step. If the cluster fails, stores the reason for `status`, and throws the error with a fix.
+  private func recordingError(in record: KubernetesRecord, fix: String, _ step: () throws -> Void) throws {
+    do {
+      try step()
+    } catch let error as KubernetesError {
+      try record.write(phase: record.phase, problem: error.reason, in: directory)
+      throw KubernetesError(error.reason, isPermanent: error.isPermanent, fix: fix)
+    }
+  }
+
+  /// Deletes the record, and all objects unless they belong to another directory. The volume must have no new results.
+  func deleteObjects(of record: KubernetesRecord) throws {
+    let submission = record.submission
+    if try owns(record, submission.objects()) {
+      try submission.deleteAll()
+    } else {
+      Logger.console.notice(
+        "this is a copy of \(record.path.firstLine), for which \(submission.name) is kept; see 'heatsweep list'")
+    }
+    KubernetesRecord.remove(in: directory)
+  }
+
+  /// Throws if the volume is missing. Missing Jobs then do not mean that the study has ended, since the context's name
+  /// may now refer to another cluster.
+  private func requireVolume(of submission: KubernetesSubmission, in objects: SubmissionObjects) throws {
+    guard objects.claim == nil else { return }
+    throw HeatsweepError(
+      """
+      \(directory.path): its volume \(submission.name)-volume is not in \(submission.kubectl); check KUBECONFIG. \
+      If it was deleted, continue with the local results: \(commandLine("remove"))
+      """)
+  }
+
+  /// Returns whether this user has submitted the objects, from this directory.
+  private func owns(_ record: KubernetesRecord, _ objects: SubmissionObjects) throws -> Bool {
+    guard record.isSubmittedDirectory(directory) else { return false }
+    return try objects.owner.map { try $0 == record.submission.kubectl.user() } ?? true
+  }
+
+  private func requireOwnership(_ record: KubernetesRecord, _ objects: SubmissionObjects) throws {
+    guard try !owns(record, objects) else { return }
+    throw HeatsweepError(
+      """
+      \(directory.path): only \(objects.owner?.firstLine ?? "its owner") can stop the study, in \
+      \(record.path.firstLine); see 'heatsweep list'
+      """)
+  }
+}
