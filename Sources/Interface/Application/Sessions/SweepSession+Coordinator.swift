@@ -30,18 +30,18 @@ extension SweepSession {
     let tensorBoard = settings.contains(.tensorboard) ? [TensorBoardWriter.observer(of: directory)] : []
     return try Coordinator.make(
       for: studyRun.sweep, in: directory, options: options, observers: observers + tensorBoard,
-      launcher: sshLauncher ?? slurmJobs.map(SlurmLauncher.init))
+      launcher: sshLauncher, monitor: slurmJobs.map(SlurmMonitor.init))
   }
 }
 
 extension Coordinator {
   /// Creates a coordinator that writes the logs of its directory.
   ///
-  /// With a launcher and without an endpoint, it listens on the port of the directory's previous coordinator, so that
-  /// running workers can reconnect, or on any free port if that one is taken.
+  /// With remote workers and without an endpoint, it listens on the port of the directory's previous coordinator, so
+  /// that running workers can reconnect, or on any free port if that one is taken.
   static func make(
     for sweep: Sweep, in directory: URL, options: CoordinatorOptions, observers: [any StudyObserver],
-    launcher: (any Launcher)?
+    launcher: (any Launcher)?, monitor: (any WorkerMonitor)? = nil
   ) throws -> Coordinator {
     let logs: [any StudyObserver] = [
       PlainDisplay(write: StudyLogs(of: directory).appendToStudy), TrialLogWriter(directory: directory),
@@ -52,10 +52,10 @@ extension Coordinator {
       options.endpoint = endpoint
       return try Coordinator(
         sweep: sweep, directory: directory, options: options, observers: logs + observers,
-        launchers: launcher.map { [$0] } ?? [])
+        launchers: launcher.map { [$0] } ?? [], monitor: monitor)
     }
 
-    guard launcher != nil, options.endpoint == nil else { return try listen(at: options.endpoint) }
+    guard launcher != nil || monitor != nil, options.endpoint == nil else { return try listen(at: options.endpoint) }
     if case .listening(let previous)? = try? EndpointFile(directory: directory).read(),
       case .tcp(_, let port)? = previous.last?.transport
     {

@@ -65,14 +65,15 @@ extension Coordinator {
   }
 
   func pollLaunchers() throws {
+    let monitors: [any WorkerMonitor] = launchers.filter(\.hasWorkers) + [monitor].compactMap(\.self)
     // Failures are checked before polling, so that the events that led to a failure are published first.
     if !stateMachine.isComplete, !isInterrupted, stateMachine.workers.isEmpty, !launchers.contains(where: \.isRunning) {
       // The study fails only if no launcher can start workers any more.
-      let failures = launchers.filter(\.hasWorkers).map(\.failure)
+      let failures = monitors.map(\.failure)
       if !failures.contains(nil), let failure = failures.first ?? nil { throw HeatsweepError(failure) }
     }
-    for launcher in launchers {
-      for event in try launcher.poll(at: now) {
+    for monitor in monitors {
+      for event in try monitor.poll(at: now) {
         switch event {
         case .workerExited(let identity, let description, let crash):
           step(.workerExited(identity, description: description, crash: crash))

@@ -36,6 +36,7 @@ package final class Coordinator {
 
   let localLauncher: LocalLauncher
   let launchers: [any Launcher]
+  let monitor: (any WorkerMonitor)?
   var stateMachine: CoordinatorStateMachine
   var pendingActions = CoordinatorActions()
   package internal(set) var status: StudyStatus
@@ -62,14 +63,15 @@ package final class Coordinator {
   /// The current time in seconds since 1970.
   var time: Double { (startTime + now / .seconds(1)).rounded(places: 3) }
 
-  /// Throws `HeatsweepError` or `ZeroMQError`. `launchers` are for other machines.
+  /// Throws `HeatsweepError` or `ZeroMQError`. `launchers` are for other machines, `monitor` for a batch system.
   package init(
     sweep: Sweep, directory: URL, options: CoordinatorOptions, observers: [any StudyObserver],
-    launchers: [any Launcher] = []
+    launchers: [any Launcher] = [], monitor: (any WorkerMonitor)? = nil
   ) throws {
     self.directory = directory
     self.options = options
     self.observers = observers
+    self.monitor = monitor
     // Checked before anything is written.
     try options.endpoint?.requirePrivate()
     try directory.makeDirectory()

@@ -1,12 +1,18 @@
 import Coordination
 
-/// Starts and restarts workers for a coordinator. Used only on the coordinator's thread, so no method may block.
-package protocol Launcher: AnyObject {
+/// Observes workers for a coordinator. Used only on the coordinator's thread, so no method may block.
+package protocol WorkerMonitor: AnyObject {
+  /// Returns the events since the last call. A launcher also starts workers. Called several times per second.
+  func poll(at now: Duration) throws -> [LauncherEvent]
+
+  /// The reason why no more workers can be started; `nil` if workers can be started, or if none were requested.
+  var failure: String? { get }
+}
+
+/// A monitor that starts, restarts and stops its workers itself, instead of leaving that to a batch system.
+package protocol Launcher: WorkerMonitor {
   /// - Parameter endpoint: the coordinator's endpoint with its actual port.
   func start(endpoint: String) throws
-
-  /// Starts workers that are due, and returns the events since the last call. Called several times per second.
-  func poll(at now: Duration) throws -> [LauncherEvent]
 
   /// Starts no more workers, and stops those on other machines. If all trials are finished, files there are no longer
   /// needed. `poll` must be called until `isRunning` is false.
@@ -20,10 +26,6 @@ package protocol Launcher: AnyObject {
   func handle(_ event: Event)
 
   var isRunning: Bool { get }
-
-  /// The reason why no more workers can be started; `nil` if workers can be started, or if none were requested.
-  var failure: String? { get }
-
   var hasWorkers: Bool { get }
 
   /// Whether workers on other machines may wait for the next coordinator if this one gets SIGTERM.
@@ -38,15 +40,4 @@ package enum LauncherEvent {
   case formerWorkerEnded(name: String)
 
   case notification(Event)
-}
-
-/// The defaults suit a launcher whose workers are started and stopped by a batch system.
-extension Launcher {
-  package var hasWorkers: Bool { true }
-  package var keepsWorkersOnTermination: Bool { true }
-  package var isRunning: Bool { false }
-  package func start(endpoint: String) {}
-  package func stop(isComplete: Bool, at now: Duration) {}
-  package func kill() {}
-  package func handle(_ event: Event) {}
 }

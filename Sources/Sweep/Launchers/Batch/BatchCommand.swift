@@ -27,7 +27,7 @@ final class BatchCommand {
 
   /// Returns an error with the messages of a failed command, in one line.
   static func error(of name: String, _ status: ExitStatus, messages: String) -> HeatsweepError {
-    // The log lines of kubectl repeat its error.
+    // The log lines, warnings and exit notice of kubectl are dropped, since they add nothing to its error.
     let lines = messages.split(whereSeparator: \.isNewline)
       .filter { !$0.starts(with: /[EIW]\d{4} |Warning: |command terminated with exit code 1$/) }
       .map { $0.trimmingPrefix("\(name): ").trimmingPrefix(/[Ee]rror:\s/) }

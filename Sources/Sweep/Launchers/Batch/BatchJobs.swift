@@ -13,12 +13,15 @@ package protocol BatchJobs {
   /// The absolute path of the output directory, without symbolic links.
   var directory: URL { get }
 
-  /// Submits both jobs, or none. The directory must be locked, be prepared, and contain the study.
-  /// - Returns: a line for the user that names the jobs, and a function that lets them start, which is called once the
-  ///   directory is unlocked.
+  /// Submits both jobs, or none. The directory must be locked and contain the study; see `prepareSubmission`.
+  /// - Returns: `line` is a message for the user that names the jobs. `release` lets them start, and has to be called
+  ///   once the directory is unlocked.
   func submit(_ request: Request) throws -> (line: String, release: () throws -> Void)
 
   func queue() throws -> BatchQueue
+
+  /// Returns the status of a coordinator that does not share the output directory; `nil` if the directory has it.
+  func remoteStatus(in queue: BatchQueue) -> StudyStatus?
 
   /// Ends the jobs, and waits until the directory has all that they have computed, including the last checkpoints.
   /// - Returns: whether there were any.
@@ -94,7 +97,7 @@ extension BatchSystem {
   /// The time between two queries. It is long, since all users of a cluster share the scheduler.
   package var queryInterval: Duration { self == .slurm ? .seconds(10) : KubernetesTiming.queryInterval }
 
-  /// Returns the jobs of a directory's last launch; `nil` unless that was on a batch system.
+  /// Returns the jobs of a directory's last run; `nil` unless that was on a batch system.
   package static func submittedJobs(of directory: URL) -> (any BatchJobs)? {
     let candidates: [any BatchJobs] = [KubernetesJobs(directory: directory), SlurmJobs(directory: directory)]
     return candidates.first { $0.isSubmitted }

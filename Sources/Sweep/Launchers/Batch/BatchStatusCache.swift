@@ -5,8 +5,6 @@ import Foundation
 package final class BatchStatusCache {
   private struct Query {
     let queue: BatchQueue
-
-    /// `nil` if the coordinator shares the output directory, as on Slurm.
     let remoteStatus: StudyStatus?
 
     /// The stored state at the time of the query. A change of it invalidates the query.
@@ -27,7 +25,7 @@ package final class BatchStatusCache {
   package func status(stored: () throws -> StudyStatus) throws -> StudyStatus {
     var status = try stored()
     guard let jobs = BatchSystem.submittedJobs(of: directory) else { return status }
-    let query = query(jobs, in: status.state)
+    let query = cachedQuery(of: jobs, in: status.state)
     if let remoteStatus = query.remoteStatus {
       status = remoteStatus
     } else if !status.isRunning, !query.queue.contains(.coordinator) {
@@ -43,7 +41,7 @@ package final class BatchStatusCache {
     last = nil
   }
 
-  private func query(_ jobs: any BatchJobs, in state: StudyState) -> Query {
+  private func cachedQuery(of jobs: any BatchJobs, in state: StudyState) -> Query {
     if let last, last.state == state, .now - last.time < jobs.system.queryInterval { return last }
     let queue: BatchQueue
     do {
@@ -51,26 +49,8 @@ package final class BatchStatusCache {
     } catch {
       queue = BatchQueue(jobs.system, error: "\(error)")
     }
-    let query = Query(queue: queue, remoteStatus: (jobs as? KubernetesJobs)?.remoteStatus(in: queue), state: state)
+    let query = Query(queue: queue, remoteStatus: jobs.remoteStatus(in: queue), state: state)
     last = query
     return query
   }
-}
-
-extension StudyStatus {
-  /// - Parameter failure: the reason why the jobs have failed, if they have.
-  package mutating func add(_ queue: BatchQueue, failure: String?) {
-    self.queue = queue
-    // In any other state, a coordinator is running or has recorded how the study has ended.
-    guard state == .stopped || state == .died else { return }
-    if queue.contains(.coordinator) {
-      state = .queued
-    } else if let failure {
-      error = failure
-      if state == .stopped { state = .failed }
-    }
-  }
-
-  /// Whether the study is active on Kubernetes, so that its directory lacks the latest results.
-  package var isOnKubernetes: Bool { isUnderway && queue?.system == .kubernetes }
 }

@@ -42,7 +42,7 @@ package final class SSHLauncher: Launcher {
   }
 
   package var isRunning: Bool { hosts.contains { $0.process != nil } }
-
+  package var hasWorkers: Bool { true }
   package var keepsWorkersOnTermination: Bool { false }
 
   /// Whether each host has a connected worker, or a known reason why it has none.

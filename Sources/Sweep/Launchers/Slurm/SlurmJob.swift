@@ -73,7 +73,7 @@ package struct SlurmJob {
   }
 
   private static let coordinatorStart = #"""
-    # Runs however the script ends. Workers keep their jobs only if the coordinator comes back.
+    # Runs however the script ends. Workers keep their jobs only if the coordinator is requeued.
     heatsweep_finish() {
       local code=$? state reason
       trap '' TERM

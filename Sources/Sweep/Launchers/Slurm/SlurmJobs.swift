@@ -38,6 +38,8 @@ package struct SlurmJobs: BatchJobs {
     return BatchQueue(squeueOutput: try startQuery().wait())
   }
 
+  package func remoteStatus(in queue: BatchQueue) -> StudyStatus? { nil }
+
   /// Cancels workers that have outlived their coordinator.
   package func cleanUpPreviousSubmission() throws {
     // Without Slurm, there is no queue to check. This is probably a copy of the directory on another machine.
@@ -75,7 +77,7 @@ package struct SlurmJobs: BatchJobs {
     return hadJobs
   }
 
-  /// The coordinator is held until it is released, since it needs the directory's lock.
+  /// Submits the coordinator's job on hold (`sbatch --hold`) until `release` is called, since it needs the directory's lock.
   package func submit(_ request: Request) throws -> (line: String, release: () throws -> Void) {
     let (coordinator, workers, count) = request
     do {

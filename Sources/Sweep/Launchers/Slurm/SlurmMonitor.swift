@@ -1,9 +1,9 @@
 import Cluster
 import Foundation
 
-/// The launcher of a coordinator that is itself a Slurm job. It reports changes of the queue, and fails when no job of
-/// a worker is left. Slurm itself starts and stops the workers, which outlive a requeued coordinator.
-package final class SlurmLauncher: Launcher {
+/// Monitors the workers of a coordinator that is itself a Slurm job: reports changes of the queue, and fails when no
+/// job of a worker is left. Slurm starts and stops the workers, which outlive a requeued coordinator.
+package final class SlurmMonitor: WorkerMonitor {
   private enum State {
     case waiting(until: Duration)
     case querying(BatchCommand)
