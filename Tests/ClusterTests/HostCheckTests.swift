@@ -110,12 +110,12 @@ import Testing
   func `workers are counted by GPUs only if the host file and the study allow these`(
     host device: DeviceSetting, study: DeviceSetting, workers: Int
   ) throws {
-    var host = LaunchHost(name: "lab1", address: "lab1")
+    var host = HostSettings(name: "lab1", address: "lab1")
     host.device = device
     host.workersPerGPU = 3
     host.threads = 2
     let facts = try facts("tar yes", "tar yes\nheatsweep-host gpus 2")
-    #expect(facts.defaultWorkers(host.forStudy(on: study)) == workers)
+    #expect(facts.defaultWorkers(host.applyingDevice(study)) == workers)
   }
 
   @Test func `the check script runs on this machine`() throws {
@@ -123,8 +123,8 @@ import Testing
     let directory = FileManager.default.temporaryDirectory.appending(path: name)
     defer { try? FileManager.default.removeItem(at: directory) }
     let account = "export SSH_CONNECTION='10.0.0.1 1 10.0.0.2 22'; printf 'Loading modules... ';"
-    let process = try PipedProcess(["/bin/sh", "-c", "\(account) \(RemoteShell.check.command)"])
-    let script = RemoteShell.check.script(directory: directory.path, digest: bundle.digest, python: "python3")
+    let process = try PipedProcess(["/bin/sh", "-c", "\(account) \(RemoteScript.check.command)"])
+    let script = RemoteScript.check.script(directory: directory.path, digest: bundle.digest, python: "python3")
     process.write(Data("\(script)\n".utf8))
     process.wait()
     let text = process.outputText

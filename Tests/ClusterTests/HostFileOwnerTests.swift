@@ -64,7 +64,7 @@ import Testing
     let launch = folder.appending(path: StudyStore.launchedHostsFileName)
     try Data(Self.changed.utf8).write(to: launch)
     try #require(chmod(launch.path, 0o666) == 0)
-    let error = #expect(throws: DocumentError.self) { try LaunchedHosts(directory: folder).stopWorkers() }
+    let error = #expect(throws: DocumentError.self) { try ActiveHostsFile(directory: folder).stopWorkers() }
     #expect(error?.description.contains("can be written by all users") == true)
   }
 

@@ -33,7 +33,7 @@ import Testing
     #expect(hosts.map(\.name) == ["lab1", "second", "fe80__1_eth0"])
     #expect(hosts[0].user == "alice" && hosts[0].workers == 4 && hosts[0].threads == 1 && !hosts[0].tunnel)
     #expect(hosts[0].directory == "scratch")
-    var second = LaunchHost(name: "second", address: "10.0.0.2")
+    var second = HostSettings(name: "second", address: "10.0.0.2")
     second.user = "bob"
     second.port = 2222
     second.jump = "alice@gate:22,other"
@@ -62,8 +62,8 @@ import Testing
 
   @Test func `a host without settings has the defaults`() throws {
     let hosts = try HostFile.parse(text: "hosts: [lab1]", name: "hosts.yaml")
-    #expect(hosts == [LaunchHost(name: "lab1", address: "lab1")])
-    #expect(hosts[0].workers == nil && hosts[0].directory == LaunchHost.defaultDirectory)
+    #expect(hosts == [HostSettings(name: "lab1", address: "lab1")])
+    #expect(hosts[0].workers == nil && hosts[0].directory == ".local/share/heatsweep")
   }
 
   @Test(arguments: [
@@ -176,7 +176,7 @@ import Testing
 
 @Suite struct SSHCommandTests {
   @Test func `settings become separate arguments of ssh`() {
-    var host = LaunchHost(name: "lab1", address: "lab1.example.org")
+    var host = HostSettings(name: "lab1", address: "lab1.example.org")
     host.user = "alice"
     host.port = 2222
     host.jump = "gate"
@@ -200,7 +200,7 @@ import Testing
     ("127.0.0.1", "10.0.0.1", false, nil),
   ])
   func `workers connect directly if possible`(address: String, client: String?, tunnel: Bool, endpoint: String?) {
-    var host = LaunchHost(name: "a", address: "a")
+    var host = HostSettings(name: "a", address: "a")
     host.tunnel = tunnel
     let route = CoordinatorRoute(
       host: host, coordinatorAddress: (address, 5555), clientAddress: client, remotePort: 20_001)
@@ -210,7 +210,7 @@ import Testing
   }
 
   @Test func `workers behind a jump host use a tunnel`() {
-    var host = LaunchHost(name: "a", address: "a")
+    var host = HostSettings(name: "a", address: "a")
     host.jump = "gate"
     let route = CoordinatorRoute(
       host: host, coordinatorAddress: ("0.0.0.0", 1), clientAddress: "10.0.0.1", remotePort: 20_001)

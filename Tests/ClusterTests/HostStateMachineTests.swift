@@ -15,7 +15,7 @@ import ZeroMQ
   }
 
   private func machine(workers: Int? = 2, mayHaveWorkers: Bool = false) throws -> HostStateMachine {
-    var host = LaunchHost(name: "lab1", address: "lab1")
+    var host = HostSettings(name: "lab1", address: "lab1")
     host.workers = workers
     return HostStateMachine(
       host: host, bundle: try Self.bundle.get(), coordinatorAddress: ("0.0.0.0", 5555), seed: 1,
@@ -105,7 +105,7 @@ import ZeroMQ
   }
 
   @Test func `the suggested login has the port, user and jump host of the host file`() throws {
-    var host = LaunchHost(name: "attic", address: "10.0.0.7")
+    var host = HostSettings(name: "attic", address: "10.0.0.7")
     host.user = "bob"
     host.port = 2222
     host.jump = "gate"
@@ -141,7 +141,7 @@ import ZeroMQ
     _ = machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(6))
     _ = machine.tick(at: .seconds(6))
     // A host without a valid key is retried at once when it gets one.
-    _ = machine.processEnded(with: SSHFailure("no valid key", needsUserAction: true), at: .seconds(6))
+    _ = machine.processFailed(with: SSHFailure("no valid key", needsUserAction: true), at: .seconds(6))
     #expect(machine.phaseName == "waiting" && machine.nextAttempt == .seconds(66))
     #expect(machine.reconnect().isEmpty && machine.tick(at: .seconds(7)) == [.check])
   }
@@ -251,12 +251,13 @@ import ZeroMQ
       try socket.bind("tcp://127.0.0.1:*")
       return socket
     }
-    let clients = try listeners.map { listener in
-      try RawHTTPClient(port: try #require(listener.lastEndpoint.split(separator: ":").last.flatMap { Int($0) }))
+    let ports = try listeners.map { listener in
+      try #require(listener.lastEndpoint.split(separator: ":").last.flatMap { Int($0) })
     }
-    withExtendedLifetime(clients) {
-      for listener in listeners {
-        #expect(ConnectionTable.hasConnection(to: listener.lastEndpoint))
+    let clients = try ports.map { try RawHTTPClient(port: $0) }
+    withExtendedLifetime((listeners, clients)) {
+      for port in ports {
+        #expect(ConnectionTable.hasConnection(toPort: port))
       }
     }
   }
@@ -383,11 +384,7 @@ import ZeroMQ
     #expect(description(machine) == "cannot stop its workers: no route")
     #expect(machine.tick(at: machine.nextAttempt) == [.check])
     let actions = machine.processExited(.exited(0), output: try facts(), errors: "", at: .seconds(9))
-    guard case .startAgent(_, workers: 0) = try #require(actions.first) else {
-      Issue.record("\(actions)")
-      return
-    }
-    #expect(actions.dropFirst() == [.send(.stopAndCleanUp), .statusChanged])
+    #expect(actions == [.startAgent(nil, workers: 0), .send(.stopAndCleanUp), .statusChanged])
     _ = machine.processExited(.exited(0), output: "", errors: "", at: .seconds(9))
     #expect(machine.phase == .stopped)
   }
@@ -418,7 +415,7 @@ import ZeroMQ
   }
 
   @Test func `the port of a tunnel changes only if it is in use`() throws {
-    var host = LaunchHost(name: "lab1", address: "lab1")
+    var host = HostSettings(name: "lab1", address: "lab1")
     host.tunnel = true
     var machine = HostStateMachine(
       host: host, bundle: try Self.bundle.get(), coordinatorAddress: ("0.0.0.0", 5555), seed: 1)
@@ -430,7 +427,7 @@ import ZeroMQ
         case .startAgent(let route, _) = machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero)
           .first
       else { return nil }
-      return route.forwardedPort
+      return route?.forwardedPort
     }
 
     let first = try #require(try port(nil))

@@ -60,7 +60,8 @@ import Testing
     ("exceeded quota: q", "3", SubmissionObjects.PendingReason.Kind?.some(.quota)), ("violates", "3", .permanent),
     ("exceeded quota: q", "1", nil),
   ])
-  func `refusal counts unless a pod is newer`(text: String, time: String, kind: SubmissionObjects.PendingReason.Kind?) throws
+  func `refusal counts unless a pod is newer`(text: String, time: String, kind: SubmissionObjects.PendingReason.Kind?)
+    throws
   {
     let event = #"""
       {"kind": "Event", "metadata": {}, "involvedObject": {"uid": "Job-workers"}, "lastTimestamp": "\#(time)",

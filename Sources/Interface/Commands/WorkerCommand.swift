@@ -65,7 +65,7 @@ struct WorkerCommand: ParsableCommand {
 
   func run() throws {
     CurrentExecutable.restoreProcessName()
-    RemoteShell.restoreLibraryPath()
+    RemoteScript.restoreLibraryPath()
     Threads.setCount(threads)
     let podKeys = isPod ? try PodFiles.copyKeys() : nil
     defer { withExtendedLifetime(podKeys) {} }

@@ -3,7 +3,7 @@ import Foundation
 /// The cores that a process may use: fewer than the machine has under `taskset`, in a batch job, or in a container with
 /// a CPU limit.
 package enum AvailableCores {
-  /// Sets the variable `cores`. A shell script, since hosts run it before they have the program: see `RemoteShell`.
+  /// Sets the variable `cores`. A shell script, since hosts run it before they have the program: see `RemoteScript`.
   ///
   /// The CPU limit of a control group also applies to the groups in it. It is in `cpu.max` or, in version 1, in two
   /// files: the allowed time per period, and the period. Without a limit, the time is `max` or -1.

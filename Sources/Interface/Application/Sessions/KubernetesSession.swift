@@ -86,7 +86,7 @@ final class KubernetesSession {
       try session.launch.store(in: directory)
     }
     let jobs = KubernetesJobs(directory: directory, checkInterruption: checkInterruption)
-    monitorLock = try jobs.lockAsMonitor()
+    monitorLock = try FileLock.acquire(jobs.monitorLockPath)
     do {
       try jobs.startWorkers(count: workerCount)
     } catch let error as HeatsweepError where isNew {

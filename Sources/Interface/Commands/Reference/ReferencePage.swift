@@ -121,10 +121,10 @@ enum ReferencePage: String, CaseIterable {
       The host file of [`heatsweep run --hosts`](lab-machines.md) has a list `hosts`. An item is the name of a host, \
       or has these fields.
       """)
-    page.addList(LaunchHost.identifyingFields)
+    page.addList(HostSettings.perHostFields)
     page.addHeading("Settings")
     page.addParagraph("At the top level of the file, these are the defaults for all hosts.")
-    page.addList(LaunchHost.fields)
+    page.addList(HostSettings.fields)
   }
 
   private func addFiles(to page: inout MarkdownPage) {

@@ -95,8 +95,8 @@ extension Coordinator {
       let hint = number == SIGINT ? " (press Ctrl-C again to exit immediately)" : ""
       notice("stopping; workers are saving checkpoints\(hint)")
       let reason = Self.stopReason
-      if number == SIGTERM, options.endpoint != nil, launchers.allSatisfy(\.keepsWorkersOnTermination) {
-        // A system such as Slurm may restart this process elsewhere, so other workers keep running.
+      if number == SIGTERM, options.endpoint != nil, launchers.allSatisfy({ $0 === localLauncher }) {
+        // A system such as Slurm may restart this process elsewhere, so workers that it has not started keep running.
         keepsExternalWorkers = true
         for identity in localWorkers {
           pendingActions.messages.append(OutgoingMessage(.drain(Reason(reason)), to: identity))

@@ -27,9 +27,6 @@ package protocol Launcher: WorkerMonitor {
 
   var isRunning: Bool { get }
   var hasWorkers: Bool { get }
-
-  /// Whether workers on other machines may wait for the next coordinator if this one gets SIGTERM.
-  var keepsWorkersOnTermination: Bool { get }
 }
 
 package enum LauncherEvent {

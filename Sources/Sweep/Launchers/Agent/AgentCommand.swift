@@ -6,6 +6,6 @@ package enum AgentCommand: String {
   /// Stop the workers and remove their files, since the study is complete or the host was removed from the host file.
   case stopAndCleanUp = "finish"
 
-  /// Reset the failure counts of the workers; see `Launcher.handle`.
+  /// Reset the failure counts of the workers. It is sent when a worker of the host gets a trial.
   case resetFailures = "reset-failures"
 }

@@ -3,10 +3,9 @@ import Coordination
 import Files
 import Foundation
 
-/// The first line of the agent's standard input, as a JSON object. Contains secret keys, so it must not be passed as an
-/// argument.
-struct AgentConfiguration: Codable, Equatable {
-  struct Worker: Codable, Equatable {
+/// The first line of the agent's standard input, as JSON. It is not an argument, since it contains a secret key.
+struct AgentConfiguration: Codable {
+  struct Worker: Codable {
     var number: Int
     var name: String
 
@@ -35,7 +34,7 @@ struct AgentConfiguration: Codable, Equatable {
   /// The `--cache-limit` of the workers; `nil` for their default.
   var cacheLimit: Double?
 
-  /// The hours in which workers may run; see `LaunchHost` for this and the following settings.
+  /// The hours in which workers may run; see `HostSettings` for this and the following settings.
   var hours: WorkingHours?
 
   var isIdleOnly = false
@@ -44,7 +43,7 @@ struct AgentConfiguration: Codable, Equatable {
   /// The cores or the part of a GPU that each worker reserves.
   var share: MachineShare?
 
-  /// Unlike the target of `/proc/self/exe`, it remains valid if a host with the same home directory replaces the file.
+  /// The program's path, which unlike the target of `/proc/self/exe` stays valid if another host replaces the file.
   static var programPath: String { CommandLine.arguments[0] }
 
   /// The end of the shell script that starts a worker: executes its command line, `"$@"`.

@@ -8,12 +8,12 @@ package enum AgentReport: Codable, Equatable {
   /// A worker is running. It may have been running before the agent was started.
   case started(worker: Int)
 
-  /// This worker is not running. `identity` is that of its last process under a previous agent, if it is known.
+  /// A worker is not running. `identity` is that of its last process under a previous agent, if it is known.
   case absent(name: String, identity: String?)
 
   case log(worker: Int, bytes: Data)
 
-  /// A worker has exited; see `WorkerSlot.ExitReport`. `willRestart` is whether the agent will restart it.
+  /// A worker has exited. `isClean` is whether it was told to, or had no more work; see `WorkerSlot.ExitReport`.
   case exited(worker: Int, identity: String, description: String, crash: String?, isClean: Bool, willRestart: Bool)
 
   /// A problem to be displayed that does not stop the workers.

@@ -7,7 +7,7 @@
 /// - A lost connection stops no worker, and does not interrupt a stop.
 package struct AgentStateMachine {
   package enum Phase: Equatable {
-    /// Waits for the lock, which a previous agent with a lost connection may still hold. That agent can be killed safely.
+    /// Waits for the lock. A previous agent with a lost connection may still hold it, and can be killed safely.
     case locking
 
     /// Waits until the workers that were started with another configuration have exited.

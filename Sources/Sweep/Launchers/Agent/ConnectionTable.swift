@@ -8,10 +8,9 @@ package enum ConnectionTable {
     table.contains(String(format: ":%04X 01 ", port))
   }
 
-  /// Whether there is an established connection to the port of `tcp://HOST:PORT`, at any address.
-  package static func hasConnection(to endpoint: String) -> Bool {
-    let port = endpoint.split(separator: ":").last.flatMap { Int($0) } ?? 0
-    return ["tcp", "tcp6"].contains { name in
+  /// Whether there is an established connection to a port, at any address.
+  package static func hasConnection(toPort port: Int) -> Bool {
+    ["tcp", "tcp6"].contains { name in
       // The kernel returns only about 27 lines per read. Foundation's other functions would stop after the first read.
       let table = try? FileHandle(forReadingAtPath: "/proc/self/net/\(name)")?.readToEnd()
       return hasConnection(toPort: port, in: String(decoding: table ?? Data(), as: UTF8.self))

@@ -12,8 +12,6 @@ import ZeroMQ
 /// If the connection is lost, the agent exits, but its workers keep running, and the next agent finds them by their
 /// records. This is the event loop; `AgentStateMachine` decides.
 package final class HostAgent {
-  static let disconnectedExitCode = EX_IOERR
-
   /// The interval for polling the logs, the host's users and adopted workers, which produce no events.
   private static let tickMilliseconds: Int32 = 200
 
@@ -60,7 +58,13 @@ package final class HostAgent {
     let signals = try SignalPipe([SIGTERM, SIGHUP, SIGCHLD])
     try directory.makeDirectory(mode: 0o700)
     while true {
-      try pollInputs()
+      if machine.phase == .locking { try acquireLock() }
+      try reapWorkers()
+      try step(.tick)
+      if machine.phase == .running { try readCommands() }
+      if machine.phase == .running { try pollHost() }
+      sendLogs()
+      if isConnectionLost { try step(.disconnected) }
       if machine.exitReason == nil { try waitForEvents(signals) }
       if let reason = machine.exitReason { return try finish(reason) }
     }
@@ -70,7 +74,7 @@ package final class HostAgent {
     switch reason {
     case .lockTimedOut: throw HeatsweepError("\(lockFile): locked by another process")
     // The status 0 would tell the coordinator that the workers were stopped.
-    case .disconnected: exit(Self.disconnectedExitCode)
+    case .disconnected: exit(EX_IOERR)
     case .keepingFiles: break
     case .removingFiles:
       try? FileManager.default.removeItem(at: directory)
@@ -95,16 +99,6 @@ package final class HostAgent {
   }
 
   // MARK: Inputs
-
-  private func pollInputs() throws {
-    if machine.phase == .locking { try acquireLock() }
-    try reapWorkers()
-    try step(.tick)
-    if machine.phase == .running { try readCommands() }
-    if machine.phase == .running { try pollHost() }
-    sendLogs()
-    if isConnectionLost { try step(.disconnected) }
-  }
 
   private func waitForEvents(_ signals: SignalPipe) throws {
     // Commands are read only in the phase `running`. Until then, they stay in the pipe.
@@ -231,8 +225,8 @@ package final class HostAgent {
   }
 
   private func checkConnection() {
-    guard !ConnectionTable.hasConnection(to: configuration.endpoint),
-      let error = (try? Endpoint(configuration.endpoint))?.connectionError
+    guard let endpoint = try? Endpoint(configuration.endpoint), case .tcp(_, let port) = endpoint.transport,
+      !ConnectionTable.hasConnection(toPort: port), let error = endpoint.connectionError
     else { return }
     report(
       .warning(

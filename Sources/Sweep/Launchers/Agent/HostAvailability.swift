@@ -4,7 +4,7 @@ package enum HostAvailability: Codable, Equatable {
   case outside(hours: WorkingHours)
   case inUse(user: String)
 
-  /// Other studies have reserved all cores or GPUs; see `MachineShare.otherUse`.
+  /// Other studies have reserved all cores or GPUs. `use` describes their reservations, if they are known.
   case occupied(use: String?)
 
   /// The reason why no workers may run, for displays; `nil` if they may.

@@ -1,6 +1,6 @@
 import Foundation
 
-/// Reads a log as it grows. The file is reopened for each read, since a download may replace it with a longer copy.
+/// Reads a log as it grows. The file is reopened for each read, since fetching results from Kubernetes replaces it.
 package struct LogReader {
   private let path: String
   private var offset: UInt64

@@ -12,7 +12,7 @@ package struct CoordinatorRoute: Equatable {
   /// Chooses a direct route if possible, and otherwise a tunnel from `remotePort`.
   /// - Parameter clientAddress: this machine's address as seen by the host.
   package init(
-    host: LaunchHost, coordinatorAddress: (address: String, port: Int), clientAddress: String?, remotePort: Int
+    host: HostSettings, coordinatorAddress: (address: String, port: Int), clientAddress: String?, remotePort: Int
   ) {
     let bindsAllInterfaces = ["0.0.0.0", "*"].contains(coordinatorAddress.address)
     let isLoopback = coordinatorAddress.address.hasPrefix("127.") || coordinatorAddress.address == "localhost"

@@ -2,9 +2,12 @@ import Cluster
 import Files
 import Foundation
 
-/// The values that all hosts of a launch share.
+/// The values that all hosts share during one run of a study.
 struct HostContext {
-  /// The file `launch.json` in the output directory, by which the next launch finds the study's files on the hosts.
+  /// The values that are needed to start workers, but not to stop them.
+  typealias WorkerSetup = (coordinatorAddress: (address: String, port: Int), keys: KeyDirectory, cacheLimit: Double?)
+
+  /// The file `launch.json` in the output directory, by which the next run finds the study's files on the hosts.
   private struct Record: Codable {
     /// The study's ID on the hosts. It is random, because different users and studies may share a host.
     var sweepID = String(UUID().uuidString.lowercased().prefix(13))
@@ -13,29 +16,26 @@ struct HostContext {
   let bundle: ProgramBundle
   let directory: URL
 
+  /// `nil` if there is no coordinator, so that workers can only be stopped.
+  let workerSetup: WorkerSetup?
+
   /// The name of the study's directory on hosts. It contains the inode of `launch.json`, which stays the same if the
-  /// output directory is moved, so that running workers are found. In a copy it differs, since two launches must not
+  /// output directory is moved, so that running workers are found. In a copy it differs, since two runs must not
   /// share workers.
   let studyDirectoryName: String
 
-  /// Whether a previous launch of the study may have left workers on the hosts.
+  /// Whether a previous run of the study may have left workers on the hosts.
   let isResumed: Bool
 
-  // The remaining values are needed only to start workers, not to stop them.
-  var coordinatorAddress = (address: "", port: 0)
-  var keys: KeyDirectory?
-  var cacheLimit: Double?
-
   /// Reads or creates `launch.json`. The output directory must be locked.
-  init(directory: URL, bundle: ProgramBundle) throws {
+  static func loadOrCreate(in directory: URL, bundle: ProgramBundle, workerSetup: WorkerSetup?) throws -> HostContext {
     let file = directory.appending(path: "launch.json")
     let bytes = FileManager.default.contents(atPath: file.path)
     let stored = bytes.flatMap { try? JSONDecoder().decode(Record.self, from: $0) }
     let record = stored ?? Record()
     if stored == nil { try DurableFile.write(JSONEncoder().encode(record), to: file.path) }
-    self.bundle = bundle
-    self.directory = directory
-    studyDirectoryName = "\(record.sweepID)-\(file.inode)"
-    isResumed = bytes != nil
+    return HostContext(
+      bundle: bundle, directory: directory, workerSetup: workerSetup,
+      studyDirectoryName: "\(record.sweepID)-\(file.inode)", isResumed: bytes != nil)
   }
 }

@@ -14,11 +14,11 @@ package struct HostFacts {
   private var values: [Key: [String]] = [:]
   private var fileDigests: [String: String] = [:]
 
-  /// Parses the output of `RemoteShell.check`. Returns `nil` if it is incomplete.
+  /// Parses the output of `RemoteScript.check`. Returns `nil` if it is incomplete.
   package init?(_ output: String) {
     for line in output.split(whereSeparator: \.isNewline) {
       let words = line.split(separator: " ")
-      guard words.count > 1, words[0] == RemoteShell.linePrefix, let key = Key(rawValue: words[1]) else { continue }
+      guard words.count > 1, words[0] == RemoteScript.linePrefix, let key = Key(rawValue: words[1]) else { continue }
       values[key] = words[2...].map(String.init)
       // The value of a file is `DIGEST ./PATH`.
       if key == .file, words.count == 4 { fileDigests[String(words[3].trimmingPrefix("./"))] = String(words[2]) }
@@ -45,7 +45,7 @@ package struct HostFacts {
     return address.contains(".") ? address.split(separator: ":").last.map(String.init) : address
   }
 
-  /// The columns of `df` are counted from the end, since the first one, the device, may contain spaces.
+  /// The free disk space. The columns of `df` are counted from the end, since the first one may contain spaces.
   private var freeBytes: Int? {
     guard let columns = values[.free], columns.count >= 6 else { return nil }
     return Int(columns[columns.count - 3]).map { $0 &* 1024 }
@@ -62,19 +62,19 @@ package struct HostFacts {
     return paths.map { "\($0) \(fileDigests[$0] == nil ? "is missing" : "has changed")" }.joined(separator: ", ")
   }
 
-  package func defaultWorkers(_ host: LaunchHost) -> Int {
+  package func defaultWorkers(_ host: HostSettings) -> Int {
     host.mayUseGPU && gpus > 0 ? gpus * host.workersPerGPU : max(1, cores / host.threads)
   }
 
   /// Returns the cores or the part of a GPU that each worker reserves.
-  func share(_ host: LaunchHost) -> MachineShare {
+  func reservation(for host: HostSettings) -> MachineShare {
     let isRequired = host.workers == nil
     return host.mayUseGPU && gpus > 0
       ? MachineShare(of: .gpus, capacity: defaultWorkers(host), unitsPerWorker: 1, isRequired: isRequired)
       : MachineShare(of: .cores, capacity: cores, unitsPerWorker: host.threads, isRequired: isRequired)
   }
 
-  /// Returns whether the host could run the program at all. Any other problem may be temporary.
+  /// Returns whether the host's system, CPU and glibc are supported. Any other problem may be temporary.
   func isCompatible(with bundle: ProgramBundle) -> Bool {
     platformProblem(bundle) == nil && missingRequirements(bundle).isEmpty
   }
@@ -115,7 +115,7 @@ package struct HostFacts {
   }
 
   private func problem(of directory: String, _ bundle: ProgramBundle) -> String? {
-    // A new host needs space for the program, checkpoints and logs, and any other only enough to start workers.
+    // A new host needs space for the program, checkpoints and logs. A host that has the program needs less.
     let required = has(bundle) ? 10 * Self.megabyte : bundle.size + 200 * Self.megabyte
     // The free space is checked first, since a full disk is not writable either.
     if let freeBytes, freeBytes < required {

@@ -11,7 +11,7 @@ package struct HostFile: Sendable {
   private static let maxHosts = 1024
 
   /// The hosts in the last valid version of the file.
-  package private(set) var hosts: [LaunchHost]
+  package private(set) var hosts: [HostSettings]
 
   package let path: String
 
@@ -29,11 +29,11 @@ package struct HostFile: Sendable {
     try self.init(path: path) { try DocumentFile.text(path: path, expected: Self.expected, maxBytes: Self.maxBytes) }
   }
 
-  /// Reads the file of a previous launch. Uses `previousText` if it is gone, or other users may have changed it.
+  /// Reads the file of a previous run. Uses `previousText` if it is gone, or other users may have changed it.
   package init(path: String, previousText: String, warn: (String) -> Void) throws {
     try self.init(path: path) {
       do {
-        return try Self.readIfOwned(path: path, trustedText: previousText)
+        return try Self.readUnlessWritableByOthers(path: path, knownContents: previousText)
       } catch {
         warn("\(error); using its contents of the last launch")
         return previousText
@@ -64,26 +64,26 @@ package struct HostFile: Sendable {
 
   /// Reads the file again. Throws `DocumentError`, and changes nothing, if it is invalid or others may have changed it.
   package mutating func reload() throws {
-    let current = try Self.readIfOwned(path: path, trustedText: text)
+    let current = try Self.readUnlessWritableByOthers(path: path, knownContents: text)
     hosts = try Self.parse(text: current, name: path)
     text = current
   }
 
-  static func readIfOwned(path: String, trustedText: String?) throws -> String {
-    try DocumentFile.ownText(path: path, expected: expected, maxBytes: maxBytes, known: trustedText)
+  static func readUnlessWritableByOthers(path: String, knownContents: String?) throws -> String {
+    try DocumentFile.ownText(path: path, expected: expected, maxBytes: maxBytes, known: knownContents)
   }
 
-  package static func parse(text: String, name: String) throws -> [LaunchHost] {
+  package static func parse(text: String, name: String) throws -> [HostSettings] {
     let root = try DocumentField(document: text, file: name, expected: "hosts")
-    let fields = try root.fields(known: LaunchHost.fields.names + ["hosts"])
-    var defaults = LaunchHost(name: "", address: "")
+    let fields = try root.fields(known: HostSettings.fields.names + ["hosts"])
+    var defaults = HostSettings(name: "", address: "")
     try defaults.apply(fields)
     let list = try fields.required("hosts")
     let items = try list.items(expected: "hosts")
     guard items.count <= maxHosts else { throw list.error(expected: "at most \(maxHosts) hosts", found: "more") }
     var names: Set<String> = []
     return try items.map { item in
-      let host = try LaunchHost(item, defaults: defaults)
+      let host = try HostSettings(item, defaults: defaults)
       guard host.name != LocalLauncher.namePrefix else {
         throw item.error(
           expected: "another `name`, since `\(host.name)-1` and so on are the names of local workers",

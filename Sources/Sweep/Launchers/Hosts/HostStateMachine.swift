@@ -23,8 +23,8 @@ package struct HostStateMachine {
     /// The agent has not reported anything yet.
     case starting(deadline: Duration)
 
-    /// `recheckTime` is `nil` unless a worker has failed, which a damaged copy of the program may have caused.
-    case running(since: Duration, recheckTime: Duration?)
+    /// `reconnectTime` is set once a worker has failed. Reconnecting repairs a damaged copy of the program.
+    case running(since: Duration, reconnectTime: Duration?)
 
     /// All workers have failed, and the agent was told to exit.
     case stoppingAfterFailure(deadline: Duration, reason: String)
@@ -48,10 +48,10 @@ package struct HostStateMachine {
     /// Stop the workers and remove their files, because the host was removed from the host file.
     case remove
 
-    /// Stop the workers that a previous launch has left running, and keep their files.
+    /// Stop the workers that a previous run has left running, and keep their files.
     case stopOrphans
 
-    /// Stop the workers if the agent is connected, because the launch ends.
+    /// Stop the workers if the agent is connected, because the run ends.
     case shutDown(isComplete: Bool)
   }
 
@@ -68,7 +68,7 @@ package struct HostStateMachine {
   private static let backoff = Backoff(initialDelay: .seconds(2), maxDelay: .seconds(300))
   private static let setupTimeout = Duration.seconds(60)
 
-  /// Longer than the agent waits for its workers.
+  /// The time limit for a stop, which is longer than the agent waits for its workers.
   private static let stopTimeout = Duration.seconds(12)
 
   /// The delay before another attempt if the user has to fix the cause of a failure, such as a full disk.
@@ -77,37 +77,39 @@ package struct HostStateMachine {
   /// The run time of an agent after which the backoff is reset.
   private static let minimumUptime = Duration.seconds(60)
 
-  /// Below the range of ephemeral ports, which the system assigns to other connections.
+  /// The ports for tunnels. They are below the ephemeral ports, which the system assigns to other connections.
   private static let tunnelPorts = 20_000...29_999
 
-  package private(set) var host: LaunchHost
+  package private(set) var host: HostSettings
   package private(set) var goal = Goal.run
   package private(set) var phase = Phase.waiting(until: .zero, reason: nil)
 
   /// Whether workers of the study may be running on the host, or have left files there.
   package private(set) var mayHaveWorkers: Bool
 
-  /// `nil` before the first successful check.
+  /// The result of the latest successful check; `nil` before the first.
   private(set) var facts: HostFacts?
 
   private let bundle: ProgramBundle
-  private let coordinatorAddress: (address: String, port: Int)
   private var random: SplitMix64
   private var failedAttempts = 0
   private var availability = HostAvailability.available
+
+  /// `nil` if there is no coordinator, so that workers can only be stopped.
+  private let coordinatorAddress: (address: String, port: Int)?
 
   /// The workers of the latest agent, by number.
   private var workers: [Int: WorkerState] = [:]
 
   /// Changed settings, which apply when the workers have stopped.
-  private var nextHost: LaunchHost?
+  private var nextHost: HostSettings?
 
   /// The port on the host that is forwarded to the coordinator if workers cannot connect directly.
   private var remotePort: Int
 
-  /// - Parameter mayHaveWorkers: whether a previous launch may have left workers or files on the host.
+  /// - Parameter mayHaveWorkers: whether a previous run may have left workers or files on the host.
   package init(
-    host: LaunchHost, bundle: ProgramBundle, coordinatorAddress: (address: String, port: Int), seed: UInt64,
+    host: HostSettings, bundle: ProgramBundle, coordinatorAddress: (address: String, port: Int)?, seed: UInt64,
     mayHaveWorkers: Bool = false
   ) {
     self.host = host
@@ -134,7 +136,7 @@ package struct HostStateMachine {
   var isShuttingDown: Bool { if case .shutDown = goal { true } else { false } }
 
   /// Whether the latest attempt has failed, or the host may run no workers at the moment.
-  var isBlocked: Bool { failureReason != nil || (isRunning && availability != .available) }
+  var isUnavailable: Bool { failureReason != nil || (isRunning && availability != .available) }
 
   /// Whether an agent has to be started, to run workers or to clean up after them.
   private var needsAgent: Bool { goal == .run || (mayHaveWorkers && !isShuttingDown) }
@@ -142,7 +144,7 @@ package struct HostStateMachine {
   package func status(at now: Duration) -> Event.Host {
     let retryDelay: Double? = if case .waiting(let time, _?) = phase { max(0, (time - now) / .seconds(1)) } else { nil }
     return Event.Host(
-      name: host.name, state: statusText, isRunning: isRunning && !isBlocked, secondsUntilRetry: retryDelay)
+      name: host.name, state: statusText, isRunning: isRunning && !isUnavailable, secondsUntilRetry: retryDelay)
   }
 
   private var statusText: String {
@@ -164,7 +166,7 @@ package struct HostStateMachine {
     case .waiting(let time, _) where now >= time:
       phase = .checking(deadline: now + Self.setupTimeout)
       return [.check]
-    case .running(_, let recheckTime?) where now >= recheckTime: return disconnect()
+    case .running(_, let reconnectTime?) where now >= reconnectTime: return disconnect()
     case .running(let start, _) where now - start > Self.minimumUptime:
       failedAttempts = 0
       return []
@@ -185,14 +187,15 @@ package struct HostStateMachine {
       if phase == .copying { return startAgent(at: now) }
       if isStopping { mayHaveWorkers = false }
     }
-    return processEnded(with: SSHFailure(status, errors: errors, host: host), at: now)
+    return processFailed(with: SSHFailure(status, errors: errors, host: host), at: now)
   }
 
   /// Handles a process that could not be started, or that has exited without a result.
-  package mutating func processEnded(with failure: SSHFailure, at now: Duration) -> [HostAction] {
+  package mutating func processFailed(with failure: SSHFailure, at now: Duration) -> [HostAction] {
     if failure.isPortInUse { remotePort = Int.random(in: Self.tunnelPorts, using: &random) }
     switch phase {
-    case .disconnecting, .running(_, recheckTime: .some):
+    // If a reconnection was planned anyway, there is no backoff.
+    case .disconnecting, .running(_, reconnectTime: .some):
       return needsAgent ? retryNow() : enterStopped()
     case .checking, .starting, .running:
       return scheduleRetry(failure.message, after: failure.needsUserAction ? Self.failureDelay : nil, at: now)
@@ -213,7 +216,7 @@ package struct HostStateMachine {
 
   package mutating func handle(_ report: AgentReport, at now: Duration) -> [HostAction] {
     switch phase {
-    case .starting: phase = .running(since: now, recheckTime: nil)
+    case .starting: phase = .running(since: now, reconnectTime: nil)
     case .running, .stoppingAfterFailure, .stopping, .disconnecting: break
     default: return []
     }
@@ -224,8 +227,8 @@ package struct HostStateMachine {
       return availability == .available && runningWorkers.isEmpty ? [] : [.statusChanged]
     case .started(let number) where workers[number] != nil:
       workers[number] = .running
-      let isFirstOrLast = runningWorkers.count == 1 || !workers.values.contains(.pending)
-      return isFirstOrLast ? [.statusChanged] : []
+      let isFirstOrAllStarted = runningWorkers.count == 1 || !workers.values.contains(.pending)
+      return isFirstOrAllStarted ? [.statusChanged] : []
     case .exited(let number, let identity, let description, let crash, let isClean, let willRestart)
     where workers[number] != nil:
       workers[number] = if willRestart { .pending } else if isClean { .exited } else { .failed }
@@ -235,9 +238,9 @@ package struct HostStateMachine {
       let exit = HostAction.workerExited(
         identity: identity, description: isExpected ? nil : description.sanitized(),
         crash: crashLines?.joined(separator: "\n"))
-      return willRestart ? [exit] : [exit] + handlePermanentExit(description.sanitized(), at: now)
+      return willRestart ? [exit] : [exit] + handleExitWithoutRestart(description.sanitized(), at: now)
     case .log(let number, let bytes) where workers[number] != nil: return [.log(worker: number, bytes)]
-    case .absent(let name, let identity): return [.workerAbsent(name: name, identity: identity)]
+    case .absent(let name, let identity): return [.workerNotRunning(name: name, identity: identity)]
     case .warning(let reason): return [.notify(reason.sanitized())]
     case .started, .exited, .log: return []
     }
@@ -257,10 +260,11 @@ package struct HostStateMachine {
   }
 
   /// Applies changed settings. Running workers continue if the change does not affect them.
-  package mutating func update(_ new: LaunchHost, at now: Duration) -> [HostAction] {
+  package mutating func update(_ new: HostSettings, at now: Duration) -> [HostAction] {
     guard new != (nextHost ?? host) else { return [] }
-    switch (phase, new.hasSameLoginAndDirectory(as: host)) {
-    case (.stopping, _), (.starting, false), (.running, false), (.stoppingAfterFailure, false):
+    let hasMoved = !new.hasSameLocation(as: host)
+    switch (phase, hasMoved) {
+    case (.stopping, _), (.starting, true), (.running, true), (.stoppingAfterFailure, true):
       nextHost = new
       return isStopping ? [] : stopWorkers(at: now)
     default:
@@ -295,7 +299,7 @@ package struct HostStateMachine {
 
   private mutating func prepareCleanup(_ facts: HostFacts, at now: Duration) -> [HostAction] {
     if facts.has(bundle) { return startAgent(at: now) }
-    // Without the program, this launch has no workers to stop. A previous one may have used another build.
+    // Without the program, only workers of another build can be running. To stop those, the program is copied.
     guard goal == .stopOrphans, facts.isCompatible(with: bundle) else {
       mayHaveWorkers = false
       return enterStopped()
@@ -306,12 +310,12 @@ package struct HostStateMachine {
 
   private mutating func startAgent(at now: Duration) -> [HostAction] {
     guard needsAgent else { return enterStopped() }
+    guard goal == .run, let coordinatorAddress else {
+      // An agent that is configured without workers stops all workers that it finds.
+      return [.startAgent(nil, workers: 0)] + stopWorkers(at: now, within: Self.setupTimeout)
+    }
     let route = CoordinatorRoute(
       host: host, coordinatorAddress: coordinatorAddress, clientAddress: facts?.clientAddress, remotePort: remotePort)
-    guard goal == .run else {
-      // An agent that is configured without workers stops all workers that it finds.
-      return [.startAgent(route, workers: 0)] + stopWorkers(at: now, within: Self.setupTimeout)
-    }
     let count = host.workers ?? facts?.defaultWorkers(host) ?? 1
     phase = .starting(deadline: now + Self.setupTimeout)
     workers = Dictionary(uniqueKeysWithValues: (1...count).map { ($0, .pending) })
@@ -320,12 +324,11 @@ package struct HostStateMachine {
     return [.startAgent(route, workers: count)]
   }
 
-  /// Handles the exit of a worker that the agent does not restart.
-  private mutating func handlePermanentExit(_ description: String, at now: Duration) -> [HostAction] {
-    guard case .running(let start, let recheckTime) = phase else { return [] }
+  private mutating func handleExitWithoutRestart(_ description: String, at now: Duration) -> [HostAction] {
+    guard case .running(let start, let reconnectTime) = phase else { return [] }
     let hasFailedWorker = workers.values.contains(.failed)
     guard workers.values.allSatisfy({ $0 == .failed || $0 == .exited }) else {
-      if hasFailedWorker { phase = .running(since: start, recheckTime: recheckTime ?? now + Self.failureDelay) }
+      if hasFailedWorker { phase = .running(since: start, reconnectTime: reconnectTime ?? now + Self.failureDelay) }
       return []
     }
     let reason = "all its workers have failed: \(description)"
@@ -337,12 +340,13 @@ package struct HostStateMachine {
 
   private mutating func stopWorkers(at now: Duration, within timeout: Duration = Self.stopTimeout) -> [HostAction] {
     phase = .stopping(deadline: now + timeout)
+    // With `nextHost`, the host moves to another location, so that its files here are no longer needed.
     let removesFiles = nextHost != nil || goal == .remove || goal == .shutDown(isComplete: true)
     return [.send(removesFiles ? .stopAndCleanUp : .stop)] + (isShuttingDown ? [] : [.statusChanged])
   }
 
-  private mutating func apply(_ new: LaunchHost) {
-    if !new.hasSameLoginAndDirectory(as: host) { mayHaveWorkers = false }
+  private mutating func apply(_ new: HostSettings) {
+    if !new.hasSameLocation(as: host) { mayHaveWorkers = false }
     host = new
     nextHost = nil
   }
@@ -383,7 +387,7 @@ package enum HostAction: Equatable {
   /// Start an ssh process that checks the host, or copies the program to it.
   case check, copy
 
-  case startAgent(CoordinatorRoute, workers: Int)
+  case startAgent(CoordinatorRoute?, workers: Int)
   case send(AgentCommand)
   case kill
   case log(worker: Int, Data)
@@ -392,7 +396,7 @@ package enum HostAction: Equatable {
   case workerExited(identity: String, description: String?, crash: String?)
 
   /// A worker is not running; see `AgentReport.absent`.
-  case workerAbsent(name: String, identity: String?)
+  case workerNotRunning(name: String, identity: String?)
 
   case notify(String)
   case statusChanged

@@ -13,7 +13,7 @@ final class ManagedHost {
   var process: PipedProcess?
 
   /// Whether a worker has connected to the coordinator, or the agent has reported a problem.
-  var hasReported = false
+  var hasConnectedOrFailed = false
 
   /// The public key of the host's workers; `nil` without a valid key.
   var publicKey: String?
@@ -26,15 +26,15 @@ final class ManagedHost {
   /// Limits the number of messages that a faulty host can cause.
   private var noticeLimiter = LogRateLimiter()
 
-  init(_ settings: LaunchHost, context: HostContext, emit: @escaping (LauncherEvent) -> Void) {
+  init(_ settings: HostSettings, context: HostContext, emit: @escaping (LauncherEvent) -> Void) {
     self.context = context
     self.emit = emit
     state = HostStateMachine(
-      host: settings, bundle: context.bundle, coordinatorAddress: context.coordinatorAddress,
+      host: settings, bundle: context.bundle, coordinatorAddress: context.workerSetup?.coordinatorAddress,
       seed: .random(in: 0...UInt64.max), mayHaveWorkers: context.isResumed)
   }
 
-  var settings: LaunchHost { state.host }
+  var settings: HostSettings { state.host }
   var isRemoved: Bool { state.goal == .remove }
 
   /// Passes an input to the state machine, and performs the actions that it returns.
@@ -43,7 +43,7 @@ final class ManagedHost {
       do {
         try perform(action, at: now)
       } catch {
-        step(at: now) { $0.processEnded(with: error as? SSHFailure ?? SSHFailure("\(error)"), at: now) }
+        step(at: now) { $0.processFailed(with: error as? SSHFailure ?? SSHFailure("\(error)"), at: now) }
       }
     }
   }
@@ -80,15 +80,15 @@ final class ManagedHost {
     case .workerExited(let identity, let description, let crash):
       emit(.workerExited(PeerIdentity(identity), description: description ?? "its process exited", crash: crash))
       guard let description else { return }
-      hasReported = true
+      hasConnectedOrFailed = true
       notify(description, at: now)
-    case .workerAbsent(let name, let identity):
+    case .workerNotRunning(let name, let identity):
       // Reports about the workers of other hosts are not trusted.
       guard settings.hasWorker(named: name) else { return }
       emit(.formerWorkerEnded(name: name))
       if let identity { emit(.workerExited(PeerIdentity(identity), description: "its process has ended", crash: nil)) }
     case .notify(let line):
-      if state.isRunning { hasReported = true }
+      if state.isRunning { hasConnectedOrFailed = true }
       notify(line, at: now)
     case .statusChanged: displayStatus(at: now)
     }
@@ -114,30 +114,30 @@ final class ManagedHost {
     context.directory.appending(path: "logs/\(settings.workerName(worker)).log")
   }
 
-  private func script(_ shell: RemoteShell) -> String {
+  private func script(_ kind: RemoteScript) -> String {
     let python = settings.mayUseGPU ? settings.python : nil
-    return shell.script(directory: settings.directory, digest: context.bundle.digest, python: python)
+    return kind.script(directory: settings.directory, digest: context.bundle.digest, python: python)
   }
 
-  private func start(_ shell: RemoteShell, forward: (port: Int, to: String)? = nil) throws {
+  private func start(_ kind: RemoteScript, forward: (port: Int, to: String)? = nil) throws {
     reportLines = LineBuffer(limit: AgentReport.maxLineLength)
-    process = try PipedProcess(SSHCommand.arguments(for: settings, remote: shell.command, forward: forward))
-    send(script(shell))
+    process = try PipedProcess(SSHCommand.arguments(for: settings, remote: kind.command, forward: forward))
+    send(script(kind))
   }
 
   /// Pipes the script (`$0`) and then the archive into ssh (`$@`). The errors of `tar` are hidden, since a broken pipe
   /// would be displayed instead of the error of ssh that has caused it.
   private func startCopy() throws {
     let pipeline = #"{ printf '%s\n' "$0"; \#(context.bundle.archiveCommand); } 2>/dev/null | "$@""#
-    let ssh = SSHCommand.arguments(for: settings, remote: RemoteShell.copy.command)
+    let ssh = SSHCommand.arguments(for: settings, remote: RemoteScript.copy.command)
     process = try PipedProcess(["/bin/sh", "-c", pipeline, script(.copy)] + ssh)
   }
 
-  /// An agent without workers only stops running ones, and needs neither a key nor a tunnel.
-  private func startAgent(_ route: CoordinatorRoute, workerCount: Int) throws {
-    let key = try context.keys?.key(forHost: settings.name)
+  /// - Parameter route: `nil` for an agent without workers, which only stops running ones, and needs no key.
+  private func startAgent(_ route: CoordinatorRoute?, workerCount: Int) throws {
+    let key = try context.workerSetup?.keys.key(forHost: settings.name)
     publicKey = key?.keyPair.publicKey
-    guard key != nil || workerCount == 0 else {
+    if route != nil, key == nil {
       let fix = "create a new one with 'heatsweep keys make \(settings.name)'"
       throw SSHFailure("no valid key: it was revoked; \(fix)", needsUserAction: true)
     }
@@ -146,13 +146,12 @@ final class ManagedHost {
       return AgentConfiguration.Worker(number: number, name: settings.workerName(number), logOffset: logSize)
     }
     let configuration = AgentConfiguration(
-      studyDirectoryName: context.studyDirectoryName, host: settings.name, endpoint: route.endpoint,
-      key: key?.text ?? "", workers: workers, threads: settings.threads,
-      device: settings.device, python: settings.python, environment: settings.environment,
-      cacheLimit: context.cacheLimit, hours: settings.hours, isIdleOnly: settings.isIdleOnly, nice: settings.nice,
-      share: state.facts?.share(settings))
-    let forward = route.forwardedPort.map { ($0, route.forwardTarget) }
-    try start(.agent, forward: workerCount > 0 ? forward : nil)
+      studyDirectoryName: context.studyDirectoryName, host: settings.name, endpoint: route?.endpoint ?? "",
+      key: key?.text ?? "", workers: workers, threads: settings.threads, device: settings.device,
+      python: settings.python, environment: settings.environment, cacheLimit: context.workerSetup?.cacheLimit,
+      hours: settings.hours, isIdleOnly: settings.isIdleOnly, nice: settings.nice,
+      share: state.facts?.reservation(for: settings))
+    try start(.agent, forward: route.flatMap { route in route.forwardedPort.map { ($0, route.forwardTarget) } })
     send(String(decoding: try JSONEncoder().encode(configuration), as: UTF8.self))
   }
 }

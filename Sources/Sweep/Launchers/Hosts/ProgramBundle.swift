@@ -27,11 +27,11 @@ package struct ProgramBundle: Sendable {
   package static let programName = "heatsweep"
 
   /// Returns the bundle of the running program, even if its file has been replaced.
-  /// - Parameter siblings: further executables in its directory to include. Workers need none.
-  package static func current(with siblings: [String] = []) throws -> ProgramBundle {
+  /// - Parameter additionalExecutables: the names of files in the program's directory. Workers need none.
+  package static func current(with additionalExecutables: [String] = []) throws -> ProgramBundle {
     // `/proc/self/exe` would not work: `ldd`, which also gets this path, would find itself there.
     var files = [programName: URL(filePath: "/proc/\(getpid())/exe")]
-    for name in siblings {
+    for name in additionalExecutables {
       files[name] = URL(filePath: CurrentExecutable.siblingPath(name))
     }
     for executable in files.values {

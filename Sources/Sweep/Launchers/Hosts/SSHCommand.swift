@@ -3,7 +3,7 @@ package enum SSHCommand {
   /// - Parameter forward: a port on the host's loopback interface, and the address on this machine that it is forwarded
   ///   to.
   package static func arguments(
-    for host: LaunchHost, remote: String, forward: (port: Int, to: String)? = nil
+    for host: HostSettings, remote: String, forward: (port: Int, to: String)? = nil
   ) -> [String] {
     guard !host.isLocal else { return ["/bin/sh", "-c", remote] }
     var options = defaultOptions
@@ -15,7 +15,7 @@ package enum SSHCommand {
     return words + loginOptions(for: host) + ["--", host.address, remote]
   }
 
-  static func loginOptions(for host: LaunchHost) -> [String] {
+  static func loginOptions(for host: HostSettings) -> [String] {
     var options: [String] = []
     if let user = host.user { options += ["-l", user] }
     if let port = host.port { options += ["-p", "\(port)"] }

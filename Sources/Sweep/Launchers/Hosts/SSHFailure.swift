@@ -14,25 +14,24 @@ package struct SSHFailure: Error {
   let needsUserAction: Bool
 
   /// Whether the port of the tunnel is in use on the host, for example by a lost connection.
-  let isPortInUse: Bool
+  private(set) var isPortInUse = false
 
   package init(_ message: String, needsUserAction: Bool = false) {
     self.message = message.sanitized()
     self.needsUserAction = needsUserAction
-    isPortInUse = false
   }
 
-  init(_ status: ExitStatus, errors: String, host: LaunchHost) {
-    let lines = RemoteShell.errorLines(in: errors).map { String($0).sanitized() }
-    // ssh exits with 255 if its connection is lost, and a script with 0 if its standard input ends.
-    let isConnectionLost = [.exited(0), .exited(255), .exited(HostAgent.disconnectedExitCode)].contains(status)
+  init(_ status: ExitStatus, errors: String, host: HostSettings) {
+    let lines = RemoteScript.errorLines(in: errors).map { String($0).sanitized() }
+    // If the connection is lost, a script exits with 0, ssh with 255, and the agent with `EX_IOERR`.
+    let isConnectionLost = [.exited(0), .exited(255), .exited(EX_IOERR)].contains(status)
     let fallback = isConnectionLost ? "the connection was lost" : "ended with \(status.description)"
     message = Self.message(in: lines, host: host) ?? fallback
     needsUserAction = lines.contains { $0.contains(Self.unknownHostKey) || $0.contains(Self.loginDenied) }
     isPortInUse = errors.contains("port forwarding failed")
   }
 
-  private static func message(in lines: [String], host: LaunchHost) -> String? {
+  private static func message(in lines: [String], host: HostSettings) -> String? {
     guard let last = lines.last(where: { !$0.allSatisfy(\.isWhitespace) }) else { return nil }
     // If the host key has changed, ssh explains the danger and the fix in several lines.
     if let warning = lines.firstIndex(where: { $0.hasPrefix("@ ") && $0.contains("WARNING") }) {

@@ -43,16 +43,15 @@ package final class SSHLauncher: Launcher {
 
   package var isRunning: Bool { hosts.contains { $0.process != nil } }
   package var hasWorkers: Bool { true }
-  package var keepsWorkersOnTermination: Bool { false }
 
   /// Whether each host has a connected worker, or a known reason why it has none.
   package var haveAllHostsReported: Bool {
-    hosts.allSatisfy { $0.hasReported || $0.state.isBlocked || $0.state.goal != .run }
+    hosts.allSatisfy { $0.hasConnectedOrFailed || $0.state.isUnavailable || $0.state.goal != .run }
   }
 
   package var failure: String? {
-    let wanted = hosts.filter { $0.state.goal == .run }
-    guard !wanted.isEmpty, wanted.allSatisfy(\.state.hasFailed) else { return nil }
+    let activeHosts = hosts.filter { $0.state.goal == .run }
+    guard !activeHosts.isEmpty, activeHosts.allSatisfy(\.state.hasFailed) else { return nil }
     return "no host can run workers; see the messages above"
   }
 
@@ -64,13 +63,11 @@ package final class SSHLauncher: Launcher {
     guard case .tcp(let address, let port) = try Endpoint(endpoint).transport else {
       throw HeatsweepError("\(endpoint): expected tcp://HOST:PORT, so that hosts can connect")
     }
-    var context = try HostContext(directory: directory, bundle: bundle)
-    context.coordinatorAddress = (address, port)
-    context.keys = keys
-    context.cacheLimit = cacheLimit
+    let setup = (coordinatorAddress: (address: address, port: port), keys: keys, cacheLimit: cacheLimit)
+    let context = try HostContext.loadOrCreate(in: directory, bundle: bundle, workerSetup: setup)
     self.context = context
     hosts = listedHosts.map { makeHost($0, context) }
-    try LaunchedHosts(directory: directory).write(listedHosts)
+    try ActiveHostsFile(directory: directory).write(listedHosts)
   }
 
   package func poll(at now: Duration) -> [LauncherEvent] {
@@ -92,7 +89,7 @@ package final class SSHLauncher: Launcher {
 
   package func handle(_ event: Event) {
     switch event {
-    case .joined(let worker): host(of: worker.name)?.hasReported = true
+    case .joined(let worker): host(of: worker.name)?.hasConnectedOrFailed = true
     case .finished(_, let worker, _, _): host(of: worker.name)?.finishedTrials += 1
     case .assigned(_, let worker, _):
       if let host = host(of: worker.name), host.state.isRunning { host.send(AgentCommand.resetFailures.rawValue) }
@@ -111,12 +108,12 @@ package final class SSHLauncher: Launcher {
     for host in hosts {
       host.process = nil
     }
-    if !hosts.contains(where: \.state.mayHaveWorkers) { LaunchedHosts(directory: directory).remove() }
+    if !hosts.contains(where: \.state.mayHaveWorkers) { ActiveHostsFile(directory: directory).remove() }
   }
 
-  private var listedHosts: [LaunchHost] { hostFile.hosts.map { $0.forStudy(on: device) } }
+  private var listedHosts: [HostSettings] { hostFile.hosts.map { $0.applyingDevice(device) } }
 
-  private func makeHost(_ settings: LaunchHost, _ context: HostContext) -> ManagedHost {
+  private func makeHost(_ settings: HostSettings, _ context: HostContext) -> ManagedHost {
     ManagedHost(settings, context: context) { [weak self] in self?.events.append($0) }
   }
 
@@ -162,7 +159,8 @@ package final class SSHLauncher: Launcher {
       if host.isRemoved || settings != host.settings {
         notify("host file: \(host.isRemoved ? "added" : "changed") \(settings.name)")
       }
-      host.step(at: now) { $0.update(settings, at: now) + $0.setGoal(.run, at: now) }
+      host.step(at: now) { $0.update(settings, at: now) }
+      host.step(at: now) { $0.setGoal(.run, at: now) }
     }
     let names = listedHosts.map(\.name)
     for host in hosts where !host.isRemoved && !names.contains(host.settings.name) {
@@ -170,7 +168,7 @@ package final class SSHLauncher: Launcher {
       host.step(at: now) { $0.setGoal(.remove, at: now) }
     }
     do {
-      try LaunchedHosts(directory: directory).write(listedHosts + hosts.filter(\.isRemoved).map(\.settings))
+      try ActiveHostsFile(directory: directory).write(listedHosts + hosts.filter(\.isRemoved).map(\.settings))
     } catch {
       notify("\(error)")
     }

@@ -36,10 +36,9 @@ package struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertib
 
   /// Minutes since midnight, up to 24:00; `nil` for invalid times.
   private static func minutes(_ hour: Substring, _ minute: Substring) -> Int? {
-    guard let hour = Int(hour), let minute = Int(minute), minute < 60, hour * 60 + minute <= minutesPerDay else {
-      return nil
-    }
-    return hour * 60 + minute
+    guard let hour = Int(hour), let minute = Int(minute), minute < 60 else { return nil }
+    let total = hour * 60 + minute
+    return total <= minutesPerDay ? total : nil
   }
 
   /// A correction of two times in another notation, such as `20-7` or `8pm-7.30am`; empty for other texts.

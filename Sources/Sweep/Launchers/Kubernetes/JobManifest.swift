@@ -19,7 +19,7 @@ struct JobManifest {
 
   // These properties are fragments of YAML.
   let annotations: String
-  let podFailureAction: String
+  let errorAction: String
   let specFields: [String]
   let environmentVariable: String
   let volumeSource: String
@@ -37,7 +37,7 @@ struct JobManifest {
         rules:
           - {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
           - {action: Ignore, onExitCodes: {containerName: heatsweep, operator: In, values: \(Self.interruptionCodes)}}
-          - {action: \(podFailureAction), onExitCodes: {containerName: heatsweep, operator: In, values: \(Self.errorCodes)}}
+          - {action: \(errorAction), onExitCodes: {containerName: heatsweep, operator: In, values: \(Self.errorCodes)}}
       template:
         metadata: {labels: {\(KubernetesManifests.componentLabel): \(component)}}
         spec:

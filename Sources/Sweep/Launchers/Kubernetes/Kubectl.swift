@@ -19,6 +19,9 @@ package struct Kubectl: Codable, CustomStringConvertible {
     ("pods/exec", ["create"]), ("events", ["list"]),
   ]
 
+  /// The arguments of `kubectl exec` that select the container and the program.
+  private static let execTarget = ["--container=heatsweep", "--", "heatsweep"]
+
   /// The context and the namespace are empty in a pod, where `kubectl` needs no configuration.
   package let context: String
 
@@ -135,14 +138,14 @@ package struct Kubectl: Codable, CustomStringConvertible {
 
   /// Runs heatsweep in a pod, and returns its output.
   func execute(_ arguments: [String], in pod: String) throws -> String {
-    try run(["exec"] + Self.target(pod) + arguments)
+    try run(["exec", pod] + Self.execTarget + arguments)
   }
 
   /// Runs heatsweep in a pod, and lets `body` exchange files with it, for as long as the pod responds.
   func execute(_ arguments: [String], in pod: String, _ body: (FileStream) throws -> Void) throws {
     // A broken connection has to throw an error instead of killing this process.
     signal(SIGPIPE, SIG_IGN)
-    let process = try PipedProcess(["kubectl"] + options + ["exec", "--stdin"] + Self.target(pod) + arguments)
+    let process = try PipedProcess(["kubectl"] + options + ["exec", "--stdin", pod] + Self.execTarget + arguments)
     // The stream confirms each transfer, so `kubectl` can be killed as soon as `body` has returned.
     defer { process.kill() }
     let stream = FileStream(
@@ -154,9 +157,5 @@ package struct Kubectl: Codable, CustomStringConvertible {
       let exitError = BatchCommand.error(of: "kubectl", process.wait(), messages: process.errorText)
       throw KubernetesError("the copy was interrupted: \(failure == .closed ? "\(exitError)" : "\(failure)")")
     }
-  }
-
-  private static func target(_ pod: String) -> [String] {
-    [pod, "--container=heatsweep", "--", "heatsweep"]
   }
 }

@@ -5,8 +5,7 @@ import Logging
 import Processes
 import Terminal
 
-/// Fetches the results and deletes the cluster's objects. Any command can continue from any phase of the
-/// `KubernetesRecord`.
+/// Fetches the results and deletes the cluster's objects. Any command can continue from any phase of the record.
 extension KubernetesJobs {
   /// Copies the results so far from the running coordinator, unless the output directory has all of them.
   package func fetchSnapshot() throws {
@@ -29,6 +28,7 @@ extension KubernetesJobs {
   @discardableResult package func fetchIfEnded() throws -> Bool {
     guard try record() != nil, let lock = try FileLock.acquire(lockPath) else { return false }
     defer { withExtendedLifetime(lock) {} }
+    try recordEndOfJobs(stopsJobs: false)
     let hasFetched = try withProgress(fetchResultsIfEnded)
     do {
       try deleteUnneededObjects()
@@ -42,14 +42,9 @@ extension KubernetesJobs {
   @discardableResult package func cancel() throws -> Bool {
     guard try record() != nil else { return false }
     do {
-      try withLock { progress in
-        try progress.retrying {
-          try requestStop()
-          try fetchAndDeleteIfEnded(progress)
-        }
-      }
+      try tearDown(stopsJobs: true)
     } catch let error as KubernetesError where error.fix == nil {
-      throw KubernetesError(error.reason, fix: "the study is still running. To stop it, run again: \(commandLine("stop"))")
+      throw KubernetesError(error.reason, fix: "the study is still running. To stop it, run again: \(command("stop"))")
     }
     return true
   }
@@ -64,10 +59,10 @@ extension KubernetesJobs {
 
   package func cleanUpPreviousSubmission() throws {
     guard try record() != nil else { return }
-    try withLock { progress in try progress.retrying { try fetchAndDeleteIfEnded(progress) } }
+    try tearDown(stopsJobs: false)
     guard try record() != nil else { return }
     try requireNoCoordinator(in: queue())
-    throw HeatsweepError("\(directory.path): the study is still on Kubernetes; see: \(commandLine("status"))")
+    throw HeatsweepError("\(directory.path): the study is still on Kubernetes; see: \(command("status"))")
   }
 
   /// Discards the record of a submission whose objects were deleted. The directory keeps the results that it has.
@@ -80,51 +75,50 @@ extension KubernetesJobs {
     }
   }
 
-  private func requestStop() throws {
+  /// Does what `fetchIfEnded` does, but waits for other commands, and retries.
+  private func tearDown(stopsJobs: Bool) throws {
+    try withLock { progress in
+      try progress.retrying {
+        try recordEndOfJobs(stopsJobs: stopsJobs)
+        _ = try fetchResultsIfEnded(progress)
+        try deleteUnneededObjects()
+      }
+    }
+  }
+
+  /// Advances the record from the phase `submitted` if the Jobs have ended, or are to be stopped.
+  private func recordEndOfJobs(stopsJobs: Bool) throws {
     guard let record = try record(), record.phase == .submitted else { return }
     let objects = try record.submission.objects()
-    guard !objects.hasEnded else { return }
-    try requireOwnership(record, objects)
-    try record.write(phase: .stopping(failure: nil), in: directory)
+    if objects.hasEnded {
+      try requireVolume(of: record.submission, in: objects)
+      let failure = objects.failure(of: .coordinator) ?? objects.failure(of: .workers)
+      try record.write(phase: .ended(failure: failure), in: directory)
+    } else if stopsJobs {
+      try requireOwnership(record, objects)
+      try record.write(phase: .stopping(failure: nil), in: directory)
+    }
   }
 
-  private func fetchAndDeleteIfEnded(_ progress: StepProgress) throws {
-    _ = try fetchResultsIfEnded(progress)
-    try deleteUnneededObjects()
-  }
-
-  /// Advances the record to the phase `fetched` unless the Jobs are still running. Returns whether it has done so.
+  /// Advances the record from the phase `stopping` or `ended` to `fetched`. Returns whether it has done so.
   private func fetchResultsIfEnded(_ progress: StepProgress) throws -> Bool {
-    try recordEndOfJobs()
     guard let record = try record() else { return false }
     switch record.phase {
     case .submitting, .submitted, .fetched: return false
-    case .stopping(let failure):
+    case .stopping(let failure), .ended(let failure):
       try fetchResults(of: record, progress)
-      // The reason for the stop replaces any failure that the coordinator has written while it was stopped.
-      try storeFailure(failure)
-    case .ended(let failure):
-      try fetchResults(of: record, progress)
-      // Unless Kubernetes has reported a failure, the failure file from the volume is kept.
-      if let failure { try storeFailure(failure) }
+      // The record overrides the coordinator's failure file. A stop on request is not a failure.
+      if let failure { try DurableFile.write(Data(failure.utf8), to: failurePath) }
+      if record.phase == .stopping(failure: nil) { unlink(failurePath) }
+      try record.write(phase: .fetched, in: directory)
+      return true
     }
-    try record.write(phase: .fetched, in: directory)
-    return true
-  }
-
-  private func recordEndOfJobs() throws {
-    guard let record = try record(), record.phase == .submitted else { return }
-    let objects = try record.submission.objects()
-    guard objects.hasEnded else { return }
-    try requireVolume(of: record.submission, in: objects)
-    let failure = objects.failure(of: .coordinator) ?? objects.failure(of: .workers)
-    try record.write(phase: .ended(failure: failure), in: directory)
   }
 
   /// Ends the Jobs, and downloads the study from the volume.
   private func fetchResults(of record: KubernetesRecord, _ progress: StepProgress) throws {
     let submission = record.submission
-    let fix = "the volume keeps the results. To fetch them, run: \(commandLine("status")) --watch"
+    let fix = "the volume keeps the results. To fetch them, run: \(command("status")) --watch"
     try recordingError(in: record, fix: fix) {
       let objects = try submission.objects()
       try requireVolume(of: submission, in: objects)
@@ -133,7 +127,7 @@ extension KubernetesJobs {
         try submission.stopWorkers(progress)
       }
       try submission.deleteJobs([.coordinator, .workers], progress)
-      let pod = try submission.transferPod(waitsIndefinitely: false, progress)
+      let pod = try submission.transferPod(waitsForever: false, progress)
       try download(from: pod, submission.kubectl, progress)
     }
     // If the directory was moved during the download, it may lack results, so the volume has to be kept.
@@ -149,19 +143,11 @@ extension KubernetesJobs {
     }
   }
 
-  private func storeFailure(_ failure: String?) throws {
-    if let failure {
-      try DurableFile.write(Data(failure.utf8), to: failurePath)
-    } else {
-      unlink(failurePath)
-    }
-  }
-
   /// Deletes the objects of a submission that was interrupted, or whose results were fetched.
   private func deleteUnneededObjects() throws {
     guard let record = try record(), !record.phase.isOnVolume else { return }
     let name = record.submission.name
-    let fix = "all results are here. To delete \(name) on the cluster, run: \(commandLine("stop"))"
+    let fix = "all results are here. To delete \(name) on the cluster, run: \(command("stop"))"
     try recordingError(in: record, fix: fix) { try deleteObjects(of: record) }
     if record.phase == .submitting {
       Logger.console.notice("the submission of \(name) to Kubernetes was interrupted, and was rolled back")
@@ -190,14 +176,13 @@ extension KubernetesJobs {
     KubernetesRecord.remove(in: directory)
   }
 
-  /// Throws if the volume is missing. Missing Jobs then do not mean that the study has ended, since the context's name
-  /// may now refer to another cluster.
+  /// Throws if the volume is missing. The study may still run, since the context's name may now mean another cluster.
   private func requireVolume(of submission: KubernetesSubmission, in objects: SubmissionObjects) throws {
     guard objects.claim == nil else { return }
     throw HeatsweepError(
       """
       \(directory.path): its volume \(submission.name)-volume is not in \(submission.kubectl); check KUBECONFIG. \
-      If it was deleted, continue with the local results: \(commandLine("remove"))
+      If it was deleted, continue with the local results: \(command("remove"))
       """)
   }
 

@@ -5,8 +5,7 @@ import Processes
 
 /// Queries the state of a study on Kubernetes, without changing the cluster.
 extension KubernetesJobs {
-  /// Returns the queue, which has entries only while trials may be trained. Its `advice` tells the user what the study
-  /// is waiting for, and which command helps.
+  /// Returns the queue, with entries only while trials may be trained, and with `advice` if the study is waiting.
   package func queue() throws -> BatchQueue {
     var queue = BatchQueue(system, tasks: [])
     guard let record = try record() else { return queue }
@@ -16,7 +15,7 @@ extension KubernetesJobs {
       queue.advice = queue.isEmpty ? adviceOnTransfer(record, objects) : adviceOnJobs(objects)
     } catch let error as KubernetesError {
       queue = BatchQueue(system, error: error.reason)
-      queue.advice = "waiting for kubectl to reach \(record.submission.kubectl); then run: \(commandLine("status"))"
+      queue.advice = "waiting for kubectl to reach \(record.submission.kubectl); then run: \(command("status"))"
     }
     return queue
   }
@@ -24,14 +23,14 @@ extension KubernetesJobs {
   /// Returns the reason why no trials are trained, and the command that helps; `nil` if they are being trained.
   private func adviceOnJobs(_ objects: SubmissionObjects) -> String? {
     for component in [SubmissionObjects.Component.coordinator, .workers] {
-      guard objects.runningPod(of: component) == nil, let reason = objects.pendingReason(of: component) else { continue }
-      return "waiting for the \(component) to start: \(reason.message); to give up, run: \(commandLine("stop"))"
+      guard objects.runningPod(of: component) == nil, let cause = objects.pendingReason(of: component) else { continue }
+      return "waiting for the \(component) to start: \(cause.message); to give up, run: \(command("stop"))"
     }
     guard objects.areWorkersSuspended else { return nil }
     guard let process = FileLock.holder(monitorLockPath) else {
-      return "the workers are suspended; to start them, run: \(commandLine("run"))"
+      return "the workers are suspended; to start them, run: \(command("run"))"
     }
-    return "waiting for process \(process) to start the workers; if it does not, run: \(commandLine("run"))"
+    return "waiting for process \(process) to start the workers; if it does not, run: \(command("run"))"
   }
 
   private func adviceOnTransfer(_ record: KubernetesRecord, _ objects: SubmissionObjects) -> String {
@@ -40,18 +39,18 @@ extension KubernetesJobs {
     let location = "\(record.submission.name) in \(record.submission.kubectl)"
     switch (record.phase, FileLock.holder(lockPath)) {
     case (.submitting, let process?):
-      return "waiting for process \(process) to copy the study\(problem); to give up, run: \(commandLine("stop"))"
+      return "waiting for process \(process) to copy the study\(problem); to give up, run: \(command("stop"))"
     case (.submitting, nil), (.fetched, _):
-      return "\(location) has a copy of the study\(problem); to delete it, run: \(commandLine("stop"))"
+      return "\(location) has a copy of the study\(problem); to delete it, run: \(command("stop"))"
     case (_, let process?):
-      return "waiting for process \(process) to fetch the results\(problem); to wait, run: \(commandLine("status")) --watch"
+      return "waiting for process \(process) to fetch the results\(problem); to wait, run: \(command("status")) --watch"
     case (_, nil):
-      return "the results are in \(location)\(problem); to fetch them, run: \(commandLine("status")) --watch"
+      return "the results are in \(location)\(problem); to fetch them, run: \(command("status")) --watch"
     }
   }
 
   /// Returns the command line that runs a subcommand of heatsweep on this directory, for messages.
-  func commandLine(_ name: String) -> String {
+  func command(_ name: String) -> String {
     "heatsweep \(name) \(directory.path.shellWord)"
   }
 
@@ -105,6 +104,6 @@ extension KubernetesJobs {
       let pods = SubmissionObjects(try record.submission.kubectl.list(["pods", selector]))
       if let pod = pods.runningPod(of: .coordinator) { return (record.submission.kubectl, pod) }
     }
-    throw HeatsweepError("\(directory.path): the coordinator's pod is not running; see: \(commandLine("status"))")
+    throw HeatsweepError("\(directory.path): the coordinator's pod is not running; see: \(command("status"))")
   }
 }

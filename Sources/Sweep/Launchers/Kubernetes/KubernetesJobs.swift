@@ -53,7 +53,7 @@ package struct KubernetesJobs: BatchJobs {
         try create(manifests, of: request, as: submission, handlingStopRequests(progress))
       } catch {
         if (try? deleteObjects(of: record)) == nil, !(error is Interrupted) {
-          Logger.console.warning("\(submission.name) is left on the cluster; to delete it, run: \(commandLine("stop"))")
+          Logger.console.warning("\(submission.name) is left on the cluster; to delete it, run: \(command("stop"))")
         }
         throw error
       }
@@ -66,15 +66,14 @@ package struct KubernetesJobs: BatchJobs {
   /// - Throws: `HeatsweepError` if no worker can start, and `KubernetesError` if it is permanent.
   package func startWorkers(count: Int) throws {
     try withProgress { progress in
-      try progress.retrying(after: KubernetesTiming.endlessRetryDelays) {
+      try progress.retrying(maxRetries: .max) {
         guard let record = try record(), record.phase == .submitted else { return }
         try record.submission.startWorkers(count: count, progress)
       }
     }
   }
 
-  /// Returns a progress that also ends on `heatsweep stop`, which sends its request to the holder of the directory's
-  /// lock. During a submission, that is this process instead of a coordinator.
+  /// Adds a check for `heatsweep stop`, whose request goes to the holder of the directory's lock: now this process.
   private func handlingStopRequests(_ progress: StepProgress) -> StepProgress {
     StepProgress(line: progress.line) {
       if StudyControl(directory: directory).receive().contains(where: { $0.request == .stop }) { throw Interrupted() }
@@ -106,7 +105,7 @@ package struct KubernetesJobs: BatchJobs {
     for manifest in [manifests.service, manifests.secret, manifests.claim] {
       try progress.retrying { try request.kubectl.createIfMissing(manifest) }
     }
-    try progress.retrying { try upload(request, to: submission.transferPod(waitsIndefinitely: true, progress), progress) }
+    try progress.retrying { try upload(request, to: submission.transferPod(waitsForever: true, progress), progress) }
     try progress.retrying { try submission.deleteJobs([.transfer], progress) }
     for manifest in manifests.jobs {
       try progress.retrying { try request.kubectl.createIfMissing(manifest) }
@@ -137,15 +136,10 @@ package struct KubernetesJobs: BatchJobs {
   var lockPath: String { directory.appending(path: ".kubernetes.lock").path }
 
   /// The file that the study's monitor locks: the `heatsweep run` that shows its progress and fetches its results.
-  var monitorLockPath: String { folder.appending(path: "follower.lock").path }
+  package var monitorLockPath: String { folder.appending(path: "follower.lock").path }
 
   /// The log of a monitor that runs in the background.
   package var monitorLogPath: String { folder.appending(path: "follower.log").path }
-
-  /// Returns a lock that only one of the commands that monitor a submission gets; `nil` for the others.
-  package func lockAsMonitor() throws -> FileLock? {
-    try FileLock.acquire(monitorLockPath)
-  }
 
   func record() throws -> KubernetesRecord? {
     var record = try KubernetesRecord.read(in: directory)

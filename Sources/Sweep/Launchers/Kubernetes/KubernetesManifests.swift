@@ -9,10 +9,10 @@ package struct KubernetesManifests {
     var claim: String
     let secret: String
     let service: String
-    let coordinatorJob: String
-    let workersJob: String
 
-    var jobs: [String] { [coordinatorJob, workersJob] }
+    /// The Job of the coordinator, and then that of the workers.
+    let jobs: [String]
+
     package var text: String { ([claim, secret, service] + jobs).joined(separator: KubernetesManifests.separator) }
   }
 
@@ -30,8 +30,8 @@ package struct KubernetesManifests {
 
   static let directoryAnnotation = "heatsweep/directory"
 
-  /// The annotation of the volume claim that stores the manifest of the transfer Job. It is not kept in the output directory,
-  /// which may come from someone else.
+  /// The annotation of the volume claim that stores the manifest of the transfer Job. It is not kept in the output
+  /// directory, which may come from someone else.
   static let transferAnnotation = "heatsweep/transfer"
 
   /// The space that the volume has beyond `inputBytes`.
@@ -77,8 +77,7 @@ package struct KubernetesManifests {
     }
     // Kustomize keeps the order of `originals`.
     let others = documents.filter { !jobs.contains($0) }
-    return Rendered(
-      claim: others[0], secret: others[1], service: others[2], coordinatorJob: jobs[0], workersJob: jobs[1])
+    return Rendered(claim: others[0], secret: others[1], service: others[2], jobs: jobs)
   }
 
   /// Returns the documents with their final names, labels and patches, in the same order.
@@ -118,7 +117,7 @@ package struct KubernetesManifests {
       {"metadata": {"name": "\(name)-transfer", \(labels)},
        "spec": {"backoffLimit": 0, "activeDeadlineSeconds": 86400, "ttlSecondsAfterFinished": 60, "template": {
          "metadata": {\(labels)}, "spec": {"containers": [{"name": "heatsweep", "args": ["pod", "wait"]}]}}}}
-      """, to: rendered.coordinatorJob, format: "json")
+      """, to: rendered.jobs[0], format: "json")
     let annotation = ["metadata": ["annotations": [Self.transferAnnotation: transfer]]].asYAML
     var annotated = rendered
     annotated.claim = try Self.applying(annotation, to: rendered.claim, format: "yaml")
@@ -185,7 +184,7 @@ package struct KubernetesManifests {
   private var coordinator: JobManifest {
     JobManifest(
       component: .coordinator, image: image, arguments: ["pod", "coordinator"] + coordinatorOptions, cpus: 1,
-      keyFiles: ["coordinator.key", "allowed"], annotations: annotations, podFailureAction: "FailJob",
+      keyFiles: ["coordinator.key", "allowed"], annotations: annotations, errorAction: "FailJob",
       specFields: ["backoffLimit: 6", "ttlSecondsAfterFinished: 10"],
       environmentVariable: "{name: XDG_DATA_HOME, value: \(PodFiles.volume.path)}",
       volumeSource: "persistentVolumeClaim: {claimName: volume}", affinity: "{}")
@@ -203,7 +202,7 @@ package struct KubernetesManifests {
     let arguments = connection + files + ["--threads", threads.map(String.init) ?? "$(CPUS)"] + workerOptions
     return JobManifest(
       component: .workers, image: image, arguments: arguments, cpus: threads ?? 1, keyFiles: ["worker.key"],
-      annotations: annotations, podFailureAction: "FailIndex",
+      annotations: annotations, errorAction: "FailIndex",
       specFields: [
         "suspend: true", "completionMode: Indexed", "completions: \(workerCount)", "parallelism: \(workerCount)",
         "backoffLimitPerIndex: \(WorkerSlot.maxConsecutiveFailures - 1)", "ttlSecondsAfterFinished: 60",

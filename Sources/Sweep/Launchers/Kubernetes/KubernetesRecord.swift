@@ -15,8 +15,7 @@ struct KubernetesRecord: Codable {
     /// The Jobs have to end, on request or for the given reason, and the results have to be fetched.
     case stopping(failure: String?)
 
-    /// The Jobs have ended, and the results have to be fetched. The reason for a failure is stored, since
-    /// Kubernetes deletes it soon.
+    /// The Jobs have ended, and the results have to be fetched. `failure` is stored, since Kubernetes deletes it soon.
     case ended(failure: String?)
 
     /// The directory has all results, and the objects have to be deleted.

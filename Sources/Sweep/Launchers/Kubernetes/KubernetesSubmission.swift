@@ -78,8 +78,8 @@ package struct KubernetesSubmission: Codable {
 
   /// Returns the name of a pod that mounts the volume. The coordinator must not be running.
   ///
-  /// A pod of a previous attempt is reused, since it may have waited long for its node. Pods exit after an idle timeout.
-  func transferPod(waitsIndefinitely: Bool, _ progress: StepProgress) throws -> String {
+  /// A previous pod is reused, since it may have waited long for its node. The pod exits after an idle timeout.
+  func transferPod(waitsForever: Bool, _ progress: StepProgress) throws -> String {
     let found = try objects()
     let annotation = found.claim?.metadata.annotations?[KubernetesManifests.transferAnnotation]
     guard let manifest = annotation.flatMap(KubernetesManifests.transferJob) else {
@@ -91,7 +91,7 @@ package struct KubernetesSubmission: Codable {
       if found.job(.transfer) != nil { try deleteJobs([.transfer], progress) }
       try kubectl.createIfMissing(manifest)
     }
-    let objects = try wait(for: .transfer, waitsIndefinitely: waitsIndefinitely, progress).objects
+    let objects = try wait(for: .transfer, waitsForever: waitsForever, progress).objects
     if let pod = objects.runningPod(of: .transfer) { return pod }
     if let failure = objects.failure(of: .transfer) { throw KubernetesError(failure, isPermanent: true) }
     throw KubernetesError("the pod of the transfer has not started")
@@ -137,13 +137,14 @@ package struct KubernetesSubmission: Codable {
         guard remaining != [.workers] else { return }
         throw KubernetesError("\(kubectl): the pods of \(name) do not end; a node may have failed")
       }
-      try progress.pause(for: KubernetesTiming.shortQueryInterval, showing: "Waiting for the \(first) to end")
+      let interval = KubernetesTiming.shortQueryInterval
+      try KubernetesTiming.pause(for: interval) { try progress.show("Waiting for the \(first) to end") }
     }
   }
 
   /// Polls the cluster until the pods of a Job have started. Throws if they are blocked.
   private func wait(
-    for component: Component, waitsIndefinitely: Bool = true, _ progress: StepProgress
+    for component: Component, waitsForever: Bool = true, _ progress: StepProgress
   ) throws -> (state: SubmissionObjects.StartState, objects: SubmissionObjects) {
     var last: (reason: SubmissionObjects.PendingReason.Kind?, podCount: Int) = (nil, 0)
     var lastChange = ContinuousClock.now
@@ -153,18 +154,17 @@ package struct KubernetesSubmission: Codable {
       let current = (reason?.kind, objects.activeCount(of: component))
       if current != last { lastChange = .now }
       last = current
-      let state = objects.startState(of: component, unchangedFor: .now - lastChange, waitsIndefinitely: waitsIndefinitely)
+      let state = objects.startState(of: component, unchangedFor: .now - lastChange, waitsForever: waitsForever)
       if case .blocked(let reason) = state { throw error(for: reason, of: component) }
       guard state == .waiting else { return (state, objects) }
       let detail = reason.flatMap { $0.kind == .temporary ? ": \($0.message)" : nil } ?? ""
       let hasStalled = .now - lastChange >= KubernetesTiming.pendingGracePeriod
       let interval = hasStalled ? KubernetesTiming.queryInterval : KubernetesTiming.shortQueryInterval
-      try progress.pause(for: interval, showing: "Waiting for the \(component) to start\(detail)")
+      try KubernetesTiming.pause(for: interval) { try progress.show("Waiting for the \(component) to start\(detail)") }
     }
   }
 
-  /// Returns a `KubernetesError` for a transfer, which can be repeated later. For the coordinator and the workers,
-  /// returns a `HeatsweepError`, which makes a new submission fail.
+  /// Returns a `HeatsweepError`, which makes a new submission fail, except for a transfer, which can be repeated.
   private func error(for reason: SubmissionObjects.PendingReason, of component: Component) -> any Error {
     let problem = "pod of the \(component) cannot start: \(reason.message)"
     guard component == .transfer else {

@@ -26,11 +26,6 @@ package enum KubernetesTiming {
   /// The pauses between the attempts of a step. Together they cover an outage of two minutes.
   static let retryDelays = [1, 2, 4, 8, 15, 30, 30, 30].map { Duration.seconds($0) / speedup }
 
-  /// The `retryDelays`, of which the last one is repeated forever.
-  static var endlessRetryDelays: some Sequence<Duration> {
-    (0...).lazy.map { retryDelays[min($0, retryDelays.count - 1)] }
-  }
-
   /// Waits, and calls `checkInterruption` often.
   package static func pause(for duration: Duration, _ checkInterruption: () throws -> Void) rethrows {
     let end = ContinuousClock.now + duration

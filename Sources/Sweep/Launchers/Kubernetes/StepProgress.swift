@@ -17,18 +17,14 @@ package struct StepProgress {
     { try show(String(format: "Copying \(subject): %.1f of %.1f MB", Double($0) / 1e6, Double($1) / 1e6)) }
   }
 
-  func pause(for duration: Duration, showing text: String) throws {
-    try KubernetesTiming.pause(for: duration) { try show(text) }
-  }
-
-  /// Repeats a step after each of the delays, as long as it throws a `KubernetesError` that is not permanent.
-  func retrying(after delays: some Sequence<Duration> = KubernetesTiming.retryDelays, _ step: () throws -> Void) throws
-  {
-    for delay in delays {
+  /// Repeats a step while it throws a `KubernetesError` that is not permanent, by default for two minutes.
+  func retrying(maxRetries: Int = KubernetesTiming.retryDelays.count, _ step: () throws -> Void) throws {
+    let delays = KubernetesTiming.retryDelays
+    for retry in 0..<maxRetries {
       do {
         return try step()
       } catch let error as KubernetesError where !error.isPermanent {
-        try pause(for: delay, showing: "\(error.reason); retrying")
+        try KubernetesTiming.pause(for: delays[min(retry, delays.count - 1)]) { try show("\(error.reason); retrying") }
       }
     }
     try step()

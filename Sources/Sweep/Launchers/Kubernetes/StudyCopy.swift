@@ -6,11 +6,11 @@ import SQLite
 /// The files of an output directory that move to a volume and back: all that a coordinator writes, except for what can
 /// be computed again.
 package struct StudyCopy {
-  /// The name under which the store (the study's database) is sent. It is renamed into place when all files that it refers to have arrived.
+  /// The name under which the study's database is sent. It is renamed once all files that it refers to have arrived.
   private static let storeName = ".received.sqlite"
 
-  /// The files and folders besides the store. `search.json` has the decisions of a hyperparameter search.
-  private static let transferredPaths = [
+  /// The other files and folders to copy. `search.json` has the decisions of a hyperparameter search.
+  private static let roots = [
     "models", "logs", "tensorboard", "search.json", "\(BatchSystem.kubernetes.folderName)/failure",
   ]
 
@@ -25,7 +25,7 @@ package struct StudyCopy {
   /// The size of the files, in bytes.
   package var size: Int {
     get throws {
-      try (Self.transferredPaths + [StudyStore.fileName]).flatMap(paths).reduce(0) { size, path in
+      try (Self.roots + [StudyStore.fileName]).flatMap(paths).reduce(0) { size, path in
         size + (try directory.appending(path: path).resourceValues(forKeys: [.fileSizeKey]).fileSize ?? 0)
       }
     }
@@ -40,14 +40,14 @@ package struct StudyCopy {
     try withReadableErrors(path: storePath) {
       try Database(reading: storePath).execute("VACUUM INTO ?", [snapshot.path])
     }
-    let files = try Self.transferredPaths.flatMap(paths).map { FileStream.File(path: $0, at: directory.appending(path: $0)) }
+    let files = try Self.roots.flatMap(paths).map { FileStream.File(path: $0, at: directory.appending(path: $0)) }
     try stream.send(files + [FileStream.File(path: Self.storeName, at: snapshot)], progress: progress)
   }
 
   /// Replaces the directory's study. If the copy is interrupted or unreadable, the directory keeps its store.
   package func receive(from stream: FileStream, progress: FileStream.Progress = { _, _ in }) throws {
-    let existing = try Self.transferredPaths.flatMap(paths)
-    let received = try stream.receive(into: directory, roots: Self.transferredPaths + [Self.storeName], progress: progress)
+    let existing = try Self.roots.flatMap(paths)
+    let received = try stream.receive(into: directory, roots: Self.roots + [Self.storeName], progress: progress)
     // Reading the received store validates it before it replaces the previous one.
     _ = try StoredStudy(directory: directory, fileName: Self.storeName)
     // The write-ahead log of the previous store would damage the new one.

@@ -2,10 +2,9 @@ extension SubmissionObjects {
   /// The progress of the pods of a Job that a command waits for.
   enum StartState: Equatable {
     case waiting
-    case startedOrEnded
 
-    /// The pods have not started in time, for no known reason.
-    case timedOut
+    /// The pods have started or ended, or have exceeded the time limit for no known reason.
+    case doneWaiting
 
     /// The namespace's quota admits only some of the workers.
     case limitedByQuota(workerCount: Int)
@@ -15,16 +14,16 @@ extension SubmissionObjects {
 
   /// - Parameters:
   ///   - time: the time for which the Job has had the same number of active pods and the same kind of `PendingReason`.
-  ///   - waitsIndefinitely: whether to wait without a time limit, unless waiting cannot help.
-  func startState(of component: Component, unchangedFor time: Duration, waitsIndefinitely: Bool) -> StartState {
+  ///   - waitsForever: whether to wait without a time limit, unless waiting cannot help.
+  func startState(of component: Component, unchangedFor time: Duration, waitsForever: Bool) -> StartState {
     let reason = pendingReason(of: component)
     let count = activeCount(of: component)
     if component == .workers, reason?.kind == .quota, count > 0, time >= KubernetesTiming.queryInterval {
       return .limitedByQuota(workerCount: count)
     }
-    if hasStartedOrEnded(component) { return .startedOrEnded }
-    if waitsIndefinitely, reason == nil || reason?.kind == .temporary { return .waiting }
-    guard let reason else { return time < KubernetesTiming.podTimeout ? .waiting : .timedOut }
+    if hasStartedOrEnded(component) { return .doneWaiting }
+    if waitsForever, reason == nil || reason?.kind == .temporary { return .waiting }
+    guard let reason else { return time < KubernetesTiming.podTimeout ? .waiting : .doneWaiting }
     return time < KubernetesTiming.pendingGracePeriod ? .waiting : .blocked(reason)
   }
 

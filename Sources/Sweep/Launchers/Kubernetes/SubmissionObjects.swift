@@ -148,9 +148,9 @@ package struct SubmissionObjects {
       event.lastTimestamp ?? "" >= changes.max() ?? ""
     else { return nil }
     // The name of the pod differs in each attempt.
-    let reason = (event.message ?? "").replacing(/^.*Error creating: (pods "[^"]*" is forbidden: )?/, with: "")
-    guard reason.hasPrefix("exceeded quota") else { return PendingReason(.permanent, reason, fix: "adapt it with --patch") }
-    return PendingReason(.quota, reason, fix: "free some of the quota, or ask for less with --patch")
+    let text = (event.message ?? "").replacing(/^.*Error creating: (pods "[^"]*" is forbidden: )?/, with: "")
+    guard text.hasPrefix("exceeded quota") else { return PendingReason(.permanent, text, fix: "adapt it with --patch") }
+    return PendingReason(.quota, text, fix: "free some of the quota, or ask for less with --patch")
   }
 
   private func pendingReason(of pod: KubernetesObject) -> PendingReason? {

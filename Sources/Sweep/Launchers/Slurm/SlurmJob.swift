@@ -26,12 +26,9 @@ package struct SlurmJob {
   }
 
   package func script(of jobs: SlurmJobs) -> String {
-    let parts =
-      switch role {
-      case .coordinator: [header(jobs), Self.coordinatorStart, prologueScript, Self.step(commandLine)]
-      case .workers: [header(jobs), Self.workerStart, prologueScript, Self.workerLoop(Self.step(commandLine))]
-      }
-    return parts.joined(separator: "\n") + "\n"
+    let step = Self.step(commandLine)
+    let (start, body) = role == .coordinator ? (Self.coordinatorStart, step) : (Self.workerStart, Self.workerLoop(step))
+    return [header(jobs), start, prologueScript, body].joined(separator: "\n") + "\n"
   }
 
   private var commandLine: String {

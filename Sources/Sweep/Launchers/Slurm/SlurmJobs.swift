@@ -77,14 +77,13 @@ package struct SlurmJobs: BatchJobs {
     return hadJobs
   }
 
-  /// Submits the coordinator's job on hold (`sbatch --hold`) until `release` is called, since it needs the directory's lock.
+  /// Holds the coordinator's job in the queue until `release` is called, since it needs the directory's lock.
   package func submit(_ request: Request) throws -> (line: String, release: () throws -> Void) {
-    let (coordinator, workers, count) = request
     do {
-      let coordinatorID = try submit(coordinator, defaults: ["--signal=TERM@60"], required: ["--hold"])
+      let coordinatorID = try submit(request.coordinator, defaults: ["--signal=TERM@60"], required: ["--hold"])
       let workersID = try submit(
-        workers, defaults: ["--signal=TERM@120", "--dependency=after:\(coordinatorID)"],
-        required: ["--array=1-\(count)"])
+        request.workers, defaults: ["--signal=TERM@120", "--dependency=after:\(coordinatorID)"],
+        required: ["--array=1-\(request.workerCount)"])
       let line = "submitted to Slurm; coordinator: job \(coordinatorID); workers: job \(workersID)"
       StudyLogs(of: directory).appendToStudy(line)
       return (line, { try SlurmCommand.start("scontrol", ["release", coordinatorID]).wait() })

@@ -2,9 +2,9 @@ import Cluster
 import Files
 import Foundation
 
-/// A file in the output directory with the logins of a launch's hosts. It exists as long as workers may be
+/// A file in the output directory with the ssh addresses of the study's hosts. It exists as long as workers may be
 /// running there, so that they can be stopped without their coordinator.
-package struct LaunchedHosts {
+package struct ActiveHostsFile {
   private let directory: URL
   private let path: String
 
@@ -14,13 +14,13 @@ package struct LaunchedHosts {
   }
 
   /// Writes the hosts as a host file, so that its values are checked like those of any other.
-  func write(_ hosts: [LaunchHost]) throws {
+  func write(_ hosts: [HostSettings]) throws {
     let locations = hosts.map { host in
       Location(
         host: host.address, name: host.name, user: host.user, port: host.port, jump: host.jump,
         identity: host.identity.map { URL(filePath: $0).absoluteURL.path }, directory: host.directory)
     }
-    // JSON is YAML.
+    // JSON is valid YAML.
     try DurableFile.write(JSONEncoder.pretty.encode(["hosts": locations]), to: path)
   }
 
@@ -29,19 +29,23 @@ package struct LaunchedHosts {
   /// - Throws: `DocumentError` if other users may have written the file, since it lists hosts to log in to.
   package func stopWorkers() throws -> [String] {
     guard FileManager.default.fileExists(atPath: path) else { return [] }
-    let listed = try HostFile.parse(text: HostFile.readIfOwned(path: path, trustedText: nil), name: path)
-    let context = try HostContext(directory: directory, bundle: .current())
+    let listed = try HostFile.parse(
+      text: HostFile.readUnlessWritableByOthers(path: path, knownContents: nil), name: path)
+    let context = try HostContext.loadOrCreate(in: directory, bundle: .current(), workerSetup: nil)
     // ssh may exit before it has read its input.
     signal(SIGPIPE, SIG_IGN)
     // On the CPU, the check of a host does not import PyTorch.
-    var hosts = listed.map { ManagedHost($0.forStudy(on: .cpu), context: context) { _ in } }
+    var hosts = listed.map { ManagedHost($0.applyingDevice(.cpu), context: context) { _ in } }
+    for host in hosts {
+      host.step(at: .zero) { $0.setGoal(.stopOrphans, at: .zero) }
+    }
     var failures: [String] = []
     let start = ContinuousClock.now
     while !hosts.isEmpty {
       let now = ContinuousClock.now - start
       for host in hosts {
         host.readOutput(at: now)
-        host.step(at: now) { $0.setGoal(.stopOrphans, at: now) + $0.tick(at: now) }
+        host.step(at: now) { $0.tick(at: now) }
         if let reason = host.state.failureReason { failures.append("\(host.settings.name): \(reason)") }
       }
       hosts.removeAll { $0.state.phase == .stopped || $0.state.failureReason != nil }
@@ -74,7 +78,7 @@ extension StudyStore {
     var status = try StudyStatus(directory: directory) { _ in nil }
     let lock = try lock(directory)
     defer { withExtendedLifetime(lock) {} }
-    let failures = try LaunchedHosts(directory: directory).stopWorkers()
+    let failures = try ActiveHostsFile(directory: directory).stopWorkers()
     if status.state == .died {
       status.end()
       try StudyStore(StoredStudy(directory: directory)).save(status: status.json())

@@ -4,7 +4,7 @@ import Files
 import Foundation
 
 /// A machine on which workers are started, with its settings from the host file.
-package struct LaunchHost: Sendable, Equatable {
+package struct HostSettings: Sendable, Equatable {
   /// The host's unique name, which is also used in the names of workers and logs.
   package var name: String
 
@@ -29,13 +29,13 @@ package struct LaunchHost: Sendable, Equatable {
   package var device = DeviceSetting.auto
 
   /// The host's interpreter that can import PyTorch, which GPUs need.
-  package var python = LaunchHost.defaultPython
+  package var python = HostSettings.defaultPython
 
   package var workersPerGPU = 1
   package var threads = 1
 
   /// The directory for the program and checkpoints, absolute or relative to the user's home directory.
-  package var directory = LaunchHost.defaultDirectory
+  package var directory = ".local/share/heatsweep"
 
   package var environment: [String: String] = [:]
 
@@ -48,7 +48,6 @@ package struct LaunchHost: Sendable, Equatable {
   /// The niceness of the workers, from 0 to 19.
   package var nice = 0
 
-  package static let defaultDirectory = ".local/share/heatsweep"
   private static let defaultPython = "python3"
 
   package init(name: String, address: String) {
@@ -71,23 +70,23 @@ package struct LaunchHost: Sendable, Equatable {
 
   /// Returns these settings adapted to a study with its own `device`. Every host can train on the CPU, but the host
   /// file may exclude GPUs.
-  package func forStudy(on studyDevice: DeviceSetting) -> LaunchHost {
+  package func applyingDevice(_ studyDevice: DeviceSetting) -> HostSettings {
     var host = self
     if studyDevice == .cpu || device == .auto { host.device = studyDevice }
     return host
   }
 
-  /// Whether an agent with the new settings finds the workers that were started with the old settings.
-  func hasSameLoginAndDirectory(as other: LaunchHost) -> Bool {
+  /// Returns whether both have the same ssh login and directory, so that their agents find the same workers.
+  func hasSameLocation(as other: HostSettings) -> Bool {
     (address, user, port, jump, directory) == (other.address, other.user, other.port, other.jump, other.directory)
   }
 }
 
 /// Settings that a host file can contain for all hosts or for a single host. The file may be from an untrusted source:
 /// neither ssh nor a shell can interpret the allowed characters as options or commands.
-extension LaunchHost {
+extension HostSettings {
   /// The fields that only an item of `hosts` has.
-  package static let identifyingFields = [
+  package static let perHostFields = [
     FieldDefinition(
       "host", "The host name or address, as for `ssh`; `local` for the machine on which you run the study."),
     FieldDefinition(
@@ -137,8 +136,8 @@ extension LaunchHost {
   private static let maxNameLength = 48
 
   /// Parses an item of `hosts`, which is an address or a mapping.
-  init(_ item: DocumentField, defaults: LaunchHost) throws {
-    let fields = item.node.text == nil ? try item.fields(known: (Self.identifyingFields + Self.fields).names) : nil
+  init(_ item: DocumentField, defaults: HostSettings) throws {
+    let fields = item.node.text == nil ? try item.fields(known: (Self.perHostFields + Self.fields).names) : nil
     let addressField = try fields?.required("host") ?? item
     self = defaults
     address = try addressField.text(expected: "the name or address of a host") {
@@ -151,7 +150,7 @@ extension LaunchHost {
     }
     name = try givenName ?? Self.defaultName(for: address, in: addressField)
     if let fields { try apply(fields) }
-    if isLocal { try restrictToLocal(fields) }
+    if isLocal { try rejectRemoteOnlySettings(fields) }
   }
 
   private static func defaultName(for address: String, in field: DocumentField) throws -> String {
@@ -164,7 +163,7 @@ extension LaunchHost {
   }
 
   /// Rejects the settings with which a host file could run commands on this machine, and ignores their defaults.
-  private mutating func restrictToLocal(_ fields: DocumentFields?) throws {
+  private mutating func rejectRemoteOnlySettings(_ fields: DocumentFields?) throws {
     if let field = fields?["environment"] {
       throw field.error(
         "not allowed for `local`; its workers have the environment variables of `heatsweep run --hosts`")

@@ -6,7 +6,7 @@ import Processes
 ///
 /// ssh passes its command to the user's login shell, which may be any from csh to fish, each with its own rules for
 /// quoting. So the command is always the same: it starts `/bin/sh`, which reads the script from its standard input.
-package enum RemoteShell: String {
+package enum RemoteScript: String {
   case check, copy, agent
 
   /// The command for `ssh`. `read` consumes only one line, and leaves the rest of the input to the script.
@@ -29,7 +29,7 @@ package enum RemoteShell: String {
     return lines.map { $0.drop(while: \.isWhitespace) }.joined(separator: " ")
   }
 
-  /// The user's login scripts may have printed anything, even half a line, and may have changed the directory.
+  /// The start of each script. The user's login scripts may have printed half a line, or changed the directory.
   private static let prologue = """
     echo;
     { echo; echo \(linePrefix); } >&2;
@@ -49,7 +49,7 @@ package enum RemoteShell: String {
 
   /// The environment variable that holds the user's original `LD_LIBRARY_PATH` while that variable begins with the
   /// libraries of the bundle.
-  private static let originalLibraryPath = "HEATSWEEP_ACCOUNT_LIBRARY_PATH"
+  private static let originalLibraryPath = "HEATSWEEP_ORIGINAL_LIBRARY_PATH"
 
   /// Hides the libraries of the bundle from the programs that a worker starts, such as Python. The worker itself is not
   /// affected, since its loader has read the variable already.
@@ -90,9 +90,9 @@ package enum RemoteShell: String {
     fi;
     emit free "$(df -Pk "$1" 2>/dev/null | tail -n 1)";
     if cd "$1/programs/$2" 2>/dev/null; then
-      stamp="$(find . -type f ! -name ".digests*" -exec stat -c "%n %s %i %Z" "{}" "+" | sort | b2sum -l 256)";
-      if test "$stamp" != "$(head -n 1 .digests 2>/dev/null)"; then
-        (echo "$stamp"; find . -type f ! -name ".digests*" -exec b2sum -l 256 "{}" "+") >".digests.$$"
+      listing="$(find . -type f ! -name ".digests*" -exec stat -c "%n %s %i %Z" "{}" "+" | sort | b2sum -l 256)";
+      if test "$listing" != "$(head -n 1 .digests 2>/dev/null)"; then
+        (echo "$listing"; find . -type f ! -name ".digests*" -exec b2sum -l 256 "{}" "+") >".digests.$$"
           && mv -f ".digests.$$" .digests;
       fi;
       tail -n +2 .digests | while read -r file; do emit file "$file"; done;
