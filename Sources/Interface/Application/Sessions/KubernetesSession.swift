@@ -101,7 +101,7 @@ final class KubernetesSession {
       try session.launch.store(in: directory)
     }
     let jobs = KubernetesJobs(directory: directory, checkInterruption: signals.check)
-    monitorLock = try jobs.lockAsFollower()
+    monitorLock = try FileLock.acquire(jobs.monitorLockPath)
     do {
       try jobs.startWorkers(count: settings.workerJobCount)
     } catch let error as HeatsweepError where isNew {

@@ -4,7 +4,7 @@ import Files
 import Foundation
 import Processes
 
-/// The user's `kubectl`, tied to a context and a namespace, so that a study is found after the user switches them.
+/// The user's `kubectl`, tied to a context and a namespace, so that a study is found after the user selects others.
 ///
 /// All calls have timeouts. Those that need the cluster throw `KubernetesError`.
 package struct Kubectl: Codable, CustomStringConvertible {
@@ -18,6 +18,9 @@ package struct Kubectl: Codable, CustomStringConvertible {
     ("services", ["create", "list", "delete"]), ("secrets", ["create", "delete"]), ("pods", ["list", "get"]),
     ("pods/exec", ["create"]), ("events", ["list"]),
   ]
+
+  /// The arguments of `kubectl exec` that select the container and the program.
+  private static let execTarget = ["--container=heatsweep", "--", "heatsweep"]
 
   /// The context and the namespace are empty in a pod, where `kubectl` needs no configuration.
   package let context: String
@@ -80,10 +83,10 @@ package struct Kubectl: Codable, CustomStringConvertible {
     do {
       return try Self.start(options + arguments, timeout: timeout).wait(checkInterruption)
     } catch let error as HeatsweepError {
-      let rejection = /\((Forbidden|Invalid|BadRequest)\)|is invalid|denied the request|error validating data/
+      let permanentRejection = /\((Forbidden|Invalid|BadRequest)\)|is invalid|denied the request|error validating data/
       // The path of a temporary manifest means nothing to the user.
       let reason = error.description.replacing(/error when creating "[^"]*":\s/, with: "")
-      throw KubernetesError(reason, isPermanent: reason.contains(rejection))
+      throw KubernetesError(reason, isPermanent: reason.contains(permanentRejection))
     }
   }
 
@@ -108,7 +111,6 @@ package struct Kubectl: Codable, CustomStringConvertible {
   package func user() throws -> String {
     let name = try run(["auth", "whoami", "--output=jsonpath={.status.userInfo.username}"]).firstLine
     guard !name.isEmpty else { throw KubernetesError("kubectl: `auth whoami` did not name a user") }
-    // The entry is copied before the next call could overwrite it.
     let login = getpwuid(geteuid()).map { String(cString: $0.pointee.pw_name) } ?? "\(geteuid())"
     return "\(login) as \(name)"
   }
@@ -136,14 +138,14 @@ package struct Kubectl: Codable, CustomStringConvertible {
 
   /// Runs heatsweep in a pod, and returns its output.
   func execute(_ arguments: [String], in pod: String) throws -> String {
-    try run(["exec"] + Self.target(pod) + arguments)
+    try run(["exec", pod] + Self.execTarget + arguments)
   }
 
   /// Runs heatsweep in a pod, and lets `body` exchange files with it, for as long as the pod responds.
   func execute(_ arguments: [String], in pod: String, _ body: (FileStream) throws -> Void) throws {
     // A broken connection has to throw an error instead of killing this process.
     signal(SIGPIPE, SIG_IGN)
-    let process = try PipedProcess(["kubectl"] + options + ["exec", "--stdin"] + Self.target(pod) + arguments)
+    let process = try PipedProcess(["kubectl"] + options + ["exec", "--stdin", pod] + Self.execTarget + arguments)
     // The stream confirms each transfer, so `kubectl` can be killed as soon as `body` has returned.
     defer { process.kill() }
     let stream = FileStream(
@@ -155,9 +157,5 @@ package struct Kubectl: Codable, CustomStringConvertible {
       let exitError = BatchCommand.error(of: "kubectl", process.wait(), messages: process.errorText)
       throw KubernetesError("the copy was interrupted: \(failure == .closed ? "\(exitError)" : "\(failure)")")
     }
-  }
-
-  private static func target(_ pod: String) -> [String] {
-    [pod, "--container=heatsweep", "--", "heatsweep"]
   }
 }

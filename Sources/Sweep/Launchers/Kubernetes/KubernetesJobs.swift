@@ -63,17 +63,17 @@ package struct KubernetesJobs: BatchJobs {
   }
 
   /// Starts the workers or changes their number, and repeats that until the cluster has answered.
-  /// - Throws: `HeatsweepError` if no worker can start.
+  /// - Throws: `HeatsweepError` if no worker can start, and `KubernetesError` if it is permanent.
   package func startWorkers(count: Int) throws {
     try withProgress { progress in
-      try progress.retryingForever {
+      try progress.retrying(maxRetries: .max) {
         guard let record = try record(), record.phase == .submitted else { return }
         try record.submission.startWorkers(count: count, progress)
       }
     }
   }
 
-  /// A submitting process holds the directory's lock, so `heatsweep stop` sends it the request meant for a coordinator.
+  /// Adds a check for `heatsweep stop`, whose request goes to the holder of the directory's lock: now this process.
   private func handlingStopRequests(_ progress: StepProgress) -> StepProgress {
     StepProgress(line: progress.line) {
       if StudyControl(directory: directory).receive().contains(where: { $0.request == .stop }) { throw Interrupted() }
@@ -105,7 +105,7 @@ package struct KubernetesJobs: BatchJobs {
     for manifest in [manifests.service, manifests.secret, manifests.claim] {
       try progress.retrying { try request.kubectl.createIfMissing(manifest) }
     }
-    try progress.retrying { try upload(request, to: submission.transferPod(timeout: nil, progress), progress) }
+    try progress.retrying { try upload(request, to: submission.transferPod(waitsForever: true, progress), progress) }
     try progress.retrying { try submission.deleteJobs([.transfer], progress) }
     for manifest in manifests.jobs {
       try progress.retrying { try request.kubectl.createIfMissing(manifest) }
@@ -135,15 +135,11 @@ package struct KubernetesJobs: BatchJobs {
   /// The file that a command locks while it transfers the study or writes its report.
   var lockPath: String { directory.appending(path: ".kubernetes.lock").path }
 
-  var followerLockPath: String { folder.appending(path: "follower.lock").path }
+  /// The file that the study's monitor locks: the `heatsweep run` that shows its progress and fetches its results.
+  package var monitorLockPath: String { folder.appending(path: "follower.lock").path }
 
-  /// The log of the command that follows the study in the background.
-  package var followerLogPath: String { folder.appending(path: "follower.log").path }
-
-  /// Returns a lock that only one of the commands that follow a submission gets; `nil` for the others.
-  package func lockAsFollower() throws -> FileLock? {
-    try FileLock.acquire(followerLockPath)
-  }
+  /// The log of a monitor that runs in the background.
+  package var monitorLogPath: String { folder.appending(path: "follower.log").path }
 
   func record() throws -> KubernetesRecord? {
     var record = try KubernetesRecord.read(in: directory)

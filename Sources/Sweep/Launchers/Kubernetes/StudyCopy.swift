@@ -6,10 +6,10 @@ import SQLite
 /// The files of an output directory that move to a volume and back: all that a coordinator writes, except for what can
 /// be computed again.
 package struct StudyCopy {
-  /// The name under which the store is sent. It is renamed into place when all files that it refers to have arrived.
+  /// The name under which the study's database is sent. It is renamed once all files that it refers to have arrived.
   private static let storeName = ".received.sqlite"
 
-  /// The file `search.json` has the answers to the queries of trials.
+  /// The other files and folders to copy. `search.json` has the decisions of a hyperparameter search.
   private static let roots = [
     "models", "logs", "tensorboard", "search.json", "\(BatchSystem.kubernetes.folderName)/failure",
   ]
