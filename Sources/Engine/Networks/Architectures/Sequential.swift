@@ -43,11 +43,8 @@ extension Network {
       case "pool", "average":
         guard words.count <= 1, let size = Int(words.first ?? "2"), size > 0 else { throw invalid() }
         let window = Window(size, stride: size)
-        if kind == "pool" {
-          try network.add(layerName, MaxPool(window))
-        } else {
-          try network.add(layerName, AveragePool(window))
-        }
+        let pooling: any LayerOperation = kind == "pool" ? MaxPool(window) : AveragePool(window)
+        try network.add(layerName, pooling)
       case "global" where words == ["average"]: try network.add(layerName, AveragePool.global)
       case "batchnorm" where words.isEmpty: try network.add(layerName, BatchNormalization())
       case "dropout":

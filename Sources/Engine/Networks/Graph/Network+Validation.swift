@@ -62,3 +62,8 @@ extension Network {
     start < end && layers[(start + 1)...end].allSatisfy { layer in layer.inputs.allSatisfy { $0 >= start } }
   }
 }
+
+extension [Int] {
+  /// The product as a `Double`, since sizes from an untrusted file can overflow an `Int`.
+  package var productAsDouble: Double { reduce(1) { $0 * Double($1) } }
+}

@@ -59,7 +59,7 @@ package struct Network: Sendable {
     }
 
     func cost(_ layers: [Layer]) -> Double {
-      layers.reduce(0) { $0 + Double($1.operation.multiplyAccumulates(for: $1.inputShapes)) }
+      layers.reduce(0) { $0 + Double($1.multiplyAccumulates) }
     }
 
     return 2 * cost(products) > cost(layers)
@@ -114,10 +114,10 @@ package struct Network: Sendable {
     do {
       let shape = try operation.outputShape(for: shapes)
       guard shape.sizes.allSatisfy({ (1...Self.limits.elements).contains($0) }),
-        shape.sizes.reduce(1.0, { $0 * Double($1) }) <= Double(Self.limits.elements)
+        shape.sizes.productAsDouble <= Double(Self.limits.elements)
       else { throw NetworkError("the output of \(shape.text) elements is too large") }
       let declarations = operation.parameterDeclarations(for: shapes)
-      let count = declarations.reduce(0.0) { $0 + $1.shape.sizes.reduce(1.0) { $0 * Double($1) } }
+      let count = declarations.reduce(0.0) { $0 + $1.shape.sizes.productAsDouble }
       guard count <= Double(Self.limits.parameters) else { throw NetworkError("\(count) parameters are too many") }
       let grid = operation.pixelGrid(for: sources, shape)
       // A learned tensor takes only the batch size from its input.

@@ -63,12 +63,8 @@ package struct ConstantParameter: Codable, Hashable, Sendable {
 
   /// - Throws: `NetworkError` if the sizes are invalid, since networks can come from untrusted files.
   func checkedShape() throws -> Shape {
-    func product(_ sizes: [Int]) -> Double {
-      sizes.reduce(1.0) { $0 * Double($1) }
-    }
-
-    guard shape.allSatisfy({ (1...1 << 24).contains($0) }), product(shape) <= Double(1 << 28),
-      product(storedSizes ?? shape) == product(shape)
+    guard shape.allSatisfy({ (1...1 << 24).contains($0) }), shape.productAsDouble <= Double(1 << 28),
+      (storedSizes ?? shape).productAsDouble == shape.productAsDouble
     else { throw NetworkError("the parameter \(name) has invalid sizes \(shape)") }
     return Shape(shape)
   }

@@ -30,14 +30,8 @@ package struct Rearrangement: LayerOperation {
     for stride in strides + [offset] {
       try require(stride, in: 0...1 << 28, "strides")
     }
-
-    // The product is a `Double`, since numbers from an untrusted file can overflow an `Int`.
-    func product(_ sizes: [Int]) -> Double {
-      sizes.reduce(1) { $0 * Double($1) }
-    }
-
     let last = zip(sizes, strides).reduce(Double(offset)) { $0 + Double($1.0 - 1) * Double($1.1) }
-    guard inputs.count == 1, sizes.count == strides.count, product(sizes) == product(shape),
+    guard inputs.count == 1, sizes.count == strides.count, sizes.productAsDouble == shape.productAsDouble,
       last < Double(inputs[0].count)
     else { throw NetworkError("\(inputs.map(\.text).joined(separator: " and ")) does not contain the view") }
     return Shape(shape)
@@ -52,8 +46,7 @@ package struct Rearrangement: LayerOperation {
 
   package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     let channels = inputs[0].shape.sizes.last ?? 1
-    let grid = inputs[0].grid
-    guard let grid, channels > 0 else { return nil }
+    guard let grid = inputs[0].grid, channels > 0 else { return nil }
     // Blocks of pixels become one pixel each, as in Swin.
     if let merged = PixelGrid(shape), grid.leadingTokens == 0, view.count == inputs[0].shape.count,
       grid.rows.isMultiple(of: merged.rows), grid.columns.isMultiple(of: merged.columns),

@@ -18,14 +18,7 @@ package struct Reshaping: LayerOperation {
     for size in sizes {
       try require(size, in: 1...1 << 28, "sizes")
     }
-    var count = 1
-    var overflow = false
-    for size in sizes {
-      let product = count.multipliedReportingOverflow(by: size)
-      count = product.partialValue
-      if product.overflow { overflow = true }
-    }
-    guard inputs.count == 1, !overflow, count == inputs[0].count else {
+    guard inputs.count == 1, sizes.productAsDouble == Double(inputs[0].count) else {
       throw NetworkError("\(inputs.map(\.text).joined(separator: " and ")) cannot be reshaped to \(Shape(sizes).text)")
     }
     return Shape(sizes)
@@ -40,10 +33,6 @@ package struct Reshaping: LayerOperation {
     let channelsFirst = rank > 2 ? x.permuted([0, rank - 1] + Array(1..<rank - 1)) : x
     let result = channelsFirst.reshaped(Shape([batch] + Shape(sizes).channelsFirst))
     return resultRank > 2 ? result.permuted([0] + Array(2..<resultRank) + [1]) : result
-  }
-
-  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
-    inputs[0].grid?.fitting(shape)
   }
 
   package var summary: String { sizes.count == 1 ? "flatten" : "reshape" }

@@ -7,12 +7,15 @@ import Randomness
 /// still differ by their seeds.
 package struct PretrainedWeights: Sendable {
   /// The weights by parameter name.
-  fileprivate let values: [String: Value]
+  private let values: [String: Value]
 
   /// - Parameter values: the weights by parameter name. Parameters without a value are initialized randomly.
   package init(_ values: [String: Tensor]) {
     self.values = values.mapValues(\.value)
   }
+
+  /// The value of a parameter; `nil` if it has no pretrained one.
+  package subscript(name: String) -> Value? { values[name] }
 
   /// Returns the same weights and further ones, by parameter name.
   package func adding(_ others: [String: Tensor]) -> PretrainedWeights {
@@ -96,7 +99,7 @@ extension Network {
   ) -> Parameters {
     Parameters(
       parameterDeclarations.map { declaration in
-        if let value = weights?.values[declaration.name] {
+        if let value = weights?[declaration.name] {
           precondition(
             value.shape == declaration.shape, "the pretrained weights belong to another network than \(name)")
           return (declaration.name, Tensor(value.shape, value.buffer))
@@ -235,9 +238,4 @@ extension Parameters {
     Safetensors(
       tensors: network.pyTorchTensors().map { ($0.name, $0.toFileLayout(self[$0.parameterName])) }, metadata: metadata)
   }
-}
-
-extension PretrainedWeights {
-  /// The value of a parameter; `nil` if it has no pretrained one.
-  package subscript(name: String) -> Value? { values[name] }
 }
