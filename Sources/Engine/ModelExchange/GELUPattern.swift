@@ -5,22 +5,16 @@ import Networks
 struct GELUPattern {
   private let operators: [ONNXFile.Operator]
   private let constants: [String: ONNXConstant]
-  private var producers: [String: Int] = [:]
-  private var consumers: [String: [Int]] = [:]
+  private let producers: [String: Int]
+  private let consumers: [String: [Int]]
 
   private init(_ file: ONNXFile) {
     operators = file.operators
     constants = file.operators.reduce(into: file.constants) { constants, op in
       if op.opType == "Constant", let output = op.outputs.first { constants[output] = op.constant }
     }
-    for (index, op) in operators.enumerated() {
-      for output in op.outputs {
-        producers[output] = index
-      }
-      for input in op.inputs {
-        consumers[input, default: []].append(index)
-      }
-    }
+    producers = operators.producers
+    consumers = operators.consumers
   }
 
   /// Returns the operators of a file after the replacement.

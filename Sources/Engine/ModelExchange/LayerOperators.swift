@@ -345,35 +345,23 @@ extension [ONNXImporter.Value?] {
 extension ONNXFile.Operator {
   // The value of an attribute; `nil` if it is missing or has another type.
   func integer(_ name: String) -> Int? {
-    if case .integer(let value)? = attributes[name] {
-      value
-    } else {
-      nil
-    }
+    guard case .integer(let value)? = attributes[name] else { return nil }
+    return value
   }
 
   func integers(_ name: String) -> [Int]? {
-    if case .integers(let values)? = attributes[name] {
-      values
-    } else {
-      nil
-    }
+    guard case .integers(let values)? = attributes[name] else { return nil }
+    return values
   }
 
   func float(_ name: String) -> Float? {
-    if case .float(let value)? = attributes[name] {
-      value
-    } else {
-      nil
-    }
+    guard case .float(let value)? = attributes[name] else { return nil }
+    return value
   }
 
   func text(_ name: String) -> String? {
-    if case .text(let value)? = attributes[name] {
-      value
-    } else {
-      nil
-    }
+    guard case .text(let value)? = attributes[name] else { return nil }
+    return value
   }
 
   /// Returns an axis of the input, which a file can also count from the end.

@@ -102,21 +102,13 @@ extension ONNXImporter {
 
   /// Imports alpha A B + beta C.
   mutating func gemm(_ op: ONNXFile.Operator, _ inputs: [Value?]) throws -> LayerView {
-    func isSet(_ name: String) -> Bool {
-      op.attributes[name] == .integer(1)
-    }
-
-    func factor(_ name: String) -> Float {
-      op.float(name) ?? 1
-    }
-
-    let alpha = factor("alpha")
-    let beta = factor("beta")
+    let alpha = op.float("alpha") ?? 1
+    let beta = op.float("beta") ?? 1
     guard inputs.count > 1, case .layer(var a)? = inputs[0], case .constant(let b)? = inputs[1],
       b.constant.sizes.count == 2, a.sizes.count == 2
     else { throw NetworkError("expected a product of the output of a layer and a constant matrix") }
-    if isSet("transA") { a = try resolved(a).with(view: try resolved(a).view.transposed([1, 0])) }
-    let matrix = isSet("transB") ? b.constant : b.constant.transposed()
+    if op.integer("transA") == 1 { a = try resolved(a).with(view: try resolved(a).view.transposed([1, 0])) }
+    let matrix = op.integer("transB") == 1 ? b.constant : b.constant.transposed()
     let kernel = ONNXConstant(sizes: matrix.sizes, floats: matrix.floats.map { $0 * alpha })
     guard inputs.count > 2, case .constant(let c)? = inputs[2] else {
       let result = try dense(op, a, kernel: kernel)

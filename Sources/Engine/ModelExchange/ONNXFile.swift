@@ -172,17 +172,15 @@ struct ONNXFile {
       case .float16: floats = raw.withUnsafeBytes(FloatFormat.float16.numbers)
       case .double: floats = raw.withUnsafeBytes(FloatFormat.float64.numbers)
       case .bfloat16: floats = raw.withUnsafeBytes(FloatFormat.bfloat16.numbers)
-      case .int32: integers = numbers(raw, UInt32.self) { Int(Int32(bitPattern: $0)) }
-      case .int64: integers = numbers(raw, UInt64.self) { Int(Int64(bitPattern: $0)) }
+      case .int32: integers = numbers(raw, Int32.self)
+      case .int64: integers = numbers(raw, Int64.self)
       case .int8: integers = raw.map { Int(Int8(bitPattern: $0)) }
       case .uint8, .bool: integers = raw.map(Int.init)
       default: break
       }
     }
     if !floats.isEmpty { integers = [] }
-    // The count is a `Double`, since the product of sizes from an untrusted file can overflow an `Int`, even if one of
-    // them is 0.
-    let count = sizes.reduce(1.0) { $0 * Double($1) }
+    let count = sizes.productAsDouble
     guard sizes.allSatisfy({ $0 >= 0 }), Double(max(floats.count, integers.count)) == count,
       sizes.reduce(1.0, { $0 * Double(max($1, 1)) }) <= max(count, 0x1p26)
     else {
@@ -192,17 +190,30 @@ struct ONNXFile {
   }
 
   /// Decodes little-endian integers, which may be unaligned. An incomplete number at the end is ignored.
-  private static func numbers<Bits: FixedWidthInteger>(_ data: Data, _: Bits.Type, _ convert: (Bits) -> Int) -> [Int] {
+  private static func numbers<Bits: FixedWidthInteger>(_ data: Data, _: Bits.Type) -> [Int] {
     let size = MemoryLayout<Bits>.size
     return data.withUnsafeBytes { bytes in
       (0..<bytes.count / size).map {
-        convert(Bits(littleEndian: bytes.loadUnaligned(fromByteOffset: $0 * size, as: Bits.self)))
+        Int(Bits(littleEndian: bytes.loadUnaligned(fromByteOffset: $0 * size, as: Bits.self)))
       }
     }
   }
 
   private static func decodeValueInfo(_ info: Onnx_ValueInfoProto) -> ValueInfo {
     (info.name, info.type.tensorType.shape.dim.map { Int($0.dimValue) })
+  }
+}
+
+extension [ONNXFile.Operator] {
+  /// The index of the operator that computes each value.
+  var producers: [String: Int] {
+    Dictionary(indices.flatMap { index in self[index].outputs.map { ($0, index) } }) { _, last in last }
+  }
+
+  /// The indices of the operators that use each value.
+  var consumers: [String: [Int]] {
+    let uses = indices.flatMap { index in self[index].inputs.map { (name: $0, index: index) } }
+    return Dictionary(grouping: uses, by: \.name).mapValues { $0.map(\.index) }
   }
 }
 

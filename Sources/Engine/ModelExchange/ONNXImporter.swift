@@ -60,19 +60,13 @@ struct ONNXImporter {
     case constant(ImportedConstant)
 
     var layerView: LayerView? {
-      if case .layer(let view) = self {
-        view
-      } else {
-        nil
-      }
+      guard case .layer(let view) = self else { return nil }
+      return view
     }
 
     var importedConstant: ImportedConstant? {
-      if case .constant(let constant) = self {
-        constant
-      } else {
-        nil
-      }
+      guard case .constant(let constant) = self else { return nil }
+      return constant
     }
   }
 
@@ -89,7 +83,7 @@ struct ONNXImporter {
     guard let shape = inputShape ?? fileShape, shape.rank > 0 else {
       throw NetworkError("the input `\(inputs[0].name)` has dynamic sizes: \(sizes)")
     }
-    guard shape.sizes.allSatisfy({ $0 > 0 }), Self.elementCount(shape.sizes) <= Self.maxElementCount else {
+    guard shape.sizes.allSatisfy({ $0 > 0 }), shape.sizes.productAsDouble <= Self.maxElementCount else {
       throw NetworkError("the input `\(inputs[0].name)` is too large: \(shape)")
     }
     if shape.rank == 3, sizes.count == 3, sizes[0] > 0, sizes[0] != shape[2] {
@@ -107,11 +101,7 @@ struct ONNXImporter {
     var images = LayerView(shape, layer: Network.imagesIndex)
     if file.hasChannelsLast { images.view = images.view.transposed([0, 2, 3, 1]) }
     values[inputs[0].name] = .layer(images)
-    for (index, op) in operators.enumerated() {
-      for input in op.inputs {
-        consumers[input, default: []].append(index)
-      }
-    }
+    consumers = operators.consumers
     let isAdapted = fileShape != nil && fileShape != shape && operators.contains(where: Self.isEmptyPooling)
     if isAdapted, var original = try? ONNXImporter(file, name: name, inputShape: fileShape) {
       // An error is reported for the requested size, if it also occurs there.
@@ -149,12 +139,7 @@ struct ONNXImporter {
 
   /// Imports all operators that the output depends on, since files can have more outputs, such as `activations`.
   private mutating func importLayers() throws {
-    var producers: [String: Int] = [:]
-    for (index, op) in operators.enumerated() {
-      for output in op.outputs {
-        producers[output] = index
-      }
-    }
+    let producers = operators.producers
     // Skips a final softmax or sigmoid, which are part of the loss here. Operators that keep its values can follow it.
     var output = file.output
     var name = file.output
@@ -243,18 +228,14 @@ struct ONNXImporter {
   /// The maximum number of elements of an input or output, as for the layers of a network.
   private static let maxElementCount = 0x1p28
 
-  private static func elementCount(_ sizes: [Int]) -> Double {
-    sizes.reduce(1) { $0 * Double($1) }
-  }
-
   /// Checks an operator's output, so that later operators can multiply its sizes, and index its elements.
   private mutating func check(_ value: Value) throws {
     switch value {
     case .layer(let view):
-      guard Self.elementCount(view.sizes) <= Self.maxElementCount else { throw NetworkError("the output is too large") }
+      guard view.sizes.productAsDouble <= Self.maxElementCount else { throw NetworkError("the output is too large") }
     case .constant(let imported):
       let constant = imported.constant
-      guard Double(constant.count) == Self.elementCount(constant.sizes) else {
+      guard Double(constant.count) == constant.sizes.productAsDouble else {
         throw NetworkError("the operator is not supported for constants of this type")
       }
       if constant.count == 0 { _ = try ConstantFolding.checked(constant.sizes) }

@@ -23,7 +23,7 @@ struct Rearranging {
     switch op.opType {
     case "Identity": return [view]
     case "Transpose":
-      let axes = integers("perm", input: nil) ?? (0..<rank).reversed()
+      let axes = op.integers("perm") ?? (0..<rank).reversed()
       guard axes.sorted() == Array(0..<rank) else { throw invalid("the axes \(axes)") }
       return [view.transposed(axes)]
     case "Squeeze":
@@ -203,8 +203,8 @@ struct Rearranging {
   }
 
   /// The values of an attribute or, in newer versions of the operator, of an input.
-  private func integers(_ name: String, input: Int?) -> [Int]? {
-    op.integers(name) ?? input.flatMap { constant($0)?.integers }
+  private func integers(_ name: String, input: Int) -> [Int]? {
+    op.integers(name) ?? constant(input)?.integers
   }
 
   private func invalid(_ part: String) -> NetworkError {
