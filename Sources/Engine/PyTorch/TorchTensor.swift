@@ -43,7 +43,7 @@ final class TorchTensor: DeviceMemory {
   }
 
   deinit {
-    if let handle { _ = torch.library.deleteTensor(handle) }
+    torch.delete(handle)
   }
 
   func copy(to target: UnsafeMutableRawBufferPointer) {

@@ -19,10 +19,6 @@ struct FormulaParser {
     return expression
   }
 
-  private init(tokens: [FormulaToken]) {
-    self.tokens = tokens
-  }
-
   private var next: FormulaToken { tokens[position] }
 
   private mutating func sum() throws(FormulaError) -> FormulaExpression {

@@ -26,10 +26,6 @@ struct FormulaScanner {
     }
   }
 
-  private init(characters: [Unicode.Scalar]) {
-    self.characters = characters
-  }
-
   private mutating func nextToken() throws(FormulaError) -> FormulaToken {
     skip { $0.properties.isWhitespace }
     let start = position

@@ -57,19 +57,16 @@ package struct ContextualDecomposition {
   private func decompose(
     _ operation: any LayerOperation, _ region: [Tensor], _ rest: [Tensor], _ weights: [Tensor]
   ) -> (Tensor, Tensor) {
-    func apply(_ operation: some LayerOperation, _ inputs: [Tensor], _ weights: [Tensor]) -> Tensor {
-      operation(inputs, weights, ForwardContext())
-    }
-
+    let context = ForwardContext()
     switch operation {
     case var convolution as Convolution:
       convolution.hasBias = false
       let bias = weights.count > 1 ? weights[1] : nil
-      return distributeBias(bias, apply(convolution, region, [weights[0]]), apply(convolution, rest, [weights[0]]))
+      return distributeBias(bias, convolution(region, weights, context), convolution(rest, weights, context))
     case var dense as Dense:
       dense.hasBias = false
       let bias = weights.count > 1 ? weights[1] : nil
-      return distributeBias(bias, apply(dense, region, [weights[0]]), apply(dense, rest, [weights[0]]))
+      return distributeBias(bias, dense(region, weights, context), dense(rest, weights, context))
     case let normalization as BatchNormalization:
       let (factor, offset) = normalization.affine(from: weights)
       return distributeBias(offset, region[0] * factor, rest[0] * factor)
@@ -79,7 +76,7 @@ package struct ContextualDecomposition {
     case let pool as MaxPool:
       let parts = maxPoolBySum([region[0], rest[0]], window: pool.window)
       return (parts[0], parts[1])
-    default: return (apply(operation, region, weights), apply(operation, rest, weights))
+    default: return (operation(region, weights, context), operation(rest, weights, context))
     }
   }
 

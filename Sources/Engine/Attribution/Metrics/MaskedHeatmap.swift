@@ -44,17 +44,8 @@ package struct MaskedHeatmap {
     self.masks = masks
     self.iouThreshold = iouThreshold
     self.meanValue = meanValue
-
-    func fraction(in region: [Bool]?) -> Double? {
-      region.map { map?.fraction(in: $0) ?? 0 }
-    }
-
-    let inside: Double?
-    if let weights = masks.weights {
-      inside = map?.fraction(weightedBy: weights) ?? 0
-    } else {
-      inside = fraction(in: masks.inside)
-    }
-    fractions = (inside, masks.namedRegions.compactMapValues { fraction(in: $0) })
+    let weighted = masks.weights.map { map?.fraction(weightedBy: $0) ?? 0 }
+    let inside = weighted ?? masks.inside.map { map?.fraction(in: $0) ?? 0 }
+    fractions = (inside, masks.namedRegions.mapValues { map?.fraction(in: $0) ?? 0 })
   }
 }

@@ -7,11 +7,7 @@ extension Quantity {
       + "attention by excitation backprop. International Journal of Computer Vision 126, 1084–1102.", isBoolean: true
   ) { heatmap in
     guard let inside = heatmap.masks.inside else { return nil }
-    guard let pixels = heatmap.map?.pixels else { return 0 }
-    var maximumIndex = 0
-    for index in pixels.indices where pixels[index] > pixels[maximumIndex] {
-      maximumIndex = index
-    }
-    return inside[maximumIndex] ? 1 : 0
+    guard let pixels = heatmap.map?.pixels, let peak = pixels.max().flatMap(pixels.firstIndex(of:)) else { return 0 }
+    return inside[peak] ? 1 : 0
   }
 }

@@ -39,9 +39,8 @@ package struct UpsampledMap: Sendable {
       return
     }
     let sums = first.pixels.indices.map { index in defined.reduce(0) { $0 + $1.pixels[index] } }
-    guard let maximum = sums.max(), maximum > 0 else { return nil }
-    pixels = sums.map { $0 / maximum }
-    width = first.width
+    guard let mean = first.changing({ _ in sums }) else { return nil }
+    self = mean
   }
 
   /// The fraction of the map in a soft region: each pixel counts with its weight, from 0 to 1.
