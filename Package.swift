@@ -227,16 +227,16 @@ let interface = group(
     .target(
       name: "Commands",
       dependencies: [
-        "Application", "Attribution", "CProcessor", "Cluster", "Coordination", "Dashboard", "DatasetSources",
-        "Datasets", "Documents", "Files", "Images", "Kernels", "Launchers", "Mitigations", "ModelExchange", "Models",
-        "Networks", "Processes", "Report", "Studies", "StudyRuns", "Terminal", "ZeroMQ", logging,
-        .product(name: "ArgumentParser", package: "swift-argument-parser"),
+        "Application", "Attribution", "CProcessor", "Cluster", "Conclusions", "Coordination", "Dashboard",
+        "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Launchers", "Mitigations",
+        "ModelExchange", "Models", "Networks", "Processes", "Report", "Studies", "StudyRuns", "Terminal", "ZeroMQ",
+        logging, .product(name: "ArgumentParser", package: "swift-argument-parser"),
       ]),
     .target(
       name: "HeatsweepKit",
       dependencies: [
-        "Attribution", "Autodiff", "Commands", "Documents", "Files", "Images", "Kernels", "Mitigations", "Networks",
-        "Randomness", "Registry", "Report", "Statistics", "Studies", "StudyRuns", "TrialResults",
+        "Attribution", "Autodiff", "Commands", "Conclusions", "Documents", "Files", "Images", "Kernels", "Mitigations",
+        "Networks", "Randomness", "Registry", "Report", "Statistics", "Studies", "StudyRuns", "TrialResults",
       ]),
   ])
 

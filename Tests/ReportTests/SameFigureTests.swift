@@ -113,17 +113,17 @@ import TrialResults
   @Test func `unplanned metric gets the report's test, corrected for all comparisons`() throws {
     var study = SyntheticStudy(trials: [12])
     let result = try #require(MetricComparisons(study.report(), by: [.gradcamInside]).results.first)
-    let p = try #require(result.p)
+    let p = try #require(result.effect?.p)
     // The study has three default comparisons.
     #expect(!result.isPlanned && result.adjustedP == min(4 * p, 1))
     study.study.comparisons = [PlannedComparison(metric: .gradcamInside, reference: "cce", arm: "heatmap")]
     let planned = try summary(study.report()).comparisons[0]
-    #expect(planned.p == p && planned.difference == result.difference?.value)
+    #expect(planned.p == p && planned.difference == result.effect?.difference.value)
   }
 
   @Test func `experiment without the metric is named`() {
     let comparisons = MetricComparisons(SyntheticStudy(trials: [4, 4]).report(), by: [Metric(.accuracyMarkerSwapped)])
-    #expect(comparisons.results.map(\.experiment) == ["marker"])
+    #expect(comparisons.results.map(\.experiment.name) == ["marker"])
     #expect(comparisons.warnings.contains { $0.hasPrefix("Experiment size: heatmap is not compared with cce. ") })
     let single = MetricComparisons(SyntheticStudy(trials: [2], armNames: ["cce"]).report(), by: [.testAccuracy])
     #expect(single.warnings == ["Experiment size is not compared: it has only one arm."])

@@ -73,7 +73,7 @@ struct CompareCommand: ParsableCommand {
     for warning in comparisons.warnings {
       Logger.console.warning("\(warning)")
     }
-    let compared = Set(comparisons.results.map(\.metric))
+    let compared = Set(comparisons.results.map(\.metric.name))
     if let missing = values.first(where: { !compared.contains($0) }) {
       throw HeatsweepError("\(file): no arms can be compared by \(missing)")
     }

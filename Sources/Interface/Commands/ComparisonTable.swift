@@ -1,5 +1,6 @@
 import Application
 import ArgumentParser
+import Conclusions
 import Documents
 import Foundation
 import Report
@@ -23,23 +24,23 @@ struct ComparisonTable {
   private var nameColumnCount = 3
 
   /// Lists comparisons of the arms of a study.
-  init(_ results: [Report.ComparisonResult], format: Format) {
+  init(_ results: [ArmComparison], format: Format) {
     self.format = format
     header = [
       "experiment", "reference", "arm", "reference_mean", "arm_mean", "difference", "difference_lower",
       "difference_upper", "p", "p_holm", "is_planned", "sample",
     ]
     rows = results.map { result in
-      let interval = result.difference?.interval
+      let difference = result.effect?.difference
       let numbers: [Double?] = [
-        result.referenceMean, result.armMean, result.difference?.value, interval?.lower, interval?.upper, result.p,
-        result.adjustedP,
+        result.referenceMean, result.armMean, difference?.value, difference?.interval?.lower,
+        difference?.interval?.upper, result.effect?.p, result.adjustedP,
       ]
-      let names = [result.experiment, result.reference, result.arm]
+      let names = [result.experiment.name, result.reference.name, result.arm.name]
       return names + numbers.map(format.cell) + ["\(result.isPlanned)", result.sampleSizes]
     }
     prependColumn("test_set", ifVarying: results.map { $0.testSet ?? "internal" })
-    prependColumn("metric", ifVarying: results.map(\.metric))
+    prependColumn("metric", ifVarying: results.map(\.metric.name))
   }
 
   /// Lists comparisons of groups of rows in a CSV file.

@@ -4,12 +4,10 @@ import Studies
 /// The comparisons of a study's arms by some metrics, for `heatsweep compare`. Encodes as a list like `comparisons` in
 /// `summary.json`.
 package struct MetricComparisons: Encodable {
-  private let compared: [ArmComparison]
+  package let results: [ArmComparison]
 
   /// The trials, arms and experiments that are missing from the comparisons, one line each.
   package let warnings: [String]
-
-  package var results: [ComparisonResult] { compared.map { ComparisonResult($0) } }
 
   /// Takes the comparisons that the report has. Each other arm is compared with its experiment's reference in the same
   /// way, and corrected like the unplanned rows of a verdict, so that asking for it changes no figure of the report.
@@ -20,7 +18,7 @@ package struct MetricComparisons: Encodable {
     for index in added {
       all[index].applyBonferroniCorrection(comparisonCount: report.analysis.totalComparisonCount + added.count)
     }
-    compared = all.filter { $0.test != nil }
+    results = all.filter { $0.test != nil }
     let singleArms = experiments.filter { $0.arms.count == 1 }.map {
       "Experiment \($0.name) is not compared: it has only one arm."
     }
@@ -34,7 +32,7 @@ package struct MetricComparisons: Encodable {
   }
 
   package func encode(to encoder: any Encoder) throws {
-    try compared.map { ComparisonSummary(comparison: $0) }.encode(to: encoder)
+    try results.map { ComparisonSummary(comparison: $0) }.encode(to: encoder)
   }
 }
 

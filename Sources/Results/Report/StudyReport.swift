@@ -57,6 +57,11 @@ package struct StudyReport: Sendable {
   /// The conclusion of each experiment, beginning with the one that answers the study's question.
   package var conclusions: [Conclusion] { analysis.conclusions }
 
+  /// The trials by their number, with the metrics of patients and external test sets.
+  package var completedRecords: [TrialRecord] { analysis.records }
+
+  package var comparisons: [ArmComparison] { analysis.comparisons }
+
   /// The evidence of that experiment; `nil` without experiments.
   var main: Evidence? { analysis.evidence.first }
 

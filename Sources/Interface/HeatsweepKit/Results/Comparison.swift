@@ -1,4 +1,4 @@
-import Report
+import Conclusions
 import Statistics
 
 /// A statistical comparison of the included models of two arms by one metric.
@@ -26,13 +26,13 @@ public struct Comparison: Sendable {
   /// The two-sided p-value, adjusted for the study's comparisons (Holm, 1979); `nil` if there is no test.
   public let adjustedP: Double?
 
-  init(_ result: ComparisonResult) {
-    experiment = result.experiment
-    metric = result.metric
-    arm = result.arm
-    reference = result.reference
-    difference = result.difference?.value
-    interval = result.difference?.interval.flatMap { $0.lower <= $0.upper ? $0.lower...$0.upper : nil }
+  init(_ result: ArmComparison) {
+    experiment = result.experiment.name
+    metric = result.metric.name
+    arm = result.arm.name
+    reference = result.reference.name
+    difference = result.effect?.difference.value
+    interval = result.effect?.difference.interval.flatMap { $0.lower <= $0.upper ? $0.lower...$0.upper : nil }
     adjustedP = result.adjustedP
   }
 }

@@ -22,6 +22,6 @@ public struct StudyResults: Sendable {
     let report = directory.report()
     verdict = report.finding
     trials = report.completedRecords.map { TrialOutcome($0, in: directory) }
-    comparisons = report.comparisonResults.map { Comparison($0) }
+    comparisons = report.comparisons.map { Comparison($0) }
   }
 }

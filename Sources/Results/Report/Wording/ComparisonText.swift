@@ -16,7 +16,7 @@ extension ArmComparison {
   var skipReason: String? { obstacle.map { "\($0.clause(metric: title))." } }
 
   /// The sample sizes as text, such as "30 matched pairs", "12 and 10 models" or "252 patients, 5 folds".
-  var sampleSizes: String { sampleSizes(pair: "matched pair") }
+  package var sampleSizes: String { sampleSizes(pair: "matched pair") }
 
   /// - Parameter pair: the noun for a model of each arm with the same seed.
   func sampleSizes(pair: String) -> String {
