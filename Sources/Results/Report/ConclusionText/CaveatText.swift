@@ -1,5 +1,6 @@
 import Conclusions
 import Documents
+import Images
 import Studies
 
 /// The words for a `Caveat`.
@@ -99,7 +100,7 @@ extension ConclusionText {
     case .emptyMaps(let arms):
       let parts = arms.map { "\(NumberText.percent($0.fraction)) in arm \($0.arm) (\($0.method.title))" }
       return CaveatText(
-        "Many heatmaps are empty: \(parts.enumeration ?? "").",
+        "Many heatmaps are empty: \(parts.list("and")).",
         """
         An empty heatmap has nothing outside the mask, and so gets the best wrong-reasons score; judge such an arm by \
         its accuracy.
@@ -114,7 +115,7 @@ extension ConclusionText {
         "Differences between arms may be due to rounding. With `instruction_set: avx2`, all CPUs round alike.")
     case .mixedTrainingVersions(let versions):
       return CaveatText(
-        "The models are not comparable: they have training versions \(versions.map(String.init).enumeration ?? "").",
+        "The models are not comparable: they have training versions \(versions.map(String.init).list("and")).",
         """
         Differences between arms may be due to changes in heatsweep; see the column `training_version` of results.csv. \
         To rule that out, run the study again in another directory.
@@ -133,7 +134,7 @@ extension ConclusionText {
   }
 
   static func poolingSentence(_ arms: [String]) -> String {
-    let names = arms.map(\.inQuotes).enumeration ?? ""
+    let names = arms.map(\.inQuotes).list("and")
     return "The models of \(names) classify only the predicted region, which by itself keeps their maps in it."
   }
 
@@ -154,7 +155,7 @@ extension ConclusionText {
     let areAllWorse = loss.arms.count > 1 && loss.arms.allSatisfy(\.isLarge)
     let subject = areAllWorse ? "All arms are" : "\(Self.subject(loss.arms[0].arm)) is"
     return
-      "\(subject) far worse on \(loss.testSet.inQuotes): \(loss.metric.phrase(in: source)) \(texts.enumeration ?? "")."
+      "\(subject) far worse on \(loss.testSet.inQuotes): \(loss.metric.phrase(in: source)) \(texts.list("and"))."
   }
 
   private func text(ofHarm differences: [Difference]) -> CaveatText {
@@ -170,7 +171,7 @@ extension ConclusionText {
 extension Caveat.MixedPairs {
   fileprivate var text: String { "\(count) of \(total.counted("pair"))" }
 
-  fileprivate var valueText: String { values.enumeration ?? "" }
+  fileprivate var valueText: String { values.list("and") }
 }
 
 extension [MissedClass] {
@@ -183,6 +184,6 @@ extension [MissedClass] {
       return "\(part) of the \(missed.count) cases of \(className(missed.name).inQuotes)"
     }
     let rest = count > named.count ? ", and misses \(count) classes in all" : ""
-    return "finds \(named.enumeration ?? "") \(place)\(rest)"
+    return "finds \(named.list("and")) \(place)\(rest)"
   }
 }

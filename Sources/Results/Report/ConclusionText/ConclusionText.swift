@@ -1,5 +1,6 @@
 import Conclusions
 import Documents
+import Images
 import Statistics
 import Studies
 
@@ -88,7 +89,7 @@ struct ConclusionText: Sendable {
       return name.inQuotes
     }
     let others = own.count > 2 ? [(own.count - 2).counted("more column")] : []
-    let names = (Array(own.prefix(2)) + others).enumeration ?? ""
+    let names = (Array(own.prefix(2)) + others).list("and")
     return "\(Self.subject(arm)) follows \(names), \(own.count == 1 ? "a possible shortcut" : "possible shortcuts")"
   }
 

@@ -1,5 +1,6 @@
 import Conclusions
 import Documents
+import Images
 import Search
 import Statistics
 import Studies
@@ -73,7 +74,7 @@ private struct SweepAnalysis {
       "\(metric.title(in: experiment.source).lowercasedStart) \(NumberText.percent(models.mean(of: metric.value)))"
     }
     let images = experiment.source.foldCount == nil ? "images" : "folds, which have also validated other models"
-    return results.enumeration.map { "On the test \(images): \($0)." }
+    return results.isEmpty ? nil : "On the test \(images): \(results.list("and"))."
   }
 
   var ranking: Table {

@@ -1,6 +1,7 @@
 import Conclusions
 import Datasets
 import Documents
+import Images
 import Statistics
 import Studies
 
@@ -26,9 +27,10 @@ struct ColumnFindings {
 
   /// The columns that cannot be tested, and the limits of what is known about the others.
   private var notes: [String] {
-    let untested = columns.filter { !$0.hasTable }.map(\.quotedName).enumeration.map { names in
-      "The test images of each class have a single value of \(names), so that no test is possible."
-    }
+    let names = columns.filter { !$0.hasTable }.map(\.quotedName)
+    let untested =
+      names.isEmpty
+      ? nil : "The test images of each class have a single value of \(names.list("and")), so that no test is possible."
     let association = """
       These are associations, with 95\u{A0}% confidence intervals over the \(columns[0].experiment.unitNoun)s: images \
       with such a value may also show their class more clearly.
@@ -78,7 +80,7 @@ extension ColumnAnalysis {
         switch followers.count {
         case 0: "No arm is shown to follow"
         case 1: "\(ConclusionText.subject(followers[0])) follows"
-        default: "The arms \(followers.map(\.inQuotes).enumeration ?? "") follow"
+        default: "The arms \(followers.map(\.inQuotes).list("and")) follow"
         }
       let clauses = effects.map(\.contrast.value).uniqued().map { value in
         clause(effects.filter { $0.contrast.value == value })

@@ -1,6 +1,7 @@
 import Attribution
 import Conclusions
 import Documents
+import Images
 import Mitigations
 import Search
 import Statistics
@@ -110,7 +111,7 @@ extension StudyReport {
     let emptyMaps =
       kinds.contains { $0.loss != nil } ? " Heatmaps without positive values had the maximum loss." : ""
     let recommended = arms.compactMap(\.recommendation?.title).uniqued()
-    let recommendation = recommended.enumeration.map { " The setting “recommended” stood for \($0)." } ?? ""
+    let recommendation = recommended.isEmpty ? "" : " The setting “recommended” stood for \(recommended.list("and"))."
     let usesAttention = study.experiments.contains { $0.alternatives.contains(where: $0.learnsRegionsFromAttention) }
     let regions =
       usesAttention
@@ -134,7 +135,7 @@ extension StudyReport {
     }
     let hasVolumes = study.experiments.map(\.source.format).contains { $0.hasVolumes && !$0.segments.isEmpty }
     let slices = hasVolumes ? " Slices were weighted by the area of the region that the model found in them." : ""
-    return texts.uniqued().enumeration.map { "Patients were classified by \($0).\(slices)" }
+    return texts.isEmpty ? nil : "Patients were classified by \(texts.uniqued().list("and")).\(slices)"
   }
 
   /// The description of the formulas; `nil` unless the study file defines losses by formulas.

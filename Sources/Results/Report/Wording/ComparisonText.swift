@@ -148,11 +148,3 @@ extension TrialCounts {
     return named.isEmpty ? "none excluded" : named.joined(separator: ", ")
   }
 }
-
-extension [String] {
-  /// The items as a phrase, such as "A", "A and B" or "A, B and C"; `nil` for an empty list.
-  var enumeration: String? {
-    guard let last else { return nil }
-    return count == 1 ? last : "\(dropLast().joined(separator: ", ")) and \(last)"
-  }
-}
