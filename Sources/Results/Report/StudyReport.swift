@@ -57,16 +57,16 @@ package struct StudyReport: Sendable {
   /// The conclusion of each experiment, beginning with the one that answers the study's question.
   package var conclusions: [Conclusion] { analysis.conclusions }
 
-  /// The trials by their number, with the metrics of patients and external test sets.
-  package var completedRecords: [TrialRecord] { analysis.records }
-
-  package var comparisons: [ArmComparison] { analysis.comparisons }
-
   /// The evidence of that experiment; `nil` without experiments.
   var main: Evidence? { analysis.evidence.first }
 
   /// The columns that are associated with the class, and the groups, in the order of the conclusions.
   var columns: [ColumnAnalysis] { analysis.evidence.flatMap(\.columns) }
+
+  /// The trials by their number, with the metrics of patients and external test sets.
+  package var completedRecords: [TrialRecord] { analysis.records }
+
+  package var comparisons: [ArmComparison] { analysis.comparisons }
 
   package var finding: String { findings.text }
 
