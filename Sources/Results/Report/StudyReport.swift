@@ -63,6 +63,11 @@ package struct StudyReport: Sendable {
   /// The columns that are associated with the class, and the groups, in the order of the conclusions.
   var columns: [ColumnAnalysis] { analysis.evidence.flatMap(\.columns) }
 
+  /// The trials by their number, with the metrics of patients and external test sets.
+  package var completedRecords: [TrialRecord] { analysis.records }
+
+  package var comparisons: [ArmComparison] { analysis.comparisons }
+
   package var finding: String { findings.text }
 
   package var caveats: [String] { findings.caveats }

@@ -16,7 +16,7 @@ extension ArmComparison {
   var skipReason: String? { obstacle.map { "\($0.clause(metric: title))." } }
 
   /// The sample sizes as text, such as "30 matched pairs", "12 and 10 models" or "252 patients, 5 folds".
-  var sampleSizes: String { sampleSizes(pair: "matched pair") }
+  package var sampleSizes: String { sampleSizes(pair: "matched pair") }
 
   /// - Parameter pair: the noun for a model of each arm with the same seed.
   func sampleSizes(pair: String) -> String {
@@ -146,13 +146,5 @@ extension TrialCounts {
   private static func list(_ outcomes: [(count: Int, reason: String)]) -> String {
     let named = outcomes.filter { $0.count > 0 }.map { "\($0.count) \($0.reason)" }
     return named.isEmpty ? "none excluded" : named.joined(separator: ", ")
-  }
-}
-
-extension [String] {
-  /// The items as a phrase, such as "A", "A and B" or "A, B and C"; `nil` for an empty list.
-  var enumeration: String? {
-    guard let last else { return nil }
-    return count == 1 ? last : "\(dropLast().joined(separator: ", ")) and \(last)"
   }
 }
