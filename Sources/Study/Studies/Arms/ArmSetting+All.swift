@@ -1,3 +1,4 @@
+import Files
 import Images
 import Mitigations
 import Networks
@@ -175,7 +176,8 @@ extension ArmSetting {
       numbers: [
         NumericSetting(
           name: "patience", limits: 1...Double(StudyLimits.epochs.upperBound), isInteger: true,
-          value: { $0.patience.map(Double.init) }, apply: { $0.patience = Int($1) })
+          rangeError: { arm in arm.patience.flatMap { StudyLimits.epochs.error(for: $0, of: "patience") } },
+          apply: { $0.patience = Int($1) })
       ], parsedBy: { try $0.node.text == "none" ? nil : $0.integer(in: StudyLimits.epochs) }),
     .choice(
       "keep", \.keep, title: "tested epoch", requiresGradientDescent: true,

@@ -102,10 +102,17 @@ package struct Metric: Sendable, Hashable {
 }
 
 /// A metric is encoded as its name.
-extension Metric: RawRepresentable, Codable {
-  package init?(rawValue: String) {
-    self.init(name: rawValue)
+extension Metric: Codable {
+  package init(from decoder: any Decoder) throws {
+    let container = try decoder.singleValueContainer()
+    let name = try container.decode(String.self)
+    guard let metric = Metric(name: name) else {
+      throw DecodingError.dataCorruptedError(in: container, debugDescription: "unknown metric '\(name)'")
+    }
+    self = metric
   }
 
-  package var rawValue: String { name }
+  package func encode(to encoder: any Encoder) throws {
+    try name.encode(to: encoder)
+  }
 }

@@ -51,7 +51,7 @@ package struct HubWeights: Sendable {
     try stage(WeightsConfiguration.timmFileName)
     let weights = staging.appending(path: Self.weightsFileName)
     // Repositories of the library transformers declare the preprocessing in a file of its own.
-    if WeightsConfiguration.read(beside: weights) == nil { try? stage(WeightsConfiguration.transformersFileName) }
+    if WeightsConfiguration(beside: weights) == nil { try? stage(WeightsConfiguration.transformersFileName) }
     try stage(Self.weightsFileName)
     let name = "\(repository)/\(Self.weightsFileName)"
     // Parsing the header rejects an invalid file.
@@ -69,38 +69,5 @@ package struct HubWeights: Sendable {
     let weights = try WeightsFile(contentsOf: file, for: network)
     network.inputNormalization = weights.declaredNormalization(for: network)
     return (network, network.initialParameters(seed: 0, pretrained: try weights.read(for: network)))
-  }
-}
-
-/// The JSON files that the libraries timm and transformers publish in the folder of their weights.
-struct WeightsConfiguration: Decodable {
-  private struct Pretraining: Decodable {
-    let mean: [Double]
-    let std: [Double]
-  }
-
-  static let timmFileName = "config.json"
-  static let transformersFileName = "preprocessor_config.json"
-
-  /// The name of the architecture in timm, such as `resnet18`; `nil` in configurations that other programs write.
-  let architecture: String?
-
-  private let pretrainedCfg: Pretraining?
-  private let imageMean: [Double]?
-  private let imageStd: [Double]?
-
-  var normalization: InputNormalization? {
-    guard let mean = pretrainedCfg?.mean ?? imageMean, let std = pretrainedCfg?.std ?? imageStd else { return nil }
-    return InputNormalization(mean: mean, standardDeviation: std)
-  }
-
-  /// Returns the first of the files that declares a normalization; `nil` if none does.
-  static func read(beside weights: URL) -> WeightsConfiguration? {
-    let decoder = JSONDecoder()
-    decoder.keyDecodingStrategy = .convertFromSnakeCase
-    let files = [timmFileName, transformersFileName].map { weights.deletingLastPathComponent().appending(path: $0) }
-    return files.compactMap { try? decoder.decode(Self.self, from: Data(contentsOf: $0)) }.first {
-      $0.normalization != nil
-    }
   }
 }

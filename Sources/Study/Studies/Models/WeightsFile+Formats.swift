@@ -2,12 +2,12 @@ import Foundation
 import ModelExchange
 import Networks
 
-/// The formats of weights: ONNX if the path says so, and otherwise safetensors.
+/// The formats of weights: ONNX if the path ends with `.onnx`, and otherwise safetensors.
 extension WeightsFile {
   var isONNX: Bool { path.lowercased().hasSuffix(".onnx") }
 
-  /// Reads the file or a copy of it, without verifying it. For ONNX, that includes the weights stored next to it.
-  func data(at path: String) throws -> Data {
+  /// Reads the file without verifying its digest. For ONNX, that includes the weights stored next to it.
+  func unverifiedContents() throws -> Data {
     let url = URL(fileURLWithPath: path)
     do {
       return try isONNX ? ImportedNetwork.contents(of: url) : Safetensors.contents(of: url)

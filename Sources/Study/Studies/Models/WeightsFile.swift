@@ -30,15 +30,15 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     return url.deletingLastPathComponent().lastPathComponent
   }
 
-  package init(path: String, digest: String) {
+  package init(path: String, digest: String = "") {
     self.path = path
     self.digest = digest
   }
 
   /// Reads a file, and checks that its weights fit a network.
   package init(contentsOf url: URL, for network: Network) throws {
-    let unresolved = WeightsFile(path: url.path, digest: "")
-    let data = try unresolved.data(at: url.path)
+    let unresolved = WeightsFile(path: url.path)
+    let data = try unresolved.unverifiedContents()
     _ = try unresolved.weights(for: network, in: data)
     try self.init(path: url.path, contents: data)
   }
@@ -54,15 +54,15 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   /// The path, relative to `UserDirectory.data`, to which the file is copied when a study moves to another machine.
   package var pathOfCopy: String { "weights/\(digest).\(isONNX ? "onnx" : "safetensors")" }
 
-  /// The path of the file on this machine. If the study comes from another one, that is a copy or a download.
-  private var localPath: String {
+  /// The file on this machine. If the study comes from another one, that is a copy or a download.
+  private var local: WeightsFile {
     let copy = UserDirectory.data.appending(path: pathOfCopy).path
     let candidates = [copy, path, HubWeights(downloadedTo: path)?.file.path].compactMap(\.self)
-    return candidates.first { FileManager.default.fileExists(atPath: $0) } ?? path
+    return WeightsFile(path: candidates.first { FileManager.default.fileExists(atPath: $0) } ?? path, digest: digest)
   }
 
   package func read(for network: Network) throws -> PretrainedWeights {
-    try weights(for: network, in: contents())
+    try local.weights(for: network, in: contents())
   }
 
   /// Returns the images that the weights were trained on, if the file records them.
@@ -75,34 +75,35 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     try ImageHashes(metadata: metadata(in: data), of: path)
   }
 
-  /// - Throws: `WeightsError` if the file is missing or has changed.
+  /// Reads the file and verifies its digest; throws `WeightsError` if it is missing or has changed.
   package func contents() throws -> Data {
-    let path = localPath
+    let file = local
     // The path may come from another machine: reading a device or a pipe might never end.
     var status = stat()
-    guard stat(path, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
-      throw WeightsError("\(path): not a regular file")
+    guard stat(file.path, &status) != 0 || status.st_mode & S_IFMT == S_IFREG else {
+      throw WeightsError("\(file.path): not a regular file")
     }
-    let data = try data(at: path)
+    let data = try file.unverifiedContents()
     let found = sha256(data)
     guard found == digest else {
       throw WeightsError(
         """
-        \(path): the weights have changed since the study began; restore the file or start a new study (expected \
+        \(file.path): the weights have changed since the study began; restore the file or start a new study (expected \
         SHA-256 \(digest), found \(found))
         """)
     }
     return data
   }
 
-  /// Returns the normalization that the file or a configuration next to it declares, or that its first layers apply;
-  /// `nil` if there is none for the channels of the network.
+  /// Returns the normalization that the file or a configuration next to it declares, or that the first layers of an ONNX
+  /// model apply; `nil` if there is none for the channels of the network.
   func declaredNormalization(for network: Network) -> InputNormalization? {
-    guard isResolved, let data = try? data(at: path) else { return nil }
-    let normalization: InputNormalization? =
-      (try? metadata(in: data)).flatMap { InputNormalization(metadata: $0) }
-      ?? WeightsConfiguration.read(beside: URL(fileURLWithPath: path))?.normalization
-      ?? (try? ImportedNetwork(onnx: data, name: path, inputShape: network.inputShape))?.inputNormalization
+    guard isResolved, let data = try? unverifiedContents() else { return nil }
+    var normalization = (try? metadata(in: data)).flatMap { InputNormalization(metadata: $0) }
+    normalization = normalization ?? WeightsConfiguration(beside: URL(fileURLWithPath: path))?.normalization
+    if normalization == nil, isONNX {
+      normalization = try? ImportedNetwork(onnx: data, name: path, inputShape: network.inputShape).inputNormalization
+    }
     return normalization?.isValid(channels: network.imageChannels) == true ? normalization : nil
   }
 }

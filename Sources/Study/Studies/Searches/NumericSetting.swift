@@ -1,3 +1,4 @@
+import Files
 import Mitigations
 
 /// A numeric hyperparameter, which a study file may give as a range to sample from.
@@ -8,8 +9,8 @@ package struct NumericSetting: Sendable {
   let limits: ClosedRange<Double>
   let isInteger: Bool
 
-  /// Returns the value in an arm; `nil` if the setting is switched off.
-  let value: @Sendable (Arm) -> Double?
+  /// Returns an error message if the value in an arm is outside the limits; otherwise `nil`.
+  let rangeError: @Sendable (Arm) -> String?
 
   let apply: @Sendable (inout Arm, Double) -> Void
 }
@@ -23,14 +24,14 @@ extension NumericSetting {
 
   init(_ name: String, _ property: ArmSetting.WritableProperty<Double>, in limits: ClosedRange<Double>) {
     self.init(
-      name: name, limits: limits, isInteger: false, value: { $0[keyPath: property] },
+      name: name, limits: limits, isInteger: false, rangeError: { limits.error(for: $0[keyPath: property], of: name) },
       apply: { $0[keyPath: property] = $1 })
   }
 
   init(_ name: String, _ property: ArmSetting.WritableProperty<Int>, in limits: ClosedRange<Int>) {
     self.init(
       name: name, limits: Double(limits.lowerBound)...Double(limits.upperBound), isInteger: true,
-      value: { Double($0[keyPath: property]) }, apply: { $0[keyPath: property] = Int($1) })
+      rangeError: { limits.error(for: $0[keyPath: property], of: name) }, apply: { $0[keyPath: property] = Int($1) })
   }
 
   /// Looks up the numeric setting at a `SettingPath`; `nil` if there is none.

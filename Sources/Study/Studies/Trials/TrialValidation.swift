@@ -29,9 +29,8 @@ extension Trial {
     let evaluation = experiment.evaluation
     let classCount = experiment.source.format.classes.count
     // The learning rate has its own check, since that of a linear probe is 0, which no study file can set.
-    var numbers = NumericSetting.all(mitigationCount: arm.mitigations.count)
-    numbers.removeAll { $0.name == ArmSetting.learningRateName }
-    var errors = numbers.map { number in number.value(arm).flatMap { number.limits.error(for: $0, of: number.name) } }
+    let numbers = NumericSetting.all(mitigationCount: arm.mitigations.count)
+    var errors = numbers.filter { $0.name != ArmSetting.learningRateName }.map { $0.rangeError(arm) }
     errors += [
       (0...StudyLimits.learningRate.upperBound).error(for: arm.learningRate, of: ArmSetting.learningRateName),
       (0...Study.maxTrials).error(for: number, of: "number"),

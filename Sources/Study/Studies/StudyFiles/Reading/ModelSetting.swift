@@ -54,7 +54,7 @@ enum ModelSetting {
     case .builtIn(let name): return (.named(name), nil)
     case .layers(let layers): return (.described(Network.Description(try Self.network(of: layers, for: format))), nil)
     case .file(let path):
-      guard let directory else { return (.file(path), WeightsFile(path: path, digest: "")) }
+      guard let directory else { return (.file(path), WeightsFile(path: path)) }
       return try Self.model(at: URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL, for: format)
     }
   }

@@ -25,7 +25,7 @@ extension DocumentField {
         of a model with random weights
         """)
     }
-    guard let directory, let network else { return WeightsFile(path: name, digest: "") }
+    guard let directory, let network else { return WeightsFile(path: name) }
     let url = try weightsURL(name, relativeTo: directory)
     if let architecture = model.architecture { try checkWeights(at: url, belongTo: architecture) }
     do {
@@ -54,7 +54,7 @@ extension DocumentField {
   private static func architectureName(ofWeights file: URL) -> String? {
     let name = file.deletingPathExtension().lastPathComponent
     // Weights converted from TensorFlow need other paddings, and are the only ones that timm's file names distinguish.
-    return WeightsConfiguration.read(beside: file)?.architecture ?? (name.hasPrefix("tf_") ? name : nil)
+    return WeightsConfiguration(beside: file)?.architecture ?? (name.hasPrefix("tf_") ? name : nil)
   }
 
   /// Returns the URL of a file, of the file `model.safetensors` in a folder, or of downloaded weights.

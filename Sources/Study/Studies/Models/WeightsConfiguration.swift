@@ -1,0 +1,47 @@
+import Foundation
+import Networks
+
+/// The contents of the JSON files that the libraries timm and transformers publish in the folder of their weights.
+struct WeightsConfiguration {
+  private struct TimmFile: Decodable {
+    struct Pretraining: Decodable {
+      let mean: [Double]
+      let std: [Double]
+    }
+
+    let architecture: String?
+    let pretrainedCfg: Pretraining
+  }
+
+  private struct TransformersFile: Decodable {
+    let imageMean: [Double]
+    let imageStd: [Double]
+  }
+
+  static let timmFileName = "config.json"
+  static let transformersFileName = "preprocessor_config.json"
+
+  /// The name of the architecture in timm, such as `resnet18`; `nil` in configurations that other programs write.
+  let architecture: String?
+
+  let normalization: InputNormalization
+
+  /// Reads the first of the files that declares a normalization; `nil` if none does.
+  init?(beside weights: URL) {
+    func decode<Contents: Decodable>(_ type: Contents.Type, from name: String) -> Contents? {
+      let decoder = JSONDecoder()
+      decoder.keyDecodingStrategy = .convertFromSnakeCase
+      return try? decoder.decode(type, from: Data(contentsOf: weights.deletingLastPathComponent().appending(path: name)))
+    }
+
+    if let file = decode(TimmFile.self, from: Self.timmFileName) {
+      architecture = file.architecture
+      normalization = InputNormalization(mean: file.pretrainedCfg.mean, standardDeviation: file.pretrainedCfg.std)
+    } else if let file = decode(TransformersFile.self, from: Self.transformersFileName) {
+      architecture = nil
+      normalization = InputNormalization(mean: file.imageMean, standardDeviation: file.imageStd)
+    } else {
+      return nil
+    }
+  }
+}
