@@ -1,3 +1,5 @@
+import DatasetSources
+import Documents
 import Files
 import Images
 import Mitigations
@@ -28,11 +30,44 @@ extension Arm {
     return nil
   }
 
+  /// Returns an error message if the settings do not fit the images of an experiment; otherwise `nil`.
+  func datasetError(in experiment: Experiment) -> String? {
+    let source = experiment.source
+    // Until the images have been read, the recommendation may still change.
+    if source.format.isResolved, let recommendation, mitigations.count(where: { $0.type == recommendation }) > 1 {
+      return "mitigation: `recommended` means `\(recommendation.name)`, which is also listed; remove one"
+    }
+    if refit, let error = refitError(on: source) { return error }
+    guard batchSize > experiment.minTrainingImageCount else { return nil }
+    let owner = "\(source.foldCount == nil ? "" : "the smallest fold of ")experiment `\(experiment.name)`"
+    return "batch_size \(batchSize) is larger than the \(experiment.minTrainingImageCount) training images of \(owner)"
+  }
+
+  /// Returns an error if the images lack the masks, bias-conflicting images or groups that a mitigation needs.
+  func requirementError(of mitigation: MitigationSettings, in experiment: Experiment) -> String? {
+    let source = experiment.source
+    let name = mitigation.type.name
+    switch mitigation.implementation.requirement {
+    case .masks where !experiment.learnsRegionsFromAttention(self):
+      return source.missingMasksError(for: ArmSetting.mitigationName)
+    case .counterexamples where source.customDataset?.settings.counterexampleFolder == nil:
+      return "`\(name)` needs images: set `counterexamples` in `data`"
+    case .groups where source.format.isResolved:
+      guard let group = source.customDataset?.group, source.format.groups != CounterexampleGroup.names else {
+        return "`\(name)` needs groups: set `group` in `data` to the name of a column, such as `scanner`"
+      }
+      guard group.determinesClass else { return nil }
+      return """
+        `\(name)` needs training images that contradict the group, but \(DocumentField.quoted(group.name)) has a \
+        single value in each class, or a single class for each value; set `group` in `data` to another column
+        """
+    case .masks, .counterexamples, .groups, nil: return nil
+    }
+  }
+
   /// Returns an error message if the settings do not fit a network; otherwise `nil`.
-  func networkError(in backbone: Network, of experiment: Experiment) -> String? {
-    let format = experiment.source.format
-    if let error = experiment.evaluation.unsupportedMethod(of: backbone) { return "evaluation: \(error)" }
-    if isLinearProbe, let reason = reasonAgainstLinearProbe(on: backbone, format: format) {
+  func networkError(in backbone: Network, for format: ImageFormat) -> String? {
+    if isLinearProbe, let reason = linearProbeError(on: backbone, format: format) {
       guard let name = mitigationRequiringLinearProbe?.name else {
         return "`optimizer: lbfgs` \(reason); set `optimizer: adamw`"
       }
@@ -42,12 +77,12 @@ extension Arm {
       if let error = backbone.layerNameError(in: mitigation.targetLayers) { return "mitigation: \(error)" }
       if let error = mitigation.unsupportedLayerError(in: backbone) { return error }
     }
-    return localizerError(for: format) ?? regionPoolingError(in: network(from: backbone, for: format))
-      ?? missingLayerError(in: backbone)
+    return regionPredictionError(for: format) ?? croppingError
+      ?? regionPoolingError(in: network(from: backbone, for: format)) ?? missingLayerError(in: backbone)
   }
 
-  /// Returns why the head cannot be a linear probe; `nil` if it can.
-  func reasonAgainstLinearProbe(on backbone: Network, format: ImageFormat) -> String? {
+  /// Returns a clause such as `needs a linear head` if the head cannot be a linear probe; otherwise `nil`.
+  func linearProbeError(on backbone: Network, format: ImageFormat) -> String? {
     guard let plan = frozenBackbonePlan else {
       return "needs `weights`, `trainable_layers: head` and no `augmentation`"
     }
@@ -56,7 +91,7 @@ extension Arm {
     return network(from: backbone, for: format).hasLinearHead ? nil : "needs a linear head"
   }
 
-  /// Returns why the head cannot be trained again with the validation images; `nil` if it can, or if that is not known.
+  /// Returns an error message if `refit` is known to be impossible; otherwise `nil`.
   func refitError(on source: ImageSource) -> String? {
     let isResolved = source.format.isResolved
     if isResolved, source.foldCount == nil { return "`refit` needs `split: {folds: N}`" }
@@ -69,7 +104,7 @@ extension Arm {
   }
 
   /// Returns an error message if a mitigation that predicts regions does not fit the other settings; otherwise `nil`.
-  private func localizerError(for format: ImageFormat) -> String? {
+  private func regionPredictionError(for format: ImageFormat) -> String? {
     let predicting = mitigations.filter(\.type.predictsRegions)
     if let unmasked = predicting.first(where: { $0.maskFraction == 0 }), !format.segments.isEmpty {
       return "`\(unmasked.type.name)` learns the region from masks, and `mask_fraction` is 0; raise it"
@@ -82,14 +117,17 @@ extension Arm {
         return "`\(ensemble.type.name)` includes `\(other.type.name)`; remove one of them"
       }
     }
-    if let name = mitigationRequiringLinearProbe?.name, mitigations.contains(where: { $0.type == .regionPooling }) {
-      return "`\(name)` includes `region_pooling`; remove one of them"
-    }
+    guard mitigations.contains(where: { $0.type == .regionPooling }) else { return nil }
+    return mitigationRequiringLinearProbe.map { "`\($0.name)` includes `region_pooling`; remove one of them" }
+  }
+
+  /// An error message if a mitigation that crops the images to a predicted region cannot be applied; otherwise `nil`.
+  private var croppingError: String? {
     guard let cropping = mitigations.first(where: \.type.addsStep) else { return nil }
     guard isPretrained else {
       return "`\(cropping.type.name)` finds the region with a pretrained network; set `weights`"
     }
-    guard predicting.first != cropping else { return nil }
+    guard mitigations.first(where: \.type.predictsRegions) != cropping else { return nil }
     return "`\(cropping.type.name)` changes the images that the other mitigations learn from; list it first"
   }
 
@@ -101,7 +139,7 @@ extension Arm {
       errors.append(network.layerNameError(in: mitigation.targetLayers))
       errors.append(mitigation.unsupportedLayerError(in: network))
     }
-    return errors.firstError.map { "with the head that pools by regions, \($0)" }
+    return errors.firstError.map { "with the region-pooling head, \($0)" }
   }
 
   private func missingLayerError(in network: Network) -> String? {
@@ -117,6 +155,7 @@ extension Arm {
     let problem = "`\(mitigation.type.rawValue)` would have no effect"
     let advice = "set `target_layers` to another layer (`heatsweep layers \(network.name.shellWord)`)"
     for layer in mitigation.mapLayers(in: network) {
+      // A cell is a spatial position of a feature map.
       if network.mapGeometry(ofLayer: layer)?.cellCount == 1 {
         return "\(problem): the maps of layer `\(layer)` have a single cell; \(advice)"
       }
@@ -129,7 +168,7 @@ extension Arm {
 }
 
 extension MitigationSettings {
-  /// Whether the mitigation trains several models, whose logits are averaged.
+  /// Whether the mitigation trains several models (its `branches`), whose logits are averaged.
   var isEnsemble: Bool { !type.branches.isEmpty }
 
   fileprivate func unsupportedLayerError(in network: Network) -> String? {

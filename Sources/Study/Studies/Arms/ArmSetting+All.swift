@@ -22,7 +22,7 @@ extension ArmSetting {
       A [network](networks.md): `compact` (default), `resnet18` and others by name, `{onnx: network.onnx}`, or \
       `{layers: [...]}`.
       """,
-      columns: [.text("model") { $0.model.name }], checkedBy: { _ = try ModelSetting($0) }),
+      columns: [.text("model") { $0.model.name }], checkedBy: { _ = try ModelField($0) }),
     ArmSetting(
       "target_layers", \.targetLayers, title: "heatmap layers",
       """

@@ -6,11 +6,12 @@ import Models
 import Networks
 import PixelProcessing
 
+// The conventions of a third-party model (`ForeignNetwork`) are its input size, normalization, order of classes and
+// output activation. Those that no file declares are guessed, and are called assumptions.
+
 extension WeightsFile {
   /// Returns the network for images of a format; `nil` unless this is a third-party ONNX file.
-  func foreignNetwork(
-    for format: ImageFormat, normalization: InputNormalization?
-  ) throws -> ForeignNetwork? {
+  func thirdPartyNetwork(for format: ImageFormat, normalization: InputNormalization?) throws -> ForeignNetwork? {
     guard isONNX, isResolved else { return nil }
     let data = try contents()
     guard !Pipeline.isExport(onnx: data) else { return nil }
@@ -70,11 +71,11 @@ extension Experiment {
   /// - Throws: `WeightsError` if its file is missing or has changed.
   package func conventionWarnings(on training: ImageDataset) throws -> [DatasetWarning] {
     let sample = ConventionCheck.sample(ofClasses: training.classIndices)
-    var checked: Set<WeightsFile> = []
-    return try alternatives.compactMap { arm -> DatasetWarning? in
+    let arms = alternatives
+    return try arms.compactMap(\.weights).uniqued().filter { !$0.assumptions.isEmpty }.compactMap { file in
+      let normalization = arms.first { $0.weights == file }?.inputNormalization
       // A backbone that was trained for other classes has no accuracy.
-      guard let file = arm.weights, !file.assumptions.isEmpty, checked.insert(file).inserted,
-        let network = try file.foreignNetwork(for: source.format, normalization: arm.inputNormalization),
+      guard let network = try file.thirdPartyNetwork(for: source.format, normalization: normalization),
         network.conventions.classes == source.format.classes
       else { return nil }
       let finding = try ConventionCheck(of: network, assuming: file.assumptions).run(fileSize: nil) { preprocessing in

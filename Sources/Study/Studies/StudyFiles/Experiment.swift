@@ -6,7 +6,7 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// The numbers of images. All trials of the experiment share these images.
   package var images: ImageCounts
 
-  /// The field `precision`.
+  /// The precision that the study file requests for frozen layers; see `usesBFloat16` for the resolved one.
   package var precision = Precision.auto
 
   /// Whether frozen layers compute in bfloat16, on every host. Fixed when the study begins.
@@ -21,7 +21,7 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// The validation accuracy below which models are excluded from comparisons.
   package var minValidationAccuracy: Double
 
-  /// The same for `EpochResult.selectionAccuracy`; `nil` for no minimum.
+  /// The `EpochResult.selectionAccuracy` below which models are excluded; `nil` for no minimum.
   package var minSelectionAccuracy: Double?
 
   package var evaluation: EvaluationPlan
@@ -39,4 +39,7 @@ package struct Experiment: Codable, Sendable, Equatable {
     self.minValidationAccuracy = minValidationAccuracy
     self.arms = arms
   }
+
+  /// The number of training images; in a cross-validation, that of the smallest fold.
+  var minTrainingImageCount: Int { source.foldCounts?.map(\.training).min() ?? images.training }
 }

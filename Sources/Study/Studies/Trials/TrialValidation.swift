@@ -58,7 +58,9 @@ extension Trial {
       if let normalization = arm.inputNormalization, !normalization.isValid(channels: network.imageChannels) {
         return "preprocessing: expected a mean and a standard deviation per channel"
       }
-      return arm.networkError(in: network, of: experiment) ?? (arm.refit ? arm.refitError(on: experiment.source) : nil)
+      if let error = arm.networkError(in: network, for: experiment.source.format) { return error }
+      if arm.refit, let error = arm.refitError(on: experiment.source) { return error }
+      return experiment.evaluation.unsupportedMethod(of: network).map { "evaluation: \($0)" }
     } catch {
       return "model: \(error)"
     }

@@ -11,11 +11,42 @@ struct ArmFields {
   let fields: DocumentFields
   let sweep: ArmSweep?
 
+  /// Throws if an item of `arms` is invalid, even if no experiment uses it.
+  static func check(list: DocumentField) throws {
+    // Names must differ in more than their case, which some file systems ignore.
+    var names: Set<String> = []
+    for item in try list.items(expected: "arms") {
+      let fields = try ownFields(of: item)
+      let name = try fields.required("name").name()
+      guard names.insert(name.lowercased()).inserted else {
+        throw try fields.required("name").error("duplicate arm \(DocumentField.quoted(name))")
+      }
+      try check(fields)
+    }
+  }
+
+  /// Throws if a setting of arms has an invalid value, also within a list or a choice.
+  static func check(_ fields: DocumentFields) throws {
+    for setting in ArmSetting.all {
+      guard let field = fields[setting.name] else { continue }
+      for gridPoint in try GridValue.variants(of: field, setting: setting.name) {
+        for variant in try SampledField.variants(of: gridPoint.field, setting: setting.name) {
+          try setting.check(variant.field)
+        }
+      }
+    }
+  }
+
+  /// Returns the fields of an item of `arms`, without the inherited ones.
+  private static func ownFields(of item: DocumentField) throws -> DocumentFields {
+    try item.fields(known: ["name"] + Arm.fields.names)
+  }
+
   /// Returns the arms of an experiment. Without the field `arms`, they are the points of the experiment's own grid.
   static func all(of experiment: DocumentFields) throws -> [ArmFields] {
     let arms: [ArmFields]
     if let list = experiment["arms"] {
-      arms = try list.items(expected: "arms").map(Arm.ownFields).flatMap { own in
+      arms = try list.items(expected: "arms").map(ownFields).flatMap { own in
         try gridPoints(of: own.inheriting(experiment), baseName: own.required("name").name())
       }
     } else {
@@ -37,10 +68,12 @@ struct ArmFields {
     var arms: [ArmFields] = []
     var seen: Set<[ArmSweep.Value]> = []
     for (fields, selections) in try GridValue.variants(ofArm: fields) {
-      // A linear probe ignores a grid over settings of gradient descent if that grid may be intended for other arms.
-      let mayShareGrid = baseName != nil || selections.contains { $0.settingName == "optimizer" }
-      let ignored = try mayShareGrid && fields.requestsLinearProbe() ? ArmSetting.forGradientDescent.map(\.name) : []
-      let gridValues = selections.filter { !ignored.contains($0.settingName) }
+      var gridValues = selections
+      // Beside other arms or optimizers, a grid such as `epochs: [5, 10]` is meant for those, not for a linear probe.
+      let mayHaveOtherOptimizers = baseName != nil || selections.contains { $0.settingName == "optimizer" }
+      if mayHaveOtherOptimizers, try fields.requestsLinearProbe() {
+        gridValues.removeAll { ArmSetting.forGradientDescent.map(\.name).contains($0.settingName) }
+      }
       let values = gridValues.map(\.value)
       guard seen.insert(values).inserted else { continue }
       let sweep = values.isEmpty ? nil : ArmSweep(baseName: baseName ?? "", values: values)
@@ -59,7 +92,7 @@ struct ArmFields {
 }
 
 extension DocumentFields {
-  /// Returns whether the fields of an arm name L-BFGS, or a mitigation that needs it in each of their choices.
+  /// Returns whether the fields of an arm name L-BFGS, or a mitigation that needs it, whichever values are sampled.
   fileprivate func requestsLinearProbe() throws -> Bool {
     if let optimizer = self["optimizer"] { return optimizer.node.text == OptimizerKind.lbfgs.rawValue }
     guard let field = self[ArmSetting.mitigationName] else { return false }

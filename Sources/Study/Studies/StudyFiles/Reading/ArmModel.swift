@@ -7,70 +7,85 @@ import Networks
 /// The settings of an arm that define its network and initial weights, resolved against the images and the files that
 /// they name.
 struct ArmModel {
-  /// Models by the texts of their fields. Arms share them, since reading a model or its weights may take seconds.
-  typealias Cache = [[String?]: ArmModel]
+  /// The models of an experiment. Its arms share them, since reading a model or its weights may take seconds.
+  struct Cache {
+    /// The base of relative paths; `nil` to read no files.
+    let directory: URL?
 
-  static let fieldNames = ["model", "target_layers", "weights", "preprocessing"]
+    /// The models by the texts of their fields.
+    var models: [[String?]: ArmModel] = [:]
 
-  let kind: ModelKind
+    mutating func model(_ fields: DocumentFields, in experiment: Experiment) throws -> ArmModel {
+      let key = ["model", "target_layers", "weights", "preprocessing"].map { fields[$0]?.node.flowText }
+      let model = try models[key] ?? ArmModel(fields, in: experiment, directory: directory)
+      models[key] = model
+      return model
+    }
+  }
+
   let targetLayers: [String]
-  let weights: WeightsFile?
-  let inputNormalization: InputNormalization?
+  private(set) var kind = ModelKind.compact
+  private(set) var weights: WeightsFile?
+  private(set) var inputNormalization: InputNormalization?
 
   /// The network; `nil` if it depends on files that are not read.
-  let network: Network?
+  private(set) var network: Network?
 
-  /// - Parameter directory: the base of relative paths; `nil` to read no files.
-  init(_ fields: DocumentFields, for source: ImageSource, directory: URL?) throws {
-    let format = source.format
-    let explicitNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
-    let setting = try fields["model"].map { try ModelSetting($0) }
+  private init(_ fields: DocumentFields, in experiment: Experiment, directory: URL?) throws {
+    inputNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
     targetLayers = try fields["target_layers"]?.layerNames() ?? []
-    let embeddedWeights: WeightsFile?
-    do {
-      (kind, embeddedWeights) = try setting?.model(for: format, directory: directory) ?? (.compact, nil)
-      network = kind.isResolved && format.isResolved ? try kind.network(for: format, layers: targetLayers) : nil
-    } catch let error as LayerNameError {
-      throw (fields["target_layers"] ?? fields.mapping).error("\(error)")
-    } catch let error as NetworkError {
-      let size = "\(format.height) x \(format.width) pixels"
-      let problem = format.isResolved ? "the model does not fit images of \(size): " : ""
-      // The default model fits all larger images.
-      let advice = setting == nil ? ". Set a `size` of at least [32, 32] in `data`, or another `model`" : ""
-      throw (fields["model"] ?? fields.mapping).error("\(problem)\(error)\(advice)")
-    }
-    if let network { try Self.check(network, fields, normalization: explicitNormalization) }
-
-    var weights = embeddedWeights
+    try readNetwork(fields, format: experiment.source.format, directory: directory)
+    try validateNetwork(fields, evaluation: experiment.evaluation)
+    let onnxWeights = weights
     if let field = fields["weights"], try field.weightsName() != "auto" {
       weights = try field.weights(for: kind, network: network, directory: directory)
     }
-    var normalization = explicitNormalization ?? network.flatMap { weights?.declaredNormalization(for: $0) }
-    // The conventions of a third-party model apply only as long as it keeps the weights of its own file.
-    if let field = fields["model"], network != nil, weights == embeddedWeights,
-      let foreign = try weights?.foreignNetwork(for: format, normalization: explicitNormalization)
-    {
-      if let error = foreign.trainingError(for: format) { throw field.error(error) }
-      weights?.assumptions = foreign.assumptions(
-        for: source, isNormalizationKnown: normalization != nil, isLossKnown: fields["classification_loss"] != nil)
-      normalization = normalization ?? foreign.conventions.normalization
+    guard let network else { return }
+    let declaredNormalization = inputNormalization ?? weights?.declaredNormalization(for: network)
+    // The inputs and outputs of a third-party model are inferred only if it keeps the weights of its own file.
+    if weights == onnxWeights {
+      try inferConventions(fields, source: experiment.source, isNormalizationKnown: declaredNormalization != nil)
     }
-    self.weights = weights
-    inputNormalization = normalization
+    inputNormalization = declaredNormalization ?? inputNormalization
   }
 
-  private static func check(_ network: Network, _ fields: DocumentFields, normalization: InputNormalization?) throws {
+  /// Reads the field `model`. For an ONNX file, this also sets `weights` to those in the file.
+  private mutating func readNetwork(_ fields: DocumentFields, format: ImageFormat, directory: URL?) throws {
+    do {
+      if let field = fields["model"] { (kind, weights) = try ModelField(field).model(for: format, directory: directory) }
+      if kind.isResolved, format.isResolved { network = try kind.network(for: format, layers: targetLayers) }
+    } catch let error as LayerNameError {
+      throw (fields["target_layers"] ?? fields.mapping).error("\(error)")
+    } catch let error where error is NetworkError || error is WeightsError {
+      let size = "\(format.height) x \(format.width) pixels"
+      let problem = format.isResolved ? "the model does not fit images of \(size): " : ""
+      // The default model fits all larger images.
+      let advice = fields["model"] == nil ? ". Set a `size` of at least [32, 32] in `data`, or another `model`" : ""
+      throw (fields["model"] ?? fields.mapping).error("\(problem)\(error)\(advice)")
+    }
+  }
+
+  /// Throws for the errors that do not depend on the weights, so that users see them before downloading any.
+  private func validateNetwork(_ fields: DocumentFields, evaluation: EvaluationPlan) throws {
+    guard let network else { return }
+    if let error = evaluation.unsupportedMethod(of: network) { throw fields.mapping.error("evaluation: \(error)") }
     if let field = fields["target_layers"], let error = network.emptyMapError(ofLayers: network.attributionLayers) {
       throw field.error(error)
     }
-    if let field = fields["preprocessing"], normalization?.isValid(channels: network.imageChannels) == false {
-      throw field.error(
-        """
-        expected one mean and one standard deviation, or one for each of the \(network.imageChannels) channels of \
-        \(network.name)
-        """
-      )
+    if let field = fields["preprocessing"], inputNormalization?.isValid(channels: network.imageChannels) == false {
+      let channels = "\(network.imageChannels) channels of \(network.name)"
+      throw field.error("expected one mean and one standard deviation, or one for each of the \(channels)")
     }
+  }
+
+  /// Sets the normalization of a third-party ONNX model, and records which of its conventions (input size,
+  /// normalization, order of classes, activation) are guessed. Other models are unchanged.
+  private mutating func inferConventions(_ fields: DocumentFields, source: ImageSource, isNormalizationKnown: Bool) throws {
+    guard let model = try weights?.thirdPartyNetwork(for: source.format, normalization: inputNormalization) else { return }
+    if let error = model.trainingError(for: source.format) { throw try fields.required("model").error(error) }
+    weights?.assumptions = model.assumptions(
+      for: source, isNormalizationKnown: isNormalizationKnown, isLossKnown: fields["classification_loss"] != nil)
+    inputNormalization = model.conventions.normalization
   }
 }
 

@@ -96,8 +96,8 @@ extension Experiment {
   static func check(_ fields: DocumentFields) throws {
     var experiment = defaults
     try fields.read(settings, into: &experiment)
-    if let arms = fields["arms"] { try Arm.check(list: arms) }
-    try Arm.check(fields)
+    if let arms = fields["arms"] { try ArmFields.check(list: arms) }
+    try ArmFields.check(fields)
   }
 
   /// - Parameters:
@@ -107,8 +107,8 @@ extension Experiment {
     let ownFields = try Self.ownFields(of: field)
     try self.init(withoutArms: ownFields, in: study, seed: seed, files: files)
     let armFields = try ArmFields.all(of: ownFields.inheriting(study))
-    var models = ArmModel.Cache()
-    arms = try armFields.map { try arm(from: $0, models: &models, directory: files?.directory) }
+    var models = ArmModel.Cache(directory: files?.directory)
+    arms = try armFields.map { try arm(from: $0, models: &models) }
     try checkGridPointsDiffer(readFrom: armFields)
     try checkPruners(readFrom: armFields)
     enableRefitByDefault(armFields)

@@ -1,19 +1,16 @@
 import Documents
-import Foundation
 import Search
 
 extension Experiment {
-  /// Reads an arm with its search space. Each combination of its choices is read like an arm of its own, so that
-  /// defaults follow the chosen values, and `heatsweep check` finds every mistake.
-  func arm(from armFields: ArmFields, models: inout ArmModel.Cache, directory: URL?) throws -> Arm {
+  /// Reads an arm with its search space. Each combination of categorical values (an alternative) is read like an arm
+  /// of its own, so that defaults follow the chosen values, and every mistake is found early.
+  func arm(from armFields: ArmFields, models: inout ArmModel.Cache) throws -> Arm {
     var alternatives: [Arm] = []
     var subspaces: [[SampledField]] = []
     var seen: Set<SettingValues> = []
     for (fields, selections) in try SampledField.variants(ofArm: armFields.fields) {
       let ranges = selections.filter { $0.choice == nil }.map(\.dimension)
-      let modelKey = ArmModel.fieldNames.map { fields[$0]?.node.flowText }
-      let model = try models[modelKey] ?? ArmModel(fields, for: source, directory: directory)
-      models[modelKey] = model
+      let model = try models.model(fields, in: self)
       var arm = try Arm(name: armFields.name, fields, ranges: ranges, model: model, in: self)
       arm.sweep = armFields.sweep
       // Variants that differ only in settings without an effect on the arm are the same alternative.
@@ -36,14 +33,13 @@ extension SearchSpace {
 
   fileprivate init(subspaces: [[SampledField]]) {
     let ordered = Self.settingOrder.flatMap { name in subspaces.joined().filter { $0.settingName == name } }
-    var paths: Set<String?> = []
-    let fields = ordered.filter { paths.insert($0.path).inserted }
-    self.init(
-      dimensions: fields.map(\.dimension),
-      subspaces: subspaces.map { sampled in
-        let indices = fields.indices.filter { sampled.map(\.path).contains(fields[$0].path) }
-        return Subspace(choices: sampled.choices, dimensions: indices)
-      })
+    let paths = ordered.map(\.path).uniqued()
+    let dimensions = paths.compactMap { path in ordered.first { $0.path == path }?.dimension }
+    let indexedSubspaces = subspaces.map { fields in
+      let ownPaths = fields.map(\.path)
+      return Subspace(choices: fields.choices, dimensions: paths.indices.filter { ownPaths.contains(paths[$0]) })
+    }
+    self.init(dimensions: dimensions, subspaces: indexedSubspaces)
   }
 }
 

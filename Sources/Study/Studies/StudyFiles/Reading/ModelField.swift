@@ -6,12 +6,15 @@ import ModelExchange
 import Networks
 
 /// The field `model` of a study file.
-enum ModelSetting {
+enum ModelField {
   case builtIn(String)
   case file(String)
 
   /// A list of layers in the syntax of `Network.sequential`.
   case layers([String])
+
+  private static let typicalSide = 224
+  private static let candidateSides = [28, 56, 112, ImageFormat.allowedSides.upperBound]
 
   init(_ field: DocumentField) throws {
     guard field.node.fields != nil else {
@@ -65,9 +68,9 @@ enum ModelSetting {
     }
 
     guard format.isResolved else {
-      // Until the size of the images is known, the layers are valid if they fit small, large or typical ones.
-      let otherFit = [28, 56, 112, 512].lazy.compactMap { try? network(height: $0, width: $0) }.first
-      return try otherFit ?? network(height: 224, width: 224)
+      // Until the size of the images is known, the layers are valid if they fit any size. Errors refer to a typical one.
+      let firstValid = candidateSides.lazy.compactMap { try? network(height: $0, width: $0) }.first
+      return try firstValid ?? network(height: typicalSide, width: typicalSide)
     }
     let result = try network(height: format.height, width: format.width)
     guard result.classCount == format.classes.count else {
@@ -88,10 +91,6 @@ enum ModelSetting {
         "\(url.path): the network takes images of \(network.imageChannels) channels, found \(format.channels)")
     }
     let description = Network.Description(network, name: url.deletingPathExtension().lastPathComponent)
-    do {
-      return (.described(description), try WeightsFile(path: url.path, contents: data))
-    } catch let error as WeightsError {
-      throw NetworkError(error.description)
-    }
+    return (.described(description), try WeightsFile(path: url.path, contents: data))
   }
 }
