@@ -15,8 +15,8 @@ package protocol DatasetGenerator: Codable, Sendable, Equatable {
 
   var description: DatasetDescription { get }
 
-  /// The generator without the path of the files that it starts from, which are identified by their digest.
-  var withoutPath: Self { get }
+  /// Returns the generator with another path of the folder that it starts from, if it has one.
+  func mappingPath(_ transform: (String) -> String) -> Self
 
   /// Returns a name that identifies the generated images.
   /// - Parameter countsAndSeed: the sizes of the splits and the seed, as text.

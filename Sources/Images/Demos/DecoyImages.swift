@@ -75,9 +75,9 @@ package struct DecoyImages: DatasetGenerator {
     return description
   }
 
-  package var withoutPath: DecoyImages {
+  package func mappingPath(_ transform: (String) -> String) -> DecoyImages {
     var copy = self
-    if dataset.hasPrefix("/") { copy.dataset = "" }
+    if dataset.hasPrefix("/") { copy.dataset = transform(dataset) }
     return copy
   }
 

@@ -77,9 +77,9 @@ package struct SolarCellImages: DatasetGenerator {
       shortcut: "the timestamp", shortcutRegion: hasTimestamps ? .marker : nil, isShortcutMarked: hasTimestamps)
   }
 
-  package var withoutPath: SolarCellImages {
+  package func mappingPath(_ transform: (String) -> String) -> SolarCellImages {
     var copy = self
-    if dataset.hasPrefix("/") { copy.dataset = "" }
+    if dataset.hasPrefix("/") { copy.dataset = transform(dataset) }
     return copy
   }
 

@@ -27,7 +27,7 @@ package struct CardiacImages: DatasetGenerator {
     return ImageVariant.builtIn.filter(positions.keys.contains)
   }
 
-  package var withoutPath: CardiacImages { self }
+  package func mappingPath(_ transform: (String) -> String) -> CardiacImages { self }
 
   package func identifier(countsAndSeed: String) -> String {
     "\(dataset.rawValue) \(countsAndSeed)" + (shortcutStrength.map { " shortcut \($0)" } ?? "")

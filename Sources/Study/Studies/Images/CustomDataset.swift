@@ -6,23 +6,21 @@ import Images
 
 /// The user's own images, identified by their digest, so that all workers and resumed training runs use the same ones.
 ///
-/// A study file can also be parsed without reading images, to find its errors early. The dataset is then not
-/// `isResolved`, and has nothing but its settings.
+/// A study file can also be parsed without reading images, to find its errors early. The dataset then has only its
+/// settings, and `format.isResolved` is `false`.
 package struct CustomDataset: Codable, Sendable, Equatable {
   /// The ratio of the largest class to the smallest one up to which classes count as balanced.
   private static let maxBalancedRatio = 2
 
   package var settings: DatasetSettings
   package var seed: UInt64
-
   package var format: ImageFormat
-
   package var counts: ImageCounts
 
   /// The numbers of images in each fold of a cross-validation, of which `counts` is the first; `nil` without folds.
   package var foldCounts: [ImageCounts]?
 
-  /// Whether the test set is so imbalanced that accuracy hides errors in its small classes.
+  /// Whether the classes of the test set are imbalanced, so that accuracy would hide errors in the small ones.
   package var hasRareClasses = false
 
   /// Statistics of the files, against which new files are checked.
@@ -47,8 +45,6 @@ package struct CustomDataset: Codable, Sendable, Equatable {
 
   /// The group; `nil` if the images have none.
   package var group: Group?
-
-  private var isResolved: Bool { !digest.isEmpty }
 
   package init(settings: DatasetSettings, seed: UInt64, format: ImageFormat, counts: ImageCounts, digest: String) {
     self.settings = settings
@@ -77,7 +73,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns the prepared images.
+  /// Returns the prepared images of a resolved dataset: from the cache, from the coordinator, or else from its files.
   /// - Parameters:
   ///   - remoteData: returns the file of the dataset; `nil` if this machine has the study's files.
   ///   - progress: receives a line from time to time. If it throws an error, the preparation stops.
@@ -86,7 +82,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   package func load(
     from store: DatasetStore, remoteData: () throws -> RemoteData?, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
-    if isResolved, let dataset = store.dataset(digest: fileDigest) {
+    if let dataset = store.dataset(digest: fileDigest) {
       return try dataset.choosingColumns(of: settings)
     }
     if let file = try remoteData() {
@@ -95,7 +91,6 @@ package struct CustomDataset: Codable, Sendable, Equatable {
       else { throw ImageError("images of \(settings.name): received data in another format") }
       return try dataset.choosingColumns(of: settings)
     }
-    guard isResolved else { return try store.dataset(settings, seed: seed, progress: progress) }
     if let path = FileRelocation.missingPath(in: settings) {
       throw ImageError("\(path): no longer exists; if the images were moved, run: heatsweep run OUTPUT --data FOLDER")
     }
@@ -119,7 +114,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     }
     guard dataset.fileDigest == fileDigest else {
       throw ImageError(
-        "the columns of \(settings.name) have changed since the study was last run; run its study file again")
+        "the columns of \(settings.name) have changed since the study was last run; run `heatsweep run STUDY.yaml` again")
     }
   }
 }
@@ -130,11 +125,9 @@ extension CustomDataset {
   init(_ field: DocumentField, seed: UInt64, files: StudyFile.Context?) throws {
     var settings = try DatasetSettings(field, directory: files?.directory)
     guard let files else {
-      let side = ImageFormat.allowedSides.lowerBound
-      let count = ImageCounts.maxCount
-      self.init(
-        settings: settings, seed: seed, format: ImageFormat(height: side, width: side, classes: [], segments: []),
-        counts: ImageCounts(training: count, validation: count, test: count), digest: "")
+      // With the largest counts, no check of a batch size fails before the real ones are known.
+      let counts = ImageCounts(training: ImageCounts.maxCount, validation: ImageCounts.maxCount, test: ImageCounts.maxCount)
+      self.init(settings: settings, seed: seed, format: .placeholder, counts: counts, digest: "")
       return
     }
     if files.skipsDamagedFiles { settings.skipsDamagedFiles = true }
@@ -144,15 +137,10 @@ extension CustomDataset {
 }
 
 extension ImageFormat {
-  /// Whether this is the format of real images, and not the placeholder of a `CustomDataset` that has not been read.
+  /// The format of a `CustomDataset` that has not been read. Unlike any real format, it has no classes.
+  fileprivate static let placeholder = ImageFormat(
+    height: allowedSides.lowerBound, width: allowedSides.lowerBound, classes: [], segments: [])
+
+  /// Whether this is the format of real images, and not the `placeholder`.
   var isResolved: Bool { !classes.isEmpty }
-}
-
-/// An error in the images of a trial.
-package struct ImageError: Error, CustomStringConvertible {
-  package let description: String
-
-  package init(_ description: String) {
-    self.description = description
-  }
 }

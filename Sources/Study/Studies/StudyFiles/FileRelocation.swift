@@ -1,5 +1,5 @@
+import DatasetSources
 import Datasets
-import Files
 import Foundation
 
 /// Finds the images and weights of a stored study that were moved. It only proposes paths: the files are compared with
@@ -12,15 +12,15 @@ package struct FileRelocation: Sendable {
   private let folders: [URL]
 
   /// The folder that the user has given with `--data`; `nil` if there is none.
-  private let namedFolder: URL?
+  private let dataFolder: URL?
 
   /// - Parameters:
   ///   - output: the output directory, which was usually moved together with the study file and its images.
-  ///   - namedFolder: a folder that contains the files, or the new location of the folder of images itself.
+  ///   - namedFolder: the value of `--data`: a folder that contains the files, or the folder of the images itself.
   package init(near output: URL, namedFolder: URL? = nil) {
-    self.namedFolder = namedFolder?.absoluteURL.standardizedFileURL
+    dataFolder = namedFolder?.absoluteURL.standardizedFileURL
     let parents = sequence(first: output.absoluteURL.standardizedFileURL) { $0.deletingLastPathComponent() }
-    folders = self.namedFolder.map { [$0] } ?? Array(parents.dropFirst().prefix(Self.maxLevels))
+    folders = dataFolder.map { [$0] } ?? Array(parents.dropFirst().prefix(Self.maxLevels))
   }
 
   package func relocated(_ trial: Trial) -> Trial {
@@ -37,15 +37,27 @@ package struct FileRelocation: Sendable {
     return study
   }
 
-  /// Returns a test set at its new location. It is not searched for in `namedFolder`, which has the study's own images.
+  /// Returns a test set at its new location. It is not searched for in `dataFolder`, which has the study's own images.
   package func relocated(_ dataset: ExternalDataset) -> ExternalDataset {
-    namedFolder == nil ? replacingPaths(in: dataset) : dataset
+    guard dataFolder == nil else { return dataset }
+    var dataset = dataset
+    dataset.path = location(of: dataset.path)
+    dataset.layout = dataset.layout?.mappingPaths { location(of: $0) }
+    dataset.maskFolder = dataset.maskFolder.map { location(of: $0) }
+    return dataset
   }
 
   private func relocated(_ experiment: Experiment) -> Experiment {
     var experiment = experiment
-    let root = experiment.source.customDataset?.settings.source.layout?.root
-    experiment.source = replacingPaths(in: experiment.source, root: root)
+    switch experiment.source {
+    case .generated(let generator):
+      experiment.source = .generated(generator.mappingPath { location(of: $0, fallback: dataFolder) })
+    case .custom(var dataset):
+      // The folder of the images may have been renamed, in which case no search finds it.
+      let root = dataset.settings.source.layout?.root
+      dataset.settings = dataset.settings.mappingPaths { location(of: $0, fallback: $0 == root ? dataFolder : nil) }
+      experiment.source = .custom(dataset)
+    }
     experiment.arms = experiment.arms.map(relocated)
     return experiment
   }
@@ -53,52 +65,67 @@ package struct FileRelocation: Sendable {
   private func relocated(_ arm: Arm) -> Arm {
     var arm = arm
     arm.updateAlternatives { alternative in
-      alternative.weights = alternative.weights.map { replacingPaths(in: $0) }
+      if let path = alternative.weights?.path { alternative.weights?.path = location(of: path) }
     }
     return arm
   }
 
-  /// Returns the first path in a value that does not exist; `nil` if all exist.
-  package static func missingPath(in value: some Encodable) -> String? {
-    missingPaths(inJSON: json(value)).first
+  /// Returns the first path in the settings that does not exist; `nil` if all exist.
+  package static func missingPath(in settings: DatasetSettings) -> String? {
+    settings.paths.first(where: isMissing)
   }
 
-  /// Returns a value with the new locations of its missing files. It is edited as JSON, since each layout of datasets
-  /// keeps its paths in other properties.
-  /// - Parameter root: the folder of the images, if the value has one.
-  private func replacingPaths<Value: Codable>(in value: Value, root: String? = nil) -> Value {
-    let original = Self.json(value)
-    var json = original
-    for path in Self.missingPaths(inJSON: original) {
-      // A path that no longer exists cannot be examined, so that the name has to tell whether it was a folder.
-      let wasFolder = path == root || URL(filePath: path).pathExtension.isEmpty
-      guard let newPath = search(for: path) ?? (wasFolder ? namedFolder?.path : nil) else { continue }
-      json.replace(Self.json(path), with: Self.json(newPath))
-    }
-    guard json != original else { return value }
-    return (try? JSONDecoder().decode(Value.self, from: Data(json.utf8))) ?? value
-  }
-
-  /// Returns the existing path in `folders` that has the longest common suffix with a path; `nil` if there is none.
-  private func search(for path: String) -> String? {
+  /// Returns, for a missing path, the existing one in `folders` with the longest common suffix, or else `fallback`.
+  /// Otherwise, the path is returned unchanged.
+  private func location(of path: String, fallback: URL? = nil) -> String {
+    guard Self.isMissing(path) else { return path }
     let components = path.split(separator: "/")
     let candidates = components.indices.lazy.flatMap { start in
       folders.map { $0.appending(path: components[start...].joined(separator: "/")).path }
     }
-    return candidates.first { FileManager.default.fileExists(atPath: $0) }
+    return candidates.first { FileManager.default.fileExists(atPath: $0) } ?? fallback?.path ?? path
   }
 
-  /// Returns the strings in a JSON text that are absolute paths, as all stored paths are, and do not exist.
-  private static func missingPaths(inJSON json: String) -> [String] {
-    // Most generated datasets have no paths, which saves the slow regular expression for each of their trials.
-    guard json.contains("\"/") else { return [] }
-    let stringLiteral = /"(?:[^"\\]|\\.)*"/
-    return json.matches(of: stringLiteral).map(\.output).filter { $0.hasPrefix("\"/") }
-      .compactMap { try? JSONDecoder().decode(String.self, from: Data($0.utf8)) }
-      .filter { !FileManager.default.fileExists(atPath: $0) }
+  private static func isMissing(_ path: String) -> Bool {
+    path.hasPrefix("/") && !FileManager.default.fileExists(atPath: path)
+  }
+}
+
+extension DatasetSettings {
+  /// The paths of all files and folders that the settings name.
+  fileprivate var paths: [String] {
+    var paths: [String] = []
+    _ = mappingPaths { path in
+      paths.append(path)
+      return path
+    }
+    return paths
   }
 
-  private static func json(_ value: some Encodable) -> String {
-    String(decoding: (try? JSONEncoder.stable.encode(value)) ?? Data(), as: UTF8.self)
+  fileprivate func mappingPaths(_ transform: (String) -> String) -> DatasetSettings {
+    var settings = self
+    settings.annotations = annotations.map(transform)
+    settings.counterexampleFolder = counterexampleFolder.map(transform)
+    settings.maskFolder = maskFolder.map(transform)
+    switch source {
+    case .files(let layout): settings.source = .files(layout.mappingPaths(transform))
+    case .archive(let path, let names): settings.source = .archive(path: transform(path), names: names)
+    case .arrays(var files):
+      for file in [\ArrayNames.groups, \.images, \.labels, \.masks, \.patients, \.split] {
+        files[keyPath: file] = files[keyPath: file].map(transform)
+      }
+      settings.source = .arrays(files)
+    }
+    return settings
+  }
+}
+
+extension DatasetLayout {
+  fileprivate func mappingPaths(_ transform: (String) -> String) -> DatasetLayout {
+    var layout = self
+    if let path = maskTable?.path { layout.maskTable?.file = .csv(transform(path)) }
+    layout.root = transform(root)
+    if let path = table?.path { layout.table?.file = .csv(transform(path)) }
+    return layout
   }
 }

@@ -1,30 +1,63 @@
 import DatasetSources
+import Datasets
 import Demos
 import Documents
 import Foundation
 import Images
 
-extension ImageSource {
-  private static let timestampStrength = 0.9
+/// A demo dataset: the value of the field `scenario`.
+private enum Scenario: String, CaseIterable {
+  /// Synthetic images; see `SyntheticDataset`.
+  case size, marker, corner, edge, near
 
-  /// A demo dataset: the value of the field `scenario`.
-  private enum Scenario: String, CaseIterable {
-    /// Synthetic images; see `SyntheticDataset`.
-    case size, marker, corner, edge, near
+  /// Images with a patch whose gray level encodes the class, and images without any shortcut.
+  case decoy, clean
 
-    /// Images with a decoy patch, and images without any shortcut.
-    case decoy, clean
+  /// Photographs with a timestamp in one corner or anywhere.
+  case stamp
 
-    /// Photographs with a timestamp in one corner or anywhere.
-    case stamp
+  case movingStamp = "moving_stamp"
 
-    case movingStamp = "moving_stamp"
+  private static let defaultTimestampStrength = 0.9
 
-    var syntheticDataset: SyntheticDataset? { SyntheticDataset(rawValue: rawValue) }
-
-    var hasShortcutStrength: Bool { [.marker, .decoy, .stamp, .movingStamp].contains(self) }
+  /// Throws if a field is set that has no effect on the scenario.
+  func checkFieldsApply(_ fields: DocumentFields) throws {
+    let problem = "does not apply to the scenario `\(rawValue)`"
+    if let field = fields["shortcut_strength"], ![.marker, .decoy, .stamp, .movingStamp].contains(self) {
+      throw field.error("\(problem); remove it")
+    }
+    if let field = fields["dataset"], [.size, .marker, .corner, .edge, .near].contains(self) {
+      throw field.error("\(problem), whose images are synthetic; remove it")
+    }
   }
 
+  func generator(dataset: String?, strength: Double?, images: ImageCounts, directory: URL?) throws -> any DatasetGenerator {
+    let counts = (images.training, images.validation, images.test)
+
+    func solarCells(timestampPosition: SolarCellImages.TimestampPosition?) throws -> SolarCellImages {
+      try SolarCellImages(
+        dataset: dataset ?? SolarCells.name, timestampPosition: timestampPosition,
+        shortcutStrength: strength ?? Self.defaultTimestampStrength, folder: directory, images: counts)
+    }
+
+    switch self {
+    case .size: return CardiacImages(.size)
+    case .marker: return CardiacImages(.marker, shortcutStrength: strength)
+    case .corner: return CardiacImages(.corner)
+    case .edge: return CardiacImages(.edge)
+    case .near: return CardiacImages(.near)
+    case .stamp: return try solarCells(timestampPosition: .fixed)
+    case .movingStamp: return try solarCells(timestampPosition: .moving)
+    case .clean where dataset == SolarCells.name: return try solarCells(timestampPosition: nil)
+    case .decoy, .clean:
+      return try DecoyImages(
+        dataset: dataset ?? BuiltInDataset.all[0].name, hasDecoys: self == .decoy, shortcutStrength: strength ?? 1,
+        folder: directory, images: counts)
+    }
+  }
+}
+
+extension ImageSource {
   /// Reads the fields `scenario`, `shortcut_strength` and `dataset`.
   /// - Parameter directory: the base of relative paths; `nil` to read no files.
   init(scenarioIn fields: DocumentFields, images: ImageCounts, directory: URL?) throws {
@@ -33,34 +66,14 @@ extension ImageSource {
     }
     let scenario = try field.choice(Scenario.self)
     let strength = try fields["shortcut_strength"]?.number(in: StudyLimits.fraction)
-    let problem = "does not apply to the scenario `\(scenario.rawValue)`"
-    if let field = fields["shortcut_strength"], !scenario.hasShortcutStrength {
-      throw field.error("\(problem); remove it")
-    }
-    if let syntheticDataset = scenario.syntheticDataset {
-      if let field = fields["dataset"] { throw field.error("\(problem), whose images are synthetic; remove it") }
-      self = .generated(CardiacImages(syntheticDataset, shortcutStrength: strength))
-      return
-    }
+    try scenario.checkFieldsApply(fields)
     let names = BuiltInDataset.all.map(\.name) + [SolarCells.name]
     let expected = "one of \(names.joined(separator: ", ")), or the path of a folder"
     let dataset = try fields["dataset"]?.nonEmptyText(expected: expected)
-    let counts = (images.training, images.validation, images.test)
     do {
-      let timestampPosition = SolarCellImages.TimestampPosition(rawValue: scenario.rawValue)
-      if timestampPosition != nil || (scenario == .clean && dataset == SolarCells.name) {
-        self = .generated(
-          try SolarCellImages(
-            dataset: dataset ?? SolarCells.name, timestampPosition: timestampPosition,
-            shortcutStrength: strength ?? Self.timestampStrength, folder: directory, images: counts))
-      } else {
-        self = .generated(
-          try DecoyImages(
-            dataset: dataset ?? BuiltInDataset.all[0].name, hasDecoys: scenario == .decoy,
-            shortcutStrength: strength ?? 1, folder: directory, images: counts))
-      }
+      self = .generated(try scenario.generator(dataset: dataset, strength: strength, images: images, directory: directory))
     } catch let error as DatasetError {
-      // A misspelled name is taken for the path of a folder.
+      // A misspelled name has been interpreted as the path of a folder.
       throw (fields["dataset"] ?? field).error("\(error)" + SpellingSuggestion.text(for: dataset ?? "", among: names))
     }
   }
