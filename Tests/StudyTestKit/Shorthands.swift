@@ -42,15 +42,15 @@ extension ImageSets {
 
 extension ImageSource {
   package static func synthetic(_ dataset: SyntheticDataset, shortcutStrength: Double?) -> ImageSource {
-    .generated(CardiacImages(dataset, shortcutStrength: shortcutStrength))
+    .generated(.cardiac(CardiacImages(dataset, shortcutStrength: shortcutStrength)))
   }
 
   package static func decoys(_ images: DecoyImages) -> ImageSource {
-    .generated(images)
+    .generated(.decoys(images))
   }
 
   package static func solarCells(_ images: SolarCellImages) -> ImageSource {
-    .generated(images)
+    .generated(.solarCells(images))
   }
 
   package var syntheticDataset: SyntheticDataset? { (generator as? CardiacImages)?.dataset }

@@ -15,9 +15,6 @@ package protocol DatasetGenerator: Codable, Sendable, Equatable {
 
   var description: DatasetDescription { get }
 
-  /// Returns the generator with another path of the folder that it starts from, if it has one.
-  func mappingPath(_ transform: (String) -> String) -> Self
-
   /// Returns a name that identifies the generated images.
   /// - Parameter countsAndSeed: the sizes of the splits and the seed, as text.
   func identifier(countsAndSeed: String) -> String
@@ -31,9 +28,4 @@ package protocol DatasetGenerator: Codable, Sendable, Equatable {
 
 extension DatasetGenerator {
   package var regions: Set<Region> { format.regions }
-
-  /// Returns whether another generator has the same type and the same settings.
-  package func isEqual(to other: any DatasetGenerator) -> Bool {
-    other as? Self == self
-  }
 }

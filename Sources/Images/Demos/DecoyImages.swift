@@ -75,12 +75,6 @@ package struct DecoyImages: DatasetGenerator {
     return description
   }
 
-  package func mappingPath(_ transform: (String) -> String) -> DecoyImages {
-    var copy = self
-    if dataset.hasPrefix("/") { copy.dataset = transform(dataset) }
-    return copy
-  }
-
   package func identifier(countsAndSeed: String) -> String {
     "\(hasDecoys ? "decoys" : "clean") \(countsAndSeed) strength \(shortcutStrength) \(digest)"
   }

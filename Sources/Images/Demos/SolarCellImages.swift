@@ -77,12 +77,6 @@ package struct SolarCellImages: DatasetGenerator {
       shortcut: "the timestamp", shortcutRegion: hasTimestamps ? .marker : nil, isShortcutMarked: hasTimestamps)
   }
 
-  package func mappingPath(_ transform: (String) -> String) -> SolarCellImages {
-    var copy = self
-    if dataset.hasPrefix("/") { copy.dataset = transform(dataset) }
-    return copy
-  }
-
   package func identifier(countsAndSeed: String) -> String {
     "\(timestampPosition?.rawValue ?? "clean") \(countsAndSeed) strength \(shortcutStrength) \(digest)"
   }

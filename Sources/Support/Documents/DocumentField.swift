@@ -119,11 +119,11 @@ extension DocumentField {
     Choice(rawValue: try choice(among: type.allCases.map(\.rawValue)))!
   }
 
-  package func choice(among names: [String]) throws -> String {
+  package func choice(among names: [String], expected: String? = nil) throws -> String {
     guard let text = node.text, names.contains(text) else {
       let list = names.map { "`\($0)`" }
       throw error(
-        expected: "\(list.dropLast().joined(separator: ", ")) or \(list[list.count - 1])",
+        expected: expected ?? "\(list.dropLast().joined(separator: ", ")) or \(list[list.count - 1])",
         suggestion: SpellingSuggestion.text(for: node.text ?? "", among: names))
     }
     return text

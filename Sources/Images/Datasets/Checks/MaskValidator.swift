@@ -108,9 +108,3 @@ extension MaskValues {
     return "\(values.count == 1 ? "the value" : "the values") \(shortList(values.map(String.init)))"
   }
 }
-
-/// A list such as `0, 1 and 255`, shortened if it is long.
-func shortList(_ items: [String], maxCount: Int = 8) -> String {
-  let others = items.count > maxCount ? ["\(items.count - maxCount) more"] : []
-  return (Array(items.prefix(maxCount)) + others).list("and")
-}

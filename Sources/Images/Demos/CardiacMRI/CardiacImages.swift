@@ -27,8 +27,6 @@ package struct CardiacImages: DatasetGenerator {
     return ImageVariant.builtIn.filter(positions.keys.contains)
   }
 
-  package func mappingPath(_ transform: (String) -> String) -> CardiacImages { self }
-
   package func identifier(countsAndSeed: String) -> String {
     "\(dataset.rawValue) \(countsAndSeed)" + (shortcutStrength.map { " shortcut \($0)" } ?? "")
   }

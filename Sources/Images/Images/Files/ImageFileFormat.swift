@@ -38,3 +38,9 @@ extension [String] {
     count < 2 ? joined() : "\(dropLast().joined(separator: ", ")) \(conjunction) \(self[count - 1])"
   }
 }
+
+/// Returns a list such as `0, 1 and 255`, shortened if it is long.
+package func shortList(_ items: [String], maxCount: Int = 8) -> String {
+  let others = items.count > maxCount ? ["\(items.count - maxCount) more"] : []
+  return (Array(items.prefix(maxCount)) + others).list("and")
+}

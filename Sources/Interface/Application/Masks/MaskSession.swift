@@ -90,9 +90,9 @@ package struct MaskSession {
   /// Returns the images at the input size of the vision transformer.
   private func images(of experiment: Experiment, seed: UInt64, datasets: DatasetStore) throws -> ImageSets {
     switch experiment.source {
-    case .generated(let generator):
+    case .generated(let stored):
       let counts = experiment.images
-      return try generator.generate(
+      return try stored.generator.generate(
         training: counts.training, validation: counts.validation, test: counts.test, seed: seed)
     case .custom(let dataset):
       let format = dataset.format

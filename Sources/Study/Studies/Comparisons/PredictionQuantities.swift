@@ -5,6 +5,7 @@ extension Metric {
   package typealias Quantity = Attribution.Quantity
 }
 
+/// The quantities, or kinds of metrics, that are computed from predictions instead of heatmaps.
 extension Quantity {
   package static let all = predictionQuantities + robustnessQuantities + variantQuantities + mapQuantities
 
@@ -22,7 +23,8 @@ extension Quantity {
 
   private static let variantQuantities = quantities(for: ImageVariant.builtIn)
 
-  /// Returns the accuracies on some variants of the test images, and the flip rates on the bias-conflicting ones.
+  /// Returns the accuracies on variants (edited versions) of the test images and, for the bias-conflicting ones, the
+  /// flip rates: the fractions of the predictions that change.
   private static func quantities(for variants: [ImageVariant]) -> [Quantity] {
     variants.map(accuracy) + variants.filter(\.isMisleading).map(flipRate)
   }
@@ -50,6 +52,7 @@ extension Quantity {
     self == .robustAccuracy || self == .accuracyRegionRemoved || self == .accuracyRegionAdded
   }
 
+  /// Whether the quantity is measured in the background swap test, which pastes objects into other backgrounds.
   package var isOfSwapTest: Bool { self == .swapAccuracy || self == .swapControlAccuracy }
 
   /// The minimum size of a subgroup: a combination of a class and a value of a column. The accuracy of a smaller one is

@@ -114,7 +114,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     }
     guard dataset.fileDigest == fileDigest else {
       throw ImageError(
-        "the columns of \(settings.name) have changed since the study was last run; run `heatsweep run STUDY.yaml` again")
+        "the columns of \(settings.name) have changed since the study was last run; run the YAML file again")
     }
   }
 }
@@ -126,7 +126,8 @@ extension CustomDataset {
     var settings = try DatasetSettings(field, directory: files?.directory)
     guard let files else {
       // With the largest counts, no check of a batch size fails before the real ones are known.
-      let counts = ImageCounts(training: ImageCounts.maxCount, validation: ImageCounts.maxCount, test: ImageCounts.maxCount)
+      let counts = ImageCounts(
+        training: ImageCounts.maxCount, validation: ImageCounts.maxCount, test: ImageCounts.maxCount)
       self.init(settings: settings, seed: seed, format: .placeholder, counts: counts, digest: "")
       return
     }

@@ -21,7 +21,7 @@ extension ImageSets {
     package var name: String {
       let numbers = "\(counts.training) \(counts.validation) \(counts.test)"
       return switch imageSource {
-      case .generated(let generator): generator.identifier(countsAndSeed: "\(numbers) \(seed)")
+      case .generated(let stored): stored.generator.identifier(countsAndSeed: "\(numbers) \(seed)")
       case .custom(let dataset): "files \(numbers) \(dataset.fileDigest)"
       }
     }
@@ -37,9 +37,9 @@ extension ImageSets {
   /// - Throws: `DatasetError` or `ImageError` if the images cannot be read or have changed.
   package init(_ source: Source, from store: DatasetStore) throws {
     switch source.imageSource {
-    case .generated(let generator):
+    case .generated(let stored):
       let counts = source.counts
-      self = try generator.generate(
+      self = try stored.generator.generate(
         training: counts.training, validation: counts.validation, test: counts.test, seed: source.seed)
     case .custom(let dataset): self.init(try dataset.load(from: store), source)
     }
@@ -49,6 +49,7 @@ extension ImageSets {
   package init(_ dataset: PreparedDataset, _ source: Source) {
     let sets = dataset.sets.fold(source.fold ?? 0, of: dataset.foldCount ?? 1)
     let counts = source.counts
+    // Complete splits keep their `omitted` images.
     guard DatasetSplit.allCases.contains(where: { sets[$0].count > counts[$0] }) else {
       self = sets
       return

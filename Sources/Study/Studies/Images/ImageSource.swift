@@ -5,8 +5,8 @@ import Foundation
 import Images
 
 /// The source of an experiment's images.
-package enum ImageSource: Sendable {
-  case generated(any DatasetGenerator)
+package enum ImageSource: Codable, Sendable, Equatable {
+  case generated(StoredGenerator)
   case custom(CustomDataset)
 
   /// The user's own dataset; `nil` for generated images.
@@ -17,20 +17,20 @@ package enum ImageSource: Sendable {
 
   /// The generator of the images; `nil` for the user's own images.
   package var generator: (any DatasetGenerator)? {
-    guard case .generated(let generator) = self else { return nil }
-    return generator
+    guard case .generated(let stored) = self else { return nil }
+    return stored.generator
   }
 
   package var format: ImageFormat {
     switch self {
-    case .generated(let generator): generator.format
+    case .generated(let stored): stored.generator.format
     case .custom(let dataset): dataset.format
     }
   }
 
   package var description: DatasetDescription {
     switch self {
-    case .generated(let generator): generator.description
+    case .generated(let stored): stored.generator.description
     case .custom(let dataset): dataset.description
     }
   }
@@ -67,7 +67,7 @@ package enum ImageSource: Sendable {
   /// The number that the size of each split must be a multiple of, for balanced classes; 1 for the user's own files.
   var imageCountDivisor: Int { generator?.format.classes.count ?? 1 }
 
-  /// The variants of the test images on which models are also tested.
+  /// The edited versions of the test images, such as without the marker, on which models are also tested.
   package var variants: [ImageVariant] { generator?.variants ?? [] }
 
   package var misleadingVariants: [ImageVariant] { variants.filter(\.isMisleading) }
@@ -92,37 +92,5 @@ package enum ImageSource: Sendable {
   /// Returns the file of each image; see `DatasetLister.imageFiles`.
   package func imageFiles() throws -> [String: URL]? {
     try customDataset.flatMap { try DatasetLister(settings: $0.settings).imageFiles() }
-  }
-}
-
-extension ImageSource: Equatable {
-  package static func == (first: ImageSource, second: ImageSource) -> Bool {
-    switch (first, second) {
-    case (.generated(let first), .generated(let second)): first.isEqual(to: second)
-    case (.custom(let first), .custom(let second)): first == second
-    case (.generated, .custom), (.custom, .generated): false
-    }
-  }
-}
-
-extension ImageSource: Codable {
-  /// The same cases with a generator that can be encoded.
-  private enum Stored: Codable {
-    case generated(StoredGenerator)
-    case custom(CustomDataset)
-  }
-
-  package init(from decoder: any Decoder) throws {
-    switch try Stored(from: decoder) {
-    case .generated(let stored): self = .generated(stored.generator)
-    case .custom(let dataset): self = .custom(dataset)
-    }
-  }
-
-  package func encode(to encoder: any Encoder) throws {
-    switch self {
-    case .generated(let generator): try Stored.generated(StoredGenerator(generator)).encode(to: encoder)
-    case .custom(let dataset): try Stored.custom(dataset).encode(to: encoder)
-    }
   }
 }

@@ -1,4 +1,5 @@
 import Documents
+import Images
 
 /// A list of warnings that merges equal ones, and names the arms to which each applies.
 struct ArmWarnings {
@@ -16,9 +17,7 @@ struct ArmWarnings {
     entries.map(\.text).uniqued().map { text in
       let arms = entries.filter { $0.text == text }.compactMap(\.arm).uniqued()
       guard !arms.isEmpty else { return text }
-      var names = Array(arms.prefix(Self.maxNamedArms))
-      if arms.count > names.count { names.append("\(arms.count - names.count) more") }
-      return "\(arms.count == 1 ? "arm" : "arms") \(names.list("and")): \(text)"
+      return "\(arms.count == 1 ? "arm" : "arms") \(shortList(arms, maxCount: Self.maxNamedArms)): \(text)"
     }
   }
 }

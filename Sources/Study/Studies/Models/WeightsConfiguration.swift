@@ -31,7 +31,8 @@ struct WeightsConfiguration {
     func decode<Contents: Decodable>(_ type: Contents.Type, from name: String) -> Contents? {
       let decoder = JSONDecoder()
       decoder.keyDecodingStrategy = .convertFromSnakeCase
-      return try? decoder.decode(type, from: Data(contentsOf: weights.deletingLastPathComponent().appending(path: name)))
+      return try? decoder.decode(
+        type, from: Data(contentsOf: weights.deletingLastPathComponent().appending(path: name)))
     }
 
     if let file = decode(TimmFile.self, from: Self.timmFileName) {

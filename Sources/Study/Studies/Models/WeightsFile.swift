@@ -95,8 +95,8 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     return data
   }
 
-  /// Returns the normalization that the file or a configuration next to it declares, or that the first layers of an ONNX
-  /// model apply; `nil` if there is none for the channels of the network.
+  /// Returns the normalization that the file or a configuration next to it declares, or that the first layers of an
+  /// ONNX model apply; `nil` if there is none for the channels of the network.
   func declaredNormalization(for network: Network) -> InputNormalization? {
     guard isResolved, let data = try? unverifiedContents() else { return nil }
     var normalization = (try? metadata(in: data)).flatMap { InputNormalization(metadata: $0) }

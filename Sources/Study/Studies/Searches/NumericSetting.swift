@@ -1,3 +1,4 @@
+import Documents
 import Files
 import Mitigations
 
@@ -6,8 +7,10 @@ package struct NumericSetting: Sendable {
   /// The path of the field, such as `lr_schedule.warmup_ratio`.
   package let name: String
 
-  let limits: ClosedRange<Double>
   let isInteger: Bool
+
+  /// Reads a bound of a range.
+  let read: @Sendable (DocumentField) throws -> Double
 
   /// Returns an error message if the value in an arm is outside the limits; otherwise `nil`.
   let rangeError: @Sendable (Arm) -> String?
@@ -24,13 +27,14 @@ extension NumericSetting {
 
   init(_ name: String, _ property: ArmSetting.WritableProperty<Double>, in limits: ClosedRange<Double>) {
     self.init(
-      name: name, limits: limits, isInteger: false, rangeError: { limits.error(for: $0[keyPath: property], of: name) },
+      name: name, isInteger: false, read: { try $0.number(in: limits) },
+      rangeError: { limits.error(for: $0[keyPath: property], of: name) },
       apply: { $0[keyPath: property] = $1 })
   }
 
   init(_ name: String, _ property: ArmSetting.WritableProperty<Int>, in limits: ClosedRange<Int>) {
     self.init(
-      name: name, limits: Double(limits.lowerBound)...Double(limits.upperBound), isInteger: true,
+      name: name, isInteger: true, read: { Double(try $0.integer(in: limits)) },
       rangeError: { limits.error(for: $0[keyPath: property], of: name) }, apply: { $0[keyPath: property] = Int($1) })
   }
 

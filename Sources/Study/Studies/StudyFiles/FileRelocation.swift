@@ -72,7 +72,12 @@ package struct FileRelocation: Sendable {
 
   /// Returns the first path in the settings that does not exist; `nil` if all exist.
   package static func missingPath(in settings: DatasetSettings) -> String? {
-    settings.paths.first(where: isMissing)
+    var paths: [String] = []
+    _ = settings.mappingPaths { path in
+      paths.append(path)
+      return path
+    }
+    return paths.first(where: isMissing)
   }
 
   /// Returns, for a missing path, the existing one in `folders` with the longest common suffix, or else `fallback`.
@@ -92,16 +97,6 @@ package struct FileRelocation: Sendable {
 }
 
 extension DatasetSettings {
-  /// The paths of all files and folders that the settings name.
-  fileprivate var paths: [String] {
-    var paths: [String] = []
-    _ = mappingPaths { path in
-      paths.append(path)
-      return path
-    }
-    return paths
-  }
-
   fileprivate func mappingPaths(_ transform: (String) -> String) -> DatasetSettings {
     var settings = self
     settings.annotations = annotations.map(transform)

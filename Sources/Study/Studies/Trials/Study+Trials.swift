@@ -31,13 +31,17 @@ extension Study {
   ///   - storedStudy: the study of the output directory, of which this one may be an edited version.
   package func trials(keepingValuesOf stored: [Trial], of storedStudy: Study) -> [Trial] {
     let storedValues = Dictionary(uniqueKeysWithValues: stored.map { ($0.id, $0.sampledValues) })
-    // A trial is unedited if it has the same identity as one that is derived from the stored study now.
+    // Deriving the stored study's trials again gives the identities that unedited trials have with the current
+    // samplers.
     var valuesByIdentity: [String: SettingValues] = [:]
     for trial in storedStudy.trials() where storedValues[trial.id] != trial.sampledValues {
       valuesByIdentity[trial.identity] = storedValues[trial.id]
     }
     guard !valuesByIdentity.isEmpty else { return trials() }
-    return trials().map { trial in valuesByIdentity[trial.identity].flatMap { applying($0, to: trial) } ?? trial }
+    return trials().map { trial in
+      guard let values = valuesByIdentity[trial.identity] else { return trial }
+      return applying(values, to: trial) ?? trial
+    }
   }
 
   /// Returns one of the trials with the values that an adaptive sampler has chosen for it; `nil` unless they are those
@@ -75,6 +79,7 @@ extension Study {
 
   /// Returns the point of a trial in the search space. For an adaptive sampler, it is the initial suggestion.
   private func point(replicate: Int, of arm: Arm, in experiment: Experiment) -> [Double] {
+    // This is `Trial.round`: all folds of one repetition of a cross-validation get the same point.
     let round = replicate / (experiment.source.foldCount ?? 1)
     let dimensions = arm.searchSpace.dimensions
     guard arm.sampler == .random else {
@@ -95,7 +100,7 @@ extension Study {
     RandomGenerator.derive(seed, "experiment", experiment.name, "images")
   }
 
-  /// Returns the study with the precision with which it began, unless its file names one. The default depends on the
+  /// Returns the study with the precision with which it began, unless its file sets one. The default depends on the
   /// machine, and a change would make all results incomparable.
   /// - Parameter storedStudy: the study of the output directory.
   package func keepingPrecision(of storedStudy: Study) -> Study {

@@ -67,7 +67,7 @@ extension Trial {
   private var imageSourceInput: TrainingInput {
     switch experiment.source {
     case .generated(let generator):
-      return TrainingInput("scenario", StoredGenerator(generator.mappingPath { _ in "" }))
+      return TrainingInput("scenario", generator.mappingPath { _ in "" })
     case .custom(let dataset):
       var format = dataset.format
       format.groups = nil

@@ -84,7 +84,9 @@ extension Arm {
   /// Throws if the settings do not fit each other, the network or the images.
   /// - Parameter network: `nil` if it is unknown, since the files that define it have not been read.
   private func validate(_ fields: DocumentFields, network: Network?, in experiment: Experiment) throws {
-    var errors = [datasetError(in: experiment), network.flatMap { networkError(in: $0, for: experiment.source.format) }]
+    var errors = [
+      datasetError(in: experiment), network.flatMap { networkError(in: $0, for: experiment.source.format) },
+    ]
     errors += [conflictingSettingsError] + mitigations.map { requirementError(of: $0, in: experiment) }
     if let error = errors.firstError { throw fields.mapping.error(error) }
     if let field = fields["class_weights"], classWeights != .equal {

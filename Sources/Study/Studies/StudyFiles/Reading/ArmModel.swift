@@ -52,7 +52,9 @@ struct ArmModel {
   /// Reads the field `model`. For an ONNX file, this also sets `weights` to those in the file.
   private mutating func readNetwork(_ fields: DocumentFields, format: ImageFormat, directory: URL?) throws {
     do {
-      if let field = fields["model"] { (kind, weights) = try ModelField(field).model(for: format, directory: directory) }
+      if let field = fields["model"] {
+        (kind, weights) = try ModelField(field).model(for: format, directory: directory)
+      }
       if kind.isResolved, format.isResolved { network = try kind.network(for: format, layers: targetLayers) }
     } catch let error as LayerNameError {
       throw (fields["target_layers"] ?? fields.mapping).error("\(error)")
@@ -80,8 +82,12 @@ struct ArmModel {
 
   /// Sets the normalization of a third-party ONNX model, and records which of its conventions (input size,
   /// normalization, order of classes, activation) are guessed. Other models are unchanged.
-  private mutating func inferConventions(_ fields: DocumentFields, source: ImageSource, isNormalizationKnown: Bool) throws {
-    guard let model = try weights?.thirdPartyNetwork(for: source.format, normalization: inputNormalization) else { return }
+  private mutating func inferConventions(_ fields: DocumentFields, source: ImageSource, isNormalizationKnown: Bool)
+    throws
+  {
+    guard let model = try weights?.thirdPartyNetwork(for: source.format, normalization: inputNormalization) else {
+      return
+    }
     if let error = model.trainingError(for: source.format) { throw try fields.required("model").error(error) }
     weights?.assumptions = model.assumptions(
       for: source, isNormalizationKnown: isNormalizationKnown, isLossKnown: fields["classification_loss"] != nil)

@@ -9,8 +9,9 @@ extension PlannedComparison {
     var all: [PlannedComparison] = []
     for item in try field.items(expected: "comparisons") {
       all += try comparisons(item, in: experiments)
-      if let twice = all.firstDuplicate(by: \.self) {
-        throw item.error("duplicate comparison of `\(twice.arm)` with `\(twice.reference)` by `\(twice.metric.name)`")
+      if let duplicate = all.firstDuplicate(by: \.self) {
+        throw item.error(
+          "duplicate comparison of `\(duplicate.arm)` with `\(duplicate.reference)` by `\(duplicate.metric.name)`")
       }
     }
     guard all.count <= maxCount else {
@@ -22,13 +23,13 @@ extension PlannedComparison {
   /// Reads an item of the list `comparisons`: each of its arms is compared with the reference by each of its metrics.
   private static func comparisons(_ item: DocumentField, in experiments: [Experiment]) throws -> [PlannedComparison] {
     let fields = try item.fields(known: ["experiment", "metrics", "reference", "arms"])
-    let experiment = try fields["experiment"]?.name(
-      expected: "an experiment of the study", among: experiments.map(\.name))
+    let experiment = try fields["experiment"]?.choice(
+      among: experiments.map(\.name), expected: "an experiment of the study")
     let candidates = experiments.filter { experiment == nil || $0.name == experiment }
     let armNames = candidates.flatMap(\.arms).flatMap { [$0.name, $0.baseName] }.filter { !$0.isEmpty }
-    let reference = try fields.required("reference").name(expected: "an arm of the study", among: armNames)
+    let reference = try fields.required("reference").choice(among: armNames, expected: "an arm of the study")
     let arms = try fields.required("arms").items(expected: "arms").map { field in
-      let name = try field.name(expected: "an arm of the study", among: armNames)
+      let name = try field.choice(among: armNames, expected: "an arm of the study")
       guard name != reference else { throw field.error("`\(name)` is the reference; name other arms") }
       return name
     }
@@ -60,14 +61,5 @@ extension Metric {
         suggestion: SpellingSuggestion.text(for: name, among: (Metric.all + Metric.scoped).map(\.name)))
     }
     self = metric
-  }
-}
-
-extension DocumentField {
-  fileprivate func name(expected: String, among names: [String]) throws -> String {
-    guard let name = node.text, names.contains(name) else {
-      throw error(expected: expected, suggestion: SpellingSuggestion.text(for: node.text ?? "", among: names))
-    }
-    return name
   }
 }

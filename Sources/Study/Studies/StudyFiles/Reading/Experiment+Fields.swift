@@ -89,7 +89,8 @@ extension Experiment {
 
   /// The default settings. The name and the images are placeholders, which every experiment replaces.
   static let defaults = Experiment(
-    name: "", source: .generated(CardiacImages(.size)), images: ImageCounts(training: 0, validation: 0, test: 0),
+    name: "", source: .generated(.cardiac(CardiacImages(.size))),
+    images: ImageCounts(training: 0, validation: 0, test: 0),
     trialsPerArm: 3, minValidationAccuracy: 0, arms: [])
 
   /// Throws if a setting is invalid, even if all experiments or arms override it.

@@ -2,7 +2,7 @@ import Documents
 import Search
 
 /// A field of a study file in which each list of values or distribution, even a nested one, is replaced by one value.
-struct FieldVariant<Selection: ValueSelection> {
+struct FieldVariant<Selection: SweptValue> {
   let field: DocumentField
 
   /// The values that were selected; empty if the field had a single value.
@@ -10,17 +10,15 @@ struct FieldVariant<Selection: ValueSelection> {
 }
 
 /// One of several values that a study file gives for a setting: a `GridValue` or a `SampledField`.
-protocol ValueSelection {
-  var settingPath: String { get }
+protocol SweptValue {
+  /// The name of the arm's setting that contains the value.
+  var settingName: String { get }
 
   /// Returns the variants of the field at a `SettingPath`; `nil` to expand the fields within it instead.
   static func expand(_ field: DocumentField, setting: String) throws -> [FieldVariant<Self>]?
 }
 
-extension ValueSelection {
-  /// The name of the arm's setting that contains the value.
-  var settingName: String { SettingPath(settingPath).root }
-
+extension SweptValue {
   /// Returns all variants of the field at a `SettingPath`.
   static func variants(of field: DocumentField, setting: String) throws -> [FieldVariant<Self>] {
     try expand(field, setting: setting) ?? variants(ofChildrenOf: field, setting: setting)
@@ -70,13 +68,12 @@ extension DocumentFields {
   /// Returns the settings that do not apply to the selected optimizer or loss, if these are among the varied settings.
   /// That is no error, since they apply to the other values.
   fileprivate func inapplicableSettings(givenVaried varied: [String]) -> [String] {
-    func selectedValue(of setting: String) -> String {
-      varied.contains(setting) ? self[setting]?.node.text ?? "" : ""
-    }
-
-    let optimizer = OptimizerKind(rawValue: selectedValue(of: "optimizer"))
-    let loss = ClassificationLossKind(rawValue: selectedValue(of: "classification_loss")) ?? .crossEntropy
-    return (optimizer == .adam ? ["weight_decay"] : []) + (loss == .crossEntropy ? [] : ["label_smoothing"])
+    let optimizer = try? self["optimizer"]?.choice(OptimizerKind.self)
+    let loss = (try? self["classification_loss"]?.choice(ClassificationLossKind.self)) ?? .crossEntropy
+    var settings: [String] = []
+    if varied.contains("optimizer"), optimizer == .adam { settings.append("weight_decay") }
+    if varied.contains("classification_loss"), loss != .crossEntropy { settings.append("label_smoothing") }
+    return settings
   }
 }
 

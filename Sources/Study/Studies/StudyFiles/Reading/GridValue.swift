@@ -1,13 +1,13 @@
 import Documents
 
 /// A value in a list or in `{grid: [...]}`, for which a grid search has an arm.
-struct GridValue: ValueSelection {
+struct GridValue: SweptValue {
   let value: ArmSweep.Value
 
-  /// The part of the arm's name that stands for the value.
+  /// The part of the arm's name that identifies the value.
   let label: String
 
-  var settingPath: String { value.setting }
+  var settingName: String { SettingPath(value.setting).root }
 
   /// Values that need the name of their field in a label, since they mean nothing without it.
   private static let genericValues: Set<String> = ["none", "auto", "random", "all", "true"]

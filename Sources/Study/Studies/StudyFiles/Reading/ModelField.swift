@@ -68,7 +68,8 @@ enum ModelField {
     }
 
     guard format.isResolved else {
-      // Until the size of the images is known, the layers are valid if they fit any size. Errors refer to a typical one.
+      // Until the size of the images is known, the layers are valid if they fit any size. Errors refer to a typical
+      // one.
       let firstValid = candidateSides.lazy.compactMap { try? network(height: $0, width: $0) }.first
       return try firstValid ?? network(height: typicalSide, width: typicalSide)
     }

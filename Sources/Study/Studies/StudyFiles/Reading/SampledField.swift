@@ -2,11 +2,11 @@ import Documents
 import Mitigations
 import Search
 
-/// A field with a distribution: `{low: 1, high: 10}` or `{choice: [...]}`.
+/// A field with a distribution: a range such as `{low: 1, high: 10}`, or a categorical `{choice: [...]}`.
 ///
-/// A choice has a variant for each of its values. A range has one variant, with its upper bound as a placeholder.
-struct SampledField: ValueSelection {
-  /// The path in the study file. It tells apart the fields that one setting has under several choices.
+/// A choice expands to a `FieldVariant` for each of its values, and a range to one, with its upper bound as the value.
+struct SampledField: SweptValue {
+  /// The path in the study file. It distinguishes ranges of the same setting in different items of a choice.
   let path: String?
 
   let dimension: SearchDimension
@@ -14,7 +14,7 @@ struct SampledField: ValueSelection {
   /// The value in this variant; `nil` for a range.
   let choice: SettingValue?
 
-  var settingPath: String { dimension.name }
+  var settingName: String { SettingPath(dimension.name).root }
 
   /// Returns whether the field at a `SettingPath` looks like a distribution, valid or not.
   static func isDistribution(_ node: YAMLNode, setting: String) -> Bool {
@@ -44,7 +44,7 @@ struct SampledField: ValueSelection {
     let unusedPaths = unused.map { "\(setting).\($0)" }
     return FieldVariant(
       field: mitigation.field.removingEntries(named: unused),
-      selections: mitigation.selections.filter { !unusedPaths.contains($0.settingPath) })
+      selections: mitigation.selections.filter { !unusedPaths.contains($0.dimension.name) })
   }
 
   private static func variant(
@@ -83,7 +83,8 @@ struct SampledField: ValueSelection {
     }
   }
 
-  /// Returns the values of a choice. They omit nested distributions, unless that leaves one empty or makes two equal.
+  /// Returns the labels of the items of a choice, such as `{type: dice}` for `{type: dice, weight: {low: 1, high: 5}}`.
+  /// Nested distributions are kept only if the labels would otherwise be empty or ambiguous.
   private static func values(of items: [DocumentField], setting: String) throws -> [SettingValue] {
     if let item = items.first(where: { isDistribution($0.node, setting: setting) }) {
       throw item.error("a choice cannot be a range or another choice; write single values")
@@ -98,12 +99,5 @@ struct SampledField: ValueSelection {
     let isAnyEmpty = shortened.contains { $0.fields?.isEmpty == true }
     guard isAnyEmpty || Set(shortValues).count < shortValues.count else { return shortValues }
     return items.map { SettingValue(parsing: $0.node.valueText) }
-  }
-}
-
-extension NumericSetting {
-  fileprivate func read(_ field: DocumentField) throws -> Double {
-    guard isInteger else { return try field.number(in: limits) }
-    return Double(try field.integer(in: Int(limits.lowerBound)...Int(limits.upperBound)))
   }
 }

@@ -1,5 +1,4 @@
 import DatasetSources
-import Datasets
 import Demos
 import Documents
 import Foundation
@@ -31,28 +30,32 @@ private enum Scenario: String, CaseIterable {
     }
   }
 
-  func generator(dataset: String?, strength: Double?, images: ImageCounts, directory: URL?) throws -> any DatasetGenerator {
+  func generator(dataset: String?, strength: Double?, images: ImageCounts, directory: URL?) throws
+    -> StoredGenerator
+  {
     let counts = (images.training, images.validation, images.test)
 
-    func solarCells(timestampPosition: SolarCellImages.TimestampPosition?) throws -> SolarCellImages {
-      try SolarCellImages(
+    func solarCells(timestampPosition: SolarCellImages.TimestampPosition?) throws -> StoredGenerator {
+      let images = try SolarCellImages(
         dataset: dataset ?? SolarCells.name, timestampPosition: timestampPosition,
         shortcutStrength: strength ?? Self.defaultTimestampStrength, folder: directory, images: counts)
+      return .solarCells(images)
     }
 
     switch self {
-    case .size: return CardiacImages(.size)
-    case .marker: return CardiacImages(.marker, shortcutStrength: strength)
-    case .corner: return CardiacImages(.corner)
-    case .edge: return CardiacImages(.edge)
-    case .near: return CardiacImages(.near)
+    case .size: return .cardiac(CardiacImages(.size))
+    case .marker: return .cardiac(CardiacImages(.marker, shortcutStrength: strength))
+    case .corner: return .cardiac(CardiacImages(.corner))
+    case .edge: return .cardiac(CardiacImages(.edge))
+    case .near: return .cardiac(CardiacImages(.near))
     case .stamp: return try solarCells(timestampPosition: .fixed)
     case .movingStamp: return try solarCells(timestampPosition: .moving)
     case .clean where dataset == SolarCells.name: return try solarCells(timestampPosition: nil)
     case .decoy, .clean:
-      return try DecoyImages(
+      let images = try DecoyImages(
         dataset: dataset ?? BuiltInDataset.all[0].name, hasDecoys: self == .decoy, shortcutStrength: strength ?? 1,
         folder: directory, images: counts)
+      return .decoys(images)
     }
   }
 }
@@ -71,7 +74,8 @@ extension ImageSource {
     let expected = "one of \(names.joined(separator: ", ")), or the path of a folder"
     let dataset = try fields["dataset"]?.nonEmptyText(expected: expected)
     do {
-      self = .generated(try scenario.generator(dataset: dataset, strength: strength, images: images, directory: directory))
+      self = .generated(
+        try scenario.generator(dataset: dataset, strength: strength, images: images, directory: directory))
     } catch let error as DatasetError {
       // A misspelled name has been interpreted as the path of a folder.
       throw (fields["dataset"] ?? field).error("\(error)" + SpellingSuggestion.text(for: dataset ?? "", among: names))

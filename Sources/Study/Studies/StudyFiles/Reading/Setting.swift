@@ -10,15 +10,13 @@ struct Setting<Root>: Sendable {
     definition = FieldDefinition(name, text)
     self.read = read
   }
-
-  var name: String { definition.name }
 }
 
 extension DocumentFields {
   /// Reads the fields that are set.
   func read<Root>(_ settings: [Setting<Root>], into value: inout Root) throws {
     for setting in settings {
-      if let field = self[setting.name] { try setting.read(&value, field) }
+      if let field = self[setting.definition.name] { try setting.read(&value, field) }
     }
   }
 
