@@ -44,11 +44,10 @@ extension SyntheticStudy {
       ("shifted-mask", term(.paper, mask: .shifted, weight: 1)),
       ("cce", nil),
     ]
-    return Experiment(
+    var experiment = Experiment(
       name: name, source: .synthetic(setting, shortcutStrength: strength),
       images: ImageCounts(training: 2000, validation: 600, test: 300), trialsPerArm: trials,
       minValidationAccuracy: 0.95,
-      evaluation: EvaluationPlan(methods: AttributionMethodKind.allCases, slowMethodImages: 5),
       arms: arms.map { name, term in
         Arm(
           name: name, classificationLoss: name == "cce" ? .crossEntropy : .meanSquaredError,
@@ -58,6 +57,8 @@ extension SyntheticStudy {
           learningRate: 0, epochs: 5, batchSize: 16
         ).sampling(learningRates: name == "cce" ? 5e-4...2e-3 : 3e-4...1.5e-3)
       })
+    experiment.evaluation = EvaluationPlan(methods: AttributionMethodKind.allCases, slowMethodImages: 5)
+    return experiment
   }
 
   private static func shortcut(_ name: String, _ strength: Double, _ trials: Int) -> Experiment {

@@ -8,7 +8,7 @@ import TrialResults
 
 /// The end of training by `patience`, and the epoch that is tested.
 @Suite struct EpochSelectionTests {
-  private func arm(patience: Int? = nil, keep: KeptEpoch = .last, delayEpochs: Int? = nil) -> Arm {
+  private func arm(patience: Int? = nil, keep: SelectedEpoch = .last, delayEpochs: Int? = nil) -> Arm {
     var arm = TrainingSamples.arm(hasHeatmap: delayEpochs != nil, epochs: 6)
     arm.patience = patience
     arm.keep = keep
@@ -84,7 +84,9 @@ import TrialResults
 /// Trainings whose best epoch is not the last one.
 @Suite struct BestEpochTrainingTests {
   /// With such a learning rate, the accuracy rises and falls.
-  private func trial(_ layers: TrainableLayers = .all, keep: KeptEpoch = .best, patience: Int? = nil, epochs: Int = 5)
+  private func trial(
+    _ layers: TrainableLayers = .all, keep: SelectedEpoch = .best, patience: Int? = nil, epochs: Int = 5
+  )
     -> Trial
   {
     var arm = TrainingSamples.arm(trainedLayers: layers, epochs: epochs)

@@ -82,6 +82,24 @@ import TrialResults
     #expect(error.map { "\($0)" }?.contains("batch_size 16 is larger than the") == true)
   }
 
+  @Test func `default batch size fits the smallest fold`() throws {
+    let folder = try NoiseFolder()
+    let rows = (0..<40).map { "\($0).png,\($0 % 2),\($0 < 6 ? "a" : "b")\n" }
+    try Data(("image,label,site\n" + rows.joined()).utf8).write(to: folder.directory.url.appending(path: "images.csv"))
+    let experiment = try folder.study("", data: "split: {folds: site}").experiments[0]
+    #expect(experiment.arms[0].batchSize == experiment.source.foldCounts?.map(\.training).min())
+  }
+
+  @Test func `missing masks are not replaced by the folder of the images`() throws {
+    let folder = try NoiseFolder()
+    var study = try folder.study("")
+    var dataset = try #require(study.experiments[0].source.customDataset)
+    dataset.settings.maskFolder = "/missing/masks"
+    study.experiments[0].source = .custom(dataset)
+    let moved = FileRelocation(near: folder.directory.url, namedFolder: folder.directory.url).relocated(study)
+    #expect(moved.experiments[0].source.customDataset?.settings.maskFolder == "/missing/masks")
+  }
+
   @Test func `renamed folder whose old name has a period is relocated`() throws {
     let folder = try NoiseFolder()
     var study = try folder.study("")

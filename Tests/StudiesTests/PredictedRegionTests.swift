@@ -92,7 +92,7 @@ import TrialResults
       arm.optimizer = .lbfgs
       arm.epochs = 1
     }
-    let transformer = try arm.classifiesRegions ? ObjectScenes.transformer() : transformerWithDetectors()
+    let transformer = try arm.usesPredictedRegion ? ObjectScenes.transformer() : transformerWithDetectors()
     arm.model = .described(Network.Description(transformer.network))
     var trial = TrainingSamples.trial(arm, weights: WeightsFile(path: "shared", digest: ""))
     trial.experiment.images = ImageCounts(training: 48, validation: 16, test: 32)
@@ -174,8 +174,8 @@ import TrialResults
     let format = ImageFormat(height: 112, width: 112, classes: ["a", "b"], segments: [])
     let network = try ModelKind.named(model).network(for: format)
     var arm = TrainingSamples.arm()
-    #expect(!arm.canLocate(with: network, in: format))
+    #expect(!arm.canPredictRegions(with: network, in: format))
     arm.weights = WeightsFile(path: "shared", digest: "")
-    #expect(arm.canLocate(with: network, in: format) == hasAttention)
+    #expect(arm.canPredictRegions(with: network, in: format) == hasAttention)
   }
 }

@@ -168,7 +168,7 @@ import Testing
   @Test(arguments: [false, true]) func `group gets an adjusted arm that is not compared`(hasMasks: Bool) throws {
     try withPhotos { directory in
       let photos = directory.appending(path: "photos")
-      #expect(try !StudyDraft(folder: photos, directory: directory).dependsOnColumns)
+      #expect(try !StudyDraft(folder: photos, directory: directory).needsColumnCheck)
       let paths = (0..<12).map { "\($0 % 2 == 0 ? "cat" : "dog")/\($0).png" }
       let rows = paths.enumerated().map { "\($1),\($1.prefix(3)),\($0 < 5 ? "Yes" : "No")\n" }
       try Data(("image,label,Marks\n" + rows.joined()).utf8).write(to: photos.appending(path: "list.csv"))
@@ -176,7 +176,7 @@ import Testing
         try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: photos.appending(path: "masks/\(path)"))
       }
       var draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
-      #expect(draft.dependsOnColumns)
+      #expect(draft.needsColumnCheck)
       let plain = try study(draft, directory)
       draft.screening = .done(
         backgroundPredictsClass: false, group: StudyDraft.Group(column: "Marks", canBeAdjustedFor: true))

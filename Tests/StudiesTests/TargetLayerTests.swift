@@ -45,7 +45,8 @@ import Training
 
     #expect(try warnings("").isEmpty)
     #expect(
-      try warnings("model: dinov2_small").map { $0.hasPrefix("arm guided: the cells of layer `patches`") } == [true])
+      try warnings("model: dinov2_small").map { $0.hasPrefix("arm guided: the receptive field of layer `patches`") }
+        == [true])
     #expect(try warnings("model: resnet18").count == 1)
     #expect(try warnings("model: resnet18", mitigation: "{type: energy, target_layers: [layer1]}").isEmpty)
     #expect(try warnings("model: resnet18", mitigation: "recommended").isEmpty)

@@ -30,6 +30,18 @@ struct TrialValidationTests {
     #expect(trial.rejectionReason?.hasPrefix("`cdep` does not support layer") == true)
   }
 
+  @Test func `integer settings are reported as integers`() throws {
+    var trial = try Self.trial()
+    trial.arm.epochs = 0
+    #expect(trial.rejectionReason == "epochs: expected a number from 1 to 10000, found 0")
+  }
+
+  @Test func `unknown metric is named when it is decoded`() {
+    let error = #expect(throws: DecodingError.self) { try JSONDecoder().decode(Metric.self, from: Data(#""x""#.utf8)) }
+    guard case .dataCorrupted(let context) = error else { return }
+    #expect(context.debugDescription == "unknown metric 'x'")
+  }
+
   private static let changes: [(String, @Sendable (inout Trial) -> Void)] = [
     ("images.training", { $0.experiment.images.training = -1 }),
     ("images.training", { $0.experiment.images.training = 0 }),

@@ -108,7 +108,9 @@ import TrialResults
   }
 
   /// After so little training, the calibration changes many decisions.
-  @Test(arguments: [KeptEpoch.last, .best]) func `validation accuracy is that of the saved model`(keep: KeptEpoch)
+  @Test(arguments: [SelectedEpoch.last, .best]) func `validation accuracy is that of the saved model`(
+    keep: SelectedEpoch
+  )
     throws
   {
     var trial = Self.trials(.head)[0]
@@ -144,12 +146,12 @@ import TrialResults
 
   @Test func `estimate counts the images that a trial computes`() throws {
     let trained = Self.trials(.all)[0]
-    let work = TrialWork(of: trained, network: trained.trainedNetwork)
+    let work = TrialWork(of: trained, network: trained.networkForTraining)
     let expected = work.trained + work.validated + work.classified + work.editedFromPixels
     // The estimate leaves out the images of examples.
     #expect((expected...expected + 24).contains(try run(trained).imageCount) && work.stored.isEmpty)
     let head = Self.trials(.head)[0]
-    let storedCount = TrialWork(of: head, network: head.trainedNetwork).stored.values.reduce(0, +)
+    let storedCount = TrialWork(of: head, network: head.networkForTraining).stored.values.reduce(0, +)
     // Batches of features are padded.
     #expect((storedCount...storedCount * 5 / 4).contains(try run(head).imageCount))
   }

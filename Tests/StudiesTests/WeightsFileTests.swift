@@ -41,6 +41,18 @@ import TrialResults
     return try StudyFile.load(path: study.path).study
   }
 
+  @Test func `each configuration file is read with its own schema`() throws {
+    for (name, mean) in ["config.json": 0.75, "preprocessor_config.json": 0.25] {
+      try Data(#"{"image_mean": [\#(mean)], "image_std": [0.5]}"#.utf8).write(to: directory.appending(path: name))
+    }
+    #expect(try load(file.path).experiments[0].arms[0].inputNormalization?.mean == [0.25])
+  }
+
+  @Test func `unsupported attribution method is reported before missing weights`() {
+    let error = failure("nowhere.safetensors\nevaluation: {methods: [attention_rollout]}")
+    #expect(error?.contains("`attention_rollout` needs") == true)
+  }
+
   /// The error of a study file, without the path.
   private func failure(_ path: String) -> String? {
     do {

@@ -54,7 +54,7 @@ struct FolderOptions: ParsableArguments {
     }
     if let epochs { try requireOption("--epochs", epochs, in: 1...10_000) }
     guard let model, StudyDraft.architecture(named: model) == nil else { return }
-    let names = StudyDraft.namedChoices.keys.sorted() + Architecture.all.map(\.name)
+    let names = StudyDraft.modelAliases.keys.sorted() + Architecture.all.map(\.name)
     throw ValidationError(
       "--model: expected \(names.joined(separator: ", ")), found '\(model)'"
         + SpellingSuggestion.text(for: model, among: names))

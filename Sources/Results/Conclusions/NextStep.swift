@@ -83,7 +83,7 @@ extension Evidence {
   }
 
   var hasMitigation: Bool {
-    experiment.settings.alternatives.contains { !$0.mitigationsWithoutAdjustment.isEmpty }
+    experiment.settings.alternatives.contains { !$0.mitigationsExceptGroupAdjustment.isEmpty }
   }
 
   private func isAboveChance(_ arm: ArmAnalysis) -> Bool {

@@ -17,7 +17,7 @@ package struct StudyMerge {
       guard !part.stored.isRunning else {
         throw HeatsweepError("\(part.url.path): the study is still running; wait for it, or stop it")
       }
-      if let reason = Shard.indivisibility(of: part.records.map(\.trial)) {
+      if let reason = Shard.shardingError(of: part.records.map(\.trial)) {
         throw HeatsweepError("\(part.url.path): cannot be merged: \(reason)")
       }
       let changes = try Self.differences(of: part, from: parts[0])

@@ -41,7 +41,7 @@ struct ModelPreparation {
   /// Returns the regions of the images without a mask; `nil` if there are none, or if no localizer can find them.
   private func predictedRegions(maskFraction: Double) throws -> PredictedRegions? {
     let sets = trialImages.sets
-    guard trial.arm.canLocate(with: trial.backbone, in: sets.training.format) else { return nil }
+    guard trial.arm.canPredictRegions(with: trial.backbone, in: sets.training.format) else { return nil }
     let positions = sets.positionsWithoutRegion(maskFraction: maskFraction, seed: trial.imageSeed)
     guard !positions.isEmpty else { return nil }
     let localizer = try localizer(maskFraction: maskFraction)
@@ -79,7 +79,7 @@ struct ModelPreparation {
   /// Returns the branch with trained weights.
   func branch(with parameters: Parameters) -> Branch {
     // If all layers are trained, the features of `trial.network` save running them again for heatmaps.
-    let network = trial.arm.trainableLayers == .all ? trial.network : trial.trainedNetwork
+    let network = trial.arm.trainableLayers == .all ? trial.network : trial.networkForTraining
     let lastFrozenLayer =
       switch trial.arm.trainableLayers {
       case .all: Network.imagesIndex
@@ -105,7 +105,7 @@ struct ModelPreparation {
 }
 
 extension ModelPreparation: UntrainedModel {
-  var network: Network { trial.trainedNetwork }
+  var network: Network { trial.networkForTraining }
   var isPretrained: Bool { trial.arm.isPretrained }
   var testImages: ImageDataset { trialImages.test }
   var trainingImages: BatchedImages { features.batches(.training, of: trialImages.sets, after: steps) }

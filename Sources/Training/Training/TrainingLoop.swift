@@ -46,7 +46,7 @@ struct TrainingLoop {
     self.images = images
     self.featureCache = featureCache
     self.reporter = reporter
-    network = trial.trainedNetwork
+    network = trial.networkForTraining
   }
 
   /// Returns a loop with other settings and images, which neither reports, saves nor validates its epochs.
@@ -104,7 +104,7 @@ struct TrainingLoop {
     let forHead = trial.trainsOnHeadInputs(of: network)
     let parameters = state.parameters
     let features = try reporter.computingFeatures(for: imageTitle) { progress in
-      if split == .training && plan == .storedForChangedImages {
+      if split == .training && plan == .cachedViews {
         try featureCache.featuresOfChangedImages(
           for: trial, in: images, network: network, parameters: parameters, forHead: forHead, progress: progress)
       } else {
@@ -268,9 +268,9 @@ struct TrainingLoop {
 
 extension Trial {
   /// Returns whether training steps begin at the stored inputs of the head.
-  /// - Parameter network: the `trainedNetwork`.
+  /// - Parameter network: the `networkForTraining`.
   func trainsOnHeadInputs(of network: Network) -> Bool {
-    [.stored, .storedForChangedImages].contains(featurePlan) && arm.trainableLayers == .head
+    [.cached, .cachedViews].contains(featurePlan) && arm.trainableLayers == .head
       && network.hasSmallHeadInput
   }
 }

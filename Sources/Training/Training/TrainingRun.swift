@@ -49,7 +49,7 @@ extension TrainingRun: RetrainableModel {
     let sharesFeatures = trial.featurePlan != .recomputed && trial.arm.trainableLayers == .head
     var arm = Arm(
       name: trial.arm.name, mitigations: trial.arm.mitigations.map(\.headOnly), trainableLayers: .head,
-      optimizer: .adamw, learningRate: settings.learningRate, learningRateSchedule: .standard,
+      optimizer: .adamw, learningRate: settings.learningRate, learningRateSchedule: .warmupLinearDecay,
       epochs: settings.steps, batchSize: images.training.count)
     arm.model = trial.arm.model
     arm.targetLayers = trial.arm.targetLayers

@@ -227,7 +227,7 @@ struct TrainingStep {
   }
 }
 
-/// The changed images of trials with the plan `FeaturePlan.storedForChangedImages`.
+/// The changed images of trials with the plan `FeaturePlan.cachedViews`.
 extension TrainingStep {
   /// The number of changed versions of each training image. Large datasets need fewer.
   static func storedVersionCount(imageCount: Int) -> Int {
@@ -260,7 +260,7 @@ extension TrainingStep {
     var hash = BLAKE2b()
     // The format and the settings of a valid trial can be encoded.
     hash.update((try? JSONEncoder.stable.encode(format)) ?? Data())
-    hash.update((try? JSONEncoder.stable.encode(trial.arm.mitigationsWithoutAdjustment)) ?? Data())
+    hash.update((try? JSONEncoder.stable.encode(trial.arm.mitigationsExceptGroupAdjustment)) ?? Data())
     hash.update(sorted.map(\.key).joined(separator: "\n"))
     hash.update(images.predictedRegions.values.map(\.digest).sorted().joined())
     let source = FeatureSource(

@@ -91,11 +91,13 @@ extension DatasetChecks {
       The accuracy with exchanged backgrounds cannot be measured.
       """
     let missing = names { $0.allSatisfy { $0.maskContent == .missing } }
-    if !missing.isEmpty { warn(isSerious: true, "No image of \(shortList(missing)) has a mask.", details: consequence) }
+    if !missing.isEmpty {
+      warn(isSerious: true, "No image of \(missing.shortList()) has a mask.", details: consequence)
+    }
     // Other warnings name the masks that the settings have emptied.
     let empty = names { $0.contains { $0.maskContent == .nothing && $0.maskLoss == nil } }
     if !empty.isEmpty {
-      warn("The masks of \(shortList(empty)) are empty, as for images without a finding. \(consequence)")
+      warn("The masks of \(empty.shortList()) are empty, as for images without a finding. \(consequence)")
     }
   }
 
@@ -172,8 +174,8 @@ extension DatasetChecks {
     let colors = images.masks.otherColorNames(settings.maskValues)
     if settings.maskValues.assignedValues.isEmpty, colors.count > 1 {
       warn(
-        "Masks have the colors \(shortList(colors)): all of them are relevant. To distinguish them, list some, such as "
-          + "`relevant: [\"\(colors[0])\"]`.")
+        "Masks have the colors \(colors.shortList()): all of them are relevant. To distinguish them, list some, "
+          + "such as `relevant: [\"\(colors[0])\"]`.")
     }
   }
 

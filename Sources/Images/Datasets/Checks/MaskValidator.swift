@@ -75,7 +75,7 @@ struct MaskValidator {
       settings.maskValues.name(of: value) ?? "\(value)"
     }
 
-    let contents = shortList(colors.isEmpty ? masks.presentValues.map(name) : ["black"] + colors)
+    let contents = (colors.isEmpty ? masks.presentValues.map(name) : ["black"] + colors).shortList()
     let suggestion = colors.first.map { "\"\($0)\"" } ?? name(example)
     let alternative = field.hasPrefix("regions") ? ", or list the other values in `relevant`" : ""
     throw DatasetError(
@@ -105,6 +105,6 @@ extension MaskValues {
   func description(of values: [UInt8]) -> String {
     let names = values.compactMap { name(of: $0) }
     guard names.count < values.count else { return names.map(quoted).joined(separator: " or ") }
-    return "\(values.count == 1 ? "the value" : "the values") \(shortList(values.map(String.init)))"
+    return "\(values.count == 1 ? "the value" : "the values") \(values.map(String.init).shortList())"
   }
 }

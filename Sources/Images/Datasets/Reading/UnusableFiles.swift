@@ -39,7 +39,7 @@ package struct UnusableFiles: Error, Codable, Sendable, Equatable {
   package var summary: String? {
     guard !files.isEmpty else { return nil }
     let counts = groups.map { defect, files in
-      "\(files.count) \(defect.phrase) (\(shortList(files.map(\.name).uniqued(), maxCount: Self.maxExamples)))"
+      "\(files.count) \(defect.phrase) (\(files.map(\.name).uniqued().shortList(maxCount: Self.maxExamples)))"
     }
     return "Left out \(fraction) that cannot be used: \(counts.joined(separator: "; "))."
   }

@@ -37,10 +37,10 @@ extension [String] {
   package func list(_ conjunction: String) -> String {
     count < 2 ? joined() : "\(dropLast().joined(separator: ", ")) \(conjunction) \(self[count - 1])"
   }
-}
 
-/// Returns a list such as `0, 1 and 255`, shortened if it is long.
-package func shortList(_ items: [String], maxCount: Int = 8) -> String {
-  let others = items.count > maxCount ? ["\(items.count - maxCount) more"] : []
-  return (Array(items.prefix(maxCount)) + others).list("and")
+  /// Returns a phrase such as `0, 1 and 255`, shortened if it is long.
+  package func shortList(maxCount: Int = 8) -> String {
+    let others = count > maxCount ? ["\(count - maxCount) more"] : []
+    return (Array(prefix(maxCount)) + others).list("and")
+  }
 }

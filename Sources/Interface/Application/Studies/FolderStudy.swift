@@ -76,7 +76,7 @@ struct FolderStudy {
     for note in draft.notes {
       Logger.console.notice("\(note)")
     }
-    if draft.needsImages {
+    if draft.needsConfounderCheck {
       // This fails fast without a network, before the preprocessing takes minutes.
       try WeightsDownload.fetchMissing([draft.architecture.pretrainedWeights].compactMap(\.self))
       do {
@@ -99,8 +99,8 @@ struct FolderStudy {
     settings.skipsDamagedFiles = skipsDamagedFiles
     let images = try datasets.dataset(settings, seed: StudyDraft.seed, progress: datasets.report)
     return .done(
-      backgroundPredictsClass: draft.dependsOnBackground && backgroundPredictsClass(in: images.sets),
-      group: draft.dependsOnColumns ? group(in: images) : nil)
+      backgroundPredictsClass: draft.needsBackgroundCheck && backgroundPredictsClass(in: images.sets),
+      group: draft.needsColumnCheck ? group(in: images) : nil)
   }
 
   private func backgroundPredictsClass(in sets: ImageSets) -> Bool {

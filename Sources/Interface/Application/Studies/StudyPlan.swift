@@ -70,7 +70,7 @@ struct StudyPlan {
     let samples = rows.flatMap { $0.arm.searchSpace.subspaces.count > 1 ? $0.trials[...] : $0.trials.prefix(1) }
     let sizes = samples.filter { $0.featurePlan != .recomputed && $0.arm.isPretrained }.map { trial in
       let counts = trial.experiment.images
-      let bytesPerImage = trial.trainedNetwork.featureShape.count * MemoryLayout<Float>.size
+      let bytesPerImage = trial.networkForTraining.featureShape.count * MemoryLayout<Float>.size
       return bytesPerImage * (counts.training + counts.validation + counts.test)
     }
     guard let bytes = sizes.max(), bytes > FeatureCache.defaultMaxBytes else { return nil }

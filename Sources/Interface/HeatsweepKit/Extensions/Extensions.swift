@@ -44,7 +44,7 @@ public struct Extensions: Sendable {
     for quantity in quantities {
       try Self.check("metric", name: quantity.rawValue, reference: quantity.reference, among: quantityNames)
     }
-    let architectureNames = Networks.Architecture.all.map(\.name) + Array(StudyDraft.namedChoices.keys)
+    let architectureNames = Networks.Architecture.all.map(\.name) + Array(StudyDraft.modelAliases.keys)
     for architecture in architectures {
       try Self.check(
         "architecture", name: architecture.name, reference: architecture.reference, among: architectureNames)

@@ -53,8 +53,8 @@ package struct ArmAnalysis: Sendable {
 
   package var name: String { settings.name }
 
-  /// Whether `Arm.classifiesRegions` holds with any of the arm's choices.
-  package var hasModelsThatClassifyRegions: Bool { settings.alternatives.contains(where: \.classifiesRegions) }
+  /// Whether `Arm.usesPredictedRegion` holds with any of the arm's choices.
+  package var hasModelsThatClassifyRegions: Bool { settings.alternatives.contains(where: \.usesPredictedRegion) }
 
   /// Values of the included models; empty if `unreliability(of:)` returns a reason.
   package func values(of metric: Metric) -> [Double] {

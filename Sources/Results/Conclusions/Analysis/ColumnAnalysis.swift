@@ -51,7 +51,7 @@ package struct ColumnAnalysis: Sendable {
     package let accuracies: [Double?]
 
     /// Whether the accuracies are more than noise.
-    package var isLarge: Bool { patientCount >= Metric.Quantity.minPatientsPerCell }
+    package var isLarge: Bool { patientCount >= Metric.Quantity.minPatientsPerSubgroup }
   }
 
   /// An arm that is adjusted for the column, against the same arm without the adjustment.
@@ -196,7 +196,7 @@ extension ColumnAnalysis.Adjustment {
   /// Fails if no arm without an adjustment has models.
   fileprivate init?(_ arm: ArmAnalysis, for column: ScreenedColumn, in experiment: ExperimentAnalysis) {
     let others = experiment.arms.filter { !$0.settings.adjustsForGroups && !$0.included.isEmpty }
-    let alike = others.filter { $0.settings.mitigations == arm.settings.mitigationsWithoutAdjustment }
+    let alike = others.filter { $0.settings.mitigations == arm.settings.mitigationsExceptGroupAdjustment }
 
     func distance(to other: ArmAnalysis) -> Int {
       ArmSetting.all.count { !arm.settings.hasSame($0, as: other.settings) }

@@ -48,7 +48,7 @@ package struct ExperimentAnalysis: Sendable {
     self.arms = arms
     self.leaderboard = leaderboard
     judgedArms = arms.filter { arm in
-      !experiment.isOptional(arm.settings) || planned.contains { [$0.arm, $0.reference].contains(arm.name) }
+      !experiment.isExploratory(arm.settings) || planned.contains { [$0.arm, $0.reference].contains(arm.name) }
     }
     metrics = Self.reportedMetrics(experiment, planned).filter(arms.haveValues)
     let inTime = planned.filter { plan?.lateAddition(of: $0) == nil }
@@ -195,12 +195,12 @@ package struct ExperimentAnalysis: Sendable {
   /// Returns the metrics that the report shows: planned metrics, metrics of predictions, and the fractions of heatmaps
   /// inside the mask and on the shortcut.
   private static func reportedMetrics(_ experiment: Experiment, _ planned: [PlannedComparison]) -> [Metric] {
-    let shortcutFraction = experiment.source.shortcutFraction
+    let shortcutQuantity = experiment.source.shortcutQuantity
     return (Metric.all(regions: experiment.source.format.regionNames) + Metric.scoped).filter { metric in
       let isReportedByDefault =
         switch metric.quantity {
         case .inside: true
-        case _ where metric.quantity == shortcutFraction: metric.method == .hirescam || metric.method == .gradcam
+        case _ where metric.quantity == shortcutQuantity: metric.method == .hirescam || metric.method == .gradcam
         case .worstClassAccuracy, .worstGroupAccuracy: false
         default: !metric.quantity.needsMap
         }

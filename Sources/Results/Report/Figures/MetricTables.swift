@@ -39,7 +39,7 @@ extension ExperimentAnalysis {
       arms.contains { $0.included.contains { $0.result?.testByClass[name] != nil } }
     }
     guard !names.isEmpty else { return nil }
-    let fractions = [Metric.Quantity.inside, source.shortcutFraction].compactMap(\.self)
+    let fractions = [Metric.Quantity.inside, source.shortcutQuantity].compactMap(\.self)
     let shown = (fractions.map { Metric(.hirescam, $0) } + fractions.map { Metric(.gradcam, $0) })
       .filter(metrics.contains)
     return Table(

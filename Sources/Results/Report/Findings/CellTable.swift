@@ -36,7 +36,7 @@ struct CellTable {
       return " The worst group of \(analysis.arms[0].quotedName) is \(group). Darker red: less accurate."
     }
     let selection = " These are the \(cells.count) of \(analysis.cells.count) rows with the lowest accuracy."
-    let few = Metric.Quantity.minPatientsPerCell.counted(experiment.unitNoun)
+    let few = Metric.Quantity.minPatientsPerSubgroup.counted(experiment.unitNoun)
     // The verdict beside the table may be about an external test set.
     let sentences = [
       "Accuracy on the internal test set, by class and \(analysis.quotedName)\(folds).", worst ?? "",

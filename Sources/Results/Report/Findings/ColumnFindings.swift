@@ -123,7 +123,7 @@ extension ColumnAnalysis {
       let smallCount = cells.count { !$0.isLarge }
       let omission = """
          The accuracy over classes and groups leaves out \(smallCount) of the \(cells.count) combinations, which \
-        \(smallCount == 1 ? "has" : "have") fewer than \(Metric.Quantity.minPatientsPerCell) test \
+        \(smallCount == 1 ? "has" : "have") fewer than \(Metric.Quantity.minPatientsPerSubgroup) test \
         \(experiment.unitNoun)s.
         """
       return """

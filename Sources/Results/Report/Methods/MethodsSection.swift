@@ -216,7 +216,7 @@ extension StudyReport {
       \(unit)s. Models are said to follow a column if a two-sided p-value is below \
       \(NumberText.short(GroupComparison.significanceLevel)) after Bonferroni’s correction for the values, columns and \
       arms. The accuracy balanced over classes and groups is the mean over their combinations of at least \
-      \(Metric.Quantity.minPatientsPerCell) \(unit)s.
+      \(Metric.Quantity.minPatientsPerSubgroup) \(unit)s.
       """
   }
 

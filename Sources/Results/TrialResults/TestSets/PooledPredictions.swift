@@ -65,7 +65,7 @@ package struct PooledPredictions: Sendable {
   package func largeCells(values: [Int]) -> [[Int]] {
     Dictionary(grouping: values.indices) { [classes[$0], values[$0]] }
       .sorted { $0.key.lexicographicallyPrecedes($1.key) }.map(\.value)
-      .filter { patientCount(of: $0) >= Metric.Quantity.minPatientsPerCell }
+      .filter { patientCount(of: $0) >= Metric.Quantity.minPatientsPerSubgroup }
   }
 
   /// The images of the large cell of class and group on which the models are least accurate; `nil` without such cells.

@@ -224,7 +224,7 @@ extension TestSets {
       let bySet = sets.compactMap { Self.linearized(metric, of: record, on: $0)?.clustered(by: $0.patients) }
       let mean = bySet.count == sets.count ? LinearizedMetric.mean(bySet) : nil
       scores.byReplicate[record.trial.replicate] = LinearizedMetric(value: value, influences: mean?.influences ?? [])
-      let sample = metric.quantity.isOfSwapTest ? record.result?.swap?[metric.quantity]?.testedImages : nil
+      let sample = metric.quantity.isSwapTestMetric ? record.result?.swap?[metric.quantity]?.testedImages : nil
       Self.addPatients(of: sample.map { sample in sets.compactMap { $0.subset(sample) } } ?? sets, to: &classes)
     }
     let positiveClass = records.first?.trial.experiment.source.format.positiveClass ?? 1
@@ -277,7 +277,7 @@ extension TestSets {
     case .worstClassAccuracy:
       (0..<set.predictions.classCount).compactMap { set.predictions.accuracy(ofClass: $0) }.min { $0.value < $1.value }
     case .worstGroupAccuracy: nil
-    case let quantity where quantity.isOfSwapTest: record.result?.swap?[quantity]?.accuracy
+    case let quantity where quantity.isSwapTestMetric: record.result?.swap?[quantity]?.accuracy
     case let quantity where quantity.changesMaskedRegions:
       meanOverClasses(record.result?.robustness?.outcomes?[quantity]?.values)
     case let quantity: set.predictions.linearized(quantity)
@@ -307,7 +307,7 @@ extension Trial {
     // If each fold is a site, the scatter of the folds is that of the sites, which must count.
     guard arm.isDeterministic, case .random = source.customDataset?.settings.folds else { return false }
     // The swap test is about these very models, and a fold's few objects scatter far more than they do.
-    if metric.quantity.isOfSwapTest { return true }
+    if metric.quantity.isSwapTestMetric { return true }
     let hasThreshold = source.format.classes.count == 2
     return metric.quantity == .auroc || (!hasThreshold && metric.quantity == source.accuracyMetric.quantity)
   }

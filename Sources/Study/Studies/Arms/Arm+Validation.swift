@@ -86,7 +86,7 @@ extension Arm {
     guard let plan = frozenBackbonePlan else {
       return "needs `weights`, `trainable_layers: head` and no `augmentation`"
     }
-    guard plan == .stored || plan == .storedForChangedImages else { return "cannot add a term to the loss" }
+    guard plan == .cached || plan == .cachedViews else { return "cannot add a term to the loss" }
     guard classificationLoss == .crossEntropy else { return "needs `classification_loss: cross_entropy`" }
     return network(from: backbone, for: format).hasLinearHead ? nil : "needs a linear head"
   }

@@ -12,17 +12,17 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The name, which is unique within the experiment.
   package var name: String
 
-  /// The grid point that the arm stands for; `nil` if its settings have no lists of values.
+  /// The point of a grid search that the arm was expanded from; `nil` if its settings have no lists of values.
   package var sweep: ArmSweep?
 
   /// The settings that are sampled for each trial. In `Trial.arm`, they have the sampled values. Otherwise, they have
-  /// the first choice, or the upper bound of their range.
+  /// the first value of their `choice`, or the upper bound of their range.
   package var searchSpace = SearchSpace()
 
-  /// The `alternatives` after the first one; empty in `Trial.arm`.
+  /// The arm with each combination of categorical values except the first; see `alternatives`. Empty in `Trial.arm`.
   var otherAlternatives: [Arm] = []
 
-  /// The mitigation that `recommended` stands for; `nil` if the study file does not ask for it.
+  /// The mitigation that `recommended` resolves to; `nil` if the study file does not ask for it.
   package var recommendation: MitigationKind?
 
   // MARK: Model
@@ -80,7 +80,7 @@ package struct Arm: Codable, Sendable, Equatable {
   /// ends early.
   package var patience: Int?
 
-  package var keep = KeptEpoch.last
+  package var keep = SelectedEpoch.last
   package var batchSize: Int
 
   /// Whether the head is trained again before the test, on the training and validation images together.
@@ -120,15 +120,15 @@ extension Arm {
   /// Whether all models that learn from the same images are identical.
   package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !usesCounterexamples }
 
-  /// Whether the arm has the mitigation that heatsweep recommends, under that name or as the region ensemble. Group
+  /// Whether the arm has the mitigation that heatsweep recommends, as `recommended` or `region_ensemble`. Group
   /// logit adjustment is never recommended, since the group may be a genuine feature of the class.
   package var isRecommended: Bool {
-    let isNamed = recommendation != nil || mitigations.map(\.type) == [.regionEnsemble]
-    return isNamed && !adjustsForGroups && otherAlternatives.allSatisfy(\.isRecommended)
+    let usesRecommendedMitigation = recommendation != nil || mitigations.map(\.type) == [.regionEnsemble]
+    return usesRecommendedMitigation && !adjustsForGroups && otherAlternatives.allSatisfy(\.isRecommended)
   }
 
   /// Whether the models pool or crop a predicted region, which confines their heatmaps to it without a heatmap loss.
-  package var classifiesRegions: Bool { mitigations.contains(where: \.type.predictsRegions) }
+  package var usesPredictedRegion: Bool { mitigations.contains(where: \.type.predictsRegions) }
 
   /// Whether the arm uses group logit adjustment in all its `alternatives`.
   package var adjustsForGroups: Bool {
@@ -137,14 +137,14 @@ extension Arm {
   }
 
   /// The mitigations that do not use the groups of the images.
-  package var mitigationsWithoutAdjustment: [MitigationSettings] {
+  package var mitigationsExceptGroupAdjustment: [MitigationSettings] {
     mitigations.filter { $0.implementation.requirement != .groups }
   }
 
   /// The weight of the first mitigation; `nil` without one.
   package var mitigationWeight: Double? { mitigations.first?.weight }
 
-  /// Whether a mitigation retrains the head on the dataset's counterexamples.
+  /// Whether a mitigation retrains the head on the dataset's counterexamples (bias-conflicting samples).
   var usesCounterexamples: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }
 
   /// The mitigation that needs a linear probe; `nil` if none does.

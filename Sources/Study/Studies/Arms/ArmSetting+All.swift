@@ -38,15 +38,15 @@ extension ArmSetting {
       file, or a folder with `model.safetensors`. `none` means random weights. `auto` (default) is the weights of the \
       model's ONNX file, if it is one, and otherwise `none`. The dense layers at the end are initialized randomly.
       """,
-      columns: [.text("weights") { $0.weights?.title ?? "random" }], identity: { $0.weights?.digest },
+      columns: [.text("weights") { $0.weights?.title ?? "random" }], hashedValue: { $0.weights?.digest },
       checkedBy: { _ = try $0.weightsName() }),
     ArmSetting(
       "preprocessing", \.inputNormalization,
       """
       The normalization that the weights were trained with: `imagenet` (torchvision and most of timm), `inception` \
       (from -1 to 1), `unit` (from 0 to 1), `raw` (from 0 to 255), or `{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}` \
-      for images from 0 to 1. By default, what the weights state or their first layers show, otherwise `imagenet` \
-      for the ONNX file of another program that takes color images, and else from -1 to 1.
+      for images from 0 to 1. By default, it is read from the metadata or the first layers of the weights; \
+      otherwise it is `imagenet` for a third-party ONNX model that takes color images, and else from -1 to 1.
       """,
       columns: [
         .list("preprocessing.mean") { ($0.inputNormalization ?? .inception).mean.map { "\($0)" } },
@@ -61,7 +61,7 @@ extension ArmSetting {
         .number("augmentation.rotation") { $0.augmentation.rotation },
         .number("augmentation.noise") { $0.augmentation.noise },
       ],
-      numbers: [
+      numericSettings: [
         NumericSetting("augmentation.shift", \.augmentation.shift, in: StudyLimits.shift),
         NumericSetting("augmentation.rotation", \.augmentation.rotation, in: StudyLimits.rotation),
         NumericSetting("augmentation.noise", \.augmentation.noise, in: StudyLimits.fraction),
@@ -89,7 +89,7 @@ extension ArmSetting {
       The method against shortcuts: `none` (default), [`recommended`](mitigations.md), the name of a \
       [type](reference-mitigations.md), the fields below, or a list of these, which are applied together.
       """,
-      columns: MitigationSettings.columns, checkedBy: { _ = try MitigationChoice.list($0) }),
+      columns: MitigationSettings.columns, checkedBy: { _ = try RequestedMitigation.list($0) }),
   ]
 
   private static let optimizationSettings: [ArmSetting] = [
@@ -117,8 +117,8 @@ extension ArmSetting {
       "optimizer", \.optimizer,
       """
       `adam`, `adamw`, `sgd` (with momentum 0.9), or `lbfgs`, which fits a linear probe on frozen features. That \
-      is the default for such a head, unless a field for gradient descent, such as `epochs`, is set. Otherwise, the \
-      default is `adam` if `learning_rate` is set, or else `adamw`.
+      is the default on a frozen network, unless a field for gradient descent, such as `epochs`, is set. Otherwise, \
+      the default is `adam` if `learning_rate` is set, or else `adamw`.
       """),
     .hyperparameter(
       "weight_decay", \.weightDecay, in: StudyLimits.weightDecay,
@@ -151,7 +151,7 @@ extension ArmSetting {
         .number("lr_schedule.warmup_ratio") { $0.learningRateSchedule.warmupRatio },
         .text("lr_schedule.decay") { $0.learningRateSchedule.decay.rawValue },
       ],
-      numbers: [
+      numericSettings: [
         NumericSetting("lr_schedule.warmup_ratio", \.learningRateSchedule.warmupRatio, in: StudyLimits.fraction)
       ], parsedBy: { try LearningRateSchedule($0) }),
     .hyperparameter(
@@ -173,7 +173,7 @@ extension ArmSetting {
       `lr_schedule` still refers to all `epochs`.
       """,
       columns: [.number("patience") { Double($0.patience ?? 0) }],
-      numbers: [
+      numericSettings: [
         NumericSetting(
           name: "patience", isInteger: true, read: { Double(try $0.integer(in: StudyLimits.epochs)) },
           rangeError: { arm in arm.patience.flatMap { StudyLimits.epochs.error(for: $0, of: "patience") } },
@@ -204,8 +204,8 @@ extension ArmSetting {
       """
       The way in which trials get their values from [ranges and choices](searching.md): `random` (default), `sobol` \
       (evenly spaced), or `bayesian` (learns from finished trials).
-      """, identity: { $0.isAdaptive }),
+      """, hashedValue: { $0.isAdaptive }),
     .choice(
-      "pruner", \.pruner, "`asha` [stops the weak trials](searching.md#pruning) of a search early; `none` by default."),
+      "pruner", \.pruner, "`asha` [stops underperforming trials](searching.md#pruning) early; `none` by default."),
   ]
 }

@@ -7,8 +7,8 @@ import Documents
 package struct ArmSetting: Sendable {
   typealias Property<Value> = KeyPath<Arm, Value> & Sendable
   typealias WritableProperty<Value> = WritableKeyPath<Arm, Value> & Sendable
-  typealias Stored = Encodable & Equatable & Sendable
-  typealias Identity = @Sendable (Arm) -> any Stored
+  typealias PropertyValue = Encodable & Equatable & Sendable
+  typealias HashedValue = @Sendable (Arm) -> any PropertyValue
 
   package let definition: FieldDefinition
   package let property: any PartialKeyPath<Arm> & Sendable
@@ -23,7 +23,7 @@ package struct ArmSetting: Sendable {
   package let columns: [SettingColumn]
 
   /// The numbers in the field that may be sampled from a range.
-  let numbers: [NumericSetting]
+  let numericSettings: [NumericSetting]
 
   /// Throws if a field is not a value of this setting.
   let check: @Sendable (DocumentField) throws -> Void
@@ -32,7 +32,7 @@ package struct ArmSetting: Sendable {
   private(set) var reader: Setting<Arm>?
 
   /// Returns the value that is hashed into `Trial.identity`. By default, that is the whole property.
-  let identity: Identity
+  let hashedValue: HashedValue
 
   /// Returns whether two arms have the same value.
   fileprivate let areEqual: @Sendable (Arm, Arm) -> Bool
@@ -43,8 +43,9 @@ package struct ArmSetting: Sendable {
   /// Creates a setting whose field is only checked here, since `Arm.init` resolves it against other fields or files.
   /// - Parameter text: the description in the manual.
   init(
-    _ name: String, _ property: Property<some Stored>, title: String? = nil, requiresGradientDescent: Bool = false,
-    _ text: String, columns: [SettingColumn], numbers: [NumericSetting] = [], identity: Identity? = nil,
+    _ name: String, _ property: Property<some PropertyValue>, title: String? = nil,
+    requiresGradientDescent: Bool = false, _ text: String, columns: [SettingColumn],
+    numericSettings: [NumericSetting] = [], hashedValue: HashedValue? = nil,
     checkedBy check: @escaping @Sendable (DocumentField) throws -> Void
   ) {
     definition = FieldDefinition(name, text)
@@ -52,21 +53,21 @@ package struct ArmSetting: Sendable {
     self.title = title ?? name.replacing("_", with: " ")
     self.requiresGradientDescent = requiresGradientDescent
     self.columns = columns
-    self.numbers = numbers
+    self.numericSettings = numericSettings
     self.check = check
-    self.identity = identity ?? { $0[keyPath: property] }
+    self.hashedValue = hashedValue ?? { $0[keyPath: property] }
     areEqual = { $0[keyPath: property] == $1[keyPath: property] }
   }
 
   /// Creates a setting whose value is read from its field alone.
-  init<Parsed: Stored>(
+  init<Parsed: PropertyValue>(
     _ name: String, _ property: WritableProperty<Parsed>, title: String? = nil, requiresGradientDescent: Bool = false,
-    _ text: String, columns: [SettingColumn], numbers: [NumericSetting] = [], identity: Identity? = nil,
+    _ text: String, columns: [SettingColumn], numericSettings: [NumericSetting] = [], hashedValue: HashedValue? = nil,
     parsedBy parse: @escaping @Sendable (DocumentField) throws -> Parsed
   ) {
     self.init(
       name, property, title: title, requiresGradientDescent: requiresGradientDescent, text, columns: columns,
-      numbers: numbers, identity: identity, checkedBy: { _ = try parse($0) })
+      numericSettings: numericSettings, hashedValue: hashedValue, checkedBy: { _ = try parse($0) })
     reader = Setting(name, text) { $0[keyPath: property] = try parse($1) }
   }
 }
@@ -81,7 +82,7 @@ extension ArmSetting {
   ) -> ArmSetting {
     ArmSetting(
       name, property, title: title, requiresGradientDescent: true, text,
-      columns: [.number(name) { $0[keyPath: property] }], numbers: [NumericSetting(name, property, in: limits)],
+      columns: [.number(name) { $0[keyPath: property] }], numericSettings: [NumericSetting(name, property, in: limits)],
       parsedBy: { try $0.number(in: limits) })
   }
 
@@ -91,16 +92,16 @@ extension ArmSetting {
   ) -> ArmSetting {
     ArmSetting(
       name, property, requiresGradientDescent: true, text, columns: [.number(name) { Double($0[keyPath: property]) }],
-      numbers: [NumericSetting(name, property, in: limits)], parsedBy: { try $0.integer(in: limits) })
+      numericSettings: [NumericSetting(name, property, in: limits)], parsedBy: { try $0.integer(in: limits) })
   }
 
-  static func choice<Choice: Stored & RawRepresentable<String> & CaseIterable>(
+  static func choice<Choice: PropertyValue & RawRepresentable<String> & CaseIterable>(
     _ name: String, _ property: WritableProperty<Choice>, title: String? = nil, requiresGradientDescent: Bool = false,
-    _ text: String, identity: Identity? = nil
+    _ text: String, hashedValue: HashedValue? = nil
   ) -> ArmSetting {
     ArmSetting(
       name, property, title: title, requiresGradientDescent: requiresGradientDescent, text,
-      columns: [.text(name) { $0[keyPath: property].rawValue }], identity: identity,
+      columns: [.text(name) { $0[keyPath: property].rawValue }], hashedValue: hashedValue,
       parsedBy: { try $0.choice(Choice.self) })
   }
 }

@@ -24,7 +24,7 @@ package struct LearningRateSchedule: Codable, Sendable, Equatable {
   package static let constant = LearningRateSchedule(warmupRatio: 0, decay: .none)
 
   /// A short warm-up and a linear decay, for which the default learning rates were chosen.
-  package static let standard = LearningRateSchedule(warmupRatio: 0.1, decay: .linear)
+  package static let warmupLinearDecay = LearningRateSchedule(warmupRatio: 0.1, decay: .linear)
 
   /// Returns the factor of the learning rate in a step, above 0 and at most 1. Steps are counted over all epochs.
   package func factor(step: Int, of stepCount: Int) -> Double {

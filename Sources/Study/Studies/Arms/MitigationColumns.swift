@@ -18,7 +18,7 @@ extension MitigationSettings {
   ]
 
   /// Returns the numeric hyperparameters of the mitigation at an index of an arm's list.
-  static func numbers(at index: Int) -> [NumericSetting] {
+  static func numericSettings(at index: Int) -> [NumericSetting] {
     [
       NumericSetting("mitigation.weight", \.mitigations[index].weight, in: StudyLimits.mitigationWeight),
       NumericSetting("mitigation.mask_fraction", \.mitigations[index].maskFraction, in: StudyLimits.fraction),

@@ -4,7 +4,7 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
   struct Entry: Codable, Sendable, Equatable {
     var comparison: PlannedComparison
 
-    /// The time of a post hoc addition, when both arms had results, in seconds since 1970; `nil` if it was planned.
+    /// The time, in seconds since 1970, at which it was added although both arms had results; `nil` if it was planned.
     var lateAddition: Double?
   }
 

@@ -16,7 +16,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   /// Whether to skip the tests on the variants of a demo dataset's test images, such as with the marker removed.
   package var skipsVariants = false
 
-  /// The images on which the backgrounds of the objects are swapped.
+  /// The datasets on which the background swap test runs, which pastes objects into the backgrounds of other images.
   package enum SwapPolicy: String, Codable, Sendable, CaseIterable {
     /// Photographs, unless they seem to show a patient's body.
     case auto
@@ -40,7 +40,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   /// Returns an error message about the first method that a network does not support; `nil` if it supports all.
   package func unsupportedMethod(of network: Network) -> String? {
     methods.first { !$0.type.isSupported(by: network) }
-      .map { "`\($0.rawValue)` needs \($0.type.requirement ?? "another network"), unlike \(network.name)" }
+      .map { "`\($0.rawValue)` needs \($0.type.requirement ?? "another network"), which \(network.name) is not" }
   }
 
   package init(_ field: DocumentField) throws {
@@ -79,7 +79,7 @@ extension Experiment {
     }
     if quantity.variant != nil { return !evaluation.skipsVariants }
     if quantity.changesMaskedRegions { return !evaluation.skipsRobustness }
-    guard quantity.isOfSwapTest else { return true }
+    guard quantity.isSwapTestMetric else { return true }
     let mayBeInColor = source.format.channels == 3 || !source.format.isResolved
     return evaluation.swapTest == .always || (evaluation.swapTest == .auto && mayBeInColor)
   }

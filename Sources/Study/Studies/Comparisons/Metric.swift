@@ -2,7 +2,7 @@ import Attribution
 
 /// A metric of a trained model on the test images, by which arms (training configurations) are compared.
 package struct Metric: Sendable, Hashable {
-  /// What is measured, regardless of the attribution method and the test set.
+  /// The kind of metric, such as accuracy or IoU, regardless of the attribution method and the test set.
   package let quantity: Quantity
 
   /// The method that computes the maps; `nil` for metrics of predictions.
@@ -48,7 +48,7 @@ package struct Metric: Sendable, Hashable {
   package static let swapAccuracy = Metric(.swapAccuracy)
   package static let swapControlAccuracy = Metric(.swapControlAccuracy)
 
-  /// The metrics of patients and of external test sets.
+  /// The metrics with a `scope`: those per patient, and those of external test sets.
   package static let scoped: [Metric] = [Scope.patients, .external, [.external, .patients]].flatMap { scope in
     Quantity.predictionQuantities.map { Metric($0, scope: scope) }
   }
@@ -89,7 +89,7 @@ package struct Metric: Sendable, Hashable {
   /// Returns whether the images have what the metric needs, such as masks.
   package func isDefined(for source: ImageSource) -> Bool {
     if let region = quantity.regionName { return source.regions.contains(.named(region)) }
-    // Study files may plan the same comparisons for scenarios with different variants.
+    // Study files may plan the same comparisons for scenarios with different edited test sets (variants).
     if quantity.variant != nil { return !source.variants.isEmpty }
     return switch quantity {
     // These also count as defined if the images have not been read, since the format then has no classes.

@@ -31,7 +31,7 @@ extension Study {
         comparisons.isEmpty
         ? experiment.defaultComparisons
         : comparisons.filter { $0.experiment == nil || $0.experiment == experiment.name }
-      // Different items of the plan may stand for the same comparison, which must be tested only once.
+      // Different items of the plan may expand to the same comparison, which must be tested only once.
       return planned.filter { experiment.evaluates($0.metric) }.flatMap(experiment.comparisons).uniqued()
     }
   }
@@ -45,13 +45,13 @@ extension Experiment {
 
   /// Returns whether an arm is exploratory: left out of the conclusion unless `comparisons` names it. That holds if it
   /// adds group logit adjustment, since only the user knows whether the group is a shortcut or a genuine feature.
-  package func isOptional(_ arm: Arm) -> Bool {
+  package func isExploratory(_ arm: Arm) -> Bool {
     arm.adjustsForGroups && arms.first?.adjustsForGroups == false
   }
 
   /// The comparisons of all other arms with the first one. If there is only one arm, its grid points are compared.
   fileprivate var defaultComparisons: [PlannedComparison] {
-    let arms = arms.filter { !isOptional($0) }
+    let arms = arms.filter { !isExploratory($0) }
     let baseNames = arms.map(\.baseName).uniqued()
     let names = baseNames.count > 1 ? baseNames : arms.map(\.name)
     return names.dropFirst().flatMap { name in
@@ -59,7 +59,7 @@ extension Experiment {
     }
   }
 
-  /// Returns the comparisons of single arms that a comparison stands for. If it names arms with grids, each grid point
+  /// Returns the comparisons of single arms that a comparison expands to. If it names arms with grids, each grid point
   /// is compared with the one that has the same values.
   fileprivate func comparisons(for planned: PlannedComparison) -> [PlannedComparison] {
     let references = arms(named: planned.reference)

@@ -7,7 +7,8 @@ extension Metric {
 
 /// The quantities, or kinds of metrics, that are computed from predictions instead of heatmaps.
 extension Quantity {
-  package static let all = predictionQuantities + robustnessQuantities + variantQuantities + mapQuantities
+  package static let all =
+    predictionQuantities + robustnessQuantities + quantities(for: ImageVariant.builtIn) + mapQuantities
 
   /// The quantities in `PredictionMetrics`.
   package static let predictionQuantities: [Quantity] = [
@@ -20,8 +21,6 @@ extension Quantity {
     .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded, .swapAccuracy, .swapControlAccuracy,
     .worstClassAccuracy, .worstGroupAccuracy,
   ]
-
-  private static let variantQuantities = quantities(for: ImageVariant.builtIn)
 
   /// Returns the accuracies on variants (edited versions) of the test images and, for the bias-conflicting ones, the
   /// flip rates: the fractions of the predictions that change.
@@ -53,11 +52,11 @@ extension Quantity {
   }
 
   /// Whether the quantity is measured in the background swap test, which pastes objects into other backgrounds.
-  package var isOfSwapTest: Bool { self == .swapAccuracy || self == .swapControlAccuracy }
+  package var isSwapTestMetric: Bool { self == .swapAccuracy || self == .swapControlAccuracy }
 
   /// The minimum size of a subgroup: a combination of a class and a value of a column. The accuracy of a smaller one is
   /// mostly noise, so that it is left out of the mean over the subgroups, and is never the worst group.
-  package static let minPatientsPerCell = 3
+  package static let minPatientsPerSubgroup = 3
 
   private static let classNote =
     "for the positive class or, with more classes, the mean over all classes, each against the others"
@@ -125,7 +124,7 @@ extension Quantity {
     "worst_group_accuracy", title: "Worst-group accuracy",
     definition: """
       worst-group accuracy, the lowest accuracy on a subgroup of a class; for the groups of a dataset, pooled over the \
-      folds and without subgroups of fewer than \(minPatientsPerCell) patients
+      folds and without subgroups of fewer than \(minPatientsPerSubgroup) patients
       """)
 
   package static func accuracy(on variant: ImageVariant) -> Quantity {

@@ -50,10 +50,9 @@ extension PublishedComparison {
 extension PublishedComparison.Group {
   fileprivate init(_ field: DocumentField, among arms: [String], metric: Metric) throws {
     let fields = try field.fields(known: ["arm", "models", "mean", "median"])
-    self.init(
-      arm: try fields.required("arm").choice(among: arms),
-      modelCount: try fields.required("models").integer(in: 1...Study.maxTrials),
-      mean: try fields.required("mean").number(in: metric.quantity.range),
-      median: try fields["median"]?.number(in: metric.quantity.range))
+    arm = try fields.required("arm").choice(among: arms)
+    modelCount = try fields.required("models").integer(in: 1...Study.maxTrials)
+    mean = try fields.required("mean").number(in: metric.quantity.range)
+    median = try fields["median"]?.number(in: metric.quantity.range)
   }
 }

@@ -12,7 +12,7 @@ package struct DraftStamp {
   /// Whether the file differs from what was written.
   package let isEdited: Bool
 
-  /// Reads the stamp in the text of a study file; `nil` if it has none, or one of another command.
+  /// Reads the checksum line in the text of a study file; `nil` if it has none, or one of another command.
   package init?(in text: String, command: String) {
     guard let match = text.firstMatch(of: /(?m)^# (provisional-)?draft (\w{8}):(\w{8}).*\n?/),
       match.2 == Self.digest(command)
@@ -21,11 +21,11 @@ package struct DraftStamp {
     isEdited = match.3 != Self.digest(text.replacingCharacters(in: match.range, with: ""))
   }
 
-  /// Returns the text of a study file, followed by its stamp.
+  /// Returns the text of a study file, followed by its checksum line.
   static func stamping(_ text: String, command: String, isProvisional: Bool) -> String {
     let body = text + "\n"
     let stamp = "\(isProvisional ? "provisional-" : "")draft \(digest(command)):\(digest(body))"
-    return body + "# \(stamp) (keep this line: by it, the same command finds this file again)\n"
+    return body + "# \(stamp) (keep this line: it identifies the command that generated this file)\n"
   }
 
   private static func digest(_ text: String) -> Substring {

@@ -3,7 +3,7 @@ import Documents
 import Files
 import Foundation
 
-/// The record that `heatsweep masks` leaves beside its masks, so that `heatsweep run FOLDER` finds them.
+/// The manifest that `heatsweep masks` writes beside its predicted masks, so that `heatsweep run FOLDER` finds them.
 package struct PseudoMasks: Codable, Sendable, Equatable {
   package static let fileName = "masks.json"
 
@@ -27,8 +27,8 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
   /// The absolute path of the command's argument: a folder of images, or a study file.
   package let source: String
 
-  /// The study file from which the pseudo-masks were predicted. Corrections start from it, and so never learn from
-  /// these masks.
+  /// The study file from which the pseudo-masks were predicted. When the user corrects them, the localizer is trained
+  /// again from this file, and never from its own predictions.
   package let studyText: String
 
   /// The time at which the masks were written, in seconds since 1970.
@@ -42,7 +42,7 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
     self.time = time
   }
 
-  /// Returns the record in a directory of masks; `nil` if there is none.
+  /// Returns the manifest in a directory of masks; `nil` if there is none.
   /// - Throws: `HeatsweepError` if it is damaged.
   package static func read(in directory: URL) throws -> PseudoMasks? {
     try JSONDecoder().decodeIfPresent(
@@ -50,7 +50,7 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
   }
 
   /// Returns the latest masks in `directory` that were predicted for `folder`; `nil` if there are none.
-  /// - Throws: `HeatsweepError` if a record is damaged.
+  /// - Throws: `HeatsweepError` if a manifest is damaged.
   package static func latest(for folder: URL, in directory: URL) throws -> PseudoMasks? {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
     let all = try names.filter { $0.hasPrefix(directoryPrefix) }.compactMap {

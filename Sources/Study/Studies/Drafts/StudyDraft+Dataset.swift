@@ -8,7 +8,7 @@ extension StudyDraft {
   private static let pretrainedSide = 224.0
 
   /// The maximum side of the images for a network that is trained from scratch.
-  private static let maxScratchSide = 128.0
+  private static let maxSideFromScratch = 128.0
 
   /// The maximum number of images for a cross-validation. Larger datasets get a single holdout split.
   private static let maxCrossValidationImages = 5_000
@@ -17,7 +17,7 @@ extension StudyDraft {
   package var dataset: DatasetSettings {
     var settings = pseudoMasks?.replacingMasks(of: survey.settings) ?? survey.settings
     settings.size = size
-    settings.maxResolution = resolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
+    settings.maxResolution = commonResolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
     settings.folds = foldCount.map(Folds.random)
     settings.counterexampleFolder = options.counterexamples.map {
       ($0.hasPrefix("/") ? URL(filePath: $0) : directory.appending(path: $0)).standardizedFileURL.path
@@ -36,7 +36,7 @@ extension StudyDraft {
   /// The size of the prepared images: the input size of pretrained networks, or else the median size, up to a limit.
   var size: PixelSize {
     guard !isPretrained else { return size(withAreaOfSquare: Self.pretrainedSide) }
-    let scale = Self.maxScratchSide / Double(max(survey.size.rows, survey.size.columns))
+    let scale = Self.maxSideFromScratch / Double(max(survey.size.rows, survey.size.columns))
 
     func side(_ length: Int) -> Int {
       // Sides are rounded to multiples of 4. The network `compact` halves images five times, and so needs 32 pixels.
@@ -63,7 +63,7 @@ extension StudyDraft {
 
   /// The side in pixels to which all images should be downsampled, so that the blur of a class with smaller images
   /// does not reveal it; `nil` if no class has such images.
-  var resolution: Int? {
+  var commonResolution: Int? {
     let (smallest, largest) = survey.sides
     let minResolution = 8
     let isUpsampled = (minResolution..<size.longerSide).contains(smallest)
@@ -79,7 +79,7 @@ extension StudyDraft {
   package var notes: [String] { survey.notes + [resolutionNote, downsamplingNote].compactMap(\.self) }
 
   private var resolutionNote: String? {
-    guard let resolution else { return nil }
+    guard let resolution = commonResolution else { return nil }
     let consequence =
       keepsEnoughDetail(resolution)
       ? "so that blur cannot reveal it, `max_resolution` reduces all images to this size"

@@ -2,12 +2,12 @@ import DatasetSources
 import Documents
 import Files
 
-/// The study file of a draft, with comments that explain how to continue.
+/// The text of a generated study file, with comments that explain how to continue.
 extension StudyDraft {
   /// The reduced input size that the file suggests to save time, as the side of a square.
   private static let reducedSide = 140.0
 
-  /// The contents of the study file, which end with a `DraftStamp`.
+  /// The contents of the study file, which end with a checksum line; see `DraftStamp`.
   package var text: String {
     let classes = survey.classes.isEmpty ? "whose class is not clear" : "of \(survey.classes.count) classes"
     let experiment: [YAMLEntry] = [
@@ -57,7 +57,7 @@ extension StudyDraft {
       let cost = "takes less than half of the time, but can cost much accuracy."
       fields.append(.comment("The size [\(smaller.rows), \(smaller.columns)] \(cost)"))
     }
-    if let resolution {
+    if let resolution = commonResolution {
       let reason = "blurs all images alike, since one class has smaller images"
       let field = YAMLEntry.field("max_resolution", .number(resolution), comment: reason)
       fields.append(dataset.maxResolution == nil ? .disabled(field) : field)
@@ -71,7 +71,7 @@ extension StudyDraft {
     }
     if let group = dataset.group {
       fields.append(.field("group", .text(group), comment: "associated with the class"))
-    } else if screening == .failed, dependsOnColumns {
+    } else if screening == .failed, needsColumnCheck {
       fields.append(.comment("The images could not be read, so that no column was chosen as the `group`."))
     }
     return fields + masks(of: dataset)
@@ -82,7 +82,7 @@ extension StudyDraft {
     let mitigation: YAMLValue = hasMasks ? ["recommended", "group_adjustment"] : "group_adjustment"
     return [
       .comment(
-        "The mitigation if the group is a shortcut. It is chosen only if models rely on it, and this clearly helps:"),
+        "Group logit adjustment; selected only if models rely on the group and this arm is clearly better:"),
       .item(["name": "adjusted", "mitigation": mitigation]),
     ]
   }
@@ -100,14 +100,14 @@ extension StudyDraft {
     let recommended = YAMLEntry.item(["name": "recommended", "mitigation": "recommended"])
     let loss = YAMLEntry.item(["name": "heatmap_loss", "mitigation": "cam_variance"])
     let exchange = YAMLEntry.item(["name": "exchange", "mitigation": "background_exchange"])
-    if dependsOnBackground {
+    if needsBackgroundCheck {
       return [
         recommended, loss, .comment(exchangeReason), screening.needsBackgroundExchange ? exchange : .disabled(exchange),
       ]
     }
     // For a network that is trained as a whole, and for artifacts, `recommended` is background exchange.
     guard canFindObjects else { return [hasMasks ? recommended : .disabled(recommended)] }
-    let benefit = "Classifies the objects that the network’s attention finds, and keeps its map flat around them:"
+    let benefit = "Classifies the objects that the attention finds, and penalizes the heatmap’s variance elsewhere:"
     let objection = "Left out for gray images, since the network’s attention has found nothing useful in X-rays:"
     let cost = "These use the same regions, but send the images through the network again, which is slow:"
     let lossArm: [YAMLEntry] = usesAttention ? [.comment(benefit), loss] : [.comment(objection), .disabled(loss)]
@@ -116,9 +116,9 @@ extension StudyDraft {
 
   private var exchangeReason: String {
     switch screening {
-    case .done(backgroundPredictsClass: true, _): "The background of the masks predicts the class:"
+    case .done(backgroundPredictsClass: true, _): "The area outside the masks predicts the class:"
     case .notRun, .done: "Left out, since it is slow, and helps only if the background predicts the class:"
-    case .failed: "Needed if the background of the masks predicts the class, which is not known:"
+    case .failed: "Needed if the area outside the masks predicts the class, which is not known:"
     }
   }
 
@@ -134,7 +134,7 @@ extension StudyDraft {
   }
 
   private var evaluation: YAMLEntry {
-    guard dependsOnBackground, !screening.needsBackgroundExchange else {
+    guard needsBackgroundCheck, !screening.needsBackgroundExchange else {
       return .field("evaluation", ["methods": ["hirescam"]])
     }
     let withoutRobustness: YAMLValue = ["methods": ["hirescam"], "robustness": .boolean(false)]
@@ -151,7 +151,7 @@ extension StudyDraft {
     var fields = layout.fields(path: directory.abbreviating)
     if !layout.isFolder, !layout.images.isEmpty {
       let roles = "{label}, {patient}, {view}, {slice}, {split} and {site}"
-      fields.insert(.comment("A guess. Fields other than \(roles) pair files, and are screened."), at: 0)
+      fields.insert(.comment("A guess. Fields besides \(roles) match masks, and are checked as confounders."), at: 0)
     } else if layout.table?.columns.isEmpty == false {
       fields.insert(.comment("The columns are guessed from their names."), at: 0)
     }

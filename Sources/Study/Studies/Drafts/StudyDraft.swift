@@ -7,11 +7,11 @@ import Networks
 
 /// The study that heatsweep proposes for a folder of images. It trains a few models within minutes.
 ///
-/// A draft begins with a scan of the folder's files, and `text` is its study file. If it `needsImages`, the caller
-/// prepares those of `dataset`, checks them for confounders, and sets `screening`.
+/// A draft begins with a scan of the folder (`survey`), and `text` is its study file. If it `needsConfounderCheck`, the
+/// caller prepares the images of `dataset`, checks them, and stores the result in `screening`.
 package struct StudyDraft: Sendable {
   package struct Options: Sendable, Equatable {
-    /// The name of an architecture, or one of `StudyDraft.namedChoices`; `nil` for `best`.
+    /// The name of an architecture, or one of `StudyDraft.modelAliases`; `nil` for `best`.
     package var model: String?
 
     /// The number of epochs; `nil` for the default, which depends on the model and the number of images.
@@ -62,10 +62,10 @@ package struct StudyDraft: Sendable {
 
   /// Aliases of models. `best` is the most accurate one on images of different kinds (see `pretrained.md` in the
   /// manual), and `small` takes a third of its time.
-  package static let namedChoices = ["best": "dinov2_small", "small": "resnet18"]
+  package static let modelAliases = ["best": "dinov2_small", "small": "resnet18"]
 
   package static func architecture(named model: String) -> Architecture? {
-    Architecture(named: namedChoices[model] ?? model)
+    Architecture(named: modelAliases[model] ?? model)
   }
 
   package let name: String
@@ -117,13 +117,13 @@ package struct StudyDraft: Sendable {
   }
 
   /// Whether the arms depend on `screening`.
-  package var needsImages: Bool { dependsOnBackground || dependsOnColumns }
+  package var needsConfounderCheck: Bool { needsBackgroundCheck || needsColumnCheck }
 
-  /// Whether the study has an arm that helps only if the background predicts the class.
-  package var dependsOnBackground: Bool { hasMasks && !marksArtifacts && isPretrained }
+  /// Whether to check if the background predicts the class, since the study has an arm that helps only then.
+  package var needsBackgroundCheck: Bool { hasMasks && !marksArtifacts && isPretrained }
 
-  /// Whether the images can have a `group`. Counterexamples would define the groups themselves.
-  package var dependsOnColumns: Bool { survey.hasColumns && options.counterexamples == nil }
+  /// Whether to check the metadata columns for a `group`. Counterexamples would define the groups themselves.
+  package var needsColumnCheck: Bool { survey.hasColumns && options.counterexamples == nil }
 
   var isPretrained: Bool { architecture.pretrainedWeights != nil }
 

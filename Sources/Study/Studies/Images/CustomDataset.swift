@@ -121,18 +121,18 @@ package struct CustomDataset: Codable, Sendable, Equatable {
 
 extension CustomDataset {
   /// Reads the field `data`.
-  /// - Parameter files: `nil` to read no files. The format and the counts are then placeholders.
-  init(_ field: DocumentField, seed: UInt64, files: StudyFile.Context?) throws {
-    var settings = try DatasetSettings(field, directory: files?.directory)
-    guard let files else {
+  /// - Parameter context: `nil` to read no files. The format and the counts are then placeholders.
+  init(_ field: DocumentField, seed: UInt64, context: StudyFile.Context?) throws {
+    var settings = try DatasetSettings(field, directory: context?.directory)
+    guard let context else {
       // With the largest counts, no check of a batch size fails before the real ones are known.
       let counts = ImageCounts(
         training: ImageCounts.maxCount, validation: ImageCounts.maxCount, test: ImageCounts.maxCount)
       self.init(settings: settings, seed: seed, format: .placeholder, counts: counts, digest: "")
       return
     }
-    if files.skipsDamagedFiles { settings.skipsDamagedFiles = true }
-    let images = try files.datasets.dataset(settings, seed: seed, progress: files.datasets.report)
+    if context.skipsDamagedFiles { settings.skipsDamagedFiles = true }
+    let images = try context.datasets.dataset(settings, seed: seed, progress: context.datasets.report)
     self.init(settings: settings, seed: seed, images)
   }
 }

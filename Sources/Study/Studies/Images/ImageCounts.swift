@@ -45,14 +45,14 @@ package struct ImageCounts: Codable, Sendable, Equatable {
     func count(_ name: String) throws -> Int {
       let field = try fields.required(name)
       let count = try field.integer(in: 1...Self.maxCount)
-      guard count.isMultiple(of: divisor) else { throw field.error(expected: Self.multiple(of: divisor)) }
+      guard count.isMultiple(of: divisor) else { throw field.error(expected: Self.requirement(divisor: divisor)) }
       return count
     }
 
     self.init(training: try count("training"), validation: try count("validation"), test: try count("test"))
   }
 
-  static func multiple(of divisor: Int) -> String {
+  static func requirement(divisor: Int) -> String {
     "a multiple of \(divisor), for balanced classes"
   }
 }

@@ -73,7 +73,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
   package var misleadingVariants: [ImageVariant] { variants.filter(\.isMisleading) }
 
   /// The metric for the fraction of a heatmap that is on the shortcut; `nil` unless the masks mark the shortcut.
-  package var shortcutFraction: Metric.Quantity? { description.shortcutRegion.map { .onRegion($0.name) } }
+  package var shortcutQuantity: Metric.Quantity? { description.shortcutRegion.map { .onRegion($0.name) } }
 
   /// The steps that turn an image file into the input of a model.
   package var preprocessing: Preprocessing {

@@ -1,5 +1,4 @@
 import Documents
-import Images
 
 /// A list of warnings that merges equal ones, and names the arms to which each applies.
 struct ArmWarnings {
@@ -17,7 +16,7 @@ struct ArmWarnings {
     entries.map(\.text).uniqued().map { text in
       let arms = entries.filter { $0.text == text }.compactMap(\.arm).uniqued()
       guard !arms.isEmpty else { return text }
-      return "\(arms.count == 1 ? "arm" : "arms") \(shortList(arms, maxCount: Self.maxNamedArms)): \(text)"
+      return "\(arms.count == 1 ? "arm" : "arms") \(arms.shortList(maxCount: Self.maxNamedArms)): \(text)"
     }
   }
 }

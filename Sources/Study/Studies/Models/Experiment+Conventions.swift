@@ -6,9 +6,6 @@ import Models
 import Networks
 import PixelProcessing
 
-// The conventions of a third-party model (`ForeignNetwork`) are its input size, normalization, order of classes and
-// output activation. Those that no file declares are guessed, and are called assumptions.
-
 extension WeightsFile {
   /// Returns the network for images of a format; `nil` unless this is a third-party ONNX file.
   func thirdPartyNetwork(for format: ImageFormat, normalization: InputNormalization?) throws -> ForeignNetwork? {
@@ -35,7 +32,8 @@ extension ForeignNetwork {
     return isPermuted ? "its outputs are in another order; set `\(conventions.field(of: .classes))` in `data`" : nil
   }
 
-  /// Returns the conventions that are guessed, since neither the network's file nor the study file declares them.
+  /// Returns the conventions (input size, normalization, order of classes, output activation) that are guessed, since
+  /// neither the file of the third-party network nor the study file declares them.
   func assumptions(for source: ImageSource, isNormalizationKnown: Bool, isLossKnown: Bool) -> [Conventions.Kind] {
     let settings = source.customDataset?.settings
     // The outputs matter only if the classifier is kept, which needs one for each class.

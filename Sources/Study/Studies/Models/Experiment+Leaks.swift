@@ -3,7 +3,7 @@ import Documents
 import Images
 
 extension Experiment {
-  /// Returns a warning for each file of initial weights that was trained on test or validation images.
+  /// Returns a data leakage warning for each file of weights that was trained on test or validation images.
   /// - Parameters:
   ///   - test: the test images of each fold.
   ///   - validation: the validation images of each fold.
@@ -25,7 +25,7 @@ extension Experiment {
         return DatasetWarning(
           "The results may be far too good: \(weights) were trained on \(images).",
           details: """
-            Models may know these images by heart. Test on images that the weights have never seen, or start from \
+            Models may have memorized these images. Test on images that the weights have never seen, or start from \
             other weights.
             """, canOverturnConclusion: true)
       }

@@ -17,7 +17,7 @@ extension Experiment {
     return sizes.first { min($0.rows, $0.columns) < Network.minMapSize }
   }
 
-  /// A line for each layer whose maps are used, with the size of the maps and of their receptive fields.
+  /// A line for each layer whose maps are used, with their number of cells (spatial positions) and receptive field.
   package var targetLayerDescriptions: [String] {
     let hasSeveralModels = arms.contains { $0.model != arms[0].model }
     return arms.flatMap { arm in

@@ -68,7 +68,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
 }
 
 extension Arm {
-  /// Returns the network with its own head, for images of a format.
+  /// Returns the base network for images of a format. It includes the original head, which mitigations may replace.
   func backbone(for format: ImageFormat) throws -> Network {
     var network = try model.network(for: format, layers: targetLayers)
     network.inputNormalization = inputNormalization

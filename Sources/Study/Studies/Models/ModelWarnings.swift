@@ -38,7 +38,7 @@ extension Experiment {
     warnings.add(zeroMapWarning(for: arm))
     // A study with a recommended arm follows the advice of this warning already.
     if !arms.contains(where: \.isRecommended) { warnings.add(receptiveFieldWarning(for: arm), about: arm) }
-    // A mitigation that penalizes the head still pools by regions at the weight 0.
+    // A mitigation that penalizes the head still applies region pooling if its weight is 0.
     let hasZeroWeight = arm.mitigations.contains { $0.weight == 0 && !$0.type.penalizesHead }
     if hasZeroWeight || arm.mitigations.contains(where: { $0.maskFraction == 0 }) {
       warnings.add("the mitigation is switched off, since its `weight` or `mask_fraction` is 0", about: arm)
@@ -102,8 +102,8 @@ extension Experiment {
       arm.frozenBackbonePlan == nil
       ? "`target_layers` to an earlier layer that is trained" : "`mitigation: cam_variance`"
     return """
-      the cells of layer `\(layer)` can see the whole image, so that a heatmap loss may only move the \
-      map while a shortcut still decides. Set \(remedy), or compare the arm with `mitigation: recommended`
+      the receptive field of layer `\(layer)` is the whole image, so that a heatmap loss may move the map while the \
+      model still relies on a shortcut. Set \(remedy), or compare the arm with `mitigation: recommended`
       """
   }
 }
@@ -113,8 +113,7 @@ extension WeightsFile {
     guard isONNX, let data = try? Safetensors.contents(of: URL(fileURLWithPath: path)) else { return nil }
     let count = ONNXMetadata(data).foldedNormalizationCount
     guard count > 0 else { return nil }
-    return
-      """
+    return """
       \(title): the exporter has merged \(count) batch normalizations into other layers, so that training runs without \
       them, and may fail; export the model with `heatsweep-export-model`, or with `torch.onnx.export(model, (images,), \
       file, dynamo=False, training=torch.onnx.TrainingMode.PRESERVE)`

@@ -19,7 +19,7 @@ extension Arm {
     return max(warmupEpochs, (mitigations.map(\.delayEpochs).max() ?? 0) + 1)
   }
 
-  /// The epochs after which a trial of this arm can be pruned, counted from 1.
+  /// The rungs of successive halving: the epochs after which a trial of this arm can be pruned, counted from 1.
   package var rungs: [Int] {
     firstComparableEpoch.map { SuccessiveHalving(firstRung: $0, epochs: epochs).rungs } ?? []
   }
@@ -31,12 +31,12 @@ extension Experiment {
     guard arms.count == 1 else {
       return """
         the trials of the \(arms.count) arms of experiment `\(name)` are the replicates of a comparison, which \
-        dropping the weak ones would bias; remove `pruner`, or search in a single arm with `{choice: [...]}`
+        pruning would bias; remove `pruner`, or search in a single arm with `{choice: [...]}`
         """
     }
     guard !searches(arm) else { return nil }
     return """
-      the trials of arm `\(arm.name)` are replicates, whose mean dropping the weak ones would bias; remove `pruner`, \
+      the trials of arm `\(arm.name)` are replicates, and pruning would bias their mean; remove `pruner`, \
       or give a setting a range or a `{choice: [...]}`
       """
   }

@@ -46,7 +46,7 @@ extension Arm {
   }
 
   /// Returns the dimensions of a field and of the fields within it.
-  /// - Parameter field: a path such as `lr_schedule` or `mitigation.weight`. It stands for all mitigations of a list.
+  /// - Parameter field: a path such as `lr_schedule` or `mitigation.weight`. It matches all mitigations of a list.
   package func dimensions(within field: String) -> [SearchDimension] {
     searchSpace.dimensions.filter { dimension in
       let path = SettingPath(dimension.name).withoutIndex

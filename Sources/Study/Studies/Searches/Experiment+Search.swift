@@ -7,7 +7,7 @@ extension Experiment {
 
   /// Whether the experiment is a hyperparameter search.
   package var isSearch: Bool {
-    arms.contains { !isOptional($0) && ($0.sweep != nil || searches($0)) }
+    arms.contains { !isExploratory($0) && ($0.sweep != nil || searches($0)) }
   }
 
   /// Returns whether an arm tunes hyperparameters by sampling them.
@@ -18,18 +18,18 @@ extension Experiment {
   /// The ratio of the bounds below which a range of learning rates counts as narrow: just under one decade.
   private static let maxJitterRatio = 9.99
 
-  /// Returns whether a dimension only adds variance between replicates, and is not tuned. That holds for a narrow range
-  /// of random learning rates if several arms are compared, as in the paper.
+  /// Returns whether a dimension is jitter, which only adds variance between replicates and is not tuned. That holds
+  /// for a narrow range of random learning rates if several arms are compared, as in the paper.
   func isJitter(_ dimension: SearchDimension, of arm: Arm) -> Bool {
     guard dimension.name == ArmSetting.learningRateName, arm.sampler == .random,
       let rates = dimension.distribution.bounds
     else { return false }
-    return rates.upperBound < Self.maxJitterRatio * rates.lowerBound && arms.count { !isOptional($0) } > 1
+    return rates.upperBound < Self.maxJitterRatio * rates.lowerBound && arms.count { !isExploratory($0) } > 1
   }
 
   /// Returns the tuned settings, in which the configurations of an arm differ. The folds of a cross-validation make up
   /// one model, even if each has its own learning rate.
-  package func distinguishingSettings(of arm: Arm) -> [String] {
+  package func tunedSettings(of arm: Arm) -> [String] {
     arm.searchSpace.dimensions.filter { source.foldCount == nil || !isJitter($0, of: arm) }.map(\.name)
   }
 
@@ -74,7 +74,7 @@ extension Trial {
 }
 
 extension Study {
-  /// A note for each cross-validation whose trials were rounded up, or whose search has several per configuration.
+  /// A note for each cross-validation whose trials were rounded up, or which is repeated in a search (in rounds).
   package var foldNotes: [String] {
     fullExperiments.compactMap { experiment -> String? in
       guard let foldCount = experiment.source.foldCount else { return nil }

@@ -19,11 +19,8 @@ package struct NumericSetting: Sendable {
 }
 
 extension NumericSetting {
-  package static let all = all(mitigationCount: 1)
-
-  static func all(mitigationCount: Int) -> [NumericSetting] {
-    ArmSetting.all.flatMap(\.numbers) + (0..<mitigationCount).flatMap(MitigationSettings.numbers(at:))
-  }
+  /// The settings of an arm with one mitigation.
+  package static let all = ArmSetting.all.flatMap(\.numericSettings) + MitigationSettings.numericSettings(at: 0)
 
   init(_ name: String, _ property: ArmSetting.WritableProperty<Double>, in limits: ClosedRange<Double>) {
     self.init(
@@ -41,7 +38,7 @@ extension NumericSetting {
   /// Looks up the numeric setting at a `SettingPath`; `nil` if there is none.
   init?(named name: String) {
     let path = SettingPath(name)
-    let candidates = path.index == 0 ? Self.all : MitigationSettings.numbers(at: path.index)
+    let candidates = path.index == 0 ? Self.all : MitigationSettings.numericSettings(at: path.index)
     guard let setting = candidates.first(where: { $0.name == path.withoutIndex }) else { return nil }
     self = setting
   }

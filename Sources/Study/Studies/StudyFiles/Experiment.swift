@@ -24,17 +24,16 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// The `EpochResult.selectionAccuracy` below which models are excluded; `nil` for no minimum.
   package var minSelectionAccuracy: Double?
 
-  package var evaluation: EvaluationPlan
+  package var evaluation = EvaluationPlan.activationMaps
   package var arms: [Arm]
 
   package init(
     name: String, source: ImageSource, images: ImageCounts, trialsPerArm: Int, minValidationAccuracy: Double,
-    evaluation: EvaluationPlan = .activationMaps, arms: [Arm]
+    arms: [Arm]
   ) {
     self.name = name
     self.source = source
     self.images = images
-    self.evaluation = evaluation
     self.trialsPerArm = trialsPerArm
     self.minValidationAccuracy = minValidationAccuracy
     self.arms = arms

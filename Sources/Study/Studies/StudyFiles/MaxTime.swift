@@ -7,9 +7,7 @@ package struct MaxTime: Codable, Sendable, Equatable {
 
   /// The limit for the whole study in seconds; `nil` for no limit.
   package var study: Int?
-}
 
-extension MaxTime {
   private static let secondsPerUnit: [Substring: Double] = ["s": 1, "min": 60, "h": 3600, "d": 86_400]
 
   init(_ field: DocumentField) throws {

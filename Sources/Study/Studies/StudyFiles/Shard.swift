@@ -22,7 +22,7 @@ package struct Shard: Sendable, Equatable, CustomStringConvertible {
   /// Returns the numbers of the trials that belong to other shards.
   /// - Throws: `HeatsweepError` if the study cannot be divided.
   package func otherTrials(among trials: [Trial]) throws -> Set<Int> {
-    if let reason = Self.indivisibility(of: trials) { throw HeatsweepError("--shard \(self): \(reason)") }
+    if let reason = Self.shardingError(of: trials) { throw HeatsweepError("--shard \(self): \(reason)") }
     let others = trials.filter { $0.replicate % count != number - 1 }
     guard others.count < trials.count else {
       let replicates = Set(trials.map(\.replicate)).count
@@ -32,8 +32,8 @@ package struct Shard: Sendable, Equatable, CustomStringConvertible {
     return Set(others.map(\.number))
   }
 
-  /// Returns why the trials cannot be trained independently of each other; `nil` if they can.
-  package static func indivisibility(of trials: [Trial]) -> String? {
+  /// Returns an error message if the trials cannot be trained independently of each other; otherwise `nil`.
+  package static func shardingError(of trials: [Trial]) -> String? {
     if let arm = trials.first(where: \.arm.isAdaptive)?.arm {
       return "arm `\(arm.name)` has a Bayesian search, whose trials depend on each other; use the sampler `sobol`"
     }

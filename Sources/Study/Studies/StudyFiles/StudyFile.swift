@@ -25,7 +25,7 @@ package struct StudyFile {
 
   package let root: DocumentField
 
-  /// The context for reading the files that a study names.
+  /// What is needed to resolve a study by reading the images and weights that it names.
   struct Context {
     let directory: URL
     let datasets: DatasetStore
@@ -44,7 +44,7 @@ package struct StudyFile {
     // Without `directoryHint`, paths would be resolved against the parent directory.
     self.directory = URL(filePath: directory.path, directoryHint: .isDirectory)
     root = try DocumentField(document: text, file: name, expected: "a study")
-    unresolved = try Study(root, files: nil)
+    unresolved = try Study(root, context: nil)
   }
 
   package init(path: String) throws {
@@ -60,7 +60,7 @@ package struct StudyFile {
   package func resolved(with datasets: DatasetStore, skippingDamagedFiles skipsDamagedFiles: Bool = false) throws
     -> Study
   {
-    try Study(root, files: Context(directory: directory, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles))
+    try Study(root, context: Context(directory: directory, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles))
   }
 
   /// Returns an experiment with the format and digest of its images, but without its arms, which may need masks or
@@ -79,7 +79,6 @@ package struct StudyFile {
     let fields = try root.fields(known: Study.topLevelNames)
     let field = try fields.required("experiments").items(expected: "experiments")[index]
     let context = Context(directory: directory, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles)
-    return try Experiment(
-      withoutArms: Experiment.ownFields(of: field), in: fields, seed: unresolved.seed, files: context)
+    return try Experiment(withoutArms: field, in: fields, seed: unresolved.seed, context: context)
   }
 }

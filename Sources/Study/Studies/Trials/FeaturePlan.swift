@@ -1,19 +1,19 @@
 import Mitigations
 import Networks
 
-/// The way in which a trial caches the outputs of its frozen layers, so that no training step runs these layers.
+/// The policy for caching the outputs (features) of frozen layers, so that no training step runs these layers.
 package enum FeaturePlan: Sendable {
   /// Nothing is cached, and each training step runs the whole network.
   case recomputed
 
   /// The features of the images are cached, and the loss needs only the logits.
-  case stored
+  case cached
 
   /// The features of the images are cached, and the loss computes heatmaps from them.
-  case storedForHeatmaps
+  case cachedForHeatmaps
 
   /// The features of a few edited views of each training image are cached, and all epochs use these views.
-  case storedForChangedImages
+  case cachedViews
 
   /// Creates the plan that the settings of an arm allow.
   init(_ arm: Arm) {
@@ -23,9 +23,9 @@ package enum FeaturePlan: Sendable {
     }
     self =
       switch arm.mitigationInput {
-      case .nothing: .stored
-      case .targetLayers: .storedForHeatmaps
-      case .changedImages where arm.trainsPretrainedHead: .storedForChangedImages
+      case .nothing: .cached
+      case .targetLayers: .cachedForHeatmaps
+      case .changedImages where arm.trainsPretrainedHead: .cachedViews
       case .changedImages, .allLayers: .recomputed
       }
   }
@@ -35,12 +35,12 @@ extension Trial {
   package var featurePlan: FeaturePlan {
     let plan = FeaturePlan(arm)
     // If the first layer is trained, there are no frozen layers whose outputs could be cached.
-    return plan == .recomputed || trainedNetwork.featureLayerIndex == Network.imagesIndex ? .recomputed : plan
+    return plan == .recomputed || networkForTraining.featureLayerIndex == Network.imagesIndex ? .recomputed : plan
   }
 }
 
 extension Arm {
-  /// The input that a training step needs for all mitigations of the arm together.
+  /// What a training step needs besides the logits for all mitigations together, such as feature maps or edited images.
   ///
   /// A step runs all layers if the mitigations need different inputs, or need edited images only after a delay.
   var mitigationInput: MitigationInput {

@@ -70,9 +70,9 @@ extension Study {
     }
     var trial = Trial(
       number: number, id: id, replicate: replicate, seed: trainingSeed, imageSeed: imageSeed(of: experiment),
-      experiment: experiment,
-      arm: arm.applying(values) ?? arm, instructionSet: instructionSet,
-      requiredDevice: RequiredDevice(rawValue: device.rawValue))
+      experiment: experiment, arm: arm.applying(values) ?? arm)
+    trial.instructionSet = instructionSet
+    trial.requiredDevice = [.cpu: .cpu, .gpu: .gpu][device]
     if !arm.isAdaptive { trial.sampledValues = values }
     return trial
   }

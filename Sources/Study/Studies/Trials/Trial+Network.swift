@@ -8,7 +8,7 @@ extension Trial {
     arm.network(from: backbone, for: experiment.source.format)
   }
 
-  /// The network with its original head, before any mitigation replaces it.
+  /// The base network, including its original head, before any mitigation replaces that.
   /// - Precondition: the trial has no `rejectionReason`.
   package var backbone: Network {
     guard var network = try? arm.backbone(for: experiment.source.format) else {
@@ -21,7 +21,7 @@ extension Trial {
   }
 
   /// The `network` as it is used in training, with `firstTrainedLayerIndex` set.
-  package var trainedNetwork: Network {
+  package var networkForTraining: Network {
     var network = network
     network.firstTrainedLayerIndex = arm.trainableLayers.firstIndex(in: network)
     return network
@@ -39,15 +39,15 @@ extension Trial {
 
   /// Whether all mitigations affect the features, so that a new head would benefit from them too. That is not so if
   /// one changes only the weights of the head. Group logit adjustment is applied to a new head again.
-  package var hasMitigatedHeadInputs: Bool {
+  package var mitigationsAffectFeatures: Bool {
     !arm.usesCounterexamples && arm.mitigationRequiringLinearProbe == nil
       && (arm.trainableLayers != .head || arm.mitigationInput == .nothing)
   }
 }
 
 extension Arm {
-  /// Returns whether a localizer on the pretrained layers can find regions: from masks, or else from attention.
-  package func canLocate(with backbone: Network, in format: ImageFormat) -> Bool {
+  /// Returns whether the pretrained layers can predict regions: by a localizer trained on masks, or else by attention.
+  package func canPredictRegions(with backbone: Network, in format: ImageFormat) -> Bool {
     guard isPretrained else { return false }
     return format.segments.isEmpty
       ? backbone.hasAttentionOverFeatureMap : (try? backbone.locating(regionCount: 1)) != nil
@@ -64,6 +64,6 @@ extension Experiment {
   package func learnsRegionsFromAttention(_ arm: Arm) -> Bool {
     let usesRegions = arm.mitigations.contains { $0.type.predictsRegions || $0.takesPredictedRegions }
     guard usesRegions, !source.mayHaveMasks, let backbone = try? arm.backbone(for: source.format) else { return false }
-    return arm.canLocate(with: backbone, in: source.format)
+    return arm.canPredictRegions(with: backbone, in: source.format)
   }
 }

@@ -38,8 +38,7 @@ package struct Trial: Codable, Sendable, Equatable {
   package var requiredDevice: RequiredDevice?
 
   package init(
-    number: Int, id: String, replicate: Int, seed: UInt64, imageSeed: UInt64,
-    experiment: Experiment, arm: Arm, instructionSet: InstructionSet? = nil, requiredDevice: RequiredDevice? = nil
+    number: Int, id: String, replicate: Int, seed: UInt64, imageSeed: UInt64, experiment: Experiment, arm: Arm
   ) {
     self.number = number
     self.id = id
@@ -48,8 +47,6 @@ package struct Trial: Codable, Sendable, Equatable {
     self.imageSeed = imageSeed
     self.experiment = experiment
     self.arm = arm
-    self.instructionSet = instructionSet
-    self.requiredDevice = requiredDevice
   }
 
   /// The fold of a cross-validation on which the model is tested; `nil` without folds.

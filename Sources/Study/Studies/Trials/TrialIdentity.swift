@@ -32,7 +32,7 @@ extension Trial {
     let images = experiment.images
     let counts = [("training", images.training), ("validation", images.validation), ("test", images.test)]
     let settings = ArmSetting.all.map { setting in
-      TrainingInput(setting.name, setting.identity(arm)) {
+      TrainingInput(setting.name, setting.hashedValue(arm)) {
         setting.columns.compactMap { column in column.valueInArm(arm).map { (column.field, "\($0)") } }
       }
     }
@@ -58,7 +58,7 @@ extension Trial {
   private var groupDigest: String? {
     // An adaptive sampler may still choose an alternative with group logit adjustment.
     let mayAdjust = arm.adjustsForGroups || alternativesDigest != nil
-    // Counterexamples are excluded from ordinary training, so that these groups affect every arm.
+    // Bias-conflicting samples are excluded from ordinary training, so that these groups affect every arm.
     let hasCounterexamples = experiment.source.format.groups == CounterexampleGroup.names
     return mayAdjust || hasCounterexamples ? experiment.source.customDataset?.group?.digest : nil
   }
@@ -81,12 +81,12 @@ extension Arm {
   /// See `Trial.alternativesDigest`.
   var alternativesDigest: String? {
     guard isAdaptive, !otherAlternatives.isEmpty else { return nil }
-    let inputs = alternatives.flatMap { arm in ArmSetting.all.map { TrainingInput($0.name, $0.identity(arm)) } }
+    let inputs = alternatives.flatMap { arm in ArmSetting.all.map { TrainingInput($0.name, $0.hashedValue(arm)) } }
     return sha256(inputs.map(\.json).joined(separator: "\n").utf8)
   }
 }
 
-/// A value that determines a trained model.
+/// A setting or dataset that determines a trained model, and is therefore hashed into `Trial.identity`.
 private struct TrainingInput {
   /// The field of the study file that the value comes from.
   let field: String

@@ -29,8 +29,9 @@ extension Trial {
     let evaluation = experiment.evaluation
     let classCount = experiment.source.format.classes.count
     // The learning rate has its own check, since that of a linear probe is 0, which no study file can set.
-    let numbers = NumericSetting.all(mitigationCount: arm.mitigations.count)
-    var errors = numbers.filter { $0.name != ArmSetting.learningRateName }.map { $0.rangeError(arm) }
+    let settings = ArmSetting.all.filter { $0.name != ArmSetting.learningRateName }.flatMap(\.numericSettings)
+    let mitigationSettings = arm.mitigations.indices.flatMap(MitigationSettings.numericSettings(at:))
+    var errors = (settings + mitigationSettings).map { $0.rangeError(arm) }
     errors += [
       (0...StudyLimits.learningRate.upperBound).error(for: arm.learningRate, of: ArmSetting.learningRateName),
       (0...Study.maxTrials).error(for: number, of: "number"),

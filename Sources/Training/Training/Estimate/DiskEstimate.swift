@@ -20,7 +20,7 @@ extension Trial {
   /// The size of the weights and the examples. Pretrained weights that stay as they are take no space.
   fileprivate var modelBytes: Int {
     let weightCounts = branches.flatMap { branch in
-      let network = branch.trainedNetwork
+      let network = branch.networkForTraining
       let trained = Set(arm.trainableLayers.parameterNames(of: network))
       return network.parameterDeclarations.filter { !arm.isPretrained || trained.contains($0.name) }.map(\.shape.count)
     }

@@ -40,7 +40,7 @@ package struct DurationEstimate {
   }
 
   private mutating func seconds(ofBranch trial: Trial) -> Double {
-    let network = trial.trainedNetwork
+    let network = trial.networkForTraining
     let work = TrialWork(of: trial, network: network)
     let whole = forwardSeconds(of: network, from: .pixels)
     // Heatmaps begin at the features also if all layers are trained.
@@ -97,7 +97,7 @@ package struct DurationEstimate {
       }
     }
     // A heatmap loss adds little to a step of many layers, but differentiates a head twice.
-    let differentiatesHeadTwice = arm.trainableLayers == .head && trial.featurePlan == .storedForHeatmaps
+    let differentiatesHeadTwice = arm.trainableLayers == .head && trial.featurePlan == .cachedForHeatmaps
     let runsAllLayersAgain = arm.mitigations.contains { $0.implementation.input == .allLayers }
     return seconds * (runsAllLayersAgain || differentiatesHeadTwice ? Self.secondPassFactor : 1)
   }

@@ -47,7 +47,7 @@ package struct TrialWork {
 
   /// - Parameters:
   ///   - trial: one of `Trial.branches`.
-  ///   - network: its `trainedNetwork`.
+  ///   - network: its `networkForTraining`.
   package init(of trial: Trial, network: Network) {
     let arm = trial.arm
     let counts = trial.experiment.images
@@ -87,7 +87,7 @@ package struct TrialWork {
     let total = counts.training + counts.validation + counts.test
     stored[key] = total
     if trial.hasStep { stored[key + ["step"]] = total }
-    guard trial.featurePlan == .storedForChangedImages else { return }
+    guard trial.featurePlan == .cachedViews else { return }
     let count = trial.fold == nil ? counts.training : total
     stored[key + ["arm", trial.arm.name]] = count * TrainingStep.storedVersionCount(imageCount: count)
   }

@@ -163,7 +163,8 @@ extension Trial {
   /// The maximum number of objects in the swap test of this model; 0 if it has none.
   var swappedObjectCount: Int {
     let format = experiment.source.format
-    guard experiment.evaluates(.swapAccuracy), !format.segments.isEmpty || arm.canLocate(with: backbone, in: format)
+    guard experiment.evaluates(.swapAccuracy),
+      !format.segments.isEmpty || arm.canPredictRegions(with: backbone, in: format)
     else {
       return 0
     }

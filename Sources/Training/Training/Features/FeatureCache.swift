@@ -106,7 +106,7 @@ package final class FeatureCache: Sendable {
 
   /// Returns the features of the versions that the mitigations of a trial make of its training images: first one
   /// version of all images, then the next.
-  /// - Precondition: the trial's plan is `FeaturePlan.storedForChangedImages`.
+  /// - Precondition: the trial's plan is `FeaturePlan.cachedViews`.
   package func featuresOfChangedImages(
     for trial: Trial, in images: TrialImages, network: Network, parameters: Parameters, forHead: Bool = false,
     progress: ProgressHandler

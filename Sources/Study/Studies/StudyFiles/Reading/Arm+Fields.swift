@@ -43,13 +43,13 @@ extension Arm {
 
   /// Reads the field `mitigation`. The meaning of `recommended` depends on the masks and the network.
   private mutating func readMitigations(_ fields: DocumentFields, network: Network?, source: ImageSource) throws {
-    let choices = try fields[ArmSetting.mitigationName].map(MitigationChoice.list) ?? []
+    let requested = try fields[ArmSetting.mitigationName].map(RequestedMitigation.list) ?? []
     let attentionFindsObjects = isPretrained && network?.hasAttentionOverFeatureMap == true
     let recommended = MitigationKind.recommended(
       masksMarkObjects: source.mayHaveMasks ? !source.format.masksMarkIrrelevantRegion : attentionFindsObjects,
       isBackboneFrozen: trainsPretrainedHead)
-    mitigations = choices.map { $0.settings ?? MitigationSettings(recommended) }
-    if choices.contains(.recommended) { recommendation = recommended }
+    mitigations = requested.map { $0.settings ?? MitigationSettings(recommended) }
+    if requested.contains(.recommended) { recommendation = recommended }
   }
 
   /// Returns L-BFGS if a mitigation needs it, or if a linear probe is possible and no field asks for gradient descent.
@@ -73,7 +73,7 @@ extension Arm {
     batchSize = min(batchSize, experiment.minTrainingImageCount)
     // With a learning rate in the file, the default is that of PyTorch: a constant rate.
     let hasDefaultRate = fields[ArmSetting.learningRateName] == nil
-    learningRateSchedule = hasDefaultRate ? .standard : .constant
+    learningRateSchedule = hasDefaultRate ? .warmupLinearDecay : .constant
     weightDecay =
       hasDefaultRate && optimizer == .adamw && trainsPretrainedHead
       ? Self.headWeightDecay : optimizer.defaultWeightDecay
@@ -84,9 +84,8 @@ extension Arm {
   /// Throws if the settings do not fit each other, the network or the images.
   /// - Parameter network: `nil` if it is unknown, since the files that define it have not been read.
   private func validate(_ fields: DocumentFields, network: Network?, in experiment: Experiment) throws {
-    var errors = [
-      datasetError(in: experiment), network.flatMap { networkError(in: $0, for: experiment.source.format) },
-    ]
+    let format = experiment.source.format
+    var errors = [datasetError(in: experiment), network.flatMap { networkError(in: $0, for: format) }]
     errors += [conflictingSettingsError] + mitigations.map { requirementError(of: $0, in: experiment) }
     if let error = errors.firstError { throw fields.mapping.error(error) }
     if let field = fields["class_weights"], classWeights != .equal {

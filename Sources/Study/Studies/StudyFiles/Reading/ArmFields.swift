@@ -97,7 +97,7 @@ extension DocumentFields {
     if let optimizer = self["optimizer"] { return optimizer.node.text == OptimizerKind.lbfgs.rawValue }
     guard let field = self[ArmSetting.mitigationName] else { return false }
     return try SampledField.variants(of: field, setting: ArmSetting.mitigationName).allSatisfy {
-      try MitigationChoice.list($0.field).contains { $0.settings?.type.penalizesHead == true }
+      try RequestedMitigation.list($0.field).contains { $0.settings?.type.penalizesHead == true }
     }
   }
 }

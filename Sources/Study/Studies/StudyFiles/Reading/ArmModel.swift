@@ -41,12 +41,11 @@ struct ArmModel {
       weights = try field.weights(for: kind, network: network, directory: directory)
     }
     guard let network else { return }
-    let declaredNormalization = inputNormalization ?? weights?.declaredNormalization(for: network)
-    // The inputs and outputs of a third-party model are inferred only if it keeps the weights of its own file.
-    if weights == onnxWeights {
-      try inferConventions(fields, source: experiment.source, isNormalizationKnown: declaredNormalization != nil)
-    }
-    inputNormalization = declaredNormalization ?? inputNormalization
+    // The conventions of a third-party model apply only as long as it keeps the weights of its own file.
+    let ownWeights = weights == onnxWeights ? weights : nil
+    let thirdParty = try ownWeights?.thirdPartyNetwork(for: experiment.source.format, normalization: inputNormalization)
+    inputNormalization = inputNormalization ?? weights?.declaredNormalization(for: network)
+    if let thirdParty { try useConventions(of: thirdParty, fields, source: experiment.source) }
   }
 
   /// Reads the field `model`. For an ONNX file, this also sets `weights` to those in the file.
@@ -80,18 +79,12 @@ struct ArmModel {
     }
   }
 
-  /// Sets the normalization of a third-party ONNX model, and records which of its conventions (input size,
-  /// normalization, order of classes, activation) are guessed. Other models are unchanged.
-  private mutating func inferConventions(_ fields: DocumentFields, source: ImageSource, isNormalizationKnown: Bool)
-    throws
-  {
-    guard let model = try weights?.thirdPartyNetwork(for: source.format, normalization: inputNormalization) else {
-      return
-    }
+  /// Records which conventions of a third-party model, such as its input size, are guessed, and sets its normalization.
+  private mutating func useConventions(of model: ForeignNetwork, _ fields: DocumentFields, source: ImageSource) throws {
     if let error = model.trainingError(for: source.format) { throw try fields.required("model").error(error) }
     weights?.assumptions = model.assumptions(
-      for: source, isNormalizationKnown: isNormalizationKnown, isLossKnown: fields["classification_loss"] != nil)
-    inputNormalization = model.conventions.normalization
+      for: source, isNormalizationKnown: inputNormalization != nil, isLossKnown: fields["classification_loss"] != nil)
+    inputNormalization = inputNormalization ?? model.conventions.normalization
   }
 }
 

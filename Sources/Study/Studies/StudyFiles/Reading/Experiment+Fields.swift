@@ -35,7 +35,7 @@ extension Experiment {
     Setting(
       "min_validation_accuracy",
       """
-      Models with a lower plain validation accuracy are excluded from comparisons, as in the paper. Validation images \
+      Models with a lower accuracy on unedited validation images are excluded from comparisons, as in the paper. These \
       have the shortcuts of the training images, so that this may favor the models that use them.
       """
     ) { $0.minValidationAccuracy = try $1.number(in: StudyLimits.fraction) },
@@ -45,7 +45,7 @@ extension Experiment {
       `methods` is a list of [attribution methods](reference-metrics.md#attribution-methods), or `all`; `hirescam` and \
       `gradcam` by default. `slow_method_images` is the number of test images per class for `integrated_gradients`, \
       `occlusion`, deletion and insertion. `robustness: false` skips the tests with changed regions; a search then \
-      maximizes the plain accuracy. `variants: false` skips the tests with a scenario's marker removed, added or \
+      maximizes the clean accuracy. `variants: false` skips the tests with a scenario's marker removed, added or \
       swapped. For two classes, `sensitivity: 0.9` sets the [threshold](testing.md#probabilities-and-the-threshold) \
       for this sensitivity instead of the best balanced accuracy. `swap_test` is `auto`, which runs the \
       [swap test](swap-test.md) on photographs, `always` or `never`.
@@ -74,7 +74,7 @@ extension Experiment {
       """
       The probability, 0 to 1, that the shortcut of a `scenario` encodes the class. By default, `marker` encodes the \
       sex instead, `decoy` has 1, and timestamps have 0.9, which puts them on 95 % of the defective and 5 % of the \
-      functional cells.
+      intact solar cells.
       """),
     FieldDefinition(
       "dataset",
@@ -103,12 +103,11 @@ extension Experiment {
 
   /// - Parameters:
   ///   - study: the fields of the study, which the experiment inherits.
-  ///   - files: `nil` to read no other files.
-  init(_ field: DocumentField, in study: DocumentFields, seed: UInt64, files: StudyFile.Context?) throws {
-    let ownFields = try Self.ownFields(of: field)
-    try self.init(withoutArms: ownFields, in: study, seed: seed, files: files)
-    let armFields = try ArmFields.all(of: ownFields.inheriting(study))
-    var models = ArmModel.Cache(directory: files?.directory)
+  ///   - context: `nil` to read no other files.
+  init(_ field: DocumentField, in study: DocumentFields, seed: UInt64, context: StudyFile.Context?) throws {
+    try self.init(withoutArms: field, in: study, seed: seed, context: context)
+    let armFields = try ArmFields.all(of: Self.ownFields(of: field).inheriting(study))
+    var models = ArmModel.Cache(directory: context?.directory)
     arms = try armFields.map { try arm(from: $0, models: &models) }
     try checkGridPointsDiffer(readFrom: armFields)
     try checkPruners(readFrom: armFields)
@@ -117,36 +116,36 @@ extension Experiment {
     roundTrialsUpToFolds()
   }
 
-  static func ownFields(of field: DocumentField) throws -> DocumentFields {
+  private static func ownFields(of field: DocumentField) throws -> DocumentFields {
     try field.fields(known: ["name"] + sourceFields.names + fieldNames)
   }
 
-  init(withoutArms ownFields: DocumentFields, in study: DocumentFields, seed: UInt64, files: StudyFile.Context?) throws
-  {
+  init(withoutArms field: DocumentField, in study: DocumentFields, seed: UInt64, context: StudyFile.Context?) throws {
+    let ownFields = try Self.ownFields(of: field)
     self = .defaults
     name = try ownFields.required("name").name()
     try Self.check(ownFields)
     let fields = ownFields.inheriting(study)
     try fields.read(Self.settings, into: &self)
-    try readImages(ownFields, fields, seed: seed, files: files)
+    try readImages(ownFields, fields, seed: seed, context: context)
     if evaluation.sensitivity != nil, source.format.classes.count > 2, let field = fields["evaluation"] {
       throw field.error("`sensitivity` needs two classes, found \(source.format.classes.count); remove it")
     }
   }
 
   private mutating func readImages(
-    _ ownFields: DocumentFields, _ fields: DocumentFields, seed: UInt64, files: StudyFile.Context?
+    _ ownFields: DocumentFields, _ fields: DocumentFields, seed: UInt64, context: StudyFile.Context?
   ) throws {
     if let data = ownFields["data"] {
       if let other = ["scenario", "shortcut_strength", "dataset", "images"].compactMap({ ownFields[$0] }).first {
         throw other.error("cannot be combined with `data`; remove one of them")
       }
-      let dataset = try CustomDataset(data, seed: seed, files: files)
+      let dataset = try CustomDataset(data, seed: seed, context: context)
       source = .custom(dataset)
       images = dataset.counts
     } else {
       guard let field = fields["images"] else { throw fields.missingSettingError("images") }
-      source = try ImageSource(scenarioIn: ownFields, images: images, directory: files?.directory)
+      source = try ImageSource(scenarioIn: ownFields, images: images, directory: context?.directory)
       // Reads the field again, to check it against the number of classes, which depends on the source.
       images = try ImageCounts(field, divisor: source.imageCountDivisor)
     }

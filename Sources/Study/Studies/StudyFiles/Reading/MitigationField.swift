@@ -102,7 +102,7 @@ extension MitigationSettings {
         "compares the maps of all classes"
       case (.method, _), (.targetLayers, _), (.targetClass, _):
         kind.usesActivationMaps ? nil : "uses no class activation map"
-      // These mechanisms are those of formulas and of the library, which have no such options.
+      // User-defined mitigations, from formulas or the Swift library, have no such options.
       case (.fill, .imageEdit(defaultFill: nil)), (.scale, .mapFunction):
         "is not built in"
       case (.fill, _):

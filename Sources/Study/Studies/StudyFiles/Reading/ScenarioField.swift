@@ -2,7 +2,6 @@ import DatasetSources
 import Demos
 import Documents
 import Foundation
-import Images
 
 /// A demo dataset: the value of the field `scenario`.
 private enum Scenario: String, CaseIterable {
@@ -30,15 +29,13 @@ private enum Scenario: String, CaseIterable {
     }
   }
 
-  func generator(dataset: String?, strength: Double?, images: ImageCounts, directory: URL?) throws
-    -> StoredGenerator
-  {
+  func generator(dataset: String?, strength: Double?, images: ImageCounts, folder: URL?) throws -> StoredGenerator {
     let counts = (images.training, images.validation, images.test)
 
     func solarCells(timestampPosition: SolarCellImages.TimestampPosition?) throws -> StoredGenerator {
       let images = try SolarCellImages(
         dataset: dataset ?? SolarCells.name, timestampPosition: timestampPosition,
-        shortcutStrength: strength ?? Self.defaultTimestampStrength, folder: directory, images: counts)
+        shortcutStrength: strength ?? Self.defaultTimestampStrength, folder: folder, images: counts)
       return .solarCells(images)
     }
 
@@ -54,7 +51,7 @@ private enum Scenario: String, CaseIterable {
     case .decoy, .clean:
       let images = try DecoyImages(
         dataset: dataset ?? BuiltInDataset.all[0].name, hasDecoys: self == .decoy, shortcutStrength: strength ?? 1,
-        folder: directory, images: counts)
+        folder: folder, images: counts)
       return .decoys(images)
     }
   }
@@ -75,7 +72,7 @@ extension ImageSource {
     let dataset = try fields["dataset"]?.nonEmptyText(expected: expected)
     do {
       self = .generated(
-        try scenario.generator(dataset: dataset, strength: strength, images: images, directory: directory))
+        try scenario.generator(dataset: dataset, strength: strength, images: images, folder: directory))
     } catch let error as DatasetError {
       // A misspelled name has been interpreted as the path of a folder.
       throw (fields["dataset"] ?? field).error("\(error)" + SpellingSuggestion.text(for: dataset ?? "", among: names))

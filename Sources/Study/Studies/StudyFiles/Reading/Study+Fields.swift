@@ -51,8 +51,8 @@ extension Study {
 
   static let topLevelNames = fields.names + Experiment.fieldNames + Experiment.sourceFields.names
 
-  /// - Parameter files: `nil` to read no other files.
-  init(_ field: DocumentField, files: StudyFile.Context?) throws {
+  /// - Parameter context: `nil` to read no other files.
+  init(_ field: DocumentField, context: StudyFile.Context?) throws {
     let fields = try field.fields(known: Self.topLevelNames)
     for name in Experiment.sourceFields.names {
       guard let field = fields[name] else { continue }
@@ -61,16 +61,16 @@ extension Study {
     self.init(name: try fields.required("name").name(), seed: try fields["seed"]?.seed() ?? 1, experiments: [])
     try Experiment.check(fields)
     try readOptions(fields)
-    try readExperiments(fields.required("experiments"), inheriting: fields, files: files)
+    try readExperiments(fields.required("experiments"), inheriting: fields, context: context)
     comparisons = try fields["comparisons"].map { try PlannedComparison.list($0, in: experiments) } ?? []
     let publishedItems = try fields["published"]?.items(expected: "published comparisons") ?? []
     published = try publishedItems.map { try PublishedComparison($0, in: experiments) }
     if let field = fields["external"] {
       let items = field.node.list == nil ? [field] : try field.items(expected: "folders of images")
-      external = try items.map { try ExternalDataset($0, directory: files?.directory) }
+      external = try items.map { try ExternalDataset($0, directory: context?.directory) }
     }
     for index in external.indices {
-      external[index].skipsDamagedFiles = files?.skipsDamagedFiles == true
+      external[index].skipsDamagedFiles = context?.skipsDamagedFiles == true
     }
     if let field = fields["subset"] { try applySubset(field) }
   }
@@ -88,10 +88,10 @@ extension Study {
   }
 
   private mutating func readExperiments(
-    _ list: DocumentField, inheriting fields: DocumentFields, files: StudyFile.Context?
+    _ list: DocumentField, inheriting fields: DocumentFields, context: StudyFile.Context?
   ) throws {
     for item in try list.items(expected: "experiments") {
-      let experiment = try Experiment(item, in: fields, seed: seed, files: files)
+      let experiment = try Experiment(item, in: fields, seed: seed, context: context)
       experiments.append(experiment)
       guard fullTrialCount <= Self.maxTrials else {
         throw list.error("too many trials; the limit is \(Self.maxTrials) per study")

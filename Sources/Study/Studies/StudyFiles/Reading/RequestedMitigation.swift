@@ -1,26 +1,26 @@
 import Documents
 import Mitigations
 
-/// An item of the field `mitigation`, before `recommended` is resolved.
-enum MitigationChoice: Equatable {
+/// A mitigation as it is written in the field `mitigation`, before `recommended` is resolved.
+enum RequestedMitigation: Equatable {
   /// The mitigation that suits the masks and the network, which are not known when the field is read.
   case recommended
 
   case explicit(MitigationSettings)
 
   /// Reads the field `mitigation`: one mitigation, a list, or `none`, which overrides an outer setting.
-  static func list(_ field: DocumentField) throws -> [MitigationChoice] {
-    guard field.node.list != nil else { return field.node.text == "none" ? [] : [try MitigationChoice(field)] }
+  static func list(_ field: DocumentField) throws -> [RequestedMitigation] {
+    guard field.node.list != nil else { return field.node.text == "none" ? [] : [try RequestedMitigation(field)] }
     let items = try field.items(expected: "mitigations")
     if let none = items.first(where: { $0.node.text == "none" }) {
       throw none.error(
         "all mitigations of a list are applied together; remove `none`, and add an arm with `mitigation: none`")
     }
-    let choices = try items.map(MitigationChoice.init)
-    if let (item, choice) = zip(items, choices).firstDuplicate(by: \.1.name) {
-      throw item.error("duplicate mitigation `\(choice.name)`; to compare its settings, add an arm for each")
+    let mitigations = try items.map(RequestedMitigation.init)
+    if let (item, mitigation) = zip(items, mitigations).firstDuplicate(by: \.1.name) {
+      throw item.error("duplicate mitigation `\(mitigation.name)`; to compare its settings, add an arm for each")
     }
-    return choices
+    return mitigations
   }
 
   private init(_ field: DocumentField) throws {

@@ -1,5 +1,5 @@
 /// The checkpoint whose weights are tested and saved: the field `keep`.
-package enum KeptEpoch: String, Codable, Sendable, CaseIterable {
+package enum SelectedEpoch: String, Codable, Sendable, CaseIterable {
   case last
 
   /// The epoch with the highest accuracy on the validation images.
