@@ -8,9 +8,7 @@ import PixelProcessing
 
 extension WeightsFile {
   /// Returns the network for images of a format; `nil` unless this is a third-party ONNX file.
-  func foreignNetwork(
-    for format: ImageFormat, normalization: InputNormalization?
-  ) throws -> ForeignNetwork? {
+  func thirdPartyNetwork(for format: ImageFormat, normalization: InputNormalization?) throws -> ForeignNetwork? {
     guard isONNX, isResolved else { return nil }
     let data = try contents()
     guard !Pipeline.isExport(onnx: data) else { return nil }
@@ -34,7 +32,8 @@ extension ForeignNetwork {
     return isPermuted ? "its outputs are in another order; set `\(conventions.field(of: .classes))` in `data`" : nil
   }
 
-  /// Returns the conventions that are guessed, since neither the network's file nor the study file declares them.
+  /// Returns the conventions (input size, normalization, order of classes, output activation) that are guessed, since
+  /// neither the file of the third-party network nor the study file declares them.
   func assumptions(for source: ImageSource, isNormalizationKnown: Bool, isLossKnown: Bool) -> [Conventions.Kind] {
     let settings = source.customDataset?.settings
     // The outputs matter only if the classifier is kept, which needs one for each class.
@@ -70,11 +69,11 @@ extension Experiment {
   /// - Throws: `WeightsError` if its file is missing or has changed.
   package func conventionWarnings(on training: ImageDataset) throws -> [DatasetWarning] {
     let sample = ConventionCheck.sample(ofClasses: training.classIndices)
-    var checked: Set<WeightsFile> = []
-    return try alternatives.compactMap { arm -> DatasetWarning? in
+    let arms = alternatives
+    return try arms.compactMap(\.weights).uniqued().filter { !$0.assumptions.isEmpty }.compactMap { file in
+      let normalization = arms.first { $0.weights == file }?.inputNormalization
       // A backbone that was trained for other classes has no accuracy.
-      guard let file = arm.weights, !file.assumptions.isEmpty, checked.insert(file).inserted,
-        let network = try file.foreignNetwork(for: source.format, normalization: arm.inputNormalization),
+      guard let network = try file.thirdPartyNetwork(for: source.format, normalization: normalization),
         network.conventions.classes == source.format.classes
       else { return nil }
       let finding = try ConventionCheck(of: network, assuming: file.assumptions).run(fileSize: nil) { preprocessing in

@@ -1,3 +1,5 @@
+import Documents
+import Files
 import Mitigations
 
 /// A numeric hyperparameter, which a study file may give as a range to sample from.
@@ -5,38 +7,38 @@ package struct NumericSetting: Sendable {
   /// The path of the field, such as `lr_schedule.warmup_ratio`.
   package let name: String
 
-  let limits: ClosedRange<Double>
   let isInteger: Bool
 
-  /// Returns the value in an arm; `nil` if the setting is switched off.
-  let value: @Sendable (Arm) -> Double?
+  /// Reads a bound of a range.
+  let read: @Sendable (DocumentField) throws -> Double
+
+  /// Returns an error message if the value in an arm is outside the limits; otherwise `nil`.
+  let rangeError: @Sendable (Arm) -> String?
 
   let apply: @Sendable (inout Arm, Double) -> Void
 }
 
 extension NumericSetting {
-  package static let all = all(mitigationCount: 1)
-
-  static func all(mitigationCount: Int) -> [NumericSetting] {
-    ArmSetting.all.flatMap(\.numbers) + (0..<mitigationCount).flatMap(MitigationSettings.numbers(at:))
-  }
+  /// The settings of an arm with one mitigation.
+  package static let all = ArmSetting.all.flatMap(\.numericSettings) + MitigationSettings.numericSettings(at: 0)
 
   init(_ name: String, _ property: ArmSetting.WritableProperty<Double>, in limits: ClosedRange<Double>) {
     self.init(
-      name: name, limits: limits, isInteger: false, value: { $0[keyPath: property] },
+      name: name, isInteger: false, read: { try $0.number(in: limits) },
+      rangeError: { limits.error(for: $0[keyPath: property], of: name) },
       apply: { $0[keyPath: property] = $1 })
   }
 
   init(_ name: String, _ property: ArmSetting.WritableProperty<Int>, in limits: ClosedRange<Int>) {
     self.init(
-      name: name, limits: Double(limits.lowerBound)...Double(limits.upperBound), isInteger: true,
-      value: { Double($0[keyPath: property]) }, apply: { $0[keyPath: property] = Int($1) })
+      name: name, isInteger: true, read: { Double(try $0.integer(in: limits)) },
+      rangeError: { limits.error(for: $0[keyPath: property], of: name) }, apply: { $0[keyPath: property] = Int($1) })
   }
 
   /// Looks up the numeric setting at a `SettingPath`; `nil` if there is none.
   init?(named name: String) {
     let path = SettingPath(name)
-    let candidates = path.index == 0 ? Self.all : MitigationSettings.numbers(at: path.index)
+    let candidates = path.index == 0 ? Self.all : MitigationSettings.numericSettings(at: path.index)
     guard let setting = candidates.first(where: { $0.name == path.withoutIndex }) else { return nil }
     self = setting
   }

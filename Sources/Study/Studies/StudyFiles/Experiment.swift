@@ -6,7 +6,7 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// The numbers of images. All trials of the experiment share these images.
   package var images: ImageCounts
 
-  /// The field `precision`.
+  /// The precision that the study file requests for frozen layers; see `usesBFloat16` for the resolved one.
   package var precision = Precision.auto
 
   /// Whether frozen layers compute in bfloat16, on every host. Fixed when the study begins.
@@ -21,22 +21,24 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// The validation accuracy below which models are excluded from comparisons.
   package var minValidationAccuracy: Double
 
-  /// The same for `EpochResult.selectionAccuracy`; `nil` for no minimum.
+  /// The `EpochResult.selectionAccuracy` below which models are excluded; `nil` for no minimum.
   package var minSelectionAccuracy: Double?
 
-  package var evaluation: EvaluationPlan
+  package var evaluation = EvaluationPlan.activationMaps
   package var arms: [Arm]
 
   package init(
     name: String, source: ImageSource, images: ImageCounts, trialsPerArm: Int, minValidationAccuracy: Double,
-    evaluation: EvaluationPlan = .activationMaps, arms: [Arm]
+    arms: [Arm]
   ) {
     self.name = name
     self.source = source
     self.images = images
-    self.evaluation = evaluation
     self.trialsPerArm = trialsPerArm
     self.minValidationAccuracy = minValidationAccuracy
     self.arms = arms
   }
+
+  /// The number of training images; in a cross-validation, that of the smallest fold.
+  var minTrainingImageCount: Int { source.foldCounts?.map(\.training).min() ?? images.training }
 }

@@ -29,9 +29,9 @@ extension Trial {
     let evaluation = experiment.evaluation
     let classCount = experiment.source.format.classes.count
     // The learning rate has its own check, since that of a linear probe is 0, which no study file can set.
-    var numbers = NumericSetting.all(mitigationCount: arm.mitigations.count)
-    numbers.removeAll { $0.name == ArmSetting.learningRateName }
-    var errors = numbers.map { number in number.value(arm).flatMap { number.limits.error(for: $0, of: number.name) } }
+    let settings = ArmSetting.all.filter { $0.name != ArmSetting.learningRateName }.flatMap(\.numericSettings)
+    let mitigationSettings = arm.mitigations.indices.flatMap(MitigationSettings.numericSettings(at:))
+    var errors = (settings + mitigationSettings).map { $0.rangeError(arm) }
     errors += [
       (0...StudyLimits.learningRate.upperBound).error(for: arm.learningRate, of: ArmSetting.learningRateName),
       (0...Study.maxTrials).error(for: number, of: "number"),
@@ -59,7 +59,9 @@ extension Trial {
       if let normalization = arm.inputNormalization, !normalization.isValid(channels: network.imageChannels) {
         return "preprocessing: expected a mean and a standard deviation per channel"
       }
-      return arm.networkError(in: network, of: experiment) ?? (arm.refit ? arm.refitError(on: experiment.source) : nil)
+      if let error = arm.networkError(in: network, for: experiment.source.format) { return error }
+      if arm.refit, let error = arm.refitError(on: experiment.source) { return error }
+      return experiment.evaluation.unsupportedMethod(of: network).map { "evaluation: \($0)" }
     } catch {
       return "model: \(error)"
     }
