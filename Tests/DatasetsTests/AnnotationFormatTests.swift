@@ -44,6 +44,20 @@ import Testing
       #expect(try folder.prepare("annotations: cvat.xml").mask("image0") == AnnotatedFolder.mask([(Self.lesion, 1)]))
       try folder.write(text.replacing("40,", with: "x,"), to: "cvat.xml")
       #expect(folder.message("annotations: cvat.xml")?.hasSuffix("`points`: expected a number, found `x`") == true)
+      try folder.write(text.replacing("40,", with: "nan,"), to: "cvat.xml")
+      #expect(folder.message("annotations: cvat.xml")?.hasSuffix("expected a number, found `nan`") == true)
+    }
+  }
+
+  @Test func `corner of a Label Studio polygon must be a pair`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try AnnotatedFolder(url)
+      let text = """
+        [{"data": {"image": "image0.jpg"}, "annotations": [{"result": [
+          {"value": {"points": [[50, 25], [80], [80, 75], [50, 75]], "polygonlabels": ["lesion"]}}]}]}]
+        """
+      try folder.write(text, to: "tasks.json")
+      #expect(folder.message("annotations: tasks.json")?.contains("expected pairs of x and y") == true)
     }
   }
 

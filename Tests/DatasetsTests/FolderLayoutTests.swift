@@ -1,6 +1,7 @@
 import Datasets
 import Foundation
 import Images
+import StudyTestKit
 import Testing
 
 @Suite struct FolderLayoutTests {
@@ -17,12 +18,24 @@ import Testing
     try folder.prepare("folder: .\n\(yaml)")
   }
 
+  @Test func `arrays of colors are recognized as masks`() throws {
+    let stems = (0..<12).map { "\($0.isMultiple(of: 2) ? "cat" : "dog")/\($0)" }
+    let colors = (0..<32 * 32).flatMap { pixel -> [UInt8] in pixel < 320 ? [255, 100, 0] : [0, 100, 200] }
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, stems.map { "\($0).png" })
+      for stem in stems {
+        try folder.write(NumPyWriter.npy(shape: [32, 32, 3], uint8: colors), to: "\(stem)_mask.npy")
+      }
+      #expect(try prepare(folder, "masks: none").labels.count == 12)
+    }
+  }
+
   @Test func `folders are classes, and other files are ignored`() throws {
     try inFolder(images(["10", "9/2023/May", "9"])) { folder in
       let otherFiles = [
         ".DS_Store", "9/Thumbs.db", "10/notes.txt", "10/._0.jpg", "__MACOSX/10/0.jpg", "empty/.keep",
         "heatsweep-explain/photos-baseline-00/0.png", "9/@eaDir/0.jpg/SYNOPHOTO_THUMB_M.jpg", "@Recycle/old/0.jpg",
-        "#recycle/0.jpg", "$RECYCLE.BIN/S-1-5-21/$R0.jpg", ".Trashes/501/0.jpg",
+        "#recycle/0.jpg", "$RECYCLE.BIN/S-1-5-21/$R0.jpg", ".Trashes/501/0.jpg", "heatsweep-audit-a-b/0.png",
       ]
       for file in otherFiles {
         try folder.write("no image", to: file)

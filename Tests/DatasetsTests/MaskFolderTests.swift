@@ -90,7 +90,7 @@ import Testing
       try FileManager.default.removeItem(at: url.appending(path: "export/labelmap.txt"))
       #expect(
         folder.message("masks: export\nirrelevant: [ruler]")?.hasPrefix(
-          "export: no `labelmap.txt` states the color of `ruler`.") == true)
+          "export: no `labelmap.txt` defines the color of `ruler`.") == true)
     }
   }
 

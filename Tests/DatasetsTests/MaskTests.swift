@@ -161,7 +161,7 @@ private struct MaskedFolder {
       let folder = try MaskedFolder(url, mask: gaze)
       let images = try folder.prepare("soft_masks: false").training
       #expect(images.maskWeights(of: 0) == images.mask(of: 0).map { $0 > 0 ? 1 : 0 })
-      #expect(folder.message("soft_masks: true\nrelevant: [255]")?.contains("are weights, and stand for no") == true)
+      #expect(folder.message("soft_masks: true\nrelevant: [255]")?.contains("are weights, and do not denote") == true)
     }
   }
 

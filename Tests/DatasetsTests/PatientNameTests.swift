@@ -34,7 +34,7 @@ import Testing
       let prepared = try folder.prepare("table: images.csv")
       #expect(Set(prepared.sets.all.patientNames) == Set((0..<12).map { "\($0)" }))
       #expect(Set(prepared.training.patientNames).isDisjoint(with: prepared.test.patientNames))
-      #expect(prepared.hasWarning("Names such as `0` and `000.0` are taken for one patient, in 12 cases"))
+      #expect(prepared.hasWarning("Names such as `0` and `000.0` are treated as one patient. This affects 12 patients"))
     }
   }
 

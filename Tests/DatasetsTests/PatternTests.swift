@@ -86,7 +86,7 @@ import Testing
       try set.writeImage(1, to: "Train/cover.png")
       let prepared = try set.folder.prepare(clinic)
       #expect(prepared.hasWarning("Left out images that have no row in the table: 1, such as `0200/0200_rest.png`"))
-      #expect(prepared.hasWarning("Of 1 patient, there are only masks."))
+      #expect(prepared.hasWarning("There are masks but no images for 1 patient."))
       #expect(prepared.hasWarning("Ignored images that match no pattern: 1, such as `cover.png`"))
       let cases = [
         ("_{view}.png", "_{view}.jpg", "`images`: `{patient}/{patient}_{view}.jpg` matches no file"),
@@ -329,7 +329,9 @@ import Testing
           #expect(image?.label == LesionFolder.label(number) && image?.mask == LesionFolder.mask(number))
         }
       }
-      #expect(set.folder.message(lines + "}")?.hasSuffix("names no column for a field of `images`") == true)
+      let withImageField = (lines + ", id: Source}").replacing("{id", with: "{image").replacing(" id:", with: " image:")
+      #expect(try set.folder.prepare(withImageField).byName.values.allSatisfy { $0.mask != nil })
+      #expect(set.folder.message(lines + "}")?.hasSuffix("specifies no column for a field of `images`") == true)
     }
   }
 

@@ -51,8 +51,8 @@ private func expectLesions(
       let united = zip(LesionFolder.mask(0), LesionFolder.mask(11)).map { max($0, $1) }
       #expect(prepared.byName["benign/images/benign (100).png"]?.mask == united)
       #expect(prepared.byName.count == 12)
-      #expect(prepared.hasWarning("Several masks of an image are merged, in 1 case."))
-      #expect(prepared.hasWarning("Ignored masks that belong to no single image: 1"))
+      #expect(prepared.hasWarning("Several masks of an image are merged, for 1 image."))
+      #expect(prepared.hasWarning("Ignored masks that match no image, or several: 1"))
     }
   }
 
@@ -289,7 +289,7 @@ private func expectLesions(
       try set.writeTable(header: "scan,Edema,Mass", row: "N.png,D,1", to: "findings.csv")
       let expected = """
         set/findings.csv line 3: the image has the labels `Edema` and `Mass`, but several labels per image are not \
-        supported. To train one label against its absence, name its column: `columns: {label: Edema}`
+        supported. To train a binary classifier for one label, name its column: `columns: {label: Edema}`
         """
       #expect(set.folder.message("table: findings.csv\ncolumns: {image: scan}") == String(expected.dropFirst(4)))
       #expect(try DatasetSurvey(folder: set.url.path).notes.contains { $0.contains("from the column `Edema`") })

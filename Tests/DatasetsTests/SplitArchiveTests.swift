@@ -1,3 +1,4 @@
+import DatasetSources
 import Datasets
 import Foundation
 import Images
@@ -14,6 +15,21 @@ import Testing
       arrays.append(("\(split)_labels", NumPyWriter.npy(shape: [8, 1], uint8: (0..<8).map { $0 % 2 })))
     }
     try NumPyWriter.npz(arrays).write(to: folder.appending(path: "medmnist.npz"))
+  }
+
+  @Test func `patient names are merged across splits`() throws {
+    try inTemporaryDirectory { folder in
+      let arrays = [("train", "P007"), ("test", "p007")].flatMap { split, patient in
+        [
+          (name: "\(split)_images", npy: NumPyWriter.npy(shape: [1, 28, 28], uint8: speckles(28 * 28))),
+          (name: "\(split)_labels", npy: NumPyWriter.npy(shape: [1], uint8: [0])),
+          (name: "\(split)_patients", npy: NumPyWriter.npy(shape: [1], type: "|S4", Data(patient.utf8))),
+        ]
+      }
+      try NumPyWriter.npz(arrays).write(to: folder.appending(path: "a.npz"))
+      let manifest = try settings("npz: a.npz", in: folder).labeledImages(patients: [])
+      #expect(manifest.entries.map(\.patient) == [.named("P007"), .named("P007")])
+    }
   }
 
   @Test func `arrays of each split are read`() throws {

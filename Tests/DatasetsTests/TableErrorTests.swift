@@ -98,11 +98,11 @@ private struct TableFolder {
         (
           changed("i1.npy", to: "i0.npy"),
           "images.csv line 3: `i0.npy` is already listed in line 2 with another `label`, but several labels per image "
-            + "are not supported. To train one label against its absence, set `single_label: b`"
+            + "are not supported. To train a binary classifier for one label, set `single_label: b`"
         ),
         (
           changed("m1.npy", to: "i1.npy"),
-          "images.csv line 3: column `mask`: expected another file than the image, found `i1.npy`"
+          "images.csv line 3: column `mask`: expected a file other than the image, found `i1.npy`"
         ),
         (
           changed("i2.npy", to: "./i0.npy"),
@@ -231,8 +231,8 @@ private struct TableFolder {
       for (list, first) in [("a|b", "a"), ("b | c", "b"), ("a;b", "a")] {
         let expected = """
           images.csv line 7: the label `\(list)` lists several classes, but several labels per image are not \
-          supported. To train one label against its absence, set `single_label: \(first)`. To keep only images with a \
-          single class, list the classes, such as `classes: [a, b]`
+          supported. To train a binary classifier for one label, set `single_label: \(first)`. To keep only images \
+          with a single class, list the classes, such as `classes: [a, b]`
           """
         #expect(folder.message(changed("i5.npy,b", to: "i5.npy,\(list)")) == expected)
       }

@@ -56,7 +56,7 @@ import Testing
         folder.message("table: images.csv")
           == """
           images.csv line 4: column `image`: 2 files match `c`, such as `part_1/c.jpg` and `part_3/c.png`. Set `root` \
-          to the folder with the right files, beside `table` in `data` or `external` of a study file
+          to the folder with the right files, next to `table` in `data` or `external` of a study file
           """)
       try folder.write(table("image,label", ["E.png"]), to: "images.csv")
       #expect(folder.message("table: images.csv") == "images.csv line 2: column `image`: file not found: `E.png`")
@@ -118,7 +118,9 @@ import Testing
       #expect(prepared.training.format.groups == ["left", "right"])
       #expect(
         folder.message("table: images.csv\ncolumns: {image: files, label: kind}")
-          == "images.csv: no column `files`, which `columns` names; the table has `file`, `kind`, `group`, `image`")
+          == "images.csv: no column `files`, which is specified in `columns`; "
+          + "the table has `file`, `kind`, `group`, `image`"
+      )
       for number in [Int.min, 0, 5] {
         let message = folder.message("table: images.csv\ncolumns: {image: \(number), label: kind}")
         #expect(message?.hasPrefix("images.csv: no column `\(number)`") == true)
@@ -194,6 +196,14 @@ import Testing
       #expect(
         folder.message("table: images.csv\nlabel_threshold: 0.5")
           == "images.csv line 4: column `label`: expected a number, as `label_threshold` is set, found `high`")
+    }
+  }
+
+  @Test func `threshold leaves out a folder whose name is a missing value`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try ImageFolder(url, (0..<12).map { "\($0 % 2)/\($0).png" } + ["NA/12.png"])
+      let prepared = try folder.prepare("images: \"{label}/*\"\nlabel_threshold: 0.5")
+      #expect(prepared.hasWarning("Left out 1 image without a label, such as `NA/12.png`."))
     }
   }
 

@@ -105,7 +105,7 @@ import Testing
         (0..<32 * 40).map { sets[split].classIndices[index] == 0 && Self.isMarked($0) }
       }
 
-      let files = try #require(try DatasetLister(settings: dataset.settings).imageFiles())
+      let files = try #require(try dataset.settings.imageFiles())
       let output = folder.appending(path: Self.output)
       let maskFiles = MaskFiles(of: .irrelevant, directory: output, sets: sets, files: files)
       let (written, markedCount) = try maskFiles.write(region: region)

@@ -25,11 +25,11 @@ package enum ClassName {
     let others = classes.filter { !omitted.contains($0) }
     guard allowedCount.contains(others.count) else { return "" }
     let pronoun = classes.count - others.count == 1 ? "it" : "them"
-    return ". To leave \(pronoun) out, set \(setting(others)) in `data`"
+    return ". To leave \(pronoun) out, set \(yamlLine(others)) in `data`"
   }
 
   /// Returns the line of a study file that selects some classes, for messages.
-  static func setting(_ classes: some Sequence<String>) -> String {
+  static func yamlLine(_ classes: some Sequence<String>) -> String {
     "`classes: [\(classes.map(YAMLText.scalar).joined(separator: ", "))]`"
   }
 

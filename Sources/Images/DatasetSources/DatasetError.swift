@@ -13,7 +13,7 @@ package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible,
   /// with a defect, reading continues, and the image is added to the `UnusableFiles`.
   package private(set) var defect: FileDefect?
 
-  /// Whether the problem is that the layout defines no classes, so that another layout may still fit the files.
+  /// Whether the problem is that the layout yields no labels, so that another layout may still fit the files.
   package let lacksClasses: Bool
 
   /// Further lines, such as the layout that was inferred for a folder.
@@ -59,7 +59,7 @@ package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible,
       }
   }
 
-  /// Returns a copy of the error that concerns only one image.
+  /// Returns a copy of the error that concerns only one image, which can therefore be skipped.
   package func caused(by defect: FileDefect) -> DatasetError {
     var error = self
     error.defect = defect

@@ -6,14 +6,14 @@ struct DatasetFolder {
   private let resolvedPath: String
 
   /// Whether links and paths may lead outside. A folder that the user has named in the study file is trusted.
-  let followsLinks: Bool
+  let allowsOutsidePaths: Bool
 
   /// The text that is appended to errors about files outside the folder.
   private let advice: String
 
-  init(_ url: URL, followsLinks: Bool = false, advice: String? = nil) {
+  init(_ url: URL, allowsOutsidePaths: Bool = false, advice: String? = nil) {
     self.url = url
-    self.followsLinks = followsLinks
+    self.allowsOutsidePaths = allowsOutsidePaths
     self.advice = advice.map { ". \($0)" } ?? ""
     resolvedPath = Self.resolve(url.path) ?? url.path
   }
@@ -41,13 +41,13 @@ struct DatasetFolder {
     let relativePath = relativePath(path)
     let isAbsolute = relativePath.hasPrefix("/")
     let isInside = !isAbsolute && !relativePath.split(separator: "/").contains("..")
-    guard !relativePath.isEmpty, !path.utf8.contains(0), isInside || followsLinks else {
+    guard !relativePath.isEmpty, !path.utf8.contains(0), isInside || allowsOutsidePaths else {
       throw DatasetError(
         location, "expected a relative path inside the dataset's folder, without `..`, found \(quoted(path))\(advice)")
     }
     let file = self.url(of: path).standardizedFileURL
     guard let realPath = Self.resolve(file.path) else { return nil }
-    guard followsLinks || realPath.withTrailingSlash.hasPrefix(resolvedPath.withTrailingSlash) else {
+    guard allowsOutsidePaths || realPath.withTrailingSlash.hasPrefix(resolvedPath.withTrailingSlash) else {
       throw DatasetError(location, "the link \(quoted(path)) leads outside the dataset's folder\(advice)")
     }
     // Reading a pipe or a device might never end.

@@ -15,17 +15,17 @@ extension DatasetManifest {
   mutating func assignMissingSplits() {
     let defined = Set(entries.compactMap(\.split))
     let missing = DatasetSplit.allCases.filter { !defined.contains($0) }
-    // Without training images, the dataset is rejected later rather than split in another way.
+    // Without training images, the dataset is not split again; validation rejects it later.
     guard !missing.isEmpty, defined != [.validation, .test] else { return }
     guard missing.count == 1 else {
       entries.set(\.split, to: nil)
       randomSplits = DatasetSplit.allCases
       return
     }
-    let donor: DatasetSplit = missing == [.test] ? .validation : .training
-    entries.set(\.split, to: nil) { $0.split == donor }
-    randomSplits = [donor] + missing
-    notes.append("The dataset has no \(missing[0].rawValue) images: they are taken from the \(donor.rawValue) images.")
+    let source: DatasetSplit = missing == [.test] ? .validation : .training
+    entries.set(\.split, to: nil) { $0.split == source }
+    randomSplits = [source] + missing
+    notes.append("The dataset has no \(missing[0].rawValue) images: they are taken from the \(source.rawValue) images.")
   }
 
   /// Splits the training and validation images again if the latter lack a class. The test images never change, since
@@ -81,6 +81,6 @@ extension DatasetManifest {
     let count = splits.values.count { $0.count > 1 }
     guard count > 0 else { return }
     let copies = "Augmented copies of \(count.counted("photograph"))"
-    notes.append("\(copies) are in several splits, as their names show: the splits are not independent.")
+    notes.append("\(copies) are in several splits, according to their file names: the splits are not independent.")
   }
 }

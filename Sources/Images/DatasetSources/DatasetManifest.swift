@@ -17,7 +17,6 @@ package struct DatasetManifest {
   /// The column of a table that probably contains the patient, although the study file does not select it.
   package var suspectedPatientColumn: String?
 
-  /// The names of the metadata columns.
   package var columnNames = ColumnNames()
 
   /// Remarks for the user, such as files that were ignored.
@@ -35,8 +34,6 @@ package struct DatasetManifest {
   /// The images that are known to be unusable before their pixels are read, and have no entry. A file that is missing,
   /// damaged or of an unknown format can also get a normal entry, and is then reported when it is read.
   package var unusableFiles: [UnusableFile] = []
-
-  var hasMasks: Bool { entries.contains { $0.mask != nil } }
 
   var hasLabelColumn: Bool { !labelSpellings.isEmpty }
 

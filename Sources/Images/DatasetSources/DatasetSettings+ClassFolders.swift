@@ -11,8 +11,7 @@ extension DatasetSettings {
     }
     let names = Set(entries.map(\.label))
     guard names.count > 1 else {
-      let advice =
-        entries.contains { $0.mask != nil } ? " (if the masks are a class, list all classes in `classes`)" : ""
+      let advice = entries.hasMasks ? " (if the masks are a class, list all classes in `classes`)" : ""
       throw layout.classFolderError(found: names.first.map { "only \(quoted($0))\(advice)" } ?? "no images")
     }
     if let problem = Self.problem(withClassFolders: names, of: entries) {
@@ -21,7 +20,7 @@ extension DatasetSettings {
     }
     let series = entries.filter { $0.pixels.isVolume && $0.name.split(separator: "/").last == $0.label[...] }
     guard let name = series.map(\.name).min() else { return }
-    // Only if all folders are series can they be patients, whose classes may be in a table.
+    // If every folder is a series, the folders may be patients, and a table may have the labels.
     throw DatasetError(
       layout.root,
       """
@@ -36,16 +35,16 @@ extension DatasetSettings {
     let arePatientIDs = hasFewImages && names.allSatisfy(PatientWords.isPatient)
     // Names such as `TCGA_4941_19960909` identify examinations. For volumes, a single number suffices.
     let minNumbers = entries.contains(where: \.pixels.isVolume) ? 1 : 2
-    let areStudyIDs =
-      names.count > FieldValues.maxNumberedClasses && names.allSatisfy { $0.split { !$0.isNumber }.count >= minNumbers }
-    if arePatientIDs || areStudyIDs || names.allSatisfy(PatientWords.hasIDPrefix) {
+    let areExaminationIDs =
+      names.count > FieldValues.maxNumericClasses && names.allSatisfy { $0.split { !$0.isNumber }.count >= minNumbers }
+    if arePatientIDs || areExaminationIDs || names.allSatisfy(PatientWords.hasKeywordBeforeNumber) {
       return "the folders, such as \(quoted(names.min() ?? "")), seem to be patients or series, not classes"
     }
     let subfolders = Self.subfolders(of: entries)
     for name in names.sorted() {
       let isMaskFolder = name.lowercased().hasPrefix("mask") || ImagePath.annotationFolders.contains(name.lowercased())
-      let repeatsClasses = !subfolders[name, default: []].subtracting([name]).isDisjoint(with: names)
-      if ImagePath.imageFolders.contains(name.lowercased()) || (isMaskFolder && repeatsClasses) {
+      let containsClassFolders = !subfolders[name, default: []].subtracting([name]).isDisjoint(with: names)
+      if ImagePath.imageFolders.contains(name.lowercased()) || (isMaskFolder && containsClassFolders) {
         return "the folder \(quoted(name)) is named after a type of files, not a class"
       }
     }

@@ -10,8 +10,8 @@ extension DatasetSettings {
     let labels = Set(manifest.entries.map(\.label))
     if classes == nil {
       try checkClassFolders(manifest)
-      try rejectLists(labels, manifest)
-      try rejectSpellings(labels)
+      try rejectMultiLabels(labels, manifest)
+      try rejectNearDuplicates(labels)
       if manifest.hasLabelColumn { try rejectContinuous(labels) }
     }
     let available = manifest.classOrder.map { $0.filter(labels.contains) } ?? ClassName.sorted(labels)
@@ -42,7 +42,7 @@ extension DatasetSettings {
   }
 
   /// Rejects different spellings of a class, such as `cat` and `Cat` or `1` and `1.0`, which would be two classes.
-  private func rejectSpellings(_ labels: Set<String>) throws {
+  private func rejectNearDuplicates(_ labels: Set<String>) throws {
     let spellings = Dictionary(grouping: labels.sorted()) { label in
       let words = label.lowercased().split { $0.isWhitespace || $0 == "_" || $0 == "-" }.joined(separator: " ")
       return decimalNumber(label).map { "\($0)" } ?? words
@@ -51,11 +51,11 @@ extension DatasetSettings {
     guard let first = groups.first else { return }
     let others = groups.dropFirst().map { "; so are \($0)" }.joined()
     throw classError(
-      "\(first) are probably the same class\(others). Write each class in one way, or list all in `classes`")
+      "\(first) are probably the same class\(others). Spell each class consistently, or list all in `classes`")
   }
 
   /// Rejects labels that list several classes, such as `Effusion|Infiltration`: each combination would become a class.
-  private func rejectLists(_ labels: Set<String>, _ manifest: DatasetManifest) throws {
+  private func rejectMultiLabels(_ labels: Set<String>, _ manifest: DatasetManifest) throws {
     func isList(_ label: String) -> Bool {
       MultiLabel.separators.contains { separator in
         let parts = label.split(separator: separator).map(trimmed)
@@ -75,7 +75,7 @@ extension DatasetSettings {
       entry.location,
       """
       the label \(quoted(entry.label)) lists several classes, but \(MultiLabel.problem). \(advice)To keep only \
-      images with a single class, list the classes, such as \(ClassName.setting(classes))
+      images with a single class, list the classes, such as \(ClassName.yamlLine(classes))
       """)
   }
 

@@ -31,7 +31,7 @@ extension DatasetSettings {
     FieldDefinition(
       "counterexamples",
       """
-      A folder with at least 3 further images per class in which a shortcut is absent or misleads, for \
+      A folder with at least 3 additional images per class in which a shortcut is absent or misleads, for \
       [`last_layer_retraining`](counterexamples.md). They are in the group `counterexamples` and all others in \
       `original`, so that the dataset can have no other groups.
       """),
@@ -41,7 +41,7 @@ extension DatasetSettings {
       "irrelevant_boxes",
       """
       `[left, top, right, bottom]` in pixels of the files, or a list of boxes: irrelevant in every image, such \
-      as a timestamp. If no image has a mask, the rest of each image is relevant. If some have masks of objects, the \
+      as a timestamp. If no image has a mask, the rest of each image is relevant. If some have object masks, the \
       others remain without a mask.
       """),
     FieldDefinition(
@@ -123,7 +123,7 @@ extension DatasetSettings {
       `{training: 0.7, validation: 0.15, test: 0.15}` by default: a random split by patient, stratified by class. If \
       the dataset defines splits, missing validation images are taken from the training images, and missing test \
       images from the validation images. Or `{folds: 10}` for a [cross-validation](testing.md#cross-validation), or \
-      `{folds: site}` to test each [site](testing.md#sites) by models that have not seen it.
+      `{folds: site}` to test each [site](testing.md#sites) with models that have not seen it.
       """),
     FieldDefinition(
       "balance",

@@ -2,7 +2,6 @@ import Documents
 import Foundation
 import Images
 
-/// Reads the field `data`.
 extension DatasetSettings {
   /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.
   package init(_ field: DocumentField, directory: URL?) throws {

@@ -1,3 +1,4 @@
+import Files
 import Images
 
 /// The `data` field of a study file: how to read and prepare a custom dataset. It is stored with studies and models,
@@ -90,6 +91,23 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     settings.group = nil
     settings.dismissedColumns = []
     return settings
+  }
+
+  /// The reason why pixels cannot be prepared with these settings; `nil` if they can. Settings that are decoded from
+  /// a model file bypass the parser of study files, so their ranges are checked here.
+  package var preparationError: String? {
+    let sides = 1...PixelSize.maxSourceSide
+    var errors = [
+      spacing.flatMap { Self.allowedSpacings.error(for: $0, of: "spacing") },
+      maxResolution.flatMap { sides.error(for: $0, of: "max_resolution") },
+      intensities?.rejectionReason, ctWindow?.rejectionReason,
+    ]
+    for (field, size) in [("size", size), ("crop", crop?.size)] {
+      guard let size else { continue }
+      errors += [size.rows, size.columns].map { sides.error(for: $0, of: field) }
+    }
+    errors += irrelevantBoxes.filter { !$0.isValid }.map { "irrelevant_boxes: invalid box \($0.edges)" }
+    return errors.firstError
   }
 }
 

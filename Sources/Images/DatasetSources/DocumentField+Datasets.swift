@@ -32,6 +32,27 @@ extension DocumentField {
     guard let items = try? items(expected: expected), items.count == 2 else { throw error(expected: expected) }
     return (items[0], items[1])
   }
+
+  /// Whether the value is a path with fields or `*`. Without quotation marks, YAML reads `{id}` as a mapping.
+  package var isPattern: Bool { node.text?.contains(where: "{*".contains) ?? (node.fields != nil) }
+
+  /// Parses a pattern, or a list of patterns.
+  func patterns() throws -> [WildcardPattern] {
+    guard node.list?.isEmpty == false else { return [try pattern()] }
+    return try items(expected: "patterns").map { try $0.pattern() }
+  }
+
+  func pattern() throws -> WildcardPattern {
+    let text = try nonEmptyText(expected: #"a pattern of paths in quotation marks, such as "{label}/*.png""#)
+    do {
+      return try WildcardPattern(text)
+    } catch {
+      throw self.error(error.description)
+    }
+  }
+
+  /// Whether this value of the field `masks` is the path of a folder.
+  var isMaskFolder: Bool { !isPattern && node.text.flatMap(MaskSearch.init) == nil }
 }
 
 extension DocumentFields {

@@ -8,7 +8,8 @@ package struct FileTree {
   /// The lowercase name prefixes of heatsweep's output folders, and of folders in which systems and
   /// network drives keep thumbnails, old versions and deleted files.
   private static let ignoredFolders = [
-    "heatsweep-data-", "heatsweep-explain", "heatsweep-images-", "heatsweep-masks-", "heatsweep-output",
+    "heatsweep-audit-", "heatsweep-data-", "heatsweep-explain", "heatsweep-images-", "heatsweep-masks-",
+    "heatsweep-output",
     "heatsweep-shortcuts-", "__macosx", "@eadir", "@recently-snapshot", "@recycle", "#recycle", "#snapshot",
     "$recycle.bin", "lost+found", "system volume information",
   ]

@@ -7,11 +7,9 @@ package final class ImageArray: Sendable, Hashable {
   /// The file, and the array in it, for errors.
   package let location: String
 
-  package let count: Int
-  package let channels: Int
-  package let size: PixelSize
-
-  package var isUInt8: Bool { array.isUInt8 }
+  package var count: Int { array.shape[0] }
+  package var channels: Int { array.shape.count == 4 ? array.shape[3] : 1 }
+  package var size: PixelSize { PixelSize(rows: array.shape[1], columns: array.shape[2]) }
 
   /// - Parameter allowsColor: whether three channels are valid, too.
   package init(_ array: NumPyArray, location: String, allowsColor: Bool) throws {
@@ -33,9 +31,6 @@ package final class ImageArray: Sendable, Hashable {
     }
     self.array = array
     self.location = location
-    count = shape[0]
-    channels = shape.count == 4 ? shape[3] : 1
-    size = PixelSize(rows: shape[1], columns: shape[2])
   }
 
   package static func description(of shape: [Int]) -> String {

@@ -23,6 +23,7 @@ package struct LabelSpelling: Codable, Sendable, Equatable {
   /// The number of images or volumes with this label.
   package let count: Int
 
+  /// The way in which the label is interpreted. The name of the property is part of the stored format.
   package let fate: Outcome
 
   /// Counts the texts in the label column.
@@ -33,7 +34,7 @@ package struct LabelSpelling: Codable, Sendable, Equatable {
       return classes?.contains(label) == false ? .unlisted : .className(label)
     }
 
-    let entriesByText = Dictionary(grouping: entries, by: \.labelSpelling)
+    let entriesByText = Dictionary(grouping: entries, by: \.rawLabel)
     return ClassName.sorted(Set(entriesByText.keys.compactMap(\.self))).flatMap { text in
       let groups = Dictionary(grouping: entriesByText[text, default: []]) { outcome(of: $0.label) }
       return groups.map { LabelSpelling(text: text, count: $1.count, fate: $0) }.sorted { $0.fate < $1.fate }
@@ -50,8 +51,8 @@ package struct LabelSpelling: Codable, Sendable, Equatable {
 
   private static func uncertainWarning(_ classes: [String], _ missing: [String]) -> String? {
     guard let uncertain = missing.first(where: { decimalNumber($0) == -1 }) else { return nil }
-    let setting = ClassName.setting([uncertain] + classes)
-    return "The label -1 beside 0 and 1 commonly means uncertain, and is left out. If it is a class, set \(setting)."
+    let hint = "If it is a class, set \(ClassName.yamlLine([uncertain] + classes))"
+    return "The label -1, together with 0 and 1, commonly means uncertain, and is left out. \(hint)."
   }
 
   private static func emptyWarning(_ classes: [String], _ missing: [String]) -> String? {
@@ -59,7 +60,7 @@ package struct LabelSpelling: Codable, Sendable, Equatable {
       let positive = classes.first(where: { decimalNumber($0) == 1 })
     else { return nil }
     return """
-      Empty labels are left out. In tables of findings, as in CheXpert, they commonly mean that there is none. To \
+      Empty labels are left out. In datasets such as CheXpert, they commonly mean that the finding is absent. To \
       count all labels except 1 as negative, set `single_label: \(YAMLText.scalar(positive))`.
       """
   }
@@ -74,7 +75,7 @@ package struct LabelSpelling: Codable, Sendable, Equatable {
     guard let first = placeholders.first, others.count > 1 else { return nil }
     return """
       The label \(quoted(first)) is a class, but commonly means that the class is not known. To leave it out, set \
-      \(ClassName.setting(others)).
+      \(ClassName.yamlLine(others)).
       """
   }
 }

@@ -1,3 +1,4 @@
+import Documents
 import Images
 
 /// An image of a dataset, or a volume whose slices are images.
@@ -24,11 +25,11 @@ package struct ManifestEntry {
   /// The hospital or other source of the image; `nil` if it is unknown.
   package var site: String?
 
-  /// The text for each of `ColumnNames.others`, not trimmed; empty if the image has none.
+  /// The untrimmed values of the additional columns in `ColumnNames.others`; empty if the image has none.
   package var cells: [String] = []
 
   /// The raw text in the label column; `nil` if it is not from a table.
-  var labelSpelling: String?
+  var rawLabel: String?
 
   /// The file, line or entry that lists the image, for errors.
   package var location: String
@@ -40,6 +41,8 @@ package struct ManifestEntry {
 }
 
 extension [ManifestEntry] {
+  var hasMasks: Bool { contains { $0.mask != nil } }
+
   /// Sets a property of the entries that meet a condition.
   mutating func set<Value>(
     _ property: WritableKeyPath<Element, Value>, to value: Value, where condition: (Element) -> Bool = { _ in true }
@@ -47,5 +50,30 @@ extension [ManifestEntry] {
     for index in indices where condition(self[index]) {
       self[index][keyPath: property] = value
     }
+  }
+
+  /// Merges patients whose names differ only in case or zero padding, and clears names that stand for missing values.
+  /// - Returns: a note for the user if any names were merged.
+  package mutating func mergePatients() -> [ManifestNote] {
+    var firstNames: [String: String] = [:]
+    var renamed: [(name: String, first: String)] = []
+    for index in indices {
+      guard case .named(let name) = self[index].patient else { continue }
+      guard let spelling = Spelling.normalizedPatient(name) else {
+        self[index].patient = .unknown(file: self[index].name)
+        continue
+      }
+      let first = firstNames[spelling] ?? name
+      firstNames[spelling] = first
+      self[index].patient = .named(first)
+      if first != name { renamed.append((name, first)) }
+    }
+    guard let example = renamed.first else { return [] }
+    let count = Set(renamed.map(\.first)).count
+    let text = """
+      Names such as \(quoted(example.first)) and \(quoted(example.name)) are treated as one patient. This affects \
+      \(count.counted("patient")). If they are different people, give them names that differ in more than case or zeros.
+      """
+    return [ManifestNote(text, kind: .mergedPatients)]
   }
 }

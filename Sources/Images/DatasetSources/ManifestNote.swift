@@ -1,11 +1,11 @@
 import Documents
 
 /// A remark for the user about the files of a dataset, as one or more sentences.
-package struct ManifestNote: Sendable, ExpressibleByStringInterpolation {
+package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolation {
   package enum Kind: Sendable {
     case remark
 
-    /// Images are left out. Results on these files must mention that.
+    /// Images are left out. `test` and `predict` show such notes with their results.
     case omission
 
     /// Rows of a table are left out because their images do not exist.
@@ -29,15 +29,11 @@ package struct ManifestNote: Sendable, ExpressibleByStringInterpolation {
   package init(stringLiteral text: String) {
     self.init(text)
   }
-
-  package static func omission(_ text: String) -> ManifestNote {
-    ManifestNote(text, kind: .omission)
-  }
 }
 
 extension [ManifestNote] {
   /// Appends a note with the number of files and the first name, unless there are no files.
-  mutating func add(_ text: String, _ names: [String], kind: ManifestNote.Kind = .omission) {
+  package mutating func add(_ text: String, _ names: [String], kind: ManifestNote.Kind = .omission) {
     guard let first = names.first else { return }
     append(ManifestNote("\(text): \(names.count), such as \(quoted(first)).", kind: kind))
   }

@@ -7,7 +7,7 @@ extension MaskValues {
     areSoft = try fields["soft_masks"]?.bool()
     if areSoft == true {
       let regionFields = ["relevant", "irrelevant", "regions", "annotations", "acdc"]
-      try fields.reject(regionFields, "the values of `soft_masks` are weights, and stand for no regions")
+      try fields.reject(regionFields, "the values of `soft_masks` are weights, and do not denote regions")
     }
     var parser = MaskValueParser(fields)
     if let field = fields["irrelevant"] {
@@ -20,9 +20,8 @@ extension MaskValues {
     if let field = fields["relevant"] { relevant = try parser.values(field) }
     if let field = fields["regions"] { try readRegions(field, with: &parser) }
     labels = parser.labels
-    let counts = Dictionary(grouping: assignedValues, by: \.self).mapValues(\.count)
     guard let field = fields["regions"] ?? fields["relevant"],
-      let duplicate = assignedValues.first(where: { counts[$0] != 1 })
+      let duplicate = assignedValues.first(where: { value in assignedValues.count { $0 == value } > 1 })
     else { return }
     let subject = name(of: duplicate).map(quoted) ?? "mask value \(duplicate)"
     throw field.error("\(subject) is in two regions")

@@ -14,7 +14,7 @@ package struct MaskValues: Codable, Sendable, Equatable {
   /// The values of each `Region.named` except `marker`, by its name.
   package var valuesByRegionName: [String: [UInt8]] = [:]
 
-  /// The values of `Region.marker`.
+  /// The values of the irrelevant region, `Region.marker`.
   package var marker: [UInt8] = []
 
   /// Whether masks mark only what models should ignore, with the values in `marker`, and everything else is relevant.

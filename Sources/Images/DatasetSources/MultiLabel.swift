@@ -5,12 +5,11 @@ enum MultiLabel {
   /// The characters between the labels in a cell, as in `Effusion|Infiltration`.
   static let separators: [Character] = ["|", ";", ","]
 
-  /// The description of the problem in errors.
   static let problem = "several labels per image are not supported"
 
   /// Returns a hint on how to train one label against the rest.
   static func advice(label: String) -> String {
-    "To train one label against its absence, set `single_label: \(YAMLText.scalar(label))`"
+    "To train a binary classifier for one label, set `single_label: \(YAMLText.scalar(label))`"
   }
 
   static func labels(in cell: String) -> [String] {
@@ -26,19 +25,16 @@ enum MultiLabel {
   static func rejectColumns(of table: CSVTable) throws {
     // In tables such as CheXpert's, -1 and empty cells stand for unknown findings.
     let columns = table.columns.indices.filter { column in
-      table.rows.allSatisfy { row in
-        let cell = trimmed(row.cells[column])
-        return cell.isEmpty || decimalNumber(cell).map([-1.0, 0, 1].contains) == true
-      }
+      table.rows.allSatisfy { trimmed($0.cells[column]).isEmpty || [-1, 0, 1].contains($0.number(at: column)) }
     }
     for row in table.rows {
-      let names = columns.filter { decimalNumber(trimmed(row.cells[$0])) == 1 }.map { table.columns[$0] }
+      let names = columns.filter { row.number(at: $0) == 1 }.map { table.columns[$0] }
       guard names.count > 1 else { continue }
       throw DatasetError(
         "\(table.file) line \(row.line)",
         """
-        the image has the labels \(quoted(names[0])) and \(quoted(names[1])), but \(problem). To train one label \
-        against its absence, name its column: `columns: {label: \(YAMLText.scalar(names[0]))}`
+        the image has the labels \(quoted(names[0])) and \(quoted(names[1])), but \(problem). To train a binary \
+        classifier for one label, name its column: `columns: {label: \(YAMLText.scalar(names[0]))}`
         """)
     }
   }

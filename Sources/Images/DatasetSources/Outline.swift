@@ -22,6 +22,14 @@ package enum Outline: Hashable, Sendable {
     return stride(from: 0, to: coordinates.count, by: 2).map { Point(x: coordinates[$0], y: coordinates[$0 + 1]) }
   }
 
+  /// Returns the corners of a polygon, from a pair of x and y for each.
+  static func points(pairs: [[Double]], location: String) throws -> [Point] {
+    if let invalid = pairs.first(where: { $0.count != 2 }) {
+      throw DatasetError(location, expected: "pairs of x and y", found: "\(invalid.count) numbers")
+    }
+    return pairs.map { Point(x: $0[0], y: $0[1]) }
+  }
+
   /// - Parameters:
   ///   - degrees: the clockwise rotation.
   ///   - center: the center of the rotation; `nil` for the center of the rectangle.

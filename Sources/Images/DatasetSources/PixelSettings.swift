@@ -1,4 +1,5 @@
 import Documents
+import Files
 
 package struct PixelSize: Codable, Sendable, Hashable, CustomStringConvertible {
   package var rows: Int
@@ -28,7 +29,7 @@ package struct PixelSize: Codable, Sendable, Hashable, CustomStringConvertible {
   package static let maxSourceSide = 16_384
 
   /// The maximum number of rows or columns in a file, as in JPEG files. Panoramas are reduced while they are decoded.
-  package static let maxFileSide = 65_535
+  package static let maxEncodedSide = 65_535
 
   package var isAllowed: Bool { Self.allowedSides.contains(rows) && Self.allowedSides.contains(columns) }
 
@@ -39,7 +40,7 @@ package struct PixelSize: Codable, Sendable, Hashable, CustomStringConvertible {
 
   /// Creates the size that annotations declare for an image. Fails if it is missing or invalid; some tools write 0.
   init?(declaredHeight height: Double?, width: Double?) {
-    let validSides = 1...Double(Self.maxFileSide)
+    let validSides = 1...Double(Self.maxEncodedSide)
     guard let height, let width, validSides.contains(height), validSides.contains(width), height * width <= 0x1p30
     else { return nil }
     self.init(rows: Int(height), columns: Int(width))
@@ -56,13 +57,11 @@ package struct PixelSize: Codable, Sendable, Hashable, CustomStringConvertible {
     return PixelSize(rows: scaled(rows), columns: scaled(columns))
   }
 
-  /// The size with rows and columns exchanged.
   package var transposed: PixelSize { PixelSize(rows: columns, columns: rows) }
 }
 
 /// A window that is cropped from images. Pixels outside an image are black.
 package struct Crop: Codable, Sendable, Equatable {
-  /// The center of the window.
   package enum Center: String, Codable, Sendable, CaseIterable {
     /// The bounding box of the relevant region, over all slices of a volume. Test images then need a mask too.
     case mask
@@ -130,6 +129,18 @@ package enum IntensityScaling: Codable, Sendable, Equatable {
     }
     return bounds
   }
+
+  var rejectionReason: String? {
+    func error(_ low: Double, _ high: Double, in range: ClosedRange<Double>) -> String? {
+      range.error(for: low, of: "intensities") ?? (low...range.upperBound).error(for: high, of: "intensities")
+    }
+
+    return switch self {
+    case .full: nil
+    case .percentiles(let low, let high): error(low, high, in: Self.allowedPercentiles)
+    case .range(let low, let high): error(low, high, in: Self.allowedIntensities)
+    }
+  }
 }
 
 /// A box in pixels of an image. It covers the columns `left..<right` and the rows `top..<bottom`.
@@ -146,17 +157,17 @@ package struct PixelBox: Codable, Sendable, Equatable {
     self.bottom = bottom
   }
 
-  var sides: [Int] { [left, top, right, bottom] }
+  var edges: [Int] { [left, top, right, bottom] }
 
-  var isValid: Bool { sides.allSatisfy((0...PixelSize.maxFileSide).contains) && left < right && top < bottom }
+  var isValid: Bool { edges.allSatisfy((0...PixelSize.maxEncodedSide).contains) && left < right && top < bottom }
 
   private init(_ field: DocumentField) throws {
     let expected = "left, top, right and bottom in pixels, such as [0, 0, 60, 20]"
     guard field.node.list?.count == 4 else { throw field.error(expected: expected) }
-    let sides = try field.items(expected: expected).map { try $0.integer(in: 0...PixelSize.maxFileSide) }
-    self.init(left: sides[0], top: sides[1], right: sides[2], bottom: sides[3])
+    let edges = try field.items(expected: expected).map { try $0.integer(in: 0...PixelSize.maxEncodedSide) }
+    self.init(left: edges[0], top: edges[1], right: edges[2], bottom: edges[3])
     guard isValid else {
-      throw field.error(expected: "\(expected), with left < right and top < bottom", found: "\(sides)")
+      throw field.error(expected: "\(expected), with left < right and top < bottom", found: "\(edges)")
     }
   }
 

@@ -7,7 +7,7 @@ package struct RunLengths: Hashable, Sendable {
 
   /// - Returns: `nil` if the sum of `lengths` is not `size.rows` x `size.columns`, or a number is invalid.
   package init?(size: PixelSize, lengths: [Int]) {
-    let sides = 1...PixelSize.maxFileSide
+    let sides = 1...PixelSize.maxEncodedSide
     guard sides.contains(size.rows), sides.contains(size.columns) else { return nil }
     let count = size.rows * size.columns
     var ends: [Int] = []
@@ -59,7 +59,7 @@ package struct RunLengths: Hashable, Sendable {
       if bits & 16 != 0 { number -= 1 << shift }
       if lengths.count > 2 { number += lengths[lengths.count - 2] }
       // No run is longer than the largest mask. With this limit, the addition above cannot overflow.
-      guard (0...PixelSize.maxFileSide * PixelSize.maxFileSide).contains(number) else { return nil }
+      guard (0...PixelSize.maxEncodedSide * PixelSize.maxEncodedSide).contains(number) else { return nil }
       lengths.append(number)
       number = 0
       shift = 0

@@ -28,4 +28,23 @@ extension Scan {
       return PixelSource(file: url).map { Scan(path: path, pixels: $0) }
     }
   }
+
+  /// The path of a file or, for a series, the common prefix of its paths followed by `*`.
+  var globPath: String {
+    guard paths.count > 1 else { return path }
+    let common = paths.reduce(path) { $0.commonPrefix(with: $1) }
+    return (common.lastIndex { "/_- ".contains($0) }.map { String(common[...$0]) } ?? "") + "*"
+  }
+
+  /// The possible paths of the file's image if the file is a mask, the most likely first.
+  var imagePathsAsMask: [ImagePath] {
+    let path = ImagePath(path)
+    // This matches names such as `a_mask`, `a-seg` or, if an image has several masks, `a_mask_1`.
+    let nameWithSuffix =
+      /(.+?)[ _.-]+(?:masks?|seg|segmentation|gt|ground_?truth|labels?|annotation|lesion)(?:[ _-]*[0-9]+)?/
+    guard let match = path.name.wholeMatch(of: nameWithSuffix) else { return [path] }
+    var withoutSuffix = path
+    withoutSuffix.reversedComponents[0] = String(match.1)
+    return [withoutSuffix, path]
+  }
 }

@@ -5,7 +5,7 @@ import Parallelism
 import Processes
 
 /// Groups files into images and volumes. The DICOM files of a series become a volume, and a DICOM segmentation is
-/// attached to the images to which it refers. Every other file is one scan.
+/// attached to the images to which it refers. Every other file is one `Scan`: an image, a volume or a mask.
 package struct Scans {
   struct File {
     /// The position in the list of all files, which determines the order of the scans.
@@ -16,7 +16,7 @@ package struct Scans {
     /// The header if the file is a readable DICOM file.
     let header: DICOMHeader?
 
-    var folder: String { image.path.lastIndex(of: "/").map { String(image.path[..<$0]) } ?? "" }
+    var folder: String { image.path.parentFolder }
   }
 
   /// The scans that are not segmentations, in the order of their first files.
@@ -46,7 +46,7 @@ package struct Scans {
     notes = assembler.notes
     let groups = omitScoutImages(from: assembler.groups).sorted { $0[0].index < $1[0].index }
     let volumesByFolder = Dictionary(grouping: groups.filter { $0.count > 1 }, by: \.[0].folder)
-    images = groups.map { Self.scan(of: $0, hasOwnFolder: volumesByFolder[$0[0].folder]?.count == 1) }
+    images = groups.map { Self.scan(of: $0, isOnlySeriesInFolder: volumesByFolder[$0[0].folder]?.count == 1) }
     attachSegmentations(among: files, to: groups)
     recordNonImages(among: files)
   }
@@ -56,19 +56,19 @@ package struct Scans {
     concurrentMap(files.count, threads: AvailableCores.count) { files[$0].flatMap { DICOMHeader(contentsOf: $0) } }
   }
 
-  private static func scan(of group: [File], hasOwnFolder: Bool) -> Scan {
+  private static func scan(of group: [File], isOnlySeriesInFolder: Bool) -> Scan {
     let first = group[0]
     guard group.count > 1 else { return first.image }
-    let name = hasOwnFolder && !first.folder.isEmpty ? first.folder : first.image.path
+    let name = isOnlySeriesInFolder && !first.folder.isEmpty ? first.folder : first.image.path
     return Scan(pixels: .series(group.flatMap(\.image.pixels.files)), paths: group.map(\.image.path), name: name)
   }
 
-  /// Returns the groups without the scout images (DICOM's `LOCALIZER`), unless there are no others, and notes them.
+  /// Returns the groups without the scout images (DICOM's `LOCALIZER`), unless there are no others, and adds a note.
   private mutating func omitScoutImages(from groups: [[File]]) -> [[File]] {
     let others = groups.filter { $0[0].header?.isLocalizer != true }
     guard !others.isEmpty else { return groups }
     let scouts = groups.joined().filter { $0.header?.isLocalizer == true }.sorted { $0.index < $1.index }
-    notes.add("Left out localizers, which serve to plan scans", scouts.map(\.image.path))
+    notes.add("Left out scout images (DICOM type `LOCALIZER`)", scouts.map(\.image.path))
     return others
   }
 
@@ -99,7 +99,7 @@ package struct Scans {
     nonImageFiles = files.compactMap { file in file.header?.kind.problem.map { (file.image.path, $0) } }
     for group in Dictionary(grouping: nonImageFiles, by: \.problem).values.sorted(by: { $0[0].path < $1[0].path }) {
       let example = "\(quoted(group[0].path)): \(group[0].problem)"
-      notes.append(.omission("Left out \(group.count.counted("file")) such as \(example)."))
+      notes.append(ManifestNote("Left out \(group.count.counted("file")) such as \(example).", kind: .omission))
     }
   }
 }

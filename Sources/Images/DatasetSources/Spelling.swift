@@ -1,4 +1,4 @@
-import Documents
+import Images
 
 /// Normalizes the texts in tables and paths, so that different spellings of a value or a patient compare equal.
 package enum Spelling {
@@ -28,6 +28,16 @@ package enum Spelling {
     return missingValues.contains(content) || missingPatients.contains(content) ? nil : withoutZeroPadding(content)
   }
 
+  /// Returns the form in which join keys are compared. Tables drop leading zeros, and add folders and extensions.
+  static func normalizedID(_ value: String) -> String {
+    var text = value[...]
+    if text.contains("."), ImageFileName(value).fileExtension != nil {
+      text = ImageFileName(value).stem.split { $0 == "/" || $0 == "\\" }.last ?? ""
+    }
+    if let number = UInt(text.hasSuffix(".0") ? text.dropLast(2) : text) { return "\(number)" }
+    return DatasetSplit(name: value)?.rawValue ?? String(text)
+  }
+
   /// Removes leading zeros and a trailing `.0` from the number at the end of a text. Other decimals are kept, since
   /// `2.1`, `2.10` and `2.01` may be different versions or codes.
   private static func withoutZeroPadding(_ text: String) -> String {
@@ -41,32 +51,5 @@ package enum Spelling {
     let prefix = rest.dropLast(digits.count)
     guard let lastDigit = digits.last, prefix.last != ".", prefix.last != "," else { return text }
     return "\(prefix)\(digits.dropLast().drop { $0 == "0" })\(lastDigit)"
-  }
-}
-
-extension [ManifestEntry] {
-  /// Merges patients whose names differ only in case or zero padding, and clears names that stand for missing values.
-  /// - Returns: a note for the user if any names were merged.
-  package mutating func mergePatients() -> [ManifestNote] {
-    var firstNames: [String: String] = [:]
-    var renamed: [(name: String, first: String)] = []
-    for index in indices {
-      guard case .named(let name) = self[index].patient else { continue }
-      guard let spelling = Spelling.normalizedPatient(name) else {
-        self[index].patient = .unknown(file: self[index].name)
-        continue
-      }
-      let first = firstNames[spelling] ?? name
-      firstNames[spelling] = first
-      self[index].patient = .named(first)
-      if first != name { renamed.append((name, first)) }
-    }
-    guard let example = renamed.first else { return [] }
-    let count = Set(renamed.map(\.first)).count
-    let text = """
-      Names such as \(quoted(example.first)) and \(quoted(example.name)) are taken for one patient, in \
-      \(count.counted("case")). If they are different people, give them names that differ in more than case or zeros.
-      """
-    return [ManifestNote(text, kind: .mergedPatients)]
   }
 }

@@ -19,7 +19,7 @@ struct VolumeAssembler {
   /// The files that are left out because another file of their series has the same position.
   private var repeatedFiles: [Scans.File] = []
 
-  /// The first file of each series whose numbers of files per position are too uneven for volumes.
+  /// The first file of each series whose slice positions differ too much in their numbers of files to form volumes.
   private var irregularSeries: [Scans.File] = []
 
   init(_ files: [Scans.File], groupIDs: [String: AnyHashable]) {
@@ -42,8 +42,9 @@ struct VolumeAssembler {
 
   var notes: [ManifestNote] {
     let repeated = "Left out DICOM files that repeat a position of their series:"
-    let irregular = "Some DICOM series are read as single images, since their numbers of files per position are uneven:"
-    return [Self.note(repeated, repeatedFiles), Self.note(irregular + " those of", irregularSeries)].compactMap(\.self)
+    let irregular = "DICOM series are read as single images if their slice positions have different numbers of files."
+    return [Self.note(repeated, repeatedFiles), Self.note(irregular + " Their first files are", irregularSeries)]
+      .compactMap(\.self)
   }
 
   private static func note(_ text: String, _ files: [Scans.File]) -> ManifestNote? {
@@ -52,7 +53,7 @@ struct VolumeAssembler {
     let listed = files.sorted { $0.index < $1.index }.prefix(10)
     var items = listed.map { "`\(DocumentField.sanitized($0.image.path.unicodeScalars))`" }
     if files.count > listed.count { items.append("\(files.count - listed.count) more") }
-    return .omission("\(text) \(items.list("and")).")
+    return ManifestNote("\(text) \(items.list("and")).", kind: .omission)
   }
 
   private static func groupedByOrientation(_ slices: [Slice]) -> [[Slice]] {
@@ -78,7 +79,7 @@ struct VolumeAssembler {
     return positions
   }
 
-  /// Adds one volume per complete repetition of the positions, as in a cine series, and leaves out surplus files.
+  /// Adds one volume per time point that has all slice positions, as in a cine series, and leaves out surplus files.
   private mutating func addVolumes(of stack: [Slice]) {
     let slicesByPosition = Self.groupedByPosition(stack)
     guard slicesByPosition.count > 1 else {

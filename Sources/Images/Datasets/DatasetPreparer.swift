@@ -10,7 +10,7 @@ package struct DatasetPreparer {
   /// Lists the images and assigns their masks.
   /// - Throws: `DatasetError`, or `UnusableFiles` if no file can be used.
   package init(_ settings: DatasetSettings, seed: UInt64) throws {
-    var manifest = try DatasetLister(settings: settings).manifest()
+    var manifest = try settings.manifest()
     if manifest.entries.isEmpty { try UnusableFiles(manifest.unusableFiles).check(skipping: false) }
     var settings = settings
     try settings.assignMasks(in: &manifest)

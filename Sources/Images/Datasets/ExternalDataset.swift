@@ -65,7 +65,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     var table = TableSuggestion.isTable(path) ? TableSuggestion(path: path) : nil
     let stated = layout ?? table?.columns().map { .table(path, columns: $0) }
     let settings = try stated.map { DatasetSettings(source: .files($0)) } ?? DatasetSurvey(folder: path).settings
-    let classes = try settings.classNames(in: DatasetLister(settings: settings).manifest())
+    let classes = try settings.classNames(in: settings.manifest())
     return settings.source.layout?.table == nil ? ClassName.alphabetical(classes) : classes
   }
 
@@ -109,7 +109,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     settings.phases = training.phases
     settings.maskFolder = maskFolder
     if layout.maskClass != nil { settings.maskValues = training.maskValues }
-    let listed = try DatasetLister(settings: settings).labeledImages(
+    let listed = try settings.labeledImages(
       patients: model.patientPatterns, override: patients)
     let manifest = try MaskClassReader(settings: settings).addingClasses(to: listed)
     let labels = Set(manifest.entries.map(\.label))

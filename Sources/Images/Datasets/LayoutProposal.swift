@@ -51,7 +51,7 @@ package struct LayoutProposal {
     if let column = candidate.layout.table?.columns["label"], ColumnMeaning(name: column) != .unknown { return }
     var labeled = settings
     labeled.source = .files(candidate.layout)
-    guard let listed = try? DatasetLister(settings: labeled).manifest() else { return }
+    guard let listed = try? labeled.manifest() else { return }
     settings = labeled
     manifest = listed
     notes.append("the class is taken from \(candidate.description). Nothing else could be it")
@@ -96,7 +96,8 @@ extension LayoutProposal {
   private static func best(for folder: String, table: Result<Self?, any Error>) throws -> Self {
     if let listed = try? table.get(), listed.settings.maskSearch == nil, listed.settings.maskFolder == nil {
       // Only a second table can list masks that have not been found.
-      guard !listed.hasMasks, tables(in: folder).count > 1, let layout = PatternProposal(folder: folder)?.layout,
+      guard !listed.hasMasks, tables(in: folder).count > 1,
+        let layout = PatternProposer(folder: folder)?.proposal.layout,
         layout.maskTable != nil, let manifest = try? ImageLister(layout).manifest()
       else { return listed }
       return Self(layout, manifest)
@@ -106,11 +107,11 @@ extension LayoutProposal {
       try Self(addingMasksTo: DatasetLayout(proposingClassFoldersIn: folder), folder: folder)
     }
 
-    guard let proposal = PatternProposal(folder: folder) else {
+    guard let proposal = PatternProposer(folder: folder)?.proposal else {
       return try table.get() ?? tableWithoutImages(in: folder) ?? classFolders()
     }
     guard proposal.hasClass,
-      let manifest = try? DatasetLister(settings: DatasetSettings(source: .files(proposal.layout))).manifest()
+      let manifest = try? DatasetSettings(source: .files(proposal.layout)).manifest()
     else {
       if let listed = try? table.get() { return listed }
       guard let unlabeled = try? ImageLister(proposal.layout).manifest() else {
@@ -220,7 +221,7 @@ extension LayoutProposal {
   }
 
   private init(listing settings: DatasetSettings) throws {
-    let manifest = try DatasetLister(settings: settings).manifest().withMasks(of: settings)
+    let manifest = try settings.manifest().withMasks(of: settings)
     try settings.checkClassFolders(manifest)
     self.init(settings, manifest)
   }
@@ -263,7 +264,7 @@ extension LayoutProposal {
   /// if there are none, or if the settings decline them.
   package static func note(onMasksUnusedBy settings: DatasetSettings) -> String? {
     guard settings.maskSearch == nil, let layout = settings.source.layout,
-      let manifest = try? DatasetLister(settings: settings).manifest()
+      let manifest = try? settings.manifest()
     else { return nil }
     let folder = layout.root
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
@@ -301,7 +302,7 @@ extension LayoutProposal {
         \(AnnotationFiles.formats); otherwise, add `masks: none` to `data`
         """
     }
-    return tables(in: folder).first(where: TableSuggestion.seemsToHaveBoxes).map { path in
+    return tables(in: folder).first(where: CSVTable.seemsToHaveBoxes).map { path in
       """
       \(path) seems to have boxes, which are not used. To use them, give it the columns `image`, `label`, `xmin`, \
       `ymin`, `xmax` and `ymax`, and make it the `table` in `data`; otherwise, add `masks: none`

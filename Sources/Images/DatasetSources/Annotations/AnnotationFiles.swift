@@ -7,10 +7,10 @@ package struct AnnotationFiles {
 
   package static let fileExtensions = annotationFormats.map { $0.fileExtension }.uniqued()
 
-  var images: [AnnotatedImage] = []
+  private(set) var images: [AnnotatedImage] = []
 
   /// The categories that the files list or use, in the order in which they occur.
-  var categories: [String] = []
+  private(set) var categories: [String] = []
 
   /// A sentence for each format of the files, which says how its coordinates are read.
   private(set) var formatNotes: Set<String> = []
@@ -21,45 +21,29 @@ package struct AnnotationFiles {
   /// The files of a folder that cannot be read, by their paths in it.
   private(set) var damagedFiles: [(path: String, error: DatasetError)] = []
 
-  let folder: URL
-
-  /// All files in the folder; empty if the user has named a single file.
-  let paths: [String]
-
-  /// The classes of YOLO files; `nil` until the first YOLO file is read.
-  var yoloClasses: YOLOClasses?
-
   /// The maximum size of a file. The annotations of COCO's 118,000 training images take 470 MB.
   private static let maxBytes = 2_000_000_000
 
+  /// The names of the formats, grouped by their file extension, for errors.
+  private static let formatsByExtension = fileExtensions.map { fileExtension in
+    let names = annotationFormats.filter { $0.fileExtension == fileExtension }.map { $0.name }
+    return "\(names.list("or")) (\(fileExtension))"
+  }
+
   init(path: String) throws {
     let url = URL(filePath: path)
-    guard let kind = PathKind(of: path) else { throw DatasetError(path, "file not found") }
-    if kind == .directory {
-      folder = url
-      paths = try FileTree(below: url).visibleFiles
-      for file in paths where Self.hasExtension(file) && !YOLOClasses.isClassFile(file) {
-        do {
-          try add(file)
-        } catch let error as DatasetError {
-          damagedFiles.append((file, error))
-        }
-      }
-    } else {
-      folder = url.deletingLastPathComponent()
-      paths = []
-      try add(url.lastPathComponent)
+    switch PathKind(of: path) {
+    case .directory: try addFiles(below: url)
+    case .file:
+      let classes = Result { try YOLOClasses(folder: url.deletingLastPathComponent(), paths: []) }
+      try add(AnnotationFile(path: url.lastPathComponent, location: url.path, yoloClasses: classes))
+    case nil: throw DatasetError(path, "file not found")
     }
-    images.removeAll { $0.objects.isEmpty }
     guard !images.isEmpty else {
       if let first = damagedFiles.first { throw first.error }
-      let formats = Self.fileExtensions.map { fileExtension in
-        let names = annotationFormats.filter { $0.fileExtension == fileExtension }.map { $0.name }
-        return "\(names.list("or")) (\(fileExtension))"
-      }
       throw DatasetError(
-        path, expected: "annotated objects: \(formats.list("and"))",
-        found: otherFiles.first.map { "other contents in \(quoted($0))" } ?? "none")
+        path, expected: "annotated objects: \(Self.formatsByExtension.list("and"))",
+        found: otherFiles.first.map { "an unrecognized format in \(quoted($0))" } ?? "none")
     }
     categories = (categories + images.flatMap(\.objects).map(\.category)).uniqued()
   }
@@ -69,24 +53,37 @@ package struct AnnotationFiles {
     fileExtensions.contains(where: path.lowercased().hasSuffix)
   }
 
-  private mutating func add(_ path: String) throws {
-    let location = folder.appending(path: path).path
-    let data = try withErrorLocation(location) {
-      try DocumentFile.data(path: location, expected: "annotations", maxBytes: Self.maxBytes)
+  private mutating func addFiles(below url: URL) throws {
+    let files = try FileTree(below: url).visibleFiles
+    let classes = Result { try YOLOClasses(folder: url, paths: files) }
+    for file in files where Self.hasExtension(file) && !YOLOClasses.isClassFile(file) {
+      do {
+        try add(AnnotationFile(path: file, location: url.appending(path: file).path, yoloClasses: classes))
+      } catch let error as DatasetError {
+        damagedFiles.append((file, error))
+      }
+    }
+  }
+
+  private mutating func add(_ file: AnnotationFile) throws {
+    let data = try withErrorLocation(file.location) {
+      try DocumentFile.data(path: file.location, expected: "annotations", maxBytes: Self.maxBytes)
     }
     guard let firstByte = data.first(where: { !" \t\r\n\u{FEFF}".utf8.contains($0) }) else {
       // An empty text file stands for an image without objects.
-      if path.lowercased().hasSuffix(".txt") { return }
-      throw DatasetError(location, "the file is empty")
+      if file.path.lowercased().hasSuffix(".txt") { return }
+      throw DatasetError(file.location, "the file is empty")
     }
-    guard let annotations = try Self.parse(data, firstByte: firstByte, location: location) else {
-      otherFiles.append(path)
+    guard let annotations = try Self.parse(data, firstByte: firstByte, location: file.location) else {
+      otherFiles.append(file.path)
       return
     }
     let format = type(of: annotations)
     formatNotes.insert(
       "Annotations are read as \(format.name): \(format.coordinateDescription) of the image as it is displayed.")
-    try annotations.addImages(to: &self, path: path, location: location)
+    images += try annotations.images(in: file).filter { !$0.objects.isEmpty }
+    // Only COCO files list their categories, including those without objects.
+    categories += (annotations as? COCOFile)?.categories?.map(\.name) ?? []
   }
 
   /// - Parameter firstByte: the first byte after white space and a byte order mark, which determines the syntax.
@@ -108,7 +105,7 @@ package struct AnnotationFiles {
 
 /// A JSON file, which is parsed only once, since it may be large.
 private struct JSONAnnotations: Decodable {
-  /// The annotations in the file; `nil` for other contents.
+  /// The annotations in the file; `nil` if its format is not recognized.
   let annotations: (any AnnotationFormat)?
 
   init(from decoder: any Decoder) throws {

@@ -12,8 +12,18 @@ protocol AnnotationFormat: Sendable {
   /// - Returns: `nil` if the contents have another format.
   init?(_ contents: AnnotationContents) throws
 
-  /// - Parameter path: the path of the file in the folder of annotations; `location` is its full path.
-  func addImages(to annotations: inout AnnotationFiles, path: String, location: String) throws
+  func images(in file: AnnotationFile) throws -> [AnnotatedImage]
+}
+
+struct AnnotationFile {
+  /// The path relative to the folder of annotations.
+  let path: String
+
+  /// The full path, for errors.
+  let location: String
+
+  /// The class names that the YOLO files of the folder share. An error matters only if there are such files.
+  let yoloClasses: Result<YOLOClasses, any Error>
 }
 
 /// All formats of annotations, in the order in which they are listed.

@@ -39,8 +39,8 @@ struct COCOFile: AnnotationFormat, Decodable {
 
     var segmentation: Segmentation?
 
-    /// Each tool has its own attributes.
-    var attributes: Lenient<Attributes>?
+    /// Each tool has its own attributes. CVAT writes the `rotation` of the box, in degrees.
+    var attributes: Lenient<[String: Lenient<Double>]>?
 
     enum CodingKeys: String, CodingKey {
       case segmentation, attributes
@@ -62,13 +62,8 @@ struct COCOFile: AnnotationFormat, Decodable {
       guard let box, box.count == 4, box[2] != 0, box[3] != 0 else { return nil }
       return .rectangle(
         Outline.Point(x: box[0], y: box[1]), Outline.Point(x: box[0] + box[2], y: box[1] + box[3]),
-        rotatedBy: attributes?.value?.rotation ?? 0)
+        rotatedBy: attributes?.value?["rotation"]?.value ?? 0)
     }
-  }
-
-  struct Attributes: Decodable {
-    /// The rotation of the box in exports of CVAT, in degrees.
-    let rotation: Double?
   }
 
   enum Segmentation: Decodable {
@@ -115,17 +110,32 @@ struct COCOFile: AnnotationFormat, Decodable {
     try self.init(from: decoder)
   }
 
-  /// Adds the images that have objects. Their paths may be relative to the file, or to the folder of all annotations.
-  func addImages(to annotationFiles: inout AnnotationFiles, path: String, location: String) throws {
-    annotationFiles.categories += (categories ?? []).map(\.name)
-    let names = Dictionary((categories ?? []).map { ($0.id, $0.name) }, uniquingKeysWith: { first, _ in first })
+  /// Returns the images that have objects. Their paths may be relative to the file, or to the folder of annotations.
+  func images(in file: AnnotationFile) throws -> [AnnotatedImage] {
+    try rejectDuplicateIDs(location: file.location)
+    let objectsByImage = try objectsByImage(location: file.location)
+    let parent = file.path.parentFolder
+    return images.compactMap { image in
+      guard let objects = objectsByImage[image.id] else { return nil }
+      let paths = parent.isEmpty ? [image.fileName] : ["\(parent)/\(image.fileName)", image.fileName]
+      return AnnotatedImage(
+        paths: paths, size: PixelSize(declaredHeight: image.height, width: image.width), objects: objects)
+    }
+  }
+
+  private func rejectDuplicateIDs(location: String) throws {
     var indices: [Identifier: Int] = [:]
     for (index, image) in images.enumerated() {
       if let first = indices.updateValue(index, forKey: image.id), images[first].fileName != image.fileName {
-        throw DatasetError(
-          "\(location): images[\(index)].id", "images[\(first)] has the same id, \(quoted(image.id.text))")
+        let problem = "images[\(first)] has the same id, \(quoted(image.id.text))"
+        throw DatasetError("\(location): images[\(index)].id", problem)
       }
     }
+  }
+
+  /// - Throws: `DatasetError` if no object belongs to an image, or if all boxes are invalid.
+  private func objectsByImage(location: String) throws -> [Identifier: [AnnotatedObject]] {
+    let names = Dictionary((categories ?? []).map { ($0.id, $0.name) }, uniquingKeysWith: { first, _ in first })
     var objects: [Identifier: [AnnotatedObject]] = [:]
     for (index, object) in annotations.enumerated() {
       // Annotations such as captions have no outline.
@@ -133,21 +143,15 @@ struct COCOFile: AnnotationFormat, Decodable {
       let category = object.categoryID.map { names[$0] ?? $0.text } ?? "object"
       objects[object.imageID, default: []].append(AnnotatedObject(category: category, outline: outline))
     }
-    if !objects.isEmpty, !objects.keys.contains(where: { indices[$0] != nil }), let id = annotations.first?.imageID {
-      throw DatasetError(
-        location, "no image in `images` has an `image_id` of `annotations`, such as \(quoted(id.text))")
+    if !objects.isEmpty, images.allSatisfy({ objects[$0.id] == nil }) {
+      let example = quoted(annotations[0].imageID.text)
+      throw DatasetError(location, "no image in `images` has an `image_id` of `annotations`, such as \(example)")
     }
     if objects.isEmpty, let index = annotations.firstIndex(where: { $0.box?.isEmpty == false }) {
       throw DatasetError(
         "\(location): annotations[\(index)].bbox", expected: "left, top, width and height of a box with an area",
         found: "\(annotations[index].box ?? [])")
     }
-    let folder = path.split(separator: "/").dropLast().joined(separator: "/")
-    annotationFiles.images += images.compactMap { image in
-      guard let objects = objects[image.id] else { return nil }
-      let paths = folder.isEmpty ? [image.fileName] : ["\(folder)/\(image.fileName)", image.fileName]
-      return AnnotatedImage(
-        paths: paths, size: PixelSize(declaredHeight: image.height, width: image.width), objects: objects)
-    }
+    return objects
   }
 }

@@ -10,38 +10,37 @@ struct CVATFile: AnnotationFormat {
     self.root = root
   }
 
-  func addImages(to annotations: inout AnnotationFiles, path: String, location: String) throws {
+  func images(in file: AnnotationFile) throws -> [AnnotatedImage] {
     guard root["track"] == nil else {
-      throw DatasetError(location, "the file has the tracks of a video. Export the task as `CVAT for images`")
+      throw DatasetError(file.location, "the file has the tracks of a video. Export the task as `CVAT for images`")
     }
-    for image in root.children where image.name == "image" {
+    return try root.children.filter { $0.name == "image" }.map { image in
       let path = image.text("name") ?? ""
-      let location = "\(location): image \(quoted(path))"
+      let location = "\(file.location): image \(quoted(path))"
       let size = try image.size(location)
       let objects = try image.children.compactMap { shape in
         try Self.outline(shape, size, location: "\(location): \(shape.name)").map { outline in
           AnnotatedObject(category: shape.text("label") ?? "object", outline: outline)
         }
       }
-      annotations.images.append(AnnotatedImage(paths: [path], size: size, objects: objects))
+      return AnnotatedImage(paths: [path], size: size, objects: objects)
     }
   }
 
   /// - Returns: `nil` for tags, lines, points and other elements without an area.
   private static func outline(_ shape: XMLTree, _ size: PixelSize?, location: String) throws -> Outline? {
-    func point(_ x: String, _ y: String) throws -> Outline.Point {
-      try shape.point(x, y, location)
-    }
-
     let rotation = try shape.text("rotation") == nil ? 0 : shape.number("rotation", location)
     switch shape.name {
     case "box":
-      return .rectangle(try point("xtl", "ytl"), try point("xbr", "ybr"), rotatedBy: rotation)
+      return .rectangle(
+        try shape.point("xtl", "ytl", location), try shape.point("xbr", "ybr", location), rotatedBy: rotation)
     case "ellipse":
-      return .ellipse(around: try point("cx", "cy"), radii: try point("rx", "ry"), rotatedBy: rotation)
+      return .ellipse(
+        around: try shape.point("cx", "cy", location), radii: try shape.point("rx", "ry", location), rotatedBy: rotation
+      )
     case "polygon":
       let numbers = try (shape.text("points") ?? "").split { ",;".contains($0) || $0.isWhitespace }.map { text in
-        guard let number = Double(text) else {
+        guard let number = Double(text), number.isFinite else {
           throw DatasetError("\(location): `points`", expected: "a number", found: quoted(String(text)))
         }
         return number
@@ -53,7 +52,8 @@ struct CVATFile: AnnotationFormat {
       guard let box = try shape.size(location), let size, RunLengths(size: box.transposed, lengths: lengths) != nil
       else { throw DatasetError("\(location): `rle`", "expected run lengths with a sum of `width` x `height`") }
       let pixels = lengths.enumerated().flatMap { [Bool](repeating: !$0.isMultiple(of: 2), count: $1) }
-      return .runs(RunLengths(size: size, pixels: pixels, width: box.columns, corner: try point("left", "top")))
+      return .runs(
+        RunLengths(size: size, pixels: pixels, width: box.columns, corner: try shape.point("left", "top", location)))
     default: return nil
     }
   }

@@ -26,7 +26,7 @@ extension DatasetError {
 
   private static func mismatch(expecting type: Any.Type, _ context: DecodingError.Context) -> String {
     let isNumber = type == Double.self || type == Int.self
-    let expected = type == String.self ? "text" : isNumber ? "a number" : "other contents"
+    let expected = type == String.self ? "text" : isNumber ? "a number" : "another type"
     // The description ends, for example, with `found a string instead.` or `found null value instead`.
     let match = context.debugDescription.firstMatch(of: /found (?<kind>.+?)(?: value)? instead/)
     return "expected \(expected)" + (match.map { ", found \($0.kind)" } ?? "")

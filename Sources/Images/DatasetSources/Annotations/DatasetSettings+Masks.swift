@@ -5,7 +5,7 @@ extension DatasetSettings {
   /// Gives the images their masks from `maskFolder` or `annotations`, and adds the values in use to `maskValues`.
   package mutating func assignMasks(in manifest: inout DatasetManifest) throws {
     if maskSearch == .disabled { manifest.entries.set(\.mask, to: nil) }
-    if maskSearch == .automatic, !manifest.hasMasks {
+    if maskSearch == .automatic, !manifest.entries.hasMasks {
       throw DatasetError(
         source.path,
         "`masks: auto`: no file looks like a mask and has the name of an image. Set `masks` to their folder")
@@ -18,7 +18,7 @@ extension DatasetSettings {
       removeListedMasks(from: &manifest, replacedBy: "annotations")
       try addObjects(of: path, to: &manifest)
     }
-    if !irrelevantBoxes.isEmpty { maskValues.addIrrelevantBoxes(hasMasks: manifest.hasMasks) }
+    if !irrelevantBoxes.isEmpty { maskValues.addIrrelevantBoxes(hasMasks: manifest.entries.hasMasks) }
   }
 
   private func removeListedMasks(from manifest: inout DatasetManifest, replacedBy field: String) {
@@ -44,27 +44,12 @@ extension DatasetSettings {
     let drawingOrder = [.inside] + maskValues.namedRegions.map { Region.named($0.name) } + [.marker]
     for (image, shapes) in shapesByImage {
       guard !manifest.entries[image.entryIndices[0]].pixels.isVolume else {
-        throw DatasetError(path, expected: "annotations of images", found: "some of the volume \(quoted(image.name))")
+        throw DatasetError(
+          path, expected: "annotations of images", found: "annotations of the volume \(quoted(image.name))")
       }
       let sorted = drawingOrder.flatMap { region in shapes.filter { regions[Int($0.value)] == region } }
       manifest.setMask(.shapes(sorted), of: image)
     }
     try matched.reportProblems(in: &manifest)
-  }
-}
-
-extension DatasetManifest {
-  mutating func setMask(_ mask: MaskSource, of image: ImageMatcher.Image) {
-    for index in image.entryIndices {
-      entries[index].mask = mask
-    }
-  }
-
-  /// Returns the manifest with the masks that some settings select, for callers that need no mask values.
-  package func withMasks(of settings: DatasetSettings) throws -> DatasetManifest {
-    var manifest = self
-    var settings = settings
-    try settings.assignMasks(in: &manifest)
-    return manifest
   }
 }

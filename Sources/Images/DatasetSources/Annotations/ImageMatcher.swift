@@ -44,7 +44,7 @@ struct ImageMatcher {
       }
       return nil
     }
-    // Annotations often have the paths of another computer, so a file name that is unique on both sides is enough.
+    // Annotations often have paths of another computer. A file name suffices if no other annotation or image has it.
     let pathsByName = Dictionary(grouping: Set(candidates.compactMap(\.first)), by: \.name)
     return zip(matches, candidates).map { match, paths in
       guard match == nil, let name = paths.first?.name, pathsByName[name]?.count == 1, let images = imagesByName[name],
@@ -60,7 +60,7 @@ struct ImageMatcher {
     guard let maxLength = candidates.compactMap({ $0.path.commonSuffixLength(with: path) }).max() else { return nil }
     var best = candidates.filter { $0.path.commonSuffixLength(with: path) == maxLength }
     // `1.jpg` belongs to the image `1.jpg`, even if there is also `a/1.jpg`.
-    if best.count > 1 { best = best.filter { $0.path.components.count == path.components.count } }
+    if best.count > 1 { best = best.filter { $0.path.reversedComponents.count == path.reversedComponents.count } }
     guard best.count == 1 else {
       let names = candidates.prefix(2).map { quoted($0.name) }.joined(separator: " or ")
       throw DatasetError(location, "\(quoted(path.name)) can be \(names). Add the folder to its path")

@@ -1,4 +1,4 @@
-/// A path by which masks and annotations are matched with images: in lower case, without extension and generic folders.
+/// A path by which masks and annotations are matched: lowercase, without extension and folders such as `images`.
 package struct ImagePath: Hashable {
   static let imageFolders: Set = ["images", "imgs", "jpegimages"]
 
@@ -10,7 +10,7 @@ package struct ImagePath: Hashable {
   private static let ignoredFolders = imageFolders.union(annotationFolders).union([".", ".."])
 
   /// The file's name, then its folders, innermost first.
-  var components: [String]
+  var reversedComponents: [String]
 
   /// - Parameter path: absolute or relative, with slashes or backslashes.
   package init(_ path: String) {
@@ -21,14 +21,14 @@ package struct ImagePath: Hashable {
     for _ in 0..<2 {
       name = String(ImageFileName(name).stem)
     }
-    self.components = [name] + components.reversed().filter { !Self.ignoredFolders.contains($0) }
+    reversedComponents = [name] + components.reversed().filter { !Self.ignoredFolders.contains($0) }
   }
 
-  var name: String { components[0] }
+  var name: String { reversedComponents[0] }
 
   /// Returns the number of components of the shorter path if it is a suffix of the longer one; `nil` otherwise.
   func commonSuffixLength(with other: ImagePath) -> Int? {
-    let count = min(components.count, other.components.count)
-    return components.prefix(count) == other.components.prefix(count) ? count : nil
+    let count = min(reversedComponents.count, other.reversedComponents.count)
+    return reversedComponents.prefix(count) == other.reversedComponents.prefix(count) ? count : nil
   }
 }

@@ -38,25 +38,19 @@ struct LabelMeFile: AnnotationFormat, Decodable {
     try self.init(from: decoder)
   }
 
-  func addImages(to annotations: inout AnnotationFiles, path: String, location: String) throws {
+  func images(in file: AnnotationFile) throws -> [AnnotatedImage] {
     let size = PixelSize(declaredHeight: imageHeight, width: imageWidth)
     let objects = try shapes.enumerated().compactMap { index, shape in
-      try Self.outline(shape, size, location: "\(location): shapes[\(index)]").map {
+      try Self.outline(shape, size, location: "\(file.location): shapes[\(index)]").map {
         AnnotatedObject(category: shape.label, outline: $0)
       }
     }
-    annotations.images.append(
-      AnnotatedImage(paths: [path, imagePath].compactMap(\.self), size: size, objects: objects))
+    return [AnnotatedImage(paths: [file.path, imagePath].compactMap(\.self), size: size, objects: objects)]
   }
 
   /// - Returns: `nil` for lines and points.
   private static func outline(_ shape: Shape, _ size: PixelSize?, location: String) throws -> Outline? {
-    let points = try shape.points.map { point in
-      guard point.count == 2 else {
-        throw DatasetError("\(location).points", expected: "pairs of x and y", found: "\(point.count) numbers")
-      }
-      return Outline.Point(x: point[0], y: point[1])
-    }
+    let points = try Outline.points(pairs: shape.points, location: "\(location).points")
     let type = shape.type ?? "polygon"
     let minCounts = ["polygon": 3, "rotation": 3, "rectangle": 2, "circle": 2, "mask": 2]
     guard points.count >= minCounts[type, default: 1] else {

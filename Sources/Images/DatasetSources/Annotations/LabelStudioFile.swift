@@ -15,6 +15,16 @@ struct LabelStudioFile: AnnotationFormat {
     var data: [String: Lenient<String>]
 
     var annotations: [Annotation]
+
+    var paths: [String] {
+      let texts = data.sorted { $0.key < $1.key }.compactMap(\.value.value)
+      let candidates = texts.map { text -> String in
+        // Files on the server's disk are in a query: `/data/local-files/?d=cat/1.jpg`.
+        let path = String(text.replacing("?d=", with: "/").prefix { $0 != "?" })
+        return path.removingPercentEncoding ?? path
+      }
+      return candidates.filter { ImageFileName($0).fileExtension != nil }
+    }
   }
 
   fileprivate struct Region: Decodable {
@@ -64,25 +74,13 @@ struct LabelStudioFile: AnnotationFormat {
     tasks = try [Task](from: decoder)
   }
 
-  func addImages(to annotations: inout AnnotationFiles, path: String, location: String) throws {
-    for (index, task) in tasks.enumerated() where !task.paths.isEmpty {
+  func images(in file: AnnotationFile) throws -> [AnnotatedImage] {
+    try tasks.enumerated().filter { !$1.paths.isEmpty }.map { index, task in
       let regions = task.annotations.flatMap(\.result)
       let size = regions.lazy.compactMap { PixelSize(declaredHeight: $0.height, width: $0.width) }.first ?? .unit
-      let objects = try regions.compactMap { try $0.value?.object(in: size, location: "\(location): [\(index)]") }
-      annotations.images.append(AnnotatedImage(paths: task.paths, size: size, objects: objects))
+      let objects = try regions.compactMap { try $0.value?.object(in: size, location: "\(file.location): [\(index)]") }
+      return AnnotatedImage(paths: task.paths, size: size, objects: objects)
     }
-  }
-}
-
-extension LabelStudioFile.Task {
-  fileprivate var paths: [String] {
-    let texts = data.sorted { $0.key < $1.key }.compactMap(\.value.value)
-    let candidates = texts.map { text -> String in
-      // Files on the server's disk are in a query: `/data/local-files/?d=cat/1.jpg`.
-      let path = String(text.replacing("?d=", with: "/").prefix { $0 != "?" })
-      return path.removingPercentEncoding ?? path
-    }
-    return candidates.filter { ImageFileName($0).fileExtension != nil }
   }
 }
 
@@ -104,7 +102,7 @@ extension LabelStudioFile.Region.Value {
       }
       outline = .runs(RunLengths(size: size, pixels: pixels, width: size.columns))
     } else if let points {
-      outline = .polygons([points.filter { $0.count == 2 }.map { point($0[0], $0[1]) }])
+      outline = .polygons([try Outline.points(pairs: points, location: location).map { point($0.x, $0.y) }])
     } else if let x, let y, let radiusX, let radiusY {
       outline = .ellipse(around: point(x, y), radii: point(radiusX, radiusY), rotatedBy: rotation ?? 0)
     } else if let x, let y, let width, let height {

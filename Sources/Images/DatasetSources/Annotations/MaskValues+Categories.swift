@@ -1,7 +1,7 @@
 import Documents
 import Foundation
 
-/// Assigns mask values to the categories that annotations and mask folders turn out to have.
+/// Assigns mask values to the categories that annotations and mask folders contain.
 extension MaskValues {
   /// The highest value that a category gets. Higher ones are left for `ignoredValue`.
   private static let maxCategoryValue: UInt8 = 200
@@ -14,7 +14,7 @@ extension MaskValues {
     guard let file = files.first(where: { PathKind(of: $0) != nil }) else {
       guard let name = listed.first(where: { !$0.hasPrefix("#") }) else { return }
       let advice = ##"List colors such as "#ff0000", or mask values"##
-      throw DatasetError(folder, "no `labelmap.txt` states the color of \(quoted(name)). \(advice)")
+      throw DatasetError(folder, "no `labelmap.txt` defines the color of \(quoted(name)). \(advice)")
     }
     let colors = try Self.colors(inLabelMap: file)
     let categories = colors.keys.sorted()

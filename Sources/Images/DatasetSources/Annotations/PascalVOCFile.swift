@@ -1,7 +1,7 @@
 /// An XML file in the format of the Pascal VOC challenge (Everingham et al., 2010): the objects of an image.
 struct PascalVOCFile: AnnotationFormat {
   static let name = "Pascal VOC"
-  static let coordinateDescription = "a box is two corners in pixels, from 1,"
+  static let coordinateDescription = "a box is two corners in 1-based pixels"
   static let fileExtension = ".xml"
   private let root: XMLTree
 
@@ -10,14 +10,14 @@ struct PascalVOCFile: AnnotationFormat {
     self.root = root
   }
 
-  func addImages(to annotations: inout AnnotationFiles, path: String, location: String) throws {
+  func images(in file: AnnotationFile) throws -> [AnnotatedImage] {
     let objects = try root.children.filter { $0.name == "object" }.enumerated().map { index, object in
       AnnotatedObject(
         category: object.text("name") ?? "object",
-        outline: try Self.outline(object, location: "\(location): object \(index + 1)"))
+        outline: try Self.outline(object, location: "\(file.location): object \(index + 1)"))
     }
-    let paths = [path, root.text("filename")].compactMap(\.self)
-    annotations.images.append(AnnotatedImage(paths: paths, size: try? root["size"]?.size(location), objects: objects))
+    let paths = [file.path, root.text("filename")].compactMap(\.self)
+    return [AnnotatedImage(paths: paths, size: try? root["size"]?.size(file.location), objects: objects)]
   }
 
   private static func outline(_ object: XMLTree, location: String) throws -> Outline {

@@ -9,12 +9,9 @@ struct XMLTree {
   let name: String
   fileprivate(set) var text = ""
   fileprivate(set) var children: [XMLTree] = []
+}
 
-  fileprivate init(name: String, text: String = "") {
-    self.name = name
-    self.text = text
-  }
-
+extension XMLTree {
   init(parsing data: Data, file: String) throws {
     guard let parser = XML_ParserCreate(nil) else { throw DatasetError(file, "no memory for a parser") }
     defer { XML_ParserFree(parser) }

@@ -15,14 +15,13 @@ struct YOLOFile: AnnotationFormat {
     self.text = text
   }
 
-  func addImages(to annotations: inout AnnotationFiles, path: String, location: String) throws {
-    let classes = try annotations.yoloClasses ?? YOLOClasses(folder: annotations.folder, paths: annotations.paths)
-    annotations.yoloClasses = classes
+  func images(in file: AnnotationFile) throws -> [AnnotatedImage] {
+    let classes = try file.yoloClasses.get()
     var objects: [AnnotatedObject] = []
     for (index, line) in text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).enumerated() {
       let words = line.split(whereSeparator: \.isWhitespace)
       guard !words.isEmpty else { continue }
-      let location = "\(location) line \(index + 1)"
+      let location = "\(file.location) line \(index + 1)"
       // NumPy also writes class numbers as decimals.
       guard let classNumber = Double(words[0]).flatMap({ Int(exactly: $0) }), classNumber >= 0 else {
         throw DatasetError(location, expected: "a class number", found: quoted(String(words[0])))
@@ -37,16 +36,13 @@ struct YOLOFile: AnnotationFormat {
       let category = try classes.name(of: classNumber, location: location)
       objects.append(AnnotatedObject(category: category, outline: try Self.outline(numbers, location: location)))
     }
-    annotations.images.append(AnnotatedImage(paths: [path], size: .unit, objects: objects))
+    return [AnnotatedImage(paths: [file.path], size: .unit, objects: objects)]
   }
 
   private static func outline(_ numbers: [Double], location: String) throws -> Outline {
     // A sixth number on the line is the confidence of a prediction.
     if numbers.count == 4 || numbers.count == 5 {
-      let x = numbers[0]
-      let y = numbers[1]
-      let width = numbers[2]
-      let height = numbers[3]
+      let (x, y, width, height) = (numbers[0], numbers[1], numbers[2], numbers[3])
       return .box(left: x - width / 2, top: y - height / 2, right: x + width / 2, bottom: y + height / 2)
     }
     guard numbers.count >= 6, numbers.count.isMultiple(of: 2) else {

@@ -23,9 +23,9 @@ package enum ACDC {
     var rows: [[String]] = []
     for path in try FileTree(below: folder.url).visibleFiles where path.hasSuffix("/Info.cfg") {
       guard let match = path.wholeMatch(of: /(.*\/)?(patient[0-9]+)\/Info\.cfg/) else { continue }
-      let info = try ACDCInfo(contentsOf: folder.file(path, location: "\(folder.url.path)/\(path)"))
       let split = match.1?.split(separator: "/").last == "testing" ? "test" : "training"
-      rows += info.frames.map { [String(match.2), "\($0.number)", $0.phase.rawValue, info.diagnosis, split] }
+      let file = try folder.file(path, location: "\(folder.url.path)/\(path)")
+      rows += try Self.rows(ofInfoFile: file.path, patient: String(match.2), split: split)
     }
     guard !rows.isEmpty else {
       throw DatasetError(
@@ -35,18 +35,10 @@ package enum ACDC {
     return CSVTable(
       file: "\(folder.url.path)/*/Info.cfg", columns: ["patient", "frame", "view", "label", "split"], rows: rows)
   }
-}
 
-/// A patient's `Info.cfg`: lines of name, colon and value.
-private struct ACDCInfo {
-  /// The value of the field `Group`, which is one of `ACDC.diagnoses`; empty for a patient without a diagnosis.
-  let diagnosis: String
-
-  /// The 1-based frame number of each cardiac phase.
-  let frames: [(phase: CardiacPhase, number: Int)]
-
-  init(contentsOf file: URL) throws {
-    let path = file.path
+  /// Returns a row per cardiac phase for a patient's `Info.cfg`, which has lines of name, colon and value. `Group` is
+  /// the diagnosis and may be missing; `ED` and `ES` are the 1-based frame numbers of the phases.
+  private static func rows(ofInfoFile path: String, patient: String, split: String) throws -> [[String]] {
     let text = try withErrorLocation(path) {
       try DocumentFile.text(path: path, expected: "a patient's Info.cfg", maxBytes: 65_536)
     }
@@ -59,13 +51,12 @@ private struct ACDCInfo {
         throw DatasetError("\(path) line \(index + 1)", "duplicate field \(quoted(name))")
       }
     }
-    if let group = values["Group"], !ACDC.diagnoses.contains(group.text) {
+    if let group = values["Group"], !diagnoses.contains(group.text) {
       throw DatasetError(
-        "\(path) line \(group.line)", expected: "one of the groups \(ACDC.diagnoses.joined(separator: ", "))",
+        "\(path) line \(group.line)", expected: "one of the groups \(diagnoses.joined(separator: ", "))",
         found: quoted(group.text))
     }
-    diagnosis = values["Group"]?.text ?? ""
-    frames = try CardiacPhase.allCases.map { phase in
+    return try CardiacPhase.allCases.map { phase in
       guard let value = values[phase.rawValue] else {
         throw DatasetError(path, "missing line `\(phase.rawValue): FRAME`")
       }
@@ -73,7 +64,7 @@ private struct ACDCInfo {
         throw DatasetError(
           "\(path) line \(value.line)", expected: "a frame number from 1 to 9999", found: quoted(value.text))
       }
-      return (phase, frame)
+      return [patient, "\(frame)", phase.rawValue, values["Group"]?.text ?? "", split]
     }
   }
 }

@@ -61,7 +61,7 @@ extension DatasetLayout {
   /// - Parameter key: the key of the table in the study file, for errors.
   private func tableSource(at path: String?, columns field: DocumentField?, key: String) throws -> TableSource? {
     if path == nil { try field?.reject("it describes a `\(key)`") }
-    let names = (pathFields + FieldTable.fileFields + Self.reservedFields).uniqued()
+    let names = (pathFields + MetadataTable.fileFields + Self.reservedFields).uniqued()
     let known = try field?.fields(known: names)
     var columns: [String: String] = [:]
     for name in names {
@@ -93,7 +93,7 @@ extension DatasetLayout {
   package func fields(path: (String) -> String) -> [YAMLEntry] {
     guard !isFolder else { return [.field("folder", .text(path(root)))] }
     var entries: [YAMLEntry] = []
-    if !isTableOnly { entries += [.field("root", .text(path(root))), .field("images", YAMLValue(images))] }
+    if !isTableOnly { entries += [.field("root", .text(path(root))), .field("images", images.yamlValue)] }
     if let masks { entries.append(.field("masks", .text(masks.text))) }
     for (table, prefix) in [(table, ""), (maskTable, "mask_")] {
       guard let table, let file = table.path else { continue }
@@ -111,32 +111,5 @@ extension DatasetLayout {
   var lines: [String] {
     let text = fields { NSString(string: $0).lastPathComponent }.yaml
     return text.split(separator: "\n").map(String.init).filter { !$0.hasPrefix("root:") }
-  }
-}
-
-extension YAMLValue {
-  /// Creates a single pattern, or a list of several.
-  package init(_ patterns: [WildcardPattern]) {
-    self = patterns.count == 1 ? .text(patterns[0].text) : .list(patterns.map { .text($0.text) })
-  }
-}
-
-extension DocumentField {
-  /// Whether the value is a path with fields or `*`. Without quotation marks, YAML reads `{id}` as a mapping.
-  package var isPattern: Bool { node.text.map(WildcardPattern.isPattern) ?? (node.fields != nil) }
-
-  /// Parses a pattern, or a list of patterns.
-  func patterns() throws -> [WildcardPattern] {
-    guard node.list?.isEmpty == false else { return [try pattern()] }
-    return try items(expected: "patterns").map { try $0.pattern() }
-  }
-
-  fileprivate func pattern() throws -> WildcardPattern {
-    let text = try nonEmptyText(expected: #"a pattern of paths in quotation marks, such as "{label}/*.png""#)
-    do {
-      return try WildcardPattern(text)
-    } catch {
-      throw self.error(error.description)
-    }
   }
 }

@@ -32,12 +32,11 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
 
   package var labelRule = LabelRule.name
 
-  /// The fields that heatsweep interprets. Other fields are only join keys, and are screened for shortcuts.
+  /// The fields that heatsweep interprets. Other fields are only join keys, and are checked for shortcuts.
   static let reservedFields = ["label", "patient", "view", "slice", "split", "site", "group"]
 
-  /// Whether a name is one of `reservedFields` or `FieldTable.fileFields`.
   package static func isReservedField(_ name: String) -> Bool {
-    (reservedFields + FieldTable.fileFields).contains(name)
+    (reservedFields + MetadataTable.fileFields).contains(name)
   }
 
   package init(root: String, images: [WildcardPattern], masks: WildcardPattern? = nil) {
@@ -66,7 +65,10 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   var pathFields: [String] { patterns.flatMap(\.fields).uniqued() }
 
   /// The path fields that describe an image. With a `maskTable`, the fields of masks are only its join keys.
-  var metadataFields: [String] { maskTable == nil ? pathFields : imageFields }
+  var perImageFields: [String] { maskTable == nil ? pathFields : imageFields }
+
+  /// The path fields that have no meaning to heatsweep. They are checked for shortcuts, like unused table columns.
+  var customFields: [String] { perImageFields.filter { !Self.isReservedField($0) } }
 
   package var withoutMasks: DatasetLayout {
     var layout = self

@@ -5,7 +5,7 @@ struct FieldValues {
   private static let maxListed = 8
 
   /// The maximum number of distinct numbers that count as classes. More suggest measurements or running indices.
-  static let maxNumberedClasses = 10
+  static let maxNumericClasses = 10
 
   /// The value of the field for each image; `nil` if it has none.
   let values: [String?]
@@ -20,8 +20,8 @@ struct FieldValues {
   /// - Parameters:
   ///   - patients: the patient of each image. Each image without one counts as a separate patient.
   ///   - allowsManyNumbers: `true` for folders, and for columns with a name such as `label`.
-  ///   - allowsOutliers: whether to accept many rare values if they cover at most a fifth of the patients.
-  func canBeClass(patients: [String?]? = nil, allowsManyNumbers: Bool = false, allowsOutliers: Bool = false) -> Bool {
+  ///   - allowsRareValues: whether to accept many rare values if they cover at most a fifth of the patients.
+  func canBeClass(patients: [String?]? = nil, allowsManyNumbers: Bool = false, allowsRareValues: Bool = false) -> Bool {
     var patientsByValue: [String: Set<String>] = [:]
     for (index, value) in values.enumerated() {
       guard let value, !value.isEmpty else { continue }
@@ -29,13 +29,13 @@ struct FieldValues {
     }
     let count = patientsByValue.count
     let areNumbers = patientsByValue.keys.allSatisfy { decimalNumber($0) != nil }
-    guard ClassName.allowedCount.contains(count), allowsManyNumbers || !areNumbers || count <= Self.maxNumberedClasses
+    guard ClassName.allowedCount.contains(count), allowsManyNumbers || !areNumbers || count <= Self.maxNumericClasses
     else { return false }
     let sizes = patientsByValue.values.map(\.count)
     let frequent = sizes.filter { $0 >= SplitFractions.minFolds }
-    let areMostFrequent = 2 * frequent.count >= count
+    let mostValuesAreFrequent = 2 * frequent.count >= count
     let hasFewOutliers = 5 * frequent.reduce(0, +) >= 4 * sizes.reduce(0, +)
-    return frequent.count > 1 && (areMostFrequent || (allowsOutliers && hasFewOutliers))
+    return frequent.count > 1 && (mostValuesAreFrequent || (allowsRareValues && hasFewOutliers))
   }
 
   /// A summary of the values, such as `benign (20), malignant (22)`, or the number and the range of many values.

@@ -12,12 +12,12 @@ struct ImageFileIndex {
     self.masks = masks
   }
 
-  /// Returns the files whose paths end with `path` or, for an external path, share the most folders with it.
+  /// Returns the files whose paths end with `path` or, if it is outside the root, share the most folders with it.
   func files(matching path: TablePath, kind: TableFileFinder.FileKind) -> [String] {
     guard let fileName = path.components.last else { return [] }
     let candidates = files(named: ImageFileName(fileName))
     let bestCount = candidates.map(path.commonFolderCount).max() ?? 0
-    let minCount = path.isExternal ? bestCount : path.components.count - 1
+    let minCount = path.isOutsideRoot ? bestCount : path.components.count - 1
     let matches = candidates.filter { path.commonFolderCount(with: $0) >= minCount }
     switch kind {
     case .image:

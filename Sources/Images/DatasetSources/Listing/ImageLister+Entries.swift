@@ -1,9 +1,9 @@
 import Documents
 import Images
 
-/// Interprets the fields of the images.
+/// Converts the records of the images to the entries of a manifest.
 extension ImageLister {
-  /// Returns the images. Those without a label have an empty one.
+  /// Returns the manifest of the images. An image without a label gets the empty string.
   /// - Parameters:
   ///   - patients: patterns that capture a missing patient or view at the end of a path.
   ///   - override: the user's rule for new images. It replaces `patients` and the patterns of the layout.
@@ -12,41 +12,52 @@ extension ImageLister {
       throw DatasetError(
         layout.path, expected: "at most \(DatasetManifest.maxImages) images", found: "\(records.count)")
     }
-    var manifest = draft
-    try addEntries(to: &manifest)
-    assignPatients(to: &manifest.entries, patterns: patients, override: override)
+    var manifest = diagnostics
+    manifest.entries = try entries(patients: patients, override: override)
+    manifest.columnNames = table?.columnNames ?? ColumnNames()
+    manifest.columnNames.others.insert(contentsOf: layout.customFields, at: 0)
     manifest.notes += manifest.entries.mergePatients()
     manifest.suspectedPatientColumn = suspectedPatientColumn
     manifest.classOrder = layout.isACDC ? ACDC.diagnoses : layout.labelRule.singleLabel.map(MultiLabel.classes)
     let hasCustomPatterns = !layout.isTableOnly && !layout.isFolder && !layout.isACDC
     if hasCustomPatterns { manifest.layoutDescription = summaryLines.joined(separator: "\n") }
-    try completeMasks(in: &manifest)
+    let hasBoxes = manifest.entries.contains { if case .shapes = $0.mask { true } else { false } }
+    if hasBoxes, let note = table?.boxNote { manifest.notes.append(note) }
+    // With patterns, the masks were recognized when they were separated from the images.
+    let needsSearch = layout.recognizesMasks && layout.isTableOnly && !manifest.entries.hasMasks
+    let masks = needsSearch ? try manifest.findMasks(in: finder.folder.url.path) : recognizedMasks
+    masks.add(to: &manifest)
     return manifest
   }
 
-  private func addEntries(to manifest: inout DatasetManifest) throws {
+  private func entries(patients: [WildcardPattern], override: PatientRule) throws -> [ManifestEntry] {
     var finder = finder
     let splits = DatasetSplit.splits(named: Set(records.compactMap { $0.values["split"] }))
-    let otherFields = layout.metadataFields.filter { !DatasetLayout.isReservedField($0) }
-    let otherColumns = table?.unusedColumns ?? []
-    let hasLabelColumn = table?.columns["label"] != nil && !layout.isACDC
-    manifest.columnNames = table?.columnNames ?? ColumnNames()
-    manifest.columnNames.others.insert(contentsOf: otherFields, at: 0)
-    manifest.entries = try records.map { record in
+    let customFields = layout.customFields
+    let unusedColumns = table?.unusedColumns ?? []
+    let suffixPatterns = override == .unstated ? patients : override.patterns
+    let suffixValues = suffixPatterns.firstValues(in: records.map(\.scan.path), atEnd: true)
+    return try zip(records, suffixValues).map { record, suffix in
       let mask = try mask(of: record, finder: &finder)
-      let split = record["split"].flatMap { splits[$0] }
-      guard split != nil || record.values["split"] == nil else {
-        throw error(in: "split", of: record, expected: DatasetSplit.expectedNames)
-      }
+      let split = try split(of: record, among: splits)
       let labels = [record["label"] ?? ""] + record.rows.compactMap { table?.values(of: $0)["label"] }
-      let cells = otherFields.map { record.values[$0] ?? "" } + otherColumns.map { record.rows.first?.cells[$0] ?? "" }
+      let patient = override == .eachFile ? nil : value(of: "patient", in: record, override) ?? suffix?["patient"]
+      let pathCells = customFields.map { record.values[$0] ?? "" }
+      let tableCells = unusedColumns.map { record.rows.first?.cells[$0] ?? "" }
       return ManifestEntry(
         pixels: record.scan.pixels, mask: mask, slice: try slice(of: record),
         label: try layout.labelRule.className(labels: labels, location: location(of: record, field: "label")),
-        patient: .unknown(file: record.scan.name), split: split, group: record["group"], site: record["site"],
-        cells: cells, labelSpelling: hasLabelColumn ? labels[0] : nil,
+        patient: patient.map(Patient.named) ?? .unknown(file: record.scan.name), split: split, group: record["group"],
+        view: value(of: "view", in: record, override) ?? suffix?["view"], site: record["site"],
+        cells: pathCells + tableCells, rawLabel: hasCSVColumn(for: "label") ? labels[0] : nil,
         location: location(of: record), name: record.scan.name, path: record.scan.path)
     }
+  }
+
+  private func split(of record: Record, among splits: [String: DatasetSplit]) throws -> DatasetSplit? {
+    guard let name = record.values["split"] else { return nil }
+    if let split = splits[name] { return split }
+    throw error(in: "split", of: record, expected: DatasetSplit.expectedNames)
   }
 
   /// Returns the slice to read from a volume. A field `slice` in the path of an image only numbers the file.
@@ -56,19 +67,17 @@ extension ImageLister {
     throw error(in: "slice", of: record, expected: "a slice number from 0")
   }
 
-  /// Sets the patients and views. A table column has precedence over `override`, and that over the layout's patterns.
-  private func assignPatients(to entries: inout [ManifestEntry], patterns: [WildcardPattern], override: PatientRule) {
-    let suffixPatterns = override == .unstated ? patterns : override.patterns
-    for (index, suffixValues) in suffixPatterns.firstValues(in: entries.map(\.path), atEnd: true).enumerated() {
-      func value(of field: String) -> String? {
-        guard let value = records[index][field] else { return suffixValues?[field] }
-        let isUsed = table?.columns[field] == nil ? override == .unstated : Spelling.normalizedValue(value) != nil
-        return isUsed ? value : suffixValues?[field]
-      }
+  /// Returns the patient or the view of a record. `override` discards a value from the path, but not from the table.
+  private func value(of field: String, in record: Record, _ override: PatientRule) -> String? {
+    guard let value = record[field] else { return nil }
+    if table?.columns[field] == nil { return override == .unstated ? value : nil }
+    let isMissing = Spelling.normalizedValue(value) == nil
+    return isMissing ? nil : value
+  }
 
-      entries[index].view = value(of: "view")
-      if override != .eachFile, let name = value(of: "patient") { entries[index].patient = .named(name) }
-    }
+  /// Whether a field comes from a CSV file. The table of the ACDC dataset exists only in memory.
+  private func hasCSVColumn(for field: String) -> Bool {
+    table?.columns[field] != nil && !layout.isACDC
   }
 
   /// The name of an unused column that seems to have the patients, if some of its values repeat.
@@ -78,21 +87,11 @@ extension ImageLister {
     return Set(cells).count < cells.count ? table.csv.columns[index] : nil
   }
 
-  /// Notes how boxes were read, and adds the recognized masks to the entries without a mask.
-  private func completeMasks(in manifest: inout DatasetManifest) throws {
-    let hasBoxes = manifest.entries.contains { if case .shapes = $0.mask { true } else { false } }
-    if hasBoxes, let note = table?.boxNote { manifest.notes.append(note) }
-    // With patterns, the masks were recognized when they were separated from the images.
-    let needsSearch = layout.recognizesMasks && layout.isTableOnly && !manifest.hasMasks
-    let masks = needsSearch ? try manifest.findMasks(in: finder.folder.url.path) : recognizedMasks
-    masks.add(to: &manifest)
-  }
-
   /// Returns the boxes or the mask that the table has, or else the masks that patterns have found.
   private func mask(of record: Record, finder: inout TableFileFinder) throws -> MaskSource? {
     let image = record.scan.pixels
     let paired = MaskSource(record.masks, of: image, location: location(of: record))
-    guard let table, table.isJoinedOnFiles, !record.rows.isEmpty, layout.masks == nil else { return paired }
+    guard let table, table.join == .imageColumn, !record.rows.isEmpty, layout.masks == nil else { return paired }
     let shapes = try record.rows.compactMap { try box(in: $0, of: table, isVolume: image.isVolume) }
     guard shapes.isEmpty else { return .shapes(shapes) }
     guard let path = record["mask"] else { return paired }
@@ -103,7 +102,7 @@ extension ImageLister {
       }
       // If there is no file at the mask's path, a file with the same name is used, which can be the image.
       guard mask != image else {
-        throw error(in: "mask", of: record, expected: "another file than the image").caused(by: .missingMask)
+        throw error(in: "mask", of: record, expected: "a file other than the image").caused(by: .missingMask)
       }
       return MaskSource([mask], of: image, location: location)
     } catch let error as DatasetError where error.defect != nil {
@@ -111,7 +110,7 @@ extension ImageLister {
     }
   }
 
-  private func box(in row: CSVTable.Row, of table: FieldTable, isVolume: Bool) throws -> MaskShape? {
+  private func box(in row: CSVTable.Row, of table: MetadataTable, isVolume: Bool) throws -> MaskShape? {
     let values = table.values(of: row)
     guard let text = values["box"], !text.isEmpty else { return nil }
 
@@ -121,17 +120,13 @@ extension ImageLister {
 
     guard values["mask", default: ""].isEmpty else { throw error(expected: "an empty cell, as the image has a mask") }
     guard !isVolume else { throw error(expected: "an empty cell, as the image is a volume") }
-    guard let shape = MaskShape(boxText: text) else {
-      throw error(expected: "left, top, right and bottom in pixels, such as `10 20 110 80`")
-    }
-    return shape
+    if let shape = MaskShape(boxText: text) { return shape }
+    throw error(expected: "left, top, right and bottom in pixels, such as `10 20 110 80`")
   }
 
   /// Returns the cell or the part of the path from which a field comes or, without a field, the row or the path.
   private func location(of record: Record, field: String? = nil) -> String {
-    // The table of ACDC is not a file to which an error could refer.
-    let hasColumn = field.flatMap { table?.columns[$0] } != nil && !layout.isACDC
-    if let table, let row = record.rows.first, layout.isTableOnly || hasColumn {
+    if let table, let row = record.rows.first, layout.isTableOnly || field.map(hasCSVColumn) == true {
       return table.location(of: row, field: field)
     }
     let path = layout.root.isEmpty ? record.scan.name : "\(layout.root)/\(record.scan.name)"

@@ -2,7 +2,7 @@ import Documents
 
 /// Pairs images with their masks.
 extension ImageLister {
-  private static let unpairedMasksNote = "Ignored masks that belong to no single image"
+  private static let unpairedMasksText = "Ignored masks that match no image, or several"
 
   /// Removes the records that look like masks, which the image patterns may match if there is no mask pattern. With
   /// `recognizesMasks`, these and the masks among the `unmatched` files are kept in `recognizedMasks`.
@@ -13,11 +13,11 @@ extension ImageLister {
       let files = records.map(\.scan) + Scan.files(among: unmatched, in: finder.folder.url)
       masks = MaskFinder.masks(among: files, classes: classes)
       recognizedMasks = masks
-      draft.notes.add(Self.unpairedMasksNote, masks.unpairedPaths.sorted(), kind: .recognizedMasks)
+      diagnostics.notes.add(Self.unpairedMasksText, masks.unpairedPaths.sorted(), kind: .recognizedMasks)
     } else if records.contains(where: { PathWords($0.scan.name).mentionsMask }) {
       masks = MaskFinder.masks(among: records.map(\.scan), classes: classes)
-      let text = "Ignored files that seem to be masks, which `masks` does not name"
-      draft.notes.add(text, masks.paths.sorted(), kind: .remark)
+      let text = "Ignored files that seem to be masks, which `masks` does not match"
+      diagnostics.notes.add(text, masks.paths.sorted(), kind: .remark)
     }
     records.removeAll { masks.paths.contains($0.scan.name) }
     return masks.paths
@@ -29,7 +29,7 @@ extension ImageLister {
     let shared = layout.imageFields.filter(maskFields.contains)
 
     func key(_ record: Record) -> [String] {
-      shared.map { FieldTable.normalizedID(record.values[$0] ?? "") }
+      shared.map { Spelling.normalizedID(record.values[$0] ?? "") }
     }
 
     let masksByKey = Dictionary(grouping: masks, by: key)
@@ -38,12 +38,13 @@ extension ImageLister {
     for (index, key) in records.map(key).enumerated() {
       guard let matching = masksByKey[key] else { continue }
       try rejectManyToMany(images: imagesByKey[key, default: []], masks: matching)
-      if !records[index].add(matching, fields: maskFields.filter { !shared.contains($0) }) { conflicting.insert(index) }
+      let isConsistent = records[index].add(matching, fields: maskFields.filter { !shared.contains($0) })
+      if !isConsistent { conflicting.insert(index) }
     }
     try requirePair(masks: masks, sharedFields: shared)
-    if let text = FoundMasks.mergeNote(for: records.map(\.masks)) { draft.notes.append(ManifestNote(text)) }
+    if let text = FoundMasks.mergeNote(for: records.map(\.masks)) { diagnostics.notes.append(ManifestNote(text)) }
     let names = conflicting.sorted().map { records[$0].scan.name }
-    draft.notes.add("Left out images whose masks differ in the class or another field", names)
+    diagnostics.notes.add("Left out images whose masks differ in the class or another field", names)
     records = records.indices.filter { !conflicting.contains($0) }.map { records[$0] }
     noteUnpaired(masks.filter { imagesByKey[key($0)] == nil })
   }
@@ -65,42 +66,28 @@ extension ImageLister {
   private mutating func noteUnpaired(_ masks: [Record]) {
     guard let first = masks.map(\.scan.name).min() else { return }
     let patients = Set(masks.compactMap { $0.values["patient"] }).subtracting(values(of: "patient").counts.map(\.value))
-    let details = patients.isEmpty ? "" : " Of \(patients.count.counted("patient")), there are only masks."
-    draft.notes.append("\(Self.unpairedMasksNote): \(masks.count), such as \(quoted(first)).\(details)")
+    let details = patients.isEmpty ? "" : " There are masks but no images for \(patients.count.counted("patient"))."
+    diagnostics.notes.append("\(Self.unpairedMasksText): \(masks.count), such as \(quoted(first)).\(details)")
   }
 
   /// Joins the masks with `maskTable`, if it is set. Returns a record per mask and row, and the names of their fields.
   private mutating func joinMaskTable(to masks: [Record]) throws -> (masks: [Record], fields: [String]) {
     let fields = layout.masks?.fields ?? []
     guard let source = layout.maskTable else { return (masks, fields) }
-    let table = try FieldTable(source, in: finder.folder, pathFields: fields, otherFields: layout.imageFields)
+    let table = try MetadataTable(source, in: finder.folder, pathFields: fields, extraFields: layout.imageFields)
     let joined = masks.flatMap { mask in
       table.rows(for: mask.values).map { row in
         Record(scan: mask.scan, values: mask.values.merging(table.values(of: row)) { ofPath, _ in ofPath })
       }
     }
     guard !joined.isEmpty else {
-      throw DatasetError(table.csv.file, "no row names a mask such as \(quoted(masks[0].scan.name))")
+      throw DatasetError(table.csv.file, "no row refers to a mask such as \(quoted(masks[0].scan.name))")
     }
     guard layout.imageFields.contains(where: { table.columns[$0] != nil || fields.contains($0) }) else {
-      throw DatasetError(table.csv.file, "`mask_columns` names no column for a field of `images`")
+      throw DatasetError(table.csv.file, "`mask_columns` specifies no column for a field of `images`")
     }
     let unlisted = masks.filter { table.rows(for: $0.values).isEmpty }
-    draft.notes.add("Ignored masks that have no row in their table", unlisted.map(\.scan.name), kind: .remark)
+    diagnostics.notes.add("Ignored masks that have no row in their table", unlisted.map(\.scan.name), kind: .remark)
     return (joined, (fields + table.columns.keys.sorted()).uniqued())
-  }
-}
-
-extension ImageLister.Record {
-  /// Adds masks, and copies those of their fields in which they all have the same value.
-  /// - Returns: `false` if the masks differ in a reserved field, such as the label.
-  fileprivate mutating func add(_ newMasks: [Self], fields: [String]) -> Bool {
-    masks += newMasks.map(\.scan.pixels)
-    for field in fields {
-      let distinct = Set(newMasks.compactMap { $0.values[field] })
-      if distinct.count > 1, DatasetLayout.reservedFields.contains(field) { return false }
-      if distinct.count == 1 { values[field] = distinct.first }
-    }
-    return true
   }
 }

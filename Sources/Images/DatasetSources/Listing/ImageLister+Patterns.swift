@@ -32,22 +32,22 @@ extension ImageLister {
       try pair(masks: masks)
     }
     let reason = layout.isFolder ? "outside the folders of classes" : "that match no pattern"
-    draft.notes.add("Ignored images \(reason)", unmatched)
+    diagnostics.notes.add("Ignored images \(reason)", unmatched)
     // Changing the patterns would not help with DICOM files that have no pixels, so the user is told about those.
     let sample = Scans(unmatched.evenSample(of: Self.unmatchedSampleSize), in: finder.folder.url)
-    if let file = sample.nonImageFiles.first { draft.notes.append("\(quoted(file.path)): \(file.problem).") }
+    if let file = sample.nonImageFiles.first { diagnostics.notes.append("\(quoted(file.path)): \(file.problem).") }
   }
 
   /// Groups the files into scans, and adds a record for each image.
   /// - Returns: the records of the masks.
   private mutating func addImages(of found: SearchResult) throws -> [Record] {
     let maskMatches = found.matchesByPath.filter(\.value.isMask)
-    let scans = Scans(found.files, groupIDs: found.matchesByPath.mapValues(seriesID))
+    let scans = Scans(found.files, groupIDs: found.matchesByPath.mapValues(volumeGroupingKey))
     let unreadableMasks = scans.nonImageFiles.filter { maskMatches[$0.path] != nil }
     if unreadableMasks.count == maskMatches.count, let first = unreadableMasks.first {
       throw DatasetError("\(layout.root)/\(first.path)", first.problem)
     }
-    draft.notes += scans.notes
+    diagnostics.notes += scans.notes
 
     func record(for scan: Scan) -> Record {
       var values = found.matchesByPath[scan.path]?.values ?? [:]
@@ -68,9 +68,9 @@ extension ImageLister {
   }
 
   /// Returns what the files of one volume have in common. They may differ in `slice`, unless it is a join key.
-  private func seriesID(of match: Match) -> AnyHashable {
+  private func volumeGroupingKey(of match: Match) -> AnyHashable {
     let pairsSlices = layout.masks?.fields.contains("slice") == true && layout.imageFields.contains("slice")
-    guard !pairsSlices, table?.sharedFields.contains("slice") != true else { return match }
+    guard !pairsSlices, table?.joinKeys.contains("slice") != true else { return match }
     return Match(values: match.values.filter { $0.key != "slice" }, isMask: match.isMask)
   }
 
@@ -94,8 +94,8 @@ extension ImageLister {
         nonImages.append(path)
       }
     }
-    draft.notes.add("Ignored files that are not images", nonImages, kind: .remark)
-    if layout.hasClassFolders { draft.notes.add("Ignored empty folders", trees[0].emptyFolders, kind: .remark) }
+    diagnostics.notes.add("Ignored files that are not images", nonImages, kind: .remark)
+    if layout.hasClassFolders { diagnostics.notes.add("Ignored empty folders", trees[0].emptyFolders, kind: .remark) }
     try requireMatches(found, examplePath: found.unmatched.first ?? paths.first)
     return found
   }

@@ -19,16 +19,28 @@ package struct ImageLister {
     subscript(field: String) -> String? {
       values[field].flatMap { $0.isEmpty ? nil : $0 }
     }
+
+    /// Adds masks, and copies those of their fields in which they all have the same value.
+    /// - Returns: `false` if the masks differ in a reserved field, such as the label.
+    mutating func add(_ newMasks: [Self], fields: [String]) -> Bool {
+      masks += newMasks.map(\.scan.pixels)
+      for field in fields {
+        let distinct = Set(newMasks.compactMap { $0.values[field] })
+        if distinct.count > 1, DatasetLayout.reservedFields.contains(field) { return false }
+        if distinct.count == 1 { values[field] = distinct.first }
+      }
+      return true
+    }
   }
 
   let layout: DatasetLayout
-  let table: FieldTable?
+  let table: MetadataTable?
   var finder: TableFileFinder
   var records: [Record] = []
   var recognizedMasks = FoundMasks()
 
-  /// The notes and the unusable files that the steps have collected. It has no entries.
-  var draft = DatasetManifest()
+  /// The notes and the unusable files that the steps have collected, in a manifest without entries.
+  var diagnostics = DatasetManifest()
 
   /// - Parameters:
   ///   - classes: the classes that the study file lists. Their folders are never treated as masks.
@@ -36,17 +48,18 @@ package struct ImageLister {
   /// - Throws: `DatasetError` if the layout does not fit the files.
   package init(_ layout: DatasetLayout, classes: [String] = [], needsLabels: Bool = false) throws {
     let advice = layout.isTableOnly ? "To allow it, set `root` to the folder where the table's paths begin" : nil
-    let folder = DatasetFolder(URL(fileURLWithPath: layout.root), followsLinks: layout.followsLinks, advice: advice)
-    let fileFields = layout.masks == nil ? FieldTable.fileFields : ["image"]
+    let folder = DatasetFolder(
+      URL(fileURLWithPath: layout.root), allowsOutsidePaths: layout.followsLinks, advice: advice)
+    let fileFields = layout.masks == nil ? MetadataTable.fileFields : ["image"]
     self.layout = layout
     finder = TableFileFinder(folder)
     table = try layout.table.map {
-      try FieldTable($0, in: folder, pathFields: layout.metadataFields, otherFields: fileFields)
+      try MetadataTable($0, in: folder, pathFields: layout.perImageFields, fileFields: fileFields)
     }
     if layout.isTableOnly {
       try table?.requireColumns(for: needsLabels ? ["image", "label"] : ["image"])
     } else {
-      try table?.requireJoinColumn(pathFields: layout.metadataFields)
+      try table?.requireJoinColumn(pathFields: layout.perImageFields)
       try addMatchingFiles(classes: classes)
     }
     if let table { try join(table) }
@@ -60,7 +73,7 @@ package struct ImageLister {
       return Scan(path: path, pixels: PixelSource(file: url) ?? .image(url))
     }
     let scans = Scans(files)
-    draft.notes += scans.notes
+    diagnostics.notes += scans.notes
     records = scans.images.map { Record(scan: $0, masks: $0.segmentations.map(\.pixels)) }
   }
 
@@ -79,7 +92,7 @@ package struct ImageLister {
     let counts = [(count: records.count - volumeCount, noun: "image"), (count: volumeCount, noun: "volume")]
     let files = counts.filter { $0.count > 0 }.map { $0.count.counted($0.noun) }.joined(separator: " and ")
     let maskedCount = records.count { !$0.masks.isEmpty }
-    let fields = (layout.metadataFields + DatasetLayout.reservedFields).uniqued()
+    let fields = (layout.perImageFields + DatasetLayout.reservedFields).uniqued()
     let rows = fields.map { ["  {\($0)}", values(of: $0).description] }.filter { !$0[1].isEmpty }
     return layout.lines + ["\(files), \(maskedCount) with a mask:"] + TextTable(rows, textColumns: 2).lines
   }

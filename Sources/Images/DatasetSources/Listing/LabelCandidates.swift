@@ -39,8 +39,8 @@ package struct LabelCandidates {
   private mutating func addCandidate(field: String, patients: [String?]) {
     let values = lister.values(of: field)
     let isFolder = layout.patterns.contains { $0.hasFolder(endingWith: field) }
-    guard values.canBeClass(patients: patients, allowsManyNumbers: isFolder, allowsOutliers: true) else { return }
-    // Folders that were not recognized as classes are as likely to be source datasets.
+    guard values.canBeClass(patients: patients, allowsManyNumbers: isFolder, allowsRareValues: true) else { return }
+    // Folders that were not recognized as classes may be separate datasets that were merged.
     let isAmbiguous = field == "view" || isFolder
     candidates.append(
       Candidate(name: "{\(field)}", values: values, layout: layout(withLabel: field), needsConfirmation: isAmbiguous))
@@ -63,7 +63,7 @@ package struct LabelCandidates {
     labeled.table?.columns[field] = nil
     // The pattern of the masks changes only if the images lack the field, or cannot be paired without it.
     let otherKeys = layout.imageFields.filter { $0 != field && layout.masks?.fields.contains($0) == true }
-    let keys = Set(lister.records.map { record in otherKeys.map { record.values[$0].map(FieldTable.normalizedID) } })
+    let keys = Set(lister.records.map { record in otherKeys.map { record.values[$0].map(Spelling.normalizedID) } })
     if !layout.imageFields.contains(field) || keys.count < lister.records.count {
       labeled.masks = layout.masks?.renaming(field, to: "label")
     }
@@ -84,7 +84,7 @@ package struct LabelCandidates {
     let advice =
       isEmpty
       ? """
-      No field has values like classes. Name a part of the path `{label}`, or add a CSV file that has the classes, \
+      No field looks like a label. Name a part of the path `{label}`, or add a CSV file that has the classes, \
       with `table: FILE` and `columns: {\(key): COLUMN, label: COLUMN}`.
       """
       : "Each of these could be the class. To choose one, put its lines into `data` of the study file:"
@@ -115,7 +115,7 @@ package struct LabelCandidates {
     }
     for file in files.filter(TableSuggestion.isTable).prefix(JoinColumn.maxTables) {
       do {
-        _ = try FieldTable.read("\(layout.root)/\(file)") { !FieldTable.containsImageName($0) }
+        _ = try CSVTable.read("\(layout.root)/\(file)") { !CSVTable.containsImageName($0) }
       } catch {
         return hints + ["If the table \(quoted(file)) has the classes, correct it: \(error)"]
       }

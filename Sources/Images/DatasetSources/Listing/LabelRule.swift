@@ -37,13 +37,12 @@ package enum LabelRule: Codable, Sendable, Equatable {
     }
   }
 
-  /// The label of `single`; `nil` for other rules.
   var singleLabel: String? { if case .single(let label) = self { label } else { nil } }
 
   /// Checks that some image has the label of `single`.
   func requireLabel(in entries: [ManifestEntry], location: String) throws {
     guard let singleLabel, !entries.contains(where: { $0.label == singleLabel }) else { return }
-    let labels = Set(entries.flatMap { MultiLabel.labels(in: $0.labelSpelling ?? "") }).sorted()
+    let labels = Set(entries.flatMap { MultiLabel.labels(in: $0.rawLabel ?? "") }).sorted()
     let known = labels.isEmpty ? "" : "; the table has \(labels.quotedPrefix())"
     throw DatasetError(location, "`single_label`: no image has the label \(quoted(singleLabel))\(known)")
   }

@@ -27,6 +27,5 @@ package enum PatientRule: Codable, Sendable, Equatable {
     self = text == "none" ? .eachFile : .patterns([try WildcardPattern(text)])
   }
 
-  /// The patterns of `patterns`; empty for other rules.
   package var patterns: [WildcardPattern] { if case .patterns(let patterns) = self { patterns } else { [] } }
 }

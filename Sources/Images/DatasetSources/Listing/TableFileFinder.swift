@@ -98,7 +98,7 @@ struct TableFileFinder {
       throw DatasetError(
         location,
         "\(matches.count) files match \(quoted(cell)), such as \(quoted(match)) and \(quoted(matches[1])). "
-          + "Set `root` to the folder with the right files, beside `table` in `data` or `external` of a study file")
+          + "Set `root` to the folder with the right files, next to `table` in `data` or `external` of a study file")
     }
     return (url, match)
   }

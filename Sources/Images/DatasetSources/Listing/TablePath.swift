@@ -20,7 +20,7 @@ struct TablePath {
     let relativePath = folder.relativePath(cell)
     // Tables from Windows have backslashes.
     let names = cell.split { $0 == "/" || $0 == "\\" }.map(String.init).filter { $0 != "." }
-    if folder.followsLinks, relativePath.hasPrefix("../") {
+    if folder.allowsOutsidePaths, relativePath.hasPrefix("../") {
       origin = .parentFolder
       components = Array(names.drop { $0 == ".." })
     } else {
@@ -36,7 +36,7 @@ struct TablePath {
   }
 
   /// Whether the path starts outside the dataset's folder, as one with a drive letter does.
-  var isExternal: Bool { origin != .folder || components.first?.wholeMatch(of: /[A-Za-z]:/) != nil }
+  var isOutsideRoot: Bool { origin != .folder || components.first?.wholeMatch(of: /[A-Za-z]:/) != nil }
 
   /// Returns the number of folders, from the innermost one, that the path has in common with another.
   func commonFolderCount(with other: String) -> Int {

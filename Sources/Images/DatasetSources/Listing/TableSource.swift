@@ -1,3 +1,5 @@
+import Documents
+
 /// The location of a table, and the mapping from fields to its columns.
 package struct TableSource: Codable, Sendable, Equatable {
   package enum File: Codable, Sendable, Equatable {
@@ -20,6 +22,40 @@ package struct TableSource: Codable, Sendable, Equatable {
     self.columns = columns
   }
 
-  /// The path of a CSV file; `nil` for other tables.
   package var path: String? { if case .csv(let path) = file { path } else { nil } }
+
+  func read(in folder: DatasetFolder) throws -> CSVTable {
+    guard let path else { return try ACDC.table(in: folder) }
+    // If all columns are selected by number, the first row is a header only if it has a name such as `label`.
+    let areNumbered = !columns.isEmpty && columns.values.allSatisfy { Int($0) != nil }
+    return try CSVTable.read(path) { cells in
+      let hasReservedName = cells.contains { DatasetLayout.reservedFields.contains($0.lowercased()) }
+      return !CSVTable.containsImageName(cells) && (hasReservedName || !areNumbered)
+    }
+  }
+
+  /// Finds a table in which one column lists most images, and another most masks. The latter becomes the field `mask`.
+  /// - Parameters:
+  ///   - field: the field that identifies an image.
+  ///   - values: the images' values of that field.
+  ///   - masks: the paths of the masks.
+  static func find(among tables: [String], field: String, values: [String], masks: [String]) -> TableSource? {
+    for table in tables.compactMap({ try? CSVTable.read($0) }) {
+      guard let mask = column(of: table, withMostOf: masks), let image = column(of: table, withMostOf: values),
+        image != mask
+      else { continue }
+      return TableSource(.csv(table.file), columns: [field: table.columns[image], "mask": table.columns[mask]])
+    }
+    return nil
+  }
+
+  /// Returns the column that contains more than half of the values. Of several, the one with most exact matches wins.
+  private static func column(of table: CSVTable, withMostOf values: [String]) -> Int? {
+    let keys = values.map(Spelling.normalizedID)
+    return table.columns.indices.compactMap { column -> (index: Int, exactCount: Int)? in
+      let cells = Set(table.rows.map { trimmed($0.cells[column]) })
+      let cellKeys = Set(cells.map(Spelling.normalizedID))
+      return 2 * keys.count(where: cellKeys.contains) > keys.count ? (column, values.count(where: cells.contains)) : nil
+    }.max { $0.exactCount < $1.exactCount }?.index
+  }
 }

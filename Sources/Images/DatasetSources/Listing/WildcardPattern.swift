@@ -6,13 +6,12 @@ import Foundation
 /// A field matches a part of a name, or what the regular expression in `{name,REGEX}` matches. If it occurs twice, it
 /// has the same value. `*` matches anything, and a final `.*` ignores the extension of an image file.
 /// `{{` and `}}` stand for braces.
-package struct WildcardPattern: Sendable, Equatable {
+package struct WildcardPattern: Codable, Sendable, Equatable {
   package enum Part: Equatable, Sendable {
     case literal(String)
     case field(String, constraint: String? = nil)
     case anything
 
-    /// The name of a field; `nil` for other parts.
     package var name: String? { if case .field(let name, _) = self { name } else { nil } }
   }
 
@@ -66,11 +65,6 @@ package struct WildcardPattern: Sendable, Equatable {
     }
   }
 
-  /// Whether a text has fields or `*`, and so is not a plain path.
-  static func isPattern(_ text: String) -> Bool {
-    text.contains { "{*".contains($0) }
-  }
-
   package var text: String {
     parts.map { part in
       switch part {
@@ -86,18 +80,12 @@ package struct WildcardPattern: Sendable, Equatable {
 
   /// The parts of each folder, and those of the name.
   package var components: [[Part]] {
-    var components: [[Part]] = [[]]
-    for part in parts {
-      guard case .literal(let text) = part else {
-        components[components.count - 1].append(part)
-        continue
-      }
-      for (index, piece) in text.split(separator: "/", omittingEmptySubsequences: false).enumerated() {
-        if index > 0 { components.append([]) }
-        if !piece.isEmpty { components[components.count - 1].append(.literal(String(piece))) }
-      }
+    let characters = parts.flatMap { part -> [Part] in
+      guard case .literal(let text) = part else { return [part] }
+      return text.map { .literal(String($0)) }
     }
-    return components
+    let components = characters.split(separator: .literal("/"), omittingEmptySubsequences: false)
+    return components.map { WildcardPattern(parts: Array($0)).parts }
   }
 
   /// The pattern with `.*` in place of the extension of an image file.
@@ -112,7 +100,6 @@ package struct WildcardPattern: Sendable, Equatable {
     return String(text[...slash])
   }
 
-  /// The pattern without the folders before its first wildcard.
   package var withoutFolder: WildcardPattern { replacingPrefix(folder, with: "") }
 
   /// Whether the name of some folder ends with a field that has no constraint.
@@ -199,9 +186,20 @@ package struct WildcardPattern: Sendable, Equatable {
   private static func normalized(_ text: String) -> String {
     text.utf8.allSatisfy { $0 < 128 } ? text : text.precomposedStringWithCanonicalMapping
   }
+
+  package init(from decoder: any Decoder) throws {
+    try self.init(String(from: decoder))
+  }
+
+  package func encode(to encoder: any Encoder) throws {
+    try text.encode(to: encoder)
+  }
 }
 
 extension [WildcardPattern] {
+  /// A single pattern, or a list of several.
+  package var yamlValue: YAMLValue { count == 1 ? .text(self[0].text) : .list(map { .text($0.text) }) }
+
   /// Returns the values of the first pattern that matches each path; `nil` for paths that match none.
   /// - Parameter atEnd: whether to match only the last components of each path.
   func firstValues(in paths: [String], atEnd: Bool = false) -> [[String: String]?] {
@@ -214,15 +212,5 @@ extension [WildcardPattern] {
       }
     }
     return all
-  }
-}
-
-extension WildcardPattern: Codable {
-  package init(from decoder: any Decoder) throws {
-    try self.init(String(from: decoder))
-  }
-
-  package func encode(to encoder: any Encoder) throws {
-    try text.encode(to: encoder)
   }
 }

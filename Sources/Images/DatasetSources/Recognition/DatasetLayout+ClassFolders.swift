@@ -5,8 +5,8 @@ extension DatasetLayout {
   /// The folders in the path of an image, from some level on.
   private typealias Folders = ArraySlice<String>
 
-  /// Proposes a layout with a folder per class, with images at any depth. Wrapper folders, split folders and patient
-  /// folders may be around the class folders. It has no `{label}` if no level of folders remains for the classes.
+  /// Proposes a layout with a folder per class, with images at any depth. The class folders may be nested in a single
+  /// parent, in splits or in patients. It has no `{label}` if no level of folders remains for the classes.
   package init(proposingClassFoldersIn root: String) throws {
     self = .folder(root)
     let url = URL(fileURLWithPath: root)
@@ -25,9 +25,9 @@ extension DatasetLayout {
       levels.append(Self.splitField)
     }
     // If only some images are in folders such as `test`, the default patterns would mistake those for splits.
-    let hasFalseSplits = !levels.contains(Self.splitField) && innerSplits.contains { $0 != nil }
+    let hasPartialSplitFolders = !levels.contains(Self.splitField) && innerSplits.contains { $0 != nil }
     let pattern = WildcardPattern(folders: levels)
-    if hasFalseSplits || !images.contains(pattern) { images = [pattern] }
+    if hasPartialSplitFolders || !images.contains(pattern) { images = [pattern] }
   }
 
   /// Returns the part of a pattern for the outermost folders, and the names that it covers; `nil` without folders.

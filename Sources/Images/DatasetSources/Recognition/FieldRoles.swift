@@ -2,128 +2,118 @@ import Images
 
 /// Infers the roles of path fields, such as `patient`, from their values and the words before them.
 struct FieldRoles {
+  /// The meaning of a field. The raw value is its name in a pattern.
+  enum Role: String {
+    case id, split, site, patient, view, slice
+  }
+
+  private typealias Field = PathTemplate.Field
+
   /// The minimum number of distinct patients. A field with fewer values is more likely a class, a view or a site.
   private static let minPatients = 5
 
   private static let maxViews = 8
 
-  private let fields: [PathTemplate.Field]
+  /// The percentage of all combinations of a patient and a view that must occur.
+  private static let minViewCoveragePercent = 90
+
+  private let fields: [Field]
   private let hasVolumes: Bool
   private let hasMasks: Bool
 
-  /// The names of the fields whose role is clear, by their index.
-  private(set) var names: [Int: String] = [:]
+  /// The index of the field that has each role.
+  private(set) var indices: [Role: Int]
 
-  /// The indices of the other fields that can be the class.
+  /// The indices of the fields without a role that can be the class.
   private(set) var classCandidates: [Int] = []
 
-  /// - Parameter known: the names that a table has determined.
-  init(_ fields: [PathTemplate.Field], known: [Int: String], hasVolumes: Bool, hasMasks: Bool) {
+  /// - Parameter known: the roles that a table has determined.
+  init(_ fields: [PathTemplate.Field], known: [Role: Int], hasVolumes: Bool, hasMasks: Bool) {
     self.fields = fields
     self.hasVolumes = hasVolumes
     self.hasMasks = hasMasks
-    names = known
-    assign("split", to: fields.indices.filter(isSplit))
-    assign("site", to: fields.indices.filter { PatientWords.sites.contains(word(before: $0)) })
-    assign("patient", to: fields.indices.filter(isPatient))
-    if let patientField { assign("view", to: fields.indices.filter { isView($0, of: patientField) }) }
-    assign("slice", to: fields.indices.filter(isSlice))
-    classCandidates = fields.indices.filter { names[$0] == nil && canBeClass($0) }
+    indices = known
+    assign(.split, to: unassigned.first { isSplit(fields[$0]) })
+    assign(.site, to: unassigned.first { PatientWords.sites.contains(fields[$0].keyword) })
+    assign(.patient, to: unassigned.first { isPatient(fields[$0], after: fields[..<$0], before: fields[($0 + 1)...]) })
+    if let patient { assign(.view, to: unassigned.first { isView(fields[$0], of: patient) }) }
+    assign(.slice, to: unassigned.first { isSlice(fields[$0]) })
+    classCandidates = unassigned.filter { canBeClass(fields[$0]) }
   }
 
-  /// The patient of each path; `nil` if no field is the patient.
-  var patients: [String]? { patientField.map { fields[$0].values } }
+  var patient: PathTemplate.Field? { indices[.patient].map { fields[$0] } }
 
   /// Whether the patients are folders, or several levels of folders can be the class.
-  var hasAmbiguousFolders: Bool {
-    patientField.map { fields[$0].isInFolder } == true || classCandidates.count { fields[$0].isInFolder } > 1
-  }
+  var hasAmbiguousFolders: Bool { patient?.isInFolder == true || classCandidates.count { fields[$0].isInFolder } > 1 }
 
-  /// The outermost folder field that can be the class, provided that the other such fields only subdivide it.
+  /// The index of the outermost folder field that can be the class, provided that all others are nested in it.
   var classFolder: Int? {
     let folders = classCandidates.filter { fields[$0].isInFolder }
-    guard let outer = folders.first, folders.allSatisfy({ determines($0, outer) }) else { return nil }
-    let values = Set(fields[outer].values)
+    guard let outer = folders.first, folders.allSatisfy({ fields[$0].determines(fields[outer]) }) else { return nil }
+    let values = fields[outer].distinctValues
     // A folder such as `images` next to `test_images` is named after a type of files, not a class.
     if values.contains(where: { ImagePath.imageFolders.contains($0.lowercased()) }) { return nil }
     // Names such as `group00041` are serial numbers, unlike `grade2`, or `n01443537` in ImageNet.
     if values.allSatisfy({ $0.wholeMatch(of: /[A-Za-z]{2,}[ _-]?[0-9]{4,}/) != nil }) { return nil }
-    // Folders that each have their own splits and masks are as likely source datasets as classes.
-    let containsSplits = names.contains { $0.value == "split" && $0.key > outer }
-    return hasMasks && containsSplits ? nil : outer
+    // Folders that each have their own splits and masks may be separate datasets that were merged.
+    if hasMasks, let split = indices[.split], split > outer { return nil }
+    return outer
   }
 
-  private var patientField: Int? { names.first { $0.value == "patient" }?.key }
+  private var unassigned: [Int] { fields.indices.filter { !indices.values.contains($0) } }
 
-  /// Gives a role to the first of the candidates that has none, unless a field has that role already.
-  private mutating func assign(_ role: String, to candidates: [Int]) {
-    if !names.values.contains(role), let index = candidates.first(where: { names[$0] == nil }) { names[index] = role }
+  private mutating func assign(_ role: Role, to index: Int?) {
+    if indices[role] == nil { indices[role] = index }
   }
 
-  /// Returns the last word before the first number of a field, such as `case` for `case_07` and `Case07`.
-  private func word(before index: Int) -> String {
-    let starts = Set(fields[index].values.map { $0.prefix { !$0.isNumber }.lowercased() })
-    let text = fields[index].prefix + (starts.count == 1 ? starts.joined() : "")
-    return String(text.split { !$0.isLetter }.last ?? "")
+  private func canBeClass(_ field: Field) -> Bool {
+    FieldValues(values: field.values).canBeClass(
+      patients: patient?.values, allowsManyNumbers: field.isInFolder, allowsRareValues: !field.isInFolder)
   }
 
-  /// Whether the value of the first field determines that of the second.
-  private func determines(_ first: Int, _ second: Int) -> Bool {
-    pairCount(first, second) == Set(fields[first].values).count
-  }
-
-  private func pairCount(_ first: Int, _ second: Int) -> Int {
-    Set(zip(fields[first].values, fields[second].values).map { [$0, $1] }).count
-  }
-
-  private func canBeClass(_ index: Int) -> Bool {
-    FieldValues(values: fields[index].values).canBeClass(
-      patients: patients, allowsManyNumbers: fields[index].isInFolder, allowsOutliers: !fields[index].isInFolder)
-  }
-
-  private func isSplit(_ index: Int) -> Bool {
-    let splits = Set(fields[index].values).map(DatasetSplit.init(name:))
+  private func isSplit(_ field: Field) -> Bool {
+    let splits = field.distinctValues.map(DatasetSplit.init(name:))
     return !splits.contains(nil) && splits.contains(.training)
   }
 
-  private func isPatient(_ index: Int) -> Bool {
-    let values = Set(fields[index].values)
-    let pathCount = fields[index].values.count
+  private func isPatient(_ field: Field, after earlier: ArraySlice<Field>, before later: ArraySlice<Field>) -> Bool {
+    let values = field.distinctValues
     // Numbers that restart in each class, site or split belong to different patients.
-    guard values.count >= Self.minPatients, (0..<index).allSatisfy({ determines(index, $0) }) else { return false }
-    // A value that is unique per file groups nothing, and may recur in another folder of new files.
-    guard fields[index].isInFolder || values.count < pathCount else { return false }
-    if PatientWords.persons.contains(word(before: index)) { return true }
+    guard values.count >= Self.minPatients, earlier.allSatisfy(field.determines) else { return false }
+    let isUniquePerImage = values.count == field.values.count
+    // A number that differs in every file name only counts the files.
+    if isUniquePerImage, !field.isInFolder { return false }
+    if PatientWords.patientKeywords.contains(field.keyword) { return true }
     // Names without numbers are patients only if each has exactly one volume.
-    guard values.allSatisfy({ $0.contains(where: \.isNumber) }) else { return hasVolumes && values.count == pathCount }
-    guard fields[index].isInFolder else {
-      // A number in a file name is a patient if a slice or a view follows it.
-      let later = fields.indices[(index + 1)...]
-      return later.contains { PatientWords.slices.contains(word(before: $0)) || isView($0, of: index) }
-    }
-    // Classes can have numbers, too, as in ImageNet. But they have many images, and rarely masks.
-    let hasSeveralNumbers = values.allSatisfy { $0.split { !$0.isNumber }.count > 1 }
-    let hasManyValues = values.count > FieldValues.maxNumberedClasses
-    let hasFewImagesPerValue = pathCount < SplitFractions.minFolds * values.count
-    return hasFewImagesPerValue || (hasManyValues && (hasMasks || hasVolumes || hasSeveralNumbers))
+    guard values.allSatisfy({ $0.contains(where: \.isNumber) }) else { return hasVolumes && isUniquePerImage }
+    if field.isInFolder { return arePatients(numberedFolders: values, imageCount: field.values.count) }
+    // A number in a file name is a patient if a slice or a view follows it.
+    return later.contains { PatientWords.slices.contains($0.keyword) || isView($0, of: field) }
   }
 
-  /// Whether a field has a few non-numeric values, and at least 90 % of their combinations with patients occur.
-  private func isView(_ index: Int, of patient: Int) -> Bool {
-    let values = Set(fields[index].values)
-    let pairs = pairCount(patient, index)
+  /// Class folders can be numbered too, as in ImageNet, but they have many images, and rarely masks.
+  private func arePatients(numberedFolders names: Set<String>, imageCount: Int) -> Bool {
+    if imageCount < SplitFractions.minFolds * names.count { return true }
+    let hasSeveralNumbers = names.allSatisfy { $0.split { !$0.isNumber }.count > 1 }
+    return names.count > FieldValues.maxNumericClasses && (hasMasks || hasVolumes || hasSeveralNumbers)
+  }
+
+  /// Whether a field has a few non-numeric values, of which nearly every patient has all.
+  private func isView(_ field: Field, of patient: Field) -> Bool {
+    let values = field.distinctValues
+    let combinations = field.combinationCount(with: patient)
     guard (2...Self.maxViews).contains(values.count), values.allSatisfy({ $0.contains(where: \.isLetter) }),
-      10 * pairs >= 9 * values.count * Set(fields[patient].values).count
+      100 * combinations >= Self.minViewCoveragePercent * values.count * patient.distinctValues.count
     else { return false }
     // A folder with many images of a patient is more likely a class folder than a view folder.
-    return !fields[index].isInFolder || pairs == fields[index].values.count
+    return !field.isInFolder || combinations == field.values.count
   }
 
-  private func isSlice(_ index: Int) -> Bool {
-    let areNumbers = fields[index].values.allSatisfy { UInt($0) != nil }
-    guard areNumbers, !hasVolumes, !fields[index].isInFolder else { return false }
-    if PatientWords.slices.contains(word(before: index)) { return true }
-    guard let patient = patientField else { return false }
-    return pairCount(patient, index) > 2 * Set(fields[patient].values).count
+  /// Whether a number in the file name follows a word such as `slice`, or has more than two values per patient.
+  private func isSlice(_ field: Field) -> Bool {
+    guard field.values.allSatisfy({ UInt($0) != nil }), !hasVolumes, !field.isInFolder else { return false }
+    if PatientWords.slices.contains(field.keyword) { return true }
+    guard let patient else { return false }
+    return field.combinationCount(with: patient) > 2 * patient.distinctValues.count
   }
 }

@@ -1,7 +1,7 @@
 import Foundation
 import Images
 
-/// A guess, from a sample of its pixels, of whether a file is a mask or an ordinary image.
+/// A guess, from a sample of its pixels, of whether a file is a mask or an image.
 struct FileAppearance {
   /// The kinds of content, in ascending order of detail.
   enum Content: Comparable {
@@ -12,7 +12,7 @@ struct FileAppearance {
   }
 
   /// Large files are reduced to about this number of rows and columns.
-  private static let side = 256
+  private static let sampleSide = 256
 
   private static let maxSlices = 8
 
@@ -26,9 +26,9 @@ struct FileAppearance {
   private static let maxEdgePercent = 30
 
   /// Resizing and compression move few pixels of a binary mask into this range.
-  private static let gray: ClosedRange<Float> = 0.125...0.75
+  private static let midtones: ClosedRange<Float> = 0.125...0.75
 
-  /// A row of a gaze map crosses few fixations on average, while a row of a natural image has many peaks.
+  /// A row of a soft mask, such as an eye-gaze map, has few peaks, while a row of a natural image has many.
   private static let maxPeaksPerRow = 3
 
   /// Resizing rounds the sides, which changes their ratio a little.
@@ -52,7 +52,7 @@ struct FileAppearance {
       return
     }
     let scaled = values.map { ($0 - minimum) / (maximum - minimum) }
-    let isMask = Self.isLabelMap(scaled) || Self.isBlackAndWhite(scaled) || Self.isHeatmap(scaled, width: size.columns)
+    let isMask = Self.isLabelMap(scaled) || Self.isBlackAndWhite(scaled) || Self.isSoftMask(scaled, width: size.columns)
     content = isMask ? .mask : .image
   }
 
@@ -74,16 +74,16 @@ struct FileAppearance {
 
   /// Whether nearly all pixels are dark or bright, as in a binary mask that was resized or compressed.
   private static func isBlackAndWhite(_ values: [Float]) -> Bool {
-    let darkCount = values.count { $0 < gray.lowerBound }
-    let brightCount = values.count { $0 > gray.upperBound }
-    let grayCount = values.count - darkCount - brightCount
+    let darkCount = values.count { $0 < midtones.lowerBound }
+    let brightCount = values.count { $0 > midtones.upperBound }
+    let midtoneCount = values.count - darkCount - brightCount
     // A small organ on black has more gray pixels than bright ones, and a scanned page has few dark ones.
     let tenth = values.count / 10
-    return grayCount < min(tenth, brightCount) && darkCount > tenth
+    return midtoneCount < min(tenth, brightCount) && darkCount > tenth
   }
 
   /// Whether values rise smoothly from a background and fall again, as in an eye-gaze map.
-  private static func isHeatmap(_ values: [Float], width: Int) -> Bool {
+  private static func isSoftMask(_ values: [Float], width: Int) -> Bool {
     let backgroundCount = values.count { $0 <= noise }
     guard backgroundCount > values.count / 10 else { return false }
     let rows = stride(from: 0, to: values.count, by: width).map { values[$0..<$0 + width] }
@@ -110,18 +110,16 @@ struct FileAppearance {
   private static func read(_ source: PixelSource) throws -> (values: [Float], size: PixelSize)? {
     switch source {
     case .image(let url):
-      let image = try ImageDecoder.readMask(url, minSize: (side, side))
+      let image = try ImageDecoder.readMask(url, minSize: (sampleSide, sampleSide))
       let values = sampledRows(of: [image.values], length: image.width * image.channels)
-      let brightest = stride(from: 0, to: values.count, by: image.channels).map { (start: Int) -> Float in
-        image.channels == 1 ? values[start] : max(values[start], values[start + 1], values[start + 2])
-      }
-      return (brightest, PixelSize(rows: image.height, columns: image.width))
+      return (brightest(of: values, channels: image.channels), PixelSize(rows: image.height, columns: image.width))
     case .series(let urls): return try read(.image(urls[urls.count / 2]))
     case .array(let url):
       let array = try NumPyArray(contentsOf: url)
       guard !array.isString, (2...3).contains(array.shape.count), !array.shape.contains(0) else { return nil }
-      let values = sampledRows(of: [try array.numbers()], length: array.shape[1]).map { Float($0) }
-      return (values, PixelSize(rows: array.shape[0], columns: array.shape[1]))
+      let channels = array.shape.count == 3 ? array.shape[2] : 1
+      let values = sampledRows(of: [try array.numbers()], length: array.shape[1] * channels).map { Float($0) }
+      return (brightest(of: values, channels: channels), PixelSize(rows: array.shape[0], columns: array.shape[1]))
     case .volume(let url):
       let volume = try Volume(contentsOf: url)
       guard volume.frameCount > 0 else { return nil }
@@ -129,6 +127,11 @@ struct FileAppearance {
       return (sampledRows(of: slices, length: volume.width), PixelSize(rows: volume.height, columns: volume.width))
     case .arrayEntry: return nil
     }
+  }
+
+  /// Returns the brightest channel of each pixel.
+  private static func brightest(of values: [Float], channels: Int) -> [Float] {
+    stride(from: 0, to: values.count, by: channels).compactMap { values[$0..<$0 + channels].max() }
   }
 
   private static func sampledRows<Value>(of slices: [[Value]], length: Int) -> [Value] {

@@ -6,8 +6,8 @@ struct FolderSample {
     let scan: Scan
     var maskPaths: [String]
 
-    var path: String { scan.templatePath }
-    var folder: String { NSString(string: scan.path).deletingLastPathComponent }
+    var path: String { scan.globPath }
+    var folder: String { scan.path.parentFolder }
   }
 
   /// The minimum number of images. Fewer paths show no pattern.
@@ -28,7 +28,7 @@ struct FolderSample {
     let found = MaskFinder.masks(among: scans)
     images = scans.filter { !found.paths.contains($0.name) }.map { scan in
       let masks = scan.segmentations + found.masksByImage[scan.pixels, default: []]
-      return Image(scan: scan, maskPaths: masks.map(\.templatePath))
+      return Image(scan: scan, maskPaths: masks.map(\.globPath))
     }
     unpairedMasks = found.unpairedPaths.sorted()
     if 2 * unpairedMasks.count > found.paths.count {
@@ -44,9 +44,9 @@ struct FolderSample {
 
   private static func scans(of files: [String], in url: URL) -> [Scan] {
     let scans = Scans(files, in: url).images
-    // If there are several plain images per DICOM series, they are the masks of single slices, so series are split up.
-    let plainCount = scans.count { !$0.pixels.isVolume && !$0.pixels.isDICOM }
-    guard plainCount > 3 * scans.count(where: { $0.paths.count > 1 }) else { return scans }
+    // Many non-DICOM images per series are probably masks of single slices, so the series are split into slices.
+    let nonDICOMCount = scans.count { !$0.pixels.isVolume && !$0.pixels.isDICOM }
+    guard nonDICOMCount > 3 * scans.count(where: { $0.paths.count > 1 }) else { return scans }
     return scans.flatMap { scan in
       guard case .series(let urls) = scan.pixels else { return [scan] }
       return zip(scan.paths, urls).map { Scan(path: $0, pixels: .image($1)) }
@@ -57,7 +57,7 @@ struct FolderSample {
     let pairing = WordPairing(images: images.map(\.scan.name))
     for mask in masks {
       guard let index = pairing.image(ofMask: mask.name) else { continue }
-      if mask.pixels.canBeMask(of: images[index].scan.pixels) { images[index].maskPaths.append(mask.templatePath) }
+      if mask.pixels.canBeMask(of: images[index].scan.pixels) { images[index].maskPaths.append(mask.globPath) }
     }
   }
 
@@ -69,16 +69,12 @@ struct FolderSample {
     images.removeAll { !folders.contains($0.folder) }
   }
 
-  /// Removes the figures and examples that a repository has next to the folder with nearly all images.
+  /// Removes the figures and examples that a downloaded dataset has next to the folder with nearly all images.
   private mutating func removeOutlierFolders() {
     let paths = images.map(\.scan.path)
     let level = depth(of: paths.reduce(paths.first ?? "") { $0.commonPrefix(with: $1) })
-
-    func outerFolder(of image: Image) -> Substring {
-      image.scan.path.split(separator: "/")[level]
-    }
-
-    let imagesByFolder = Dictionary(grouping: images, by: outerFolder)
+    let outerFolders = paths.map { $0.split(separator: "/")[level] }
+    let imagesByFolder = Dictionary(grouping: zip(outerFolders, images), by: \.0).mapValues { $0.map(\.1) }
     let largest = imagesByFolder.values.max { $0.count < $1.count } ?? []
     let areOthersRare = (images.count - largest.count) * PatternProposal.minImagesPerOutlier < images.count
     let depths = Set(largest.map { depth(of: $0.scan.path) })
@@ -86,17 +82,9 @@ struct FolderSample {
       images = largest
     } else if largest.count > PatternProposal.minImagesPerOutlier * SplitFractions.minFolds {
       // Outliers that are too small to be a class would only distort the pattern.
-      images.removeAll { imagesByFolder[outerFolder(of: $0), default: []].count < SplitFractions.minFolds }
+      let largeFolders = imagesByFolder.filter { $0.value.count >= SplitFractions.minFolds }.keys
+      images = zip(outerFolders, images).filter { largeFolders.contains($0.0) }.map(\.1)
     }
-  }
-}
-
-extension Scan {
-  /// The path of a file or, for a series, the common prefix of its paths followed by `*`.
-  fileprivate var templatePath: String {
-    guard paths.count > 1 else { return path }
-    let common = paths.reduce(path) { $0.commonPrefix(with: $1) }
-    return (common.lastIndex { "/_- ".contains($0) }.map { String(common[...$0]) } ?? "") + "*"
   }
 }
 

@@ -27,10 +27,8 @@ struct FoundMasks {
   }
 
   /// Assigns the masks to the entries that have none yet, and adds a note with examples.
-  /// - Returns: whether any image got a mask.
-  @discardableResult
-  func add(to manifest: inout DatasetManifest) -> Bool {
-    guard manifest.entries.contains(where: { $0.mask == nil && masksByImage[$0.pixels] != nil }) else { return false }
+  func add(to manifest: inout DatasetManifest) {
+    guard manifest.entries.contains(where: { $0.mask == nil && masksByImage[$0.pixels] != nil }) else { return }
     for (index, entry) in manifest.entries.enumerated() where entry.mask == nil {
       let masks = masksByImage[entry.pixels, default: []].map(\.pixels)
       manifest.entries[index].mask = MaskSource(masks, of: entry.pixels, location: entry.location)
@@ -38,12 +36,11 @@ struct FoundMasks {
     let names = examples.prefix(3).map(quoted).list("and")
     let merged = Self.mergeNote(for: masksByImage.values).map { " \($0)" } ?? ""
     manifest.notes.append(ManifestNote("Files such as \(names) are read as masks.\(merged)", kind: .recognizedMasks))
-    return true
   }
 
   /// Returns a sentence that counts the images with several masks; `nil` if there are none.
   static func mergeNote(for masksOfImages: some Sequence<some Collection>) -> String? {
     let count = masksOfImages.count { $0.count > 1 }
-    return count > 0 ? "Several masks of an image are merged, in \(count.counted("case"))." : nil
+    return count > 0 ? "Several masks of an image are merged, for \(count.counted("image"))." : nil
   }
 }

@@ -3,7 +3,7 @@ import Foundation
 
 /// A table column whose cells occur at the same position in the paths of images, so that it can be the join key.
 struct JoinColumn {
-  /// The maximum number of tables that are tried. More tables serve other purposes, such as one per image.
+  /// The maximum number of tables that are tried. A folder with more, such as one per image, is not searched.
   static let maxTables = 20
 
   /// The minimum number of cells that must match paths. Fewer could match by chance.
@@ -25,28 +25,26 @@ struct JoinColumn {
   static func find(for paths: [String], in files: [String]) -> JoinColumn? {
     guard (1...maxTables).contains(files.count) else { return nil }
     let parts = PathPart.all(in: paths)
-    var best: JoinColumn?
-    for table in files.compactMap({ try? FieldTable.read($0) }) {
-      best = improve(best, with: table, parts: parts, paths: paths)
-    }
+    let tables = files.compactMap { try? CSVTable.read($0) }
+    let best: JoinColumn? = tables.reduce(nil) { bestColumn(in: $1, betterThan: $0, parts: parts, paths: paths) }
     // If the first row matches an image as well, the table has no header.
-    guard let best, let table = try? FieldTable.read(best.table.file, isHeader: { _ in false }) else { return best }
-    return improve(best, with: table, parts: parts, paths: paths)
+    guard let best, let table = try? CSVTable.read(best.table.file, isHeader: { _ in false }) else { return best }
+    return bestColumn(in: table, betterThan: best, parts: parts, paths: paths)
   }
 
   /// Returns the column of a table with the most matches, or `previous` if that has at least as many.
-  private static func improve(
-    _ previous: JoinColumn?, with table: CSVTable, parts: [PathPart], paths: [String]
+  private static func bestColumn(
+    in table: CSVTable, betterThan previous: JoinColumn?, parts: [PathPart], paths: [String]
   ) -> JoinColumn? {
     var best = previous
-    let applies = applicability(of: table.file, to: paths)
+    let applies = pathsCovered(by: table.file, among: paths)
     for column in table.columns.indices where !table.columns[column].isEmpty {
-      let cells = Set(table.rows.map { FieldTable.normalizedID(trimmed($0.cells[column])) })
+      let cells = Set(table.rows.map { Spelling.normalizedID(trimmed($0.cells[column])) })
       for part in parts {
         let minCount = best.map { $0.matchCount + 1 } ?? minMatches
         guard let matchCount = part.matchCount(with: cells, atLeast: minCount) else { continue }
         let values = zip(part.values, applies).map { value, applies in
-          value.flatMap { applies && cells.contains(FieldTable.normalizedID($0)) ? $0 : nil }
+          value.flatMap { applies && cells.contains(Spelling.normalizedID($0)) ? $0 : nil }
         }
         let candidate = JoinColumn(table: table, column: column, values: values, matchCount: matchCount)
         if !candidate.classColumns.isEmpty { best = candidate }
@@ -56,7 +54,7 @@ struct JoinColumn {
   }
 
   /// Returns whether a table applies to each path. For example, `labels of set 1.csv` applies only to `set 1/`.
-  private static func applicability(of table: String, to paths: [String]) -> [Bool] {
+  private static func pathsCovered(by table: String, among paths: [String]) -> [Bool] {
     let name = PathWords(NSString(string: table).deletingPathExtension).name
     let isMentioned = paths.map { PathWords($0).folders.contains { !$0.isEmpty && name.contains($0) } }
     return isMentioned.contains(true) ? isMentioned : paths.map { _ in true }
@@ -64,8 +62,8 @@ struct JoinColumn {
 
   /// The names of the columns that can be the class of the joined images.
   private var classColumns: [String] {
-    let keys = Set(matchedValues.map(FieldTable.normalizedID))
-    let rows = table.rows.filter { keys.contains(FieldTable.normalizedID(trimmed($0.cells[column]))) }
+    let keys = Set(matchedValues.map(Spelling.normalizedID))
+    let rows = table.rows.filter { keys.contains(Spelling.normalizedID(trimmed($0.cells[column]))) }
     let patients = rows.map { $0.cells[column] }
     return table.columns.enumerated().filter { index, name in
       guard index != column, !name.isEmpty else { return false }
@@ -74,12 +72,12 @@ struct JoinColumn {
     }.map(\.element)
   }
 
-  /// Returns `patient` or `id` as the name of the path field that this column matches.
-  func fieldName(isInFolder: Bool, hasVolumes: Bool) -> String {
+  /// Returns `patient` or `id` as the role of the path field that this column matches.
+  func role(isInFolder: Bool, hasVolumes: Bool) -> FieldRoles.Role {
     let imagesPerValue = Double(matchedValues.count) / Double(Set(matchedValues).count)
     // The whole name of a file is never proposed as its patient.
-    guard isInFolder || imagesPerValue > 1 else { return "id" }
-    return TableColumns.isAlias(name, for: "patient") || hasVolumes || imagesPerValue > 1.5 ? "patient" : "id"
+    guard isInFolder || imagesPerValue > 1 else { return .id }
+    return TableColumns.isAlias(name, for: "patient") || hasVolumes || imagesPerValue > 1.5 ? .patient : .id
   }
 
   /// Returns the table, joined on a field. It supplies the patient and the site unless the paths have them, and the
@@ -110,7 +108,7 @@ private struct PathPart {
     var priority: (Int, Int, Int) { (level, firstWord, -lastWord) }
   }
 
-  /// Identifiers start within the first words of a name, and have only a few words unless they reach to its end.
+  /// Identifiers start within the first words of a name, and have only a few words or extend to the end of the name.
   private static let maxStartWords = 8
   private static let maxWords = 6
 
@@ -123,7 +121,7 @@ private struct PathPart {
     let texts = paths.map(texts(in:))
     return Set(texts.flatMap(\.keys)).sorted { $0.priority < $1.priority }.map { position in
       let values = texts.map { $0[position] }
-      return PathPart(values: values, keys: Set(values.compactMap { $0.map(FieldTable.normalizedID) }))
+      return PathPart(values: values, keys: Set(values.compactMap { $0.map(Spelling.normalizedID) }))
     }
   }
 

@@ -2,7 +2,7 @@
 ///
 /// Files are divided into groups of similar names, such as all files `*_tumor.png` in a folder, and a few files of each
 /// group are read. A group consists of masks if these look like masks, and either its paths have a word such as `mask`
-/// or its files pair with ordinary images. The second condition keeps MNIST-like images from being treated as masks.
+/// or its files pair with real images. The second condition keeps MNIST-like images from being treated as masks.
 struct MaskFinder {
   /// The words in the name of a folder.
   private typealias Words = [String]
@@ -10,7 +10,7 @@ struct MaskFinder {
   /// What the files of a group have in common. Their paths differ only in the part that identifies an image.
   private struct GroupKey: Hashable {
     var folders: [Words]
-    var typeWords: [String]
+    var stopWords: [String]
     var suffix: String?
     var fileExtension: String
   }
@@ -23,7 +23,7 @@ struct MaskFinder {
   /// The maximum number of distinct folder names at one level. More are treated as patients, and form a single group.
   private static let maxFolderNames = 12
 
-  /// The fraction of a group that must belong to images if its paths have no word such as `mask`.
+  /// The fraction of a group that must pair with images if its paths have no word such as `mask`.
   private static let minPairedFraction = 0.8
 
   private let files: [Scan]
@@ -54,9 +54,9 @@ struct MaskFinder {
   /// Returns the indices of the files in each group whose paths could be those of masks, ordered by first file.
   private func candidateGroups() -> [[Int]] {
     let keyCounts = Dictionary(grouping: paths, by: \.key).mapValues(\.count)
-    // The last word by which a name is longer than another one: `tumor` for `7_tumor` and `7`, empty for `7_1`.
+    // The suffix that a name adds to another file's name: `tumor` for `7_tumor` and `7`, empty for `7_1`.
     let suffixes = paths.map { path -> String? in
-      guard let shorter = path.shorterKeys.first(where: { keyCounts[$0] != nil }) else { return nil }
+      guard let shorter = path.keyPrefixes.first(where: { keyCounts[$0] != nil }) else { return nil }
       return path.key.dropFirst(shorter.count).last { !PathWords.isNumber($0) } ?? ""
     }
     let knownSuffixes = Set(suffixes.compactMap(\.self))
@@ -67,7 +67,8 @@ struct MaskFinder {
       let lastWord = path.key.dropFirst().last { !PathWords.isNumber($0) }
       let suffix = suffixes[index] ?? lastWord.flatMap { knownSuffixes.contains($0) ? $0 : nil }
       return GroupKey(
-        folders: folders[index], typeWords: path.typeWords, suffix: suffix, fileExtension: path.fileExtension)
+        folders: folders[index], stopWords: path.name.filter(PathWords.isStopWord), suffix: suffix,
+        fileExtension: path.fileExtension)
     }
     return groups.values.sorted { $0[0] < $1[0] }.filter { indices in
       // The name of a mask equals or extends the name of another file.
@@ -76,9 +77,9 @@ struct MaskFinder {
     }
   }
 
-  /// The words of the folders in each path. Of a patient folder, only type words such as `mask` remain.
+  /// The words of the folders in each path. Of a patient folder, only stop words such as `mask` remain.
   private var folderPatterns: [[Words]] {
-    let patterns = paths.map(\.folderPattern)
+    let patterns = paths.map(\.foldersWithoutIDs)
     var namesByParent: [[Words]: Set<Words>] = [:]
     for pattern in patterns {
       for level in pattern.indices {
@@ -88,12 +89,12 @@ struct MaskFinder {
     return patterns.map { pattern in
       pattern.indices.map { level in
         let isPatient = namesByParent[Array(pattern[..<level]), default: []].count > Self.maxFolderNames
-        return isPatient ? pattern[level].filter(PathWords.isTypeWord) : pattern[level]
+        return isPatient ? pattern[level].filter(PathWords.isStopWord) : pattern[level]
       }
     }
   }
 
-  /// Returns the content of a sample of files: `image` if any of them is an ordinary image, or if none is readable.
+  /// Returns the content of a sample of files: `image` if any of them is not a mask, or if none is readable.
   private func content(of indices: [Int]) -> FileAppearance.Content {
     var contents: [FileAppearance.Content] = []
     for index in indices where contents.last != .image {
@@ -126,8 +127,8 @@ struct MaskFinder {
     // Exports of CVAT and Pascal VOC repeat the masks of classes with a color per object.
     let hasClassMasks = groups.contains { paths[$0[0]].folders.contains(["segmentationclass"]) }
     for indices in groups {
-      let isRepeated = hasClassMasks && paths[indices[0]].folders.contains(["segmentationobject"])
-      let images = indices.map { isRepeated ? nil : pairing.image(ofMask: $0) }
+      let isInstanceMask = hasClassMasks && paths[indices[0]].folders.contains(["segmentationobject"])
+      let images = indices.map { isInstanceMask ? nil : pairing.image(ofMask: $0) }
       found.addGroup(zip(indices, images).map { mask, image in (files[mask], image.map { files[$0] }) })
     }
     return found
@@ -135,13 +136,10 @@ struct MaskFinder {
 
   /// Removes the groups that are the only files in the folder of a class, and so must be its images.
   private func removingClasses(_ classes: [String], from groups: [[Int]]) -> [[Int]] {
-    func folders(_ index: Int) -> [String] {
-      files[index].name.split(separator: "/").dropLast().map(String.init)
-    }
-
+    let folders = files.map { $0.name.parentFolder.split(separator: "/").map(String.init) }
     let maskIndices = Set(groups.joined())
-    let imageFolders = files.indices.filter { !maskIndices.contains($0) }.flatMap(folders)
+    let imageFolders = files.indices.filter { !maskIndices.contains($0) }.flatMap { folders[$0] }
     let classesWithoutImages = Set(classes).subtracting(imageFolders)
-    return groups.filter { classesWithoutImages.isDisjoint(with: folders($0[0])) }
+    return groups.filter { classesWithoutImages.isDisjoint(with: folders[$0[0]]) }
   }
 }

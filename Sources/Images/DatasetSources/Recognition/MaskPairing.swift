@@ -20,7 +20,7 @@ struct MaskPairing {
     for index in images {
       let path = paths[index]
       self.images[KeyInFolder(key: path.key, folder: nil), default: []].append(index)
-      for folder in path.allFolders {
+      for folder in path.folderKeys {
         self.images[KeyInFolder(key: path.key, folder: folder), default: []].append(index)
         imageFolders.insert(folder)
       }
@@ -30,8 +30,8 @@ struct MaskPairing {
   /// Returns the index of a mask's image; `nil` if there is none, or if several fit equally well.
   func image(ofMask index: Int) -> Int? {
     // `masks/cat/1.png` does not belong to `dog/1.png`, even if `cat/1.png` is missing.
-    let required = paths[index].allFolders.intersection(imageFolders)
-    for key in paths[index].imageKeys {
+    let required = paths[index].folderKeys.intersection(imageFolders)
+    for key in paths[index].candidateImageKeys {
       let candidates = images(key: key, inAll: required)
       guard let minDepth = candidates.map({ paths[$0].identifyingFolders.count }).min() else { continue }
       let nearest = candidates.filter { paths[$0].identifyingFolders.count == minDepth }
@@ -43,6 +43,6 @@ struct MaskPairing {
   private func images(key: [String], inAll folders: Set<[String]>) -> [Int] {
     let lists = ([nil] + Array(folders)).map { images[KeyInFolder(key: key, folder: $0)] ?? [] }
     let shortest = lists.min { $0.count < $1.count } ?? []
-    return shortest.filter { paths[$0].allFolders.isSuperset(of: folders) }
+    return shortest.filter { paths[$0].folderKeys.isSuperset(of: folders) }
   }
 }

@@ -5,14 +5,37 @@ struct PathTemplate {
     /// The value of the field for each path.
     var values: [String]
 
-    /// The text before the field in its name or folder, in lower case.
+    /// A regular expression, if the text after the field does not delimit it.
+    let constraint: String?
+
+    /// The text before the field in its file name or folder name, in lower case.
     var prefix = ""
 
     /// Whether it first occurs in the name of a folder.
     var isInFolder = false
 
-    /// A regular expression, if the text after the field does not delimit it.
-    var constraint: String?
+    init(_ values: [some StringProtocol], constraint: String? = nil) {
+      self.values = values.map { String($0) }
+      self.constraint = constraint
+    }
+
+    var distinctValues: Set<String> { Set(values) }
+
+    /// The last word before the first number of the field, such as `case` for `case_07` and `Case07`.
+    var keyword: String {
+      let starts = Set(values.map { $0.prefix { !$0.isNumber }.lowercased() })
+      let text = prefix + (starts.count == 1 ? starts.joined() : "")
+      return String(text.split { !$0.isLetter }.last ?? "")
+    }
+
+    /// Whether paths with the same value in this field also have the same value in another.
+    func determines(_ other: Field) -> Bool {
+      combinationCount(with: other) == distinctValues.count
+    }
+
+    func combinationCount(with other: Field) -> Int {
+      Set(zip(values, other.values).map { [$0, $1] }).count
+    }
   }
 
   enum Part: Equatable {
@@ -22,6 +45,8 @@ struct PathTemplate {
     case field(Int)
 
     case anything
+
+    var literal: String? { if case .literal(let text) = self { text } else { nil } }
   }
 
   private static let separators = Set("_-. ()[]+,")
@@ -75,40 +100,43 @@ struct PathTemplate {
     return names[other] == nil && fields[index].values.contains { $0.contains(separator) }
   }
 
-  /// Adds the parts of a name or a folder, from left to right.
+  /// Adds the parts of one component of the paths, from left to right.
   private mutating func add(_ names: [Substring], isFolder: Bool) {
-    // The name of a folder is a single part, unless it contains a known field.
-    var isAtomic = isFolder && !fields.contains { field in zip(names, field.values).allSatisfy { $0.contains($1) } }
     var remainders = names
-    var prefix = ""
+    let hasKnownField = fields.contains { field in zip(names, field.values).allSatisfy { $0.contains($1) } }
+    // The name of a folder is not split into words, unless it contains a known field.
+    if isFolder, !hasKnownField, !names.contains(where: \.isEmpty) {
+      addPart(Field(Self.withoutStopWordSuffix(names)), consuming: &remainders, isFolder: true)
+    }
     while !remainders.contains(where: \.isEmpty) {
-      let lengths: [Int]
       if let index = knownField(atStartOf: remainders) {
-        lengths = fields[index].values.map(\.count)
-        addField(at: index, prefix: prefix, isFolder: isFolder)
+        addField(at: index, consuming: &remainders, isFolder: isFolder)
       } else {
-        let (texts, constraint) = isAtomic ? (Self.withoutTypeSuffix(remainders), nil) : Self.nextPart(of: remainders)
-        lengths = texts.map(\.count)
-        if texts.allSatisfy({ $0 == texts[0] }) {
-          parts.append(.literal(String(texts[0])))
-        } else {
-          fields.append(Field(values: texts.map(String.init), constraint: constraint))
-          addField(at: fields.count - 1, prefix: prefix, isFolder: isFolder)
-        }
+        addPart(Self.nextPart(of: remainders), consuming: &remainders, isFolder: isFolder)
       }
-      prefix = if case .literal(let text) = parts.last { prefix + text.lowercased() } else { "" }
-      remainders = zip(remainders, lengths).map { $0.dropFirst($1) }
-      isAtomic = false
     }
     if !remainders.allSatisfy(\.isEmpty) { parts.append(.anything) }
   }
 
-  private mutating func addField(at index: Int, prefix: String, isFolder: Bool) {
+  /// Adds a new field, or a literal if its value is the same in all paths, and removes it from the texts.
+  private mutating func addPart(_ field: Field, consuming texts: inout [Substring], isFolder: Bool) {
+    if field.distinctValues.count == 1 {
+      parts.append(.literal(field.values[0]))
+      texts = texts.map { $0.dropFirst(field.values[0].count) }
+    } else {
+      fields.append(field)
+      addField(at: fields.count - 1, consuming: &texts, isFolder: isFolder)
+    }
+  }
+
+  private mutating func addField(at index: Int, consuming texts: inout [Substring], isFolder: Bool) {
     if !parts.contains(.field(index)) {
-      fields[index].prefix = prefix
+      let literals = parts.reversed().prefix { $0.literal != nil && $0.literal != "/" }.compactMap(\.literal)
+      fields[index].prefix = literals.reversed().joined().lowercased()
       fields[index].isInFolder = isFolder
     }
     parts.append(.field(index))
+    texts = zip(texts, fields[index].values).map { text, value in text.dropFirst(value.count) }
   }
 
   /// Returns the index of the longest field whose values are prefixes of the texts.
@@ -127,46 +155,47 @@ struct PathTemplate {
   }
 
   /// Returns the names of folders without a common suffix such as `_images`.
-  private static func withoutTypeSuffix(_ names: [Substring]) -> [Substring] {
+  private static func withoutStopWordSuffix(_ names: [Substring]) -> [Substring] {
     guard let index = names[0].lastIndex(where: separators.contains) else { return names }
     let suffix = names[0][index...]
-    let isTypeWord = PathWords.isTypeWord(suffix.dropFirst().lowercased())
-    guard isTypeWord, names.allSatisfy({ $0.hasSuffix(suffix) && $0 != suffix }) else { return names }
+    let isStopWord = PathWords.isStopWord(suffix.dropFirst().lowercased())
+    guard isStopWord, names.allSatisfy({ $0.hasSuffix(suffix) && $0 != suffix }) else { return names }
     return names.map { $0.dropLast(suffix.count) }
   }
 
   /// Returns the prefixes of some texts that form the next literal or field. None of them is empty.
-  private static func nextPart(of texts: [Substring]) -> (texts: [Substring], constraint: String?) {
+  private static func nextPart(of texts: [Substring]) -> Field {
     // For `cat01_a`, the first token is `cat`, and the first word is `cat01`.
     let tokens = texts.map(firstToken)
     let words = texts.map { $0.prefix { !separators.contains($0) } }
     if tokens.allSatisfy({ $0 == tokens[0] }) {
       // The ID of a patient is `case07` rather than `07`, since another dataset may have `patient07`.
-      return (PatientWords.persons.contains(tokens[0].lowercased()) ? words : tokens, nil)
+      return Field(PatientWords.patientKeywords.contains(tokens[0].lowercased()) ? words : tokens)
     }
-    guard !words.contains(where: \.isEmpty) else { return (texts, nil) }
+    guard !words.contains(where: \.isEmpty) else { return Field(texts) }
     let suffixes = zip(words, tokens).map { $0.dropFirst($1.count) }
     // The field may be the letters before a number, as in `cat01` and `dog01`.
     let areNumbered = suffixes.allSatisfy { !$0.isEmpty && $0.allSatisfy(\.isNumber) }
-    if areNumbered, tokens.joined().allSatisfy(\.isLetter), canBeClass(tokens) { return (tokens, "[^0-9/]+") }
+    if areNumbered, tokens.joined().allSatisfy(\.isLetter), canBeClass(tokens) {
+      return Field(tokens, constraint: "[^0-9/]+")
+    }
     // All words may have the same suffix, as in `01mask`.
-    if Set(suffixes).count == 1, !suffixes[0].isEmpty { return (tokens, nil) }
+    if Set(suffixes).count == 1, !suffixes[0].isEmpty { return Field(tokens) }
     return nextField(of: texts, firstWords: words)
   }
 
-  /// Returns the first words if all texts have the same separators. Otherwise their words cannot be aligned, except
-  /// for the first one and for the last ones that all texts have.
-  private static func nextField(of texts: [Substring], firstWords: [Substring]) -> ([Substring], String?) {
-    let sequences = Set(texts.map { $0.filter(separators.contains) })
-    guard sequences.count > 1 else { return (firstWords, nil) }
-    let prefixes = withoutAlignedWords(texts, separatorSequences: sequences)
-    // The field may have several words, as in `pit_bull_7` and `pug_8`.
-    if !prefixes.joined().contains(where: \.isNumber), canBeClass(prefixes) { return (prefixes, nil) }
-    guard let separator = sequences.first?.first, sequences.allSatisfy({ $0.count > 1 && $0.first == separator }),
-      canBeClass(firstWords)
-    else { return (prefixes, nil) }
+  /// Returns the first word of each text, or several words if the texts differ in their numbers of words.
+  private static func nextField(of texts: [Substring], firstWords: [Substring]) -> Field {
+    let separatorPatterns = Set(texts.map { $0.filter(separators.contains) })
+    guard separatorPatterns.count > 1 else { return Field(firstWords) }
+    let prefixes = withoutTrailingWords(texts, separatorPatterns: separatorPatterns)
+    let areClassNames = !prefixes.joined().contains(where: \.isNumber) && canBeClass(prefixes)
+    // Otherwise, the first word may be the class, and the rest an ID with a varying number of words.
+    guard !areClassNames, let separator = separatorPatterns.first?.first,
+      separatorPatterns.allSatisfy({ $0.count > 1 && $0.first == separator }), canBeClass(firstWords)
+    else { return Field(prefixes) }
     let escape = "_ ".contains(separator) ? "" : #"\"#
-    return (firstWords, "[^/\(escape)\(separator)]+")
+    return Field(firstWords, constraint: "[^/\(escape)\(separator)]+")
   }
 
   /// Returns the text up to its first boundary.
@@ -175,9 +204,10 @@ struct PathTemplate {
     return text.prefix(innerPairs.count + 1)
   }
 
-  /// Returns the texts without the last words, as far as these follow the same separators in all texts.
-  private static func withoutAlignedWords(_ texts: [Substring], separatorSequences: Set<String>) -> [Substring] {
-    let reversed = separatorSequences.map { String($0.reversed()) }
+  /// Removes the trailing words that all texts have: `pit_bull_7` and `pug_8` become `pit_bull` and `pug`.
+  /// - Parameter separatorPatterns: the texts without their words, here `__` and `_`.
+  private static func withoutTrailingWords(_ texts: [Substring], separatorPatterns: Set<String>) -> [Substring] {
+    let reversed = separatorPatterns.map { String($0.reversed()) }
     let count = reversed.reduce(reversed[0]) { $0.commonPrefix(with: $1) }.count
     let prefixes = texts.map { text in
       let end = text.indices.filter { separators.contains(text[$0]) }.suffix(count).first

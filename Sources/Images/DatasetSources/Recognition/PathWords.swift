@@ -1,4 +1,6 @@
 /// The words and numbers in the path of an image file, by which masks are paired with images.
+///
+/// Stop words, such as `mask` and `img`, describe the type of a file, but do not identify an image.
 struct PathWords {
   /// Words that are evidence of a mask.
   private static let maskWords: Set = [
@@ -6,8 +8,8 @@ struct PathWords {
     "segmentationobject", "segmentations", "segs", "truth",
   ]
 
-  /// Other type words, which describe the type of a file, but do not identify an image. `lesion` can also be a class.
-  private static let otherTypeWords: Set = [
+  /// Stop words that are no evidence of a mask. `lesion` can also be a class.
+  private static let otherStopWords: Set = [
     "ground", "image", "images", "img", "imgs", "jpegimages", "lesion", "lesions",
   ]
 
@@ -20,7 +22,7 @@ struct PathWords {
   /// The words of the file's name, without the extension.
   let name: [String]
 
-  /// The words that identify the image: `name` without type words. They are equal for `img_07.png` and `07_mask.png`.
+  /// The words that identify the image: `name` without stop words. They are equal for `img_07.png` and `07_mask.png`.
   let key: [String]
 
   let fileExtension: String
@@ -30,39 +32,36 @@ struct PathWords {
     let fileName = ImageFileName(String(components.last ?? ""))
     folders = components.dropLast().map(Self.words)
     name = Self.words(in: fileName.stem)
-    key = name.filter { !Self.isTypeWord($0) }
+    key = name.filter { !Self.isStopWord($0) }
     fileExtension = fileName.fileExtension ?? ""
   }
 
   /// Whether the file's name or one of its folders has a word such as `mask`.
   var mentionsMask: Bool { (name + folders.joined()).contains(where: Self.isMaskWord) }
 
-  /// The words in the file's name that describe its type, such as `img` and `mask`.
-  var typeWords: [String] { name.filter(Self.isTypeWord) }
-
   /// The prefixes of `key`, longest first: `case7` for `case7_tumor`.
-  var shorterKeys: [[String]] {
+  var keyPrefixes: [[String]] {
     key.indices.dropFirst().suffix(Self.maxSuffixLength).reversed().map { Array(key[..<$0]) }
   }
 
   /// The possible keys of the file's image if the file is a mask, the most likely first.
-  var imageKeys: [[String]] {
-    let keys = [key] + shorterKeys
+  var candidateImageKeys: [[String]] {
+    let keys = [key] + keyPrefixes
     let suffix = Array(name.dropFirst().suffix(2))
     guard suffix.count == 2, Self.isMaskWord(suffix[0]), Self.isNumber(suffix[1]) else { return keys }
     // `7_mask_1` is another mask of `7`, even if there is an image `7_1`.
     return [Array(key.dropLast())] + keys
   }
 
-  /// The folders without type words: equal for `p7/p7_image` and `p7/p7_mask`, or for `cat` and `masks/cat`.
+  /// The folders without stop words: equal for `p7/p7_image` and `p7/p7_mask`, or for `cat` and `masks/cat`.
   var identifyingFolders: [[String]] {
-    folders.map { $0.filter { !Self.isTypeWord($0) } }.filter { !$0.isEmpty }
+    folders.map { $0.filter { !Self.isStopWord($0) } }.filter { !$0.isEmpty }
   }
 
-  var allFolders: Set<[String]> { Set(folders + identifyingFolders) }
+  var folderKeys: Set<[String]> { Set(folders + identifyingFolders) }
 
   /// The folders without their numbers and identifiers: equal for the folders of all patients.
-  var folderPattern: [[String]] {
+  var foldersWithoutIDs: [[String]] {
     folders.map { words in
       guard words.contains(where: Self.isNumber) else { return words }
       return words.filter { !$0.allSatisfy(\.isHexDigit) }
@@ -77,8 +76,8 @@ struct PathWords {
     maskWords.contains(word) || word.hasSuffix("mask") || word.hasSuffix("masks")
   }
 
-  static func isTypeWord(_ word: String) -> Bool {
-    isMaskWord(word) || otherTypeWords.contains(word)
+  static func isStopWord(_ word: String) -> Bool {
+    isMaskWord(word) || otherStopWords.contains(word)
   }
 
   /// Returns the runs of letters and the runs of digits, in lower case.

@@ -1,10 +1,10 @@
 /// The words that precede the ID of a patient, or of another unit that groups images, as in `patient07` and `video_3`.
 package enum PatientWords {
-  static let persons: Set = [
+  static let patientKeywords: Set = [
     "patient", "pat", "pt", "subject", "subj", "sub", "person", "participant", "donor", "volunteer", "case",
   ]
 
-  package static let all = persons.union([
+  package static let all = patientKeywords.union([
     "animal", "mouse", "rat", "specimen", "biopsy", "study", "session", "video", "vid", "clip", "movie", "series",
     "sequence", "seq", "slide", "track",
   ])
@@ -21,7 +21,7 @@ package enum PatientWords {
   }
 
   /// Whether the first number in a text follows a word in `all`.
-  static func hasIDPrefix(_ text: some StringProtocol) -> Bool {
+  static func hasKeywordBeforeNumber(_ text: some StringProtocol) -> Bool {
     all.contains(wordBeforeNumber(in: text))
   }
 
@@ -29,6 +29,6 @@ package enum PatientWords {
   static func isPatient(folder: some StringProtocol) -> Bool {
     let number = folder.drop { !$0.isNumber }
     let isNumbered = folder.count - number.count <= 2 && number.count > 1 && number.allSatisfy(\.isNumber)
-    return isNumbered || hasIDPrefix(folder)
+    return isNumbered || hasKeywordBeforeNumber(folder)
   }
 }

@@ -2,16 +2,29 @@ import Foundation
 
 /// Patterns that describe a folder, derived from the names of its files and the pixels of a few of them.
 package struct PatternProposal {
-  /// An outer folder with less than one in this many images is an outlier, such as the figures of a paper.
+  /// A top-level folder with less than one in this many images is an outlier, such as the figures of a paper.
   package static let minImagesPerOutlier = 50
 
-  package private(set) var layout: DatasetLayout
+  package fileprivate(set) var layout: DatasetLayout
 
   /// Whether a field or a column is clearly the class.
-  package private(set) var hasClass: Bool
+  package let hasClass: Bool
 
   /// Whether the paths have folders that are, or may be, something other than the classes.
-  package private(set) var hasAmbiguousFolders: Bool
+  package let hasAmbiguousFolders: Bool
+}
+
+/// Derives a proposal from a sample of images, and from the table column that matches their paths, if there is one.
+package struct PatternProposer {
+  /// The index of the field that has the values of `joinColumn`. Known fields come first in a template.
+  private static let joinField = 0
+
+  private let root: String
+  private let tables: [String]
+  private let images: [FolderSample.Image]
+  private let unpairedMasks: [String]
+  private let template: PathTemplate
+  private let joinColumn: JoinColumn?
 
   /// Fails if the folder has too few images.
   package init?(folder: String) {
@@ -19,65 +32,81 @@ package struct PatternProposal {
     guard let files = try? FileTree(below: url, skipsUnreadable: true).visibleFiles,
       let sample = FolderSample(files, in: url)
     else { return nil }
-    let tables = files.filter(TableSuggestion.isTable).map { "\(folder)/\($0)" }
+    root = folder
+    tables = files.filter(TableSuggestion.isTable).map { "\(folder)/\($0)" }
+    unpairedMasks = sample.unpairedMasks
     let column = JoinColumn.find(for: sample.images.map(\.path), in: tables)
-    let images = sample.images.enumerated().filter { column == nil || column?.values[$0.offset] != nil }.map(\.element)
-    // The values of the join column become the field with index 0.
-    let template = PathTemplate(images.map(\.path), known: column.map { [.init(values: $0.matchedValues)] } ?? [])
-    let key = template.parts.contains(.field(0)) ? column : nil
-    let hasVolumes = 2 * images.count(where: \.scan.pixels.isVolume) > images.count
-    let maskPaths = images.flatMap(\.maskPaths)
-    // A table of masks has precedence over words that their names share with those of images, perhaps by chance.
-    if let key, 2 * sample.unpairedMasks.count > maskPaths.count {
-      self = Self(root: folder, template, maskPaths: [], key: key, hasVolumes: hasVolumes)
-      addMaskTable(for: sample.unpairedMasks, key: key, tables: tables)
-      if layout.maskTable != nil { return }
-    }
-    self = Self(root: folder, template, maskPaths: images.map(\.maskPaths), key: key, hasVolumes: hasVolumes)
-    // DICOM segmentations that the image patterns match are paired by their references, and need no pattern.
-    let areSegmentations = images.allSatisfy { $0.maskPaths.count == $0.scan.segmentations.count }
-    if areSegmentations, !layout.images.firstValues(in: maskPaths).contains(nil) { layout.masks = nil }
+    images = column.map { zip(sample.images, $0.values).filter { $1 != nil }.map(\.0) } ?? sample.images
+    template = PathTemplate(images.map(\.path), known: column.map { [PathTemplate.Field($0.matchedValues)] } ?? [])
+    joinColumn = template.parts.contains(.field(Self.joinField)) ? column : nil
   }
 
-  /// Names the fields of the paths, and chooses the label.
-  /// - Parameter maskPaths: the masks of each image.
-  private init(root: String, _ images: PathTemplate, maskPaths: [[String]], key: JoinColumn?, hasVolumes: Bool) {
-    var names: [Int: String] = [:]
-    names[0] = key?.fieldName(isInFolder: images.fields[0].isInFolder, hasVolumes: hasVolumes)
-    let roles = FieldRoles(images.fields, known: names, hasVolumes: hasVolumes, hasMasks: !maskPaths.joined().isEmpty)
-    let masks = MaskTemplate(maskPaths, images: images, patients: roles.patients)
-    names = roles.names
-    var table = key?.tableSource(joinedOn: names[0, default: ""], pathFields: Set(names.values))
-    // Without a label column, the table may be about anything, such as the ages of the patients.
+  /// A table of masks has precedence over words that their names share with those of images, perhaps by chance.
+  package var proposal: PatternProposal { withMaskTable() ?? withMaskPattern() }
+
+  /// Returns a proposal in which a table pairs the masks of one folder with the images; `nil` if no table lists both.
+  private func withMaskTable() -> PatternProposal? {
+    let folders = Set(unpairedMasks.map(\.parentFolder))
+    guard let joinColumn, 2 * unpairedMasks.count > images.flatMap(\.maskPaths).count, folders.count == 1,
+      let folder = folders.first, !folder.isEmpty
+    else { return nil }
+    var result = makeProposal(masksOfImages: [])
+    guard let field = result.layout.imageFields.first(where: { result.layout.table?.columns[$0] == joinColumn.name }),
+      let table = TableSource.find(among: tables, field: field, values: joinColumn.matchedValues, masks: unpairedMasks)
+    else { return nil }
+    result.layout.masks = WildcardPattern(parts: [.literal(folder + "/"), .field("mask"), .literal("."), .anything])
+    result.layout.maskTable = table
+    return result
+  }
+
+  private func withMaskPattern() -> PatternProposal {
+    var result = makeProposal(masksOfImages: images.map(\.maskPaths))
+    // DICOM segmentations that the image patterns match are paired by their references, and need no pattern.
+    let areSegmentations = images.allSatisfy { $0.maskPaths.count == $0.scan.segmentations.count }
+    if areSegmentations, !result.layout.images.firstValues(in: images.flatMap(\.maskPaths)).contains(nil) {
+      result.layout.masks = nil
+    }
+    return result
+  }
+
+  private func makeProposal(masksOfImages: [[String]]) -> PatternProposal {
+    let roles = roles(hasMasks: !masksOfImages.joined().isEmpty)
+    let masks = MaskTemplate(masksOfImages, images: template, patients: roles.patient?.values)
+    var names = Dictionary(uniqueKeysWithValues: roles.indices.map { role, index in (index, role.rawValue) })
+    var table = joinColumn?.tableSource(joinedOn: names[Self.joinField, default: ""], pathFields: Set(names.values))
+    // Without a label column, the table is probably unrelated to the classes.
     if table?.columns["label"] == nil, masks?.hasClassFolders != true, let classFolder = roles.classFolder {
       names[classFolder] = "label"
       table = nil
     }
-    hasClass = table?.columns["label"] != nil || names.values.contains("label")
-    hasAmbiguousFolders =
-      roles.hasAmbiguousFolders || masks?.hasClassFolders == true || (masks != nil && !roles.classCandidates.isEmpty)
-    // The user chooses the label among `field1`, `field2`, and so on. `id`, `id2` and so on pair the masks.
-    for (index, number) in zip(roles.classCandidates + (masks?.classCandidates ?? []), 1...) where !hasClass {
-      names[index] = "field\(number)"
-    }
-    for index in images.fields.indices where names[index] == nil && masks?.paths.parts.contains(.field(index)) == true {
-      let count = names.values.count { $0.hasPrefix("id") }
-      names[index] = count == 0 ? "id" : "id\(count + 1)"
-    }
-    layout = DatasetLayout(
-      root: root, images: [images.pattern(names: names)], masks: masks?.paths.pattern(names: names))
+    let hasClass = table?.columns["label"] != nil || names.values.contains("label")
+    let candidates = hasClass ? [] : roles.classCandidates + (masks?.classCandidates ?? [])
+    nameRemainingFields(in: &names, classCandidates: candidates, masks: masks)
+    var layout = DatasetLayout(
+      root: root, images: [template.pattern(names: names)], masks: masks?.paths.pattern(names: names))
     layout.table = table
+    let areMasksAmbiguous = masks.map { $0.hasClassFolders || !roles.classCandidates.isEmpty } ?? false
+    return PatternProposal(
+      layout: layout, hasClass: hasClass, hasAmbiguousFolders: roles.hasAmbiguousFolders || areMasksAmbiguous)
   }
 
-  /// Pairs the masks in a folder with the images, if a table lists both.
-  private mutating func addMaskTable(for masks: [String], key: JoinColumn, tables: [String]) {
-    let folders = Set(masks.map { NSString(string: $0).deletingLastPathComponent })
-    guard folders.count == 1, let folder = folders.first, !folder.isEmpty,
-      let field = layout.imageFields.first(where: { layout.table?.columns[$0] == key.name }),
-      let table = TableSource.find(among: tables, field: field, values: key.matchedValues, masks: masks)
-    else { return }
-    layout.masks = WildcardPattern(parts: [.literal(folder + "/"), .field("mask"), .literal("."), .anything])
-    layout.maskTable = table
+  private func roles(hasMasks: Bool) -> FieldRoles {
+    let hasVolumes = 2 * images.count(where: \.scan.pixels.isVolume) > images.count
+    let joinRole = joinColumn?.role(isInFolder: template.fields[Self.joinField].isInFolder, hasVolumes: hasVolumes)
+    let known = joinRole.map { [$0: Self.joinField] } ?? [:]
+    return FieldRoles(template.fields, known: known, hasVolumes: hasVolumes, hasMasks: hasMasks)
+  }
+
+  /// Names the candidates for the label `field1`, `field2`, ..., and the fields that pair the masks `id`, `id2`, ...
+  private func nameRemainingFields(in names: inout [Int: String], classCandidates: [Int], masks: MaskTemplate?) {
+    for (index, number) in zip(classCandidates, 1...) {
+      names[index] = "field\(number)"
+    }
+    let pairing = template.fields.indices.filter { names[$0] == nil && masks?.paths.parts.contains(.field($0)) == true }
+    let firstNumber = names.values.contains("id") ? 2 : 1
+    for (index, number) in zip(pairing, firstNumber...) {
+      names[index] = number == 1 ? "id" : "id\(number)"
+    }
   }
 }
 
@@ -86,7 +115,7 @@ private struct MaskTemplate {
   let paths: PathTemplate
 
   /// The indices of the fields that only the masks have, and that can be the class.
-  private(set) var classCandidates: [Int] = []
+  let classCandidates: [Int]
 
   var hasClassFolders: Bool { classCandidates.contains { paths.fields[$0].isInFolder } }
 
@@ -102,13 +131,12 @@ private struct MaskTemplate {
     paths = PathTemplate(pairs.map(\.mask), known: known)
     let maskPatients = pairs.map { patients?[$0.image] ?? "\($0.image)" }
     let masksByImage = Dictionary(grouping: pairs.indices) { pairs[$0].image }.values
-    for (index, field) in paths.fields.enumerated().dropFirst(known.count) {
+    let candidates = paths.fields.enumerated().dropFirst(known.count).filter { _, field in
       // A field that varies among the masks of an image is a structure or an annotator, not the class of the image.
       let valueCounts = masksByImage.map { masks in Set(masks.map { field.values[$0] }).count }
       let isPerImage = valueCounts.reduce(0, +) < 2 * valueCounts.count
-      if isPerImage, FieldValues(values: field.values).canBeClass(patients: maskPatients) {
-        classCandidates.append(index)
-      }
+      return isPerImage && FieldValues(values: field.values).canBeClass(patients: maskPatients)
     }
+    classCandidates = candidates.map(\.offset)
   }
 }

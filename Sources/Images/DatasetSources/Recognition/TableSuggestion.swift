@@ -13,7 +13,7 @@ package struct TableSuggestion {
 
   /// Fails if the file is not a table.
   package init?(path: String) {
-    guard let table = try? FieldTable.read(path, isHeader: { _ in false }), !table.rows.isEmpty else { return nil }
+    guard let table = try? CSVTable.read(path, isHeader: { _ in false }), !table.rows.isEmpty else { return nil }
     self.table = table
     files = TableFileFinder(DatasetFolder(URL(fileURLWithPath: path).deletingLastPathComponent()))
   }
@@ -24,14 +24,9 @@ package struct TableSuggestion {
     return !name.lastPathComponent.hasPrefix(".") && ["csv", "tab", "tsv"].contains(name.pathExtension.lowercased())
   }
 
-  /// Returns whether a file is a table whose header suggests boxes.
-  package static func seemsToHaveBoxes(_ path: String) -> Bool {
-    (try? FieldTable.read(path))?.seemsToHaveBoxes == true
-  }
-
   /// Returns `columns` for a table with common names for images and labels, without looking for its files; else `nil`.
   package static func commonColumns(in path: String) -> [String: String]? {
-    guard var table = try? FieldTable.read(path) else { return nil }
+    guard var table = try? CSVTable.read(path) else { return nil }
     table.mergeBoxColumns()
     table.mergeOneHotColumns()
     let names = table.columns
@@ -56,7 +51,7 @@ package struct TableSuggestion {
     if let columns = columnsByName() { return columns }
     let counts = header.indices.map { fileCount(inColumn: $0, kind: .image) }
     guard let maxCount = counts.max(), maxCount > 0, let image = counts.firstIndex(of: maxCount) else { return nil }
-    guard FieldTable.containsImageName(header) || refersToFile(header[image], kind: .image) else {
+    guard CSVTable.containsImageName(header) || refersToFile(header[image], kind: .image) else {
       return addingMaskColumn(to: TableColumns.suggestions(for: header, image: image))
     }
     // Without a header, a study file numbers the columns from 1. Of two columns, the other one has the labels.

@@ -105,7 +105,7 @@ extension DatasetChecks {
     let parts = entries.map { entry in byFile[entry.name].map { $0.fold ?? $0.split?.index ?? 0 } }
     let count = finder.dividedCount(parts)
     guard count > 0 else { return }
-    let line = [YAMLEntry.field("patients", YAMLValue(finder.patterns))].yaml.dropLast()
+    let line = [YAMLEntry.field("patients", finder.patterns.yamlValue)].yaml.dropLast()
     let areSplitsGiven = entries.contains { $0.split != nil }
     warn(
       isSerious: true,

@@ -153,7 +153,7 @@ package enum StackReader {
       return try stack(array.isUInt8 ? .uint8 : .unknown, size, shape.count == 3 ? shape[2] : 1, [values], location)
     case .arrayEntry(let array, let index):
       let values = try array.values(at: index)
-      return try stack(array.isUInt8 ? .uint8 : .unknown, array.size, array.channels, [values], location)
+      return try stack(array.array.isUInt8 ? .uint8 : .unknown, array.size, array.channels, [values], location)
     case .volume(let url): return try volume(url, location)
     }
   }

@@ -158,7 +158,7 @@ extension StudyDraft {
     guard let patients = survey.patients else { return fields }
     return fields + [
       .comment("A guess: \(patients.description). If each file is another patient, set `none`."),
-      .field("patients", YAMLValue(patients.patterns)),
+      .field("patients", patients.patterns.yamlValue),
     ]
   }
 

@@ -89,9 +89,9 @@ package enum ImageSource: Sendable {
       """
   }
 
-  /// Returns the file of each image; see `DatasetLister.imageFiles`.
+  /// Returns the file of each image; see `DatasetSettings.imageFiles`.
   package func imageFiles() throws -> [String: URL]? {
-    try customDataset.flatMap { try DatasetLister(settings: $0.settings).imageFiles() }
+    try customDataset.flatMap { try $0.settings.imageFiles() }
   }
 }
 

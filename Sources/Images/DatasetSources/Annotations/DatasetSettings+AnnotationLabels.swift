@@ -1,9 +1,9 @@
-extension DatasetLister {
+extension DatasetSettings {
   /// Returns a manifest in which the class of each image is the category of its annotated objects, as in datasets for
   /// object detection. Images without objects, or with several categories, are left out.
   /// - Returns: `nil` unless there are annotations that define at least two classes.
   func labeledByAnnotations(_ unlabeled: DatasetManifest) throws -> DatasetManifest? {
-    guard let path = settings.annotations else { return nil }
+    guard let path = annotations else { return nil }
     let categories = try categories(of: unlabeled.entries, annotatedIn: path)
     guard Set(categories.filter { $0.count == 1 }.joined()).count > 1 else { return nil }
     var manifest = unlabeled
@@ -26,13 +26,13 @@ extension DatasetLister {
 
   /// Returns the categories of each entry that can be classes. Irrelevant ones, such as `ruler`, cannot.
   private func categories(of entries: [ManifestEntry], annotatedIn path: String) throws -> [Set<String>] {
-    let annotations = try AnnotationFiles(path: path).images
-    let images = try ImageMatcher(entries).images(for: annotations.map(\.imagePaths), location: path)
-    let otherRegions = settings.maskValues.valuesOfOtherRegions
-    let excluded = settings.maskValues.labels.filter { otherRegions.contains($0.value) }.map(\.name)
+    let annotatedImages = try AnnotationFiles(path: path).images
+    let images = try ImageMatcher(entries).images(for: annotatedImages.map(\.imagePaths), location: path)
+    let otherRegions = maskValues.valuesOfOtherRegions
+    let excluded = maskValues.labels.filter { otherRegions.contains($0.value) }.map(\.name)
     var categories = [Set<String>](repeating: [], count: entries.count)
-    for case (let annotated, let image?) in zip(annotations, images) {
-      let found = annotated.objects.map(\.category).filter { settings.classes?.contains($0) ?? !excluded.contains($0) }
+    for case (let annotated, let image?) in zip(annotatedImages, images) {
+      let found = annotated.objects.map(\.category).filter { classes?.contains($0) ?? !excluded.contains($0) }
       for index in image.entryIndices {
         categories[index].formUnion(found)
       }

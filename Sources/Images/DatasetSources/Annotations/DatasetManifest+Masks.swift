@@ -2,10 +2,11 @@ import Foundation
 
 extension DatasetManifest {
   /// Gives each image the mask in `folder` with the same path, apart from the extension and a suffix such as `_mask`.
+  /// - Precondition: no image has a mask yet.
   mutating func addMasks(in folder: String) throws {
     let masks = try Self.maskFiles(in: folder)
     let matcher = ImageMatcher(entries)
-    let pairs = zip(masks, try matcher.images(for: masks.map(\.imagePaths), location: folder))
+    let pairs = zip(masks, try matcher.images(for: masks.map(\.imagePathsAsMask), location: folder))
     var masksByImage: [ImageMatcher.Image: [PixelSource]] = [:]
     // If masks are next to the images, the folder also contains the images themselves.
     for case (let mask, let image?) in pairs where entries[image.entryIndices[0]].pixels != mask.pixels {
@@ -14,7 +15,8 @@ extension DatasetManifest {
     let unmatched = pairs.filter { $1 == nil }.map(\.0.path)
     if masksByImage.isEmpty {
       // The names may differ in other ways, such as `1_tumor.png` or `mask_1.png` for `img_1.png`.
-      if try findMasks(in: folder).add(to: &self) { return }
+      try findMasks(in: folder).add(to: &self)
+      if entries.hasMasks { return }
       guard unmatched.count == masks.count else {
         throw DatasetError(folder, "the folder contains the images, but no masks such as `1_mask.png` for `1.png`")
       }
@@ -22,9 +24,8 @@ extension DatasetManifest {
       throw DatasetError(folder, "no mask has the name of an image: \(examples)")
     }
     for (image, masks) in masksByImage {
-      for index in image.entryIndices {
-        entries[index].mask = MaskSource(masks, of: entries[index].pixels, location: entries[index].location)
-      }
+      let entry = entries[image.entryIndices[0]]
+      setMask(MaskSource(masks, of: entry.pixels, location: entry.location), of: image)
     }
     // If masks are next to the images, the manifest also lists the masks as images.
     let sources = Set(masksByImage.values.joined())
@@ -44,18 +45,32 @@ extension DatasetManifest {
     let problem = files.lazy.compactMap(ImageFileName.unsupportedFormatProblem).first
     throw DatasetError(folder, problem ?? "the folder contains no images")
   }
-}
 
-extension Scan {
-  /// The possible paths of the file's image if the file is a mask, the most likely first.
-  fileprivate var imagePaths: [ImagePath] {
-    let path = ImagePath(path)
-    // This matches names such as `a_mask`, `a-seg` or, if an image has several masks, `a_mask_1`.
-    let nameWithSuffix =
-      /(.+?)[ _.-]+(?:masks?|seg|segmentation|gt|ground_?truth|labels?|annotation|lesion)(?:[ _-]*[0-9]+)?/
-    guard let match = path.name.wholeMatch(of: nameWithSuffix) else { return [path] }
-    var withoutSuffix = path
-    withoutSuffix.components[0] = String(match.1)
-    return [withoutSuffix, path]
+  /// Recognizes the masks of the images among the files below a folder, which may also contain the images.
+  func findMasks(in folder: String) throws -> FoundMasks {
+    let url = URL(fileURLWithPath: folder)
+    var sources: Set<PixelSource> = []
+    let images = entries.filter { sources.insert($0.pixels).inserted }.map { Scan(path: $0.name, pixels: $0.pixels) }
+    // The folder of a table may contain many unrelated files, which are not read.
+    let keys = Set(images.map { PathWords($0.path).key })
+    let paths = try FileTree(below: url, skipsUnreadable: true).files.filter { path in
+      ImageFileName.isVisibleImage(path) && PathWords(path).candidateImageKeys.contains(where: keys.contains)
+    }
+    let others = Scan.files(among: paths, in: url).filter { !sources.contains($0.pixels) }
+    return MaskFinder.masks(among: images + others)
+  }
+
+  mutating func setMask(_ mask: MaskSource?, of image: ImageMatcher.Image) {
+    for index in image.entryIndices {
+      entries[index].mask = mask
+    }
+  }
+
+  /// Returns the manifest with the masks that some settings select, for callers that need no mask values.
+  package func withMasks(of settings: DatasetSettings) throws -> DatasetManifest {
+    var manifest = self
+    var settings = settings
+    try settings.assignMasks(in: &manifest)
+    return manifest
   }
 }

@@ -1,20 +1,19 @@
 import DatasetSources
 import Foundation
 
-extension DatasetLister {
+extension DatasetSettings {
   /// The file of each image by its name, if masks can be written for them: each image must be a whole file, with a path
   /// that is unique without the extension, since masks are found by it. `nil` for other datasets.
   package func imageFiles() throws -> [String: URL]? {
-    guard let layout = settings.source.layout, !layout.isACDC else { return nil }
+    guard let layout = source.layout, !layout.isACDC else { return nil }
     if layout.masks != nil {
       // New masks replace the old ones, whose paths may define the classes.
-      var unmasked = settings
+      var unmasked = self
       unmasked.source = .files(layout.withoutMasks)
-      guard
-        (try? DatasetLister(settings: unmasked).manifest().entries.map(\.name)) == (try manifest().entries.map(\.name))
+      guard (try? unmasked.manifest().entries.map(\.name)) == (try manifest().entries.map(\.name))
       else { return nil }
     }
-    guard settings.crop == nil else { return nil }
+    guard crop == nil else { return nil }
     var files: [String: URL] = [:]
     var stems: [String: URL] = [:]
     for entry in try manifest().entries {

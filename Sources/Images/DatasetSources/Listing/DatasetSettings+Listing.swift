@@ -1,54 +1,48 @@
 import Documents
 import Images
 
-/// Lists the images that the settings of a dataset describe, from files or from arrays. It reads no pixels.
-package struct DatasetLister {
-  package let settings: DatasetSettings
-
-  package init(settings: DatasetSettings) {
-    self.settings = settings
-  }
-
+/// Lists the images of a dataset, from files or from arrays, without reading pixels.
+extension DatasetSettings {
   /// Lists the images of a study, with their classes and the splits that the dataset defines.
   package func manifest() throws -> DatasetManifest {
-    var manifest = try labeledImages(patients: settings.patients.patterns)
+    var manifest = try labeledImages(patients: patients.patterns)
     try checkPatientPatterns(&manifest)
-    if settings.folds == .sites { manifest.entries.set(\.split, to: nil) }
+    if folds == .sites { manifest.entries.set(\.split, to: nil) }
     manifest.removeImagesOutsideSplits()
     manifest.assignMissingSplits()
-    if let counterexampleFolder = settings.counterexampleFolder {
-      try addCounterexamples(in: counterexampleFolder, to: &manifest)
-    }
+    if let counterexampleFolder { try addCounterexamples(in: counterexampleFolder, to: &manifest) }
     return manifest
   }
 
   /// Lists the images that have a label, or all if masks define the classes. See `ImageLister.manifest`.
   package func labeledImages(patients: [WildcardPattern], override: PatientRule = .unstated) throws -> DatasetManifest {
     var manifest =
-      switch settings.source {
+      switch source {
       case .files(let layout): try listFiles(of: layout, patients: patients, override: override)
-      case .archive(let path, let names): try NumPyLayout.manifest(archive: path, names: names)
-      case .arrays(let names): try NumPyLayout.manifest(files: names)
+      case .archive(let path, let names): DatasetManifest(entries: try NumPyLister.entries(archive: path, names: names))
+      case .arrays(let names): DatasetManifest(entries: try NumPyLister.entries(files: names))
       }
-    if settings.source.layout?.maskClass == nil { removeUnlabeledImages(from: &manifest) }
+    // `ImageLister` has already merged the patients of files.
+    if source.layout == nil { manifest.notes += manifest.entries.mergePatients() }
+    if source.layout?.maskClass == nil { removeUnlabeledImages(from: &manifest) }
     return manifest
   }
 
   private func listFiles(of layout: DatasetLayout, patients: [WildcardPattern], override: PatientRule) throws
     -> DatasetManifest
   {
-    let lister = try ImageLister(layout, classes: settings.classes ?? [], needsLabels: true)
+    let lister = try ImageLister(layout, classes: classes ?? [], needsLabels: true)
     var manifest = try lister.manifest(patients: patients, override: override)
     try layout.labelRule.requireLabel(in: manifest.entries, location: layout.path)
-    if layout.isACDC { manifest.entries.removeAll { entry in !settings.phases.contains { $0.rawValue == entry.view } } }
-    if layout.hasClassFolders { manifest.notes += DatasetSettings.notes(onClassFoldersOf: manifest.entries) }
+    if layout.isACDC { manifest.entries.removeAll { entry in !phases.contains { $0.rawValue == entry.view } } }
+    if layout.hasClassFolders { manifest.notes += Self.notes(onClassFoldersOf: manifest.entries) }
     if !lister.hasClasses {
       // Annotations define the classes only if no field could.
       let candidates = LabelCandidates(lister)
       guard candidates.isEmpty, let labeled = try labeledByAnnotations(manifest) else { throw candidates.error() }
       return labeled
     }
-    guard settings.annotations == nil || settings.maskFolder == nil else {
+    guard annotations == nil || maskFolder == nil else {
       throw DatasetError(
         layout.path, "`label` defines the classes, and `masks` the masks. Remove `annotations`, which have no effect")
     }
@@ -60,20 +54,20 @@ package struct DatasetLister {
     let others = manifest.entries.filter { !$0.patient.isNamed }
     if others.count < manifest.entries.count {
       manifest.notes.add("Images without a patient count as separate patients", others.map(\.name), kind: .remark)
-    } else if let first = others.first, let pattern = settings.patients.patterns.first {
+    } else if let first = others.first, let pattern = patients.patterns.first {
       throw DatasetError(
-        settings.source.path,
+        source.path,
         "`patients`: \(quoted(pattern.text)) does not match the end of \(quoted(first.path)), or of any path")
     }
   }
 
   private func addCounterexamples(in folder: String, to manifest: inout DatasetManifest) throws {
-    guard settings.group == nil, manifest.entries.allSatisfy({ $0.group == nil }) else {
-      throw DatasetError(settings.source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
+    guard group == nil, manifest.entries.allSatisfy({ $0.group == nil }) else {
+      throw DatasetError(source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
     }
-    let names = Set(settings.classes ?? manifest.entries.map(\.label))
-    let added = try ImageLister(.folder(folder)).manifest(patients: settings.patients.patterns).entries.filter {
-      settings.classes == nil || names.contains($0.label)
+    let names = Set(classes ?? manifest.entries.map(\.label))
+    let added = try ImageLister(.folder(folder)).manifest(patients: patients.patterns).entries.filter {
+      classes == nil || names.contains($0.label)
     }
     let counts = Dictionary(grouping: added, by: \.label).mapValues(\.count)
     // Each fold of a cross-validation tests some of them.
@@ -96,20 +90,21 @@ package struct DatasetLister {
 
   /// Leaves out images whose label stands for a missing value, unless the study file lists it as a class.
   private func removeUnlabeledImages(from manifest: inout DatasetManifest) {
-    // The name of a folder is never a missing value, even if it is `NA`.
-    if settings.source.layout?.hasClassFolders == true { return }
+    // A folder that is a class by its name is never a missing value, even if it is `NA`.
+    if let layout = source.layout, layout.hasClassFolders, layout.labelRule == .name { return }
     let labels = Set(manifest.entries.map(\.label))
     let numbers = Set(labels.compactMap(decimalNumber))
-    let missing = labels.subtracting(settings.classes ?? []).filter { label in
+    let missing = labels.subtracting(classes ?? []).filter { label in
       // Together with 0 and 1, as in CheXpert, -1 means uncertain or unlabeled.
       let isUncertain = decimalNumber(label) == -1 && numbers.isSuperset(of: [0, 1])
       return ClassName.missingValues.contains(label.lowercased()) || isUncertain
     }
-    manifest.labelSpellings = LabelSpelling.all(in: manifest.entries, missing: missing, classes: settings.classes)
+    manifest.labelSpellings = LabelSpelling.all(in: manifest.entries, missing: missing, classes: classes)
     let images = manifest.entries.filter { missing.contains($0.label) }
     guard let first = images.first else { return }
     manifest.entries.removeAll { missing.contains($0.label) }
     manifest.notes.append(
-      .omission("Left out \(images.count.counted("image")) without a label, such as \(quoted(first.name))."))
+      ManifestNote(
+        "Left out \(images.count.counted("image")) without a label, such as \(quoted(first.name)).", kind: .omission))
   }
 }

@@ -2,9 +2,9 @@ import Foundation
 import Images
 
 /// Lists datasets that are stored as NumPy arrays of images, masks, classes, patients, splits and groups.
-enum NumPyLayout {
+enum NumPyLister {
   /// Lists the images of an archive, which can have `train_images`, `val_images` and `test_images` instead of `images`.
-  static func manifest(archive path: String, names: ArrayNames) throws -> DatasetManifest {
+  static func entries(archive path: String, names: ArrayNames) throws -> [ManifestEntry] {
     let archive = try withErrorLocation(path) { try NumPyArchive(contentsOf: URL(fileURLWithPath: path)) }
 
     func array(_ name: String) throws -> NumPyArray {
@@ -15,7 +15,7 @@ enum NumPyLayout {
       return try withErrorLocation("\(path): \(name)") { try archive.array(name) }
     }
 
-    func manifestOfArrays(prefix: String) throws -> DatasetManifest {
+    func entriesOfArrays(prefix: String) throws -> [ManifestEntry] {
       var found = names
       found.images = names.images ?? prefix + "images"
       found.labels = names.labels ?? prefix + "labels"
@@ -23,33 +23,33 @@ enum NumPyLayout {
       found.patients = names.patients ?? archive.names.first { $0 == prefix + "patients" }
       found.split = names.split ?? archive.names.first { $0 == "split" }
       found.groups = names.groups ?? archive.names.first { $0 == prefix + "groups" }
-      return try manifest(of: found, namePrefix: found.images ?? "", load: array)
+      return try Self.entries(of: found, namePrefix: found.images ?? "", load: array)
     }
 
     guard names == ArrayNames(), !archive.names.contains("images"), archive.names.contains("train_images") else {
-      return try manifestOfArrays(prefix: "")
+      return try entriesOfArrays(prefix: "")
     }
     // Each split has its own arrays, as in MedMNIST (Yang et al., 2023).
-    var combined = DatasetManifest()
+    var combined: [ManifestEntry] = []
     for (prefix, split) in zip(["train_", "val_", "test_"], DatasetSplit.allCases)
     where archive.names.contains(prefix + "images") {
-      var entries = try manifestOfArrays(prefix: prefix).entries
+      var entries = try entriesOfArrays(prefix: prefix)
       entries.set(\.split, to: split)
-      combined.entries += entries
+      combined += entries
     }
     return combined
   }
 
-  static func manifest(files: ArrayNames) throws -> DatasetManifest {
-    try manifest(of: files, namePrefix: URL(fileURLWithPath: files.images ?? "").lastPathComponent) { path in
+  static func entries(files: ArrayNames) throws -> [ManifestEntry] {
+    try Self.entries(of: files, namePrefix: URL(fileURLWithPath: files.images ?? "").lastPathComponent) { path in
       try withErrorLocation(path) { try NumPyArray(contentsOf: URL(fileURLWithPath: path)) }
     }
   }
 
   /// - Parameter namePrefix: the first part of the names of the images. The second is the index, as in `images[5]`.
-  private static func manifest(
+  private static func entries(
     of names: ArrayNames, namePrefix: String, load array: (String) throws -> NumPyArray
-  ) throws -> DatasetManifest {
+  ) throws -> [ManifestEntry] {
     guard let imageValues = try names.images.map(array), let labelValues = try names.labels.map(array) else {
       throw DatasetError("npy", "missing file of images or labels")
     }
@@ -63,7 +63,7 @@ enum NumPyLayout {
     let patients = try names.patients.map { try strings(array($0), count: images.count) }
     let splits = try names.split.map { try self.splits(array($0), count: images.count) }
     let groups = try names.groups.map { try strings(array($0), count: images.count) }
-    var entries = try (0..<images.count).map { index in
+    return try (0..<images.count).map { index in
       guard ClassName.isValid(labels[index]) else {
         throw DatasetError(
           "\(labelValues.file)[\(index)]", expected: ClassName.requirement, found: quoted(labels[index]))
@@ -75,8 +75,6 @@ enum NumPyLayout {
         split: splits?[index], group: groups?[index], location: "\(images.location)[\(index)]", name: name,
         path: name)
     }
-    let notes = entries.mergePatients()
-    return DatasetManifest(entries: entries, notes: notes)
   }
 
   private static func splits(_ array: NumPyArray, count: Int) throws -> [DatasetSplit] {
@@ -92,9 +90,8 @@ enum NumPyLayout {
 
   private static func strings(_ array: NumPyArray, count: Int) throws -> [String] {
     guard array.shape == [count] || array.shape == [count, 1] else {
-      throw DatasetError(
-        array.file, expected: "\(count) entries, one per image",
-        found: "the shape \(ImageArray.description(of: array.shape))")
+      let shape = ImageArray.description(of: array.shape)
+      throw DatasetError(array.file, expected: "\(count) entries, one per image", found: "the shape \(shape)")
     }
     if array.isString {
       return try withErrorLocation(array.file) { try array.strings() }.map(trimmed)

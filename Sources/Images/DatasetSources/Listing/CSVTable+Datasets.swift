@@ -1,0 +1,121 @@
+import Documents
+
+/// Reads the tables of datasets, and merges groups of their columns into the columns `box` and `label`.
+extension CSVTable {
+  /// The maximum size of a file. A table with 300,000 long paths has about 40 MB.
+  private static let maxBytes = 200_000_000
+
+  /// The normalized names of columns that contain two corners of a box.
+  private static let cornerNames = [
+    ["xmin", "ymin", "xmax", "ymax"], ["x1", "y1", "x2", "y2"], ["left", "top", "right", "bottom"],
+  ]
+
+  /// The normalized names of columns that contain the top left corner and the size of a box.
+  private static let sizeNames = [["x", "y", "width", "height"], ["x", "y", "w", "h"], ["bboxx", "y", "w", "h"]]
+
+  /// Reads a CSV file without its empty rows, which spreadsheet programs may write.
+  /// - Parameter isHeader: returns whether the first row is a header.
+  static func read(_ path: String, isHeader: ([String]) -> Bool = { _ in true }) throws -> CSVTable {
+    var table = try withErrorLocation(path) {
+      let data = try DocumentFile.data(path: path, expected: "a CSV file", maxBytes: maxBytes)
+      return try CSVTable(parsing: data, file: path, isHeader: isHeader)
+    }
+    table.rows.removeAll { $0.cells.allSatisfy { $0.allSatisfy(\.isWhitespace) } }
+    return table
+  }
+
+  /// Whether a row has the name of an image file, and therefore is not a header.
+  static func containsImageName(_ cells: [String]) -> Bool {
+    cells.contains { ImageFileName(trimmed($0)).fileExtension != nil }
+  }
+
+  private var normalizedNames: [String] { columns.map(TableColumns.normalized) }
+
+  /// The four columns that together contain a box; `nil` if there are none.
+  private var boxColumns: (indices: [Int], hasSize: Bool)? {
+    for names in Self.cornerNames + Self.sizeNames {
+      let indices = names.compactMap { normalizedNames.firstIndex(of: $0) }
+      if indices.count == names.count { return (indices, hasSize: Self.sizeNames.contains(names)) }
+    }
+    return nil
+  }
+
+  /// Whether a file is a table whose column names suggest boxes, even in an unsupported form.
+  package static func seemsToHaveBoxes(_ path: String) -> Bool {
+    guard let table = try? read(path) else { return false }
+    let names: Set = ["box", "boxes", "bbox", "bboxes", "boundingbox", "bboxx", "xmin", "xcenter", "centerx"]
+    return table.boxColumns != nil || !names.isDisjoint(with: table.normalizedNames)
+  }
+
+  /// A note on how the coordinates of boxes are interpreted; `nil` if the names of their columns are unambiguous.
+  var boxNote: ManifestNote? {
+    guard let (indices, hasSize) = boxColumns else {
+      return "Boxes are read as left, top, right and bottom. For sizes, use columns `x`, `y`, `width` and `height`."
+    }
+    guard hasSize else { return nil }
+    let names = indices.prefix(2).map { quoted(columns[$0]) }.list("and")
+    let advice = "If they are its center, subtract half of its size."
+    return "The columns \(names) are read as the top left corner of a box. \(advice)"
+  }
+
+  /// Merges the four columns of a box into a column `box`, unless the table has a column of boxes or of masks.
+  /// - Parameter explicit: the columns that the study file selects, by field.
+  mutating func mergeBoxColumns(explicit: [String: String] = [:]) {
+    let hasMasks = ["mask", "box"].contains { explicit[$0] != nil || normalizedNames.contains($0) }
+    guard !hasMasks, let (indices, hasSize) = boxColumns,
+      !indices.contains(where: { explicit.values.contains(columns[$0]) })
+    else { return }
+    merge(indices, into: "box") { cells in
+      let numbers = cells.compactMap { Double($0) }
+      guard hasSize, numbers.count == 4 else { return cells.joined(separator: " ") }
+      return "\(numbers[0]) \(numbers[1]) \(numbers[0] + numbers[2]) \(numbers[1] + numbers[3])"
+    }
+  }
+
+  /// Decodes one-hot encoded classes into a column `label`, unless the table has one.
+  /// - Parameter explicit: the columns that the study file selects, by field.
+  mutating func mergeOneHotColumns(explicit: [String: String] = [:]) {
+    guard explicit["label"] == nil, TableColumns.suggestion(for: "label", among: columns) == nil,
+      let indices = oneHotColumns, hasOnlyKnownColumns(besides: indices, explicit: explicit)
+    else { return }
+    let classes = indices.map { columns[$0] }
+    merge(indices, into: "label") { cells in
+      let position = cells.firstIndex { decimalNumber(trimmed($0)) == 1 }
+      return position.map { classes[$0] } ?? ""
+    }
+  }
+
+  private var namedColumns: [Int] { columns.indices.filter { !columns[$0].isEmpty } }
+
+  /// The columns that contain only 0 and 1; `nil` unless there are several, and each row has exactly one 1 in them.
+  private var oneHotColumns: [Int]? {
+    let binary = namedColumns.filter { column in rows.allSatisfy { [0, 1].contains($0.number(at: column)) } }
+    let isOneHot = rows.allSatisfy { row in binary.count { row.number(at: $0) == 1 } == 1 }
+    return binary.count > 1 && isOneHot ? binary : nil
+  }
+
+  /// Whether all other columns have a known meaning. In a table with other metadata, one-hot columns may encode an
+  /// attribute such as sex instead of the label.
+  private func hasOnlyKnownColumns(besides indices: [Int], explicit: [String: String]) -> Bool {
+    let suggested = ["image", "patient"].compactMap { TableColumns.suggestion(for: $0, among: columns) }
+    let knownNames = Array(explicit.values) + MetadataTable.fileFields + DatasetLayout.reservedFields + ["phase"]
+    return namedColumns.allSatisfy { (indices + suggested).contains($0) || knownNames.contains(columns[$0]) }
+  }
+
+  /// Appends a column that is computed from others. Their names are cleared, since columns without a name are ignored.
+  private mutating func merge(_ indices: [Int], into name: String, _ text: ([String]) -> String) {
+    for index in indices {
+      columns[index] = ""
+    }
+    columns.append(name)
+    for row in rows.indices {
+      rows[row].cells.append(text(indices.map { rows[row].cells[$0] }))
+    }
+  }
+}
+
+extension CSVTable.Row {
+  func number(at column: Int) -> Double? {
+    decimalNumber(trimmed(cells[column]))
+  }
+}
