@@ -89,8 +89,8 @@ package enum ImageSource: Codable, Sendable, Equatable {
       """
   }
 
-  /// Returns the file of each image; see `DatasetLister.imageFiles`.
+  /// Returns the file of each image; see `DatasetSettings.imageFiles`.
   package func imageFiles() throws -> [String: URL]? {
-    try customDataset.flatMap { try DatasetLister(settings: $0.settings).imageFiles() }
+    try customDataset.flatMap { try $0.settings.imageFiles() }
   }
 }
