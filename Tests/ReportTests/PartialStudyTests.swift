@@ -216,15 +216,17 @@ import TrialResults
   /// The smallest p-value of the signed-rank test for n pairs is 2 / 2^n.
   @Test func `underpowered study gives a warning before training`() {
     #expect(
-      study(trials: 4, comparisons: 1).powerWarning
+      study(trials: 4, comparisons: 1).statisticalPowerWarning
         == "4 trials per arm cannot reach significance: a comparison needs at least 6. Set `trials_per_arm: 6`."
     )
-    #expect(study(trials: 6, comparisons: 1).powerWarning == nil)
-    #expect(study(trials: 6, comparisons: 3).powerWarning?.contains("3 planned comparisons need at least 7.") == true)
-    #expect(study(trials: 7, comparisons: 3).powerWarning == nil)
+    #expect(study(trials: 6, comparisons: 1).statisticalPowerWarning == nil)
+    #expect(
+      study(trials: 6, comparisons: 3).statisticalPowerWarning?.contains("3 planned comparisons need at least 7.")
+        == true)
+    #expect(study(trials: 7, comparisons: 3).statisticalPowerWarning == nil)
     var subset = study(trials: 4, comparisons: 1)
     subset.subset = StudySubset(trialsPerArm: 4, imagesPerSplit: nil, fullExperiments: subset.experiments)
-    #expect(subset.powerWarning == nil)
+    #expect(subset.statisticalPowerWarning == nil)
   }
 
   @Test func `coarse heatmaps give a warning`() throws {

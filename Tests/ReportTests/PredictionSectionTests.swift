@@ -84,7 +84,7 @@ import TrialResults
         classCount: 3, trueClasses: result.trueClasses, predictedClasses: result.predictions, logits: logits))
     let audit = Audit(
       format: format, files: (0..<4).map { "image\($0).png" }, result: result, byImage: predictions, byPatient: nil,
-      examples: try TrialExamples(encoded: Data("[]".utf8), name: "", format: format, imageCount: 4), conventions: nil)
+      examples: try TrialExamples(encoded: Data("[]".utf8), name: "", format: format, imageCount: 4), inference: nil)
     let directory = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
     defer { try? FileManager.default.removeItem(at: directory) }
     let page = try AuditReport(audit, model: "mine.onnx", testSet: "photos", command: "", notes: []).write(

@@ -205,9 +205,9 @@ import TrialResults
   /// Ten trials per arm are the default.
   @Test func `default comparisons have enough power`() throws {
     let arms = (0..<7).map { (name: "arm\($0)", models: Models(robust: 0.5)) }
-    #expect(Self.study(.synthetic(.corner, shortcutStrength: nil), arms).study.powerWarning == nil)
+    #expect(Self.study(.synthetic(.corner, shortcutStrength: nil), arms).study.statisticalPowerWarning == nil)
     // Patients are evidence too, and further trials would repeat folds.
-    #expect(PatientStudy(.init(foldCount: 5, patientCount: 10)).study.powerWarning == nil)
+    #expect(PatientStudy(.init(foldCount: 5, patientCount: 10)).study.statisticalPowerWarning == nil)
   }
 
   @Test func `finding about heatmaps follows that about the shortcut, which is then no caveat`() throws {

@@ -122,7 +122,7 @@ import TrialResults
     let external = try ExternalImages(
       ExternalDataset(path: table.path), for: folder.study("").experiments[0], datasets: DatasetStore(), warn: { _ in })
     withExtendedLifetime((folder, later)) {}
-    #expect(external.evidence == Array(30..<40))
+    #expect(external.includedImages == Array(30..<40))
     let reason = /are taken for the same people.* They are P010,/
     #expect(external.omissions.contains { $0.text.contains(reason) })
   }

@@ -20,7 +20,7 @@ import TrialResults
       Self.search + "\nmitigation: {choice: [none, {type: paper, weight: {low: 1, high: 9}}]}")
     let service = try sweep.service()
     let trials = try (0..<12).map { try sweep.run($0, service) { trial, _ in 50 * trial.arm.learningRate }.trial }
-    #expect(trials.allSatisfy { !$0.awaitsSampler && $0.rejectionReason == nil })
+    #expect(trials.allSatisfy { !$0.hasUnsampledValues && $0.rejectionReason == nil })
     #expect(trials.allSatisfy { $0.arm.mitigationWeight == $0.sampledValues["mitigation.weight"]?.number })
     let running = try sweep.begin(12, service)
     try sweep.run(13, service) { _, _ in 1 }
@@ -79,7 +79,7 @@ import TrialResults
     for _ in 0..<2 {
       #expect(throws: FileError.self) { try service.answer(to: "trial e-a-00", for: "e-a-00") }
     }
-    #expect(service.assigned(sweep.trials[0]).awaitsSampler)
+    #expect(service.assigned(sweep.trials[0]).hasUnsampledValues)
   }
 
   @Test func `study without adaptive trials has no search service`() throws {

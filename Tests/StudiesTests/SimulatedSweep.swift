@@ -43,7 +43,7 @@ final class SimulatedSweep: Sendable {
 
   /// Returns a trial as its worker trains it.
   func begin(_ number: Int, _ service: SearchService) throws -> Trial {
-    trials[number].awaitsSampler ? try answer(to: .trial, of: trials[number], service) : trials[number]
+    trials[number].hasUnsampledValues ? try answer(to: .trial, of: trials[number], service) : trials[number]
   }
 
   /// Reports the last of some accuracies, and returns whether the trial is pruned.

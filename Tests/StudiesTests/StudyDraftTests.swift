@@ -93,15 +93,15 @@ import Testing
     try withPhotos { directory in
       var draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
 
-      func stamp(_ text: String) -> DraftStamp? {
-        DraftStamp(in: text, command: "heatsweep run photos")
+      func stamp(_ text: String) -> StudyFileChecksum? {
+        StudyFileChecksum(in: text, command: "heatsweep run photos")
       }
 
       #expect(stamp(draft.text)?.isEdited == false && stamp(draft.text)?.isProvisional == false)
       for edited in [draft.text.replacing("seed: 1", with: "seed: 2"), draft.text + "epochs: 3\n", "#\n" + draft.text] {
         #expect(stamp(edited)?.isEdited == true)
       }
-      #expect(DraftStamp(in: draft.text, command: "heatsweep run photos --epochs 3") == nil)
+      #expect(StudyFileChecksum(in: draft.text, command: "heatsweep run photos --epochs 3") == nil)
       #expect(stamp("name: photos\n") == nil)
       draft.screening = .failed
       #expect(stamp(draft.text)?.isEdited == false && stamp(draft.text)?.isProvisional == true)

@@ -70,7 +70,7 @@ import TrialResults
       ([170, 140, 100], false),
     ] as [([UInt8], Bool)])
   func `gray and skin are a body, and grass, sky and sand are not`(color: [UInt8], isBody: Bool) {
-    #expect(Self.images(color: color).seemsToShowBody == isBody)
+    #expect(Self.images(color: color).looksLikeMedicalImages == isBody)
   }
 
   @Test func `disc is an object, and scattered cells or a frame are none`() {

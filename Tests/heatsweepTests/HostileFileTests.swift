@@ -161,7 +161,7 @@ extension EndToEndTests {
       var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: "")
       var chunks: [[ChunkPredictions]] = []
 
-      func test(by classifier: @escaping ExternalWork.Classifier) throws {
+      func test(by classifier: @escaping ExternalTestJob.Classifier) throws {
         try results.test(on: dataset, datasets: datasets, warn: { _ in }, classifier: classifier)
       }
 
@@ -257,7 +257,7 @@ extension EndToEndTests {
       var fuzzer = FieldFuzzer("an ONNX model")
       try fuzzer.fuzz(json: message.jsonUTF8Data()) { json in
         let data = try Onnx_ModelProto(jsonUTF8Data: json).serializedData()
-        let pipeline = try ForeignNetwork(data, name: "model.onnx", options: Conventions.Options()).pipeline()
+        let pipeline = try ThirdPartyNetwork(data, name: "model.onnx", options: InferenceSettings.Options()).pipeline()
         try predict(Self.images(in: newFolder, for: pipeline.preprocessing), with: pipeline)
       }
       expectBothOutcomes(fuzzer)

@@ -45,7 +45,8 @@ struct HostileModelTests {
     model.graph.initializer = [Self.ones("kernel", [2, 1, 3, 3]), Self.ones("constant", constant)]
     model.graph.input = [images]
     model.graph.output = [.with { $0.name = "logits" }]
-    return try ForeignNetwork(model.serializedData(), name: "hostile.onnx", options: Conventions.Options()).pipeline()
+    return try ThirdPartyNetwork(model.serializedData(), name: "hostile.onnx", options: InferenceSettings.Options())
+      .pipeline()
   }
 
   private func expectError(_ text: String, sourceLocation: SourceLocation = #_sourceLocation, _ body: () throws -> Any)

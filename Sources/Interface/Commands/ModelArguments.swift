@@ -69,8 +69,8 @@ struct ONNXOptions: ParsableArguments {
     help: .value("name", "The output activation (default: softmax; for one output, sigmoid)."))
   var activation: OutputActivation?
 
-  func options() throws -> Conventions.Options {
-    var options = Conventions.Options()
+  func options() throws -> InferenceSettings.Options {
+    var options = InferenceSettings.Options()
     options.classes = classes?.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) }
     options.size = size
     options.normalization = try preprocessing.map { try InputNormalization(text: $0, name: "--preprocessing") }

@@ -55,16 +55,16 @@ struct TestCommand: ParsableCommand {
   func run() throws {
     Threads.setCount(AvailableCores.count)
     switch try model.read(defaultClasses: dataset.classes()) {
-    case .file(let pipeline, let foreign): try audit(pipeline, foreign: foreign)
+    case .file(let pipeline, let thirdParty): try audit(pipeline, thirdParty: thirdParty)
     case .study(let results): try test(results)
     }
   }
 
-  private func audit(_ pipeline: Pipeline, foreign: ForeignNetwork?) throws {
+  private func audit(_ pipeline: Pipeline, thirdParty: ThirdPartyNetwork?) throws {
     guard hosts.path == nil else {
       throw HeatsweepError("\(model.path): --hosts is for the models of a study; name its directory")
     }
-    let audit = try ModelAudit(pipeline, foreign: foreign, path: model.path, on: dataset)
+    let audit = try ModelAudit(pipeline, thirdParty: thirdParty, path: model.path, on: dataset)
     let command = (["heatsweep"] + CommandLine.arguments.dropFirst().map(\.shellWord)).joined(separator: " ")
     let (report, summary) = try audit.run(swapPolicy: swapTest, command: command)
     print(summary.joined(separator: "\n"))

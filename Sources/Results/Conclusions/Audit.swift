@@ -7,8 +7,8 @@ import TrialResults
 package struct Audit: Sendable {
   /// Something that the audit has found out about the model.
   package enum Finding: Sendable, Equatable {
-    /// The model is clearly better under other conventions than the assumed ones.
-    case conventions(ConventionCheck.Finding)
+    /// The model is clearly better under other inference settings than the assumed ones.
+    case inference(InferenceSettingsCheck.Finding)
 
     /// The balanced accuracy is not clearly above chance.
     case guessing(accuracy: Estimate, chance: Double)
@@ -36,12 +36,12 @@ package struct Audit: Sendable {
   package let byPatient: ClassifierPredictions?
 
   package let examples: TrialExamples
-  private let conventions: ConventionCheck.Finding?
+  private let inference: InferenceSettingsCheck.Finding?
 
   package init(
     format: ImageFormat, files: [String], result: TrialResult, byImage: ClassifierPredictions,
     byPatient: ClassifierPredictions?,
-    examples: TrialExamples, conventions: ConventionCheck.Finding?
+    examples: TrialExamples, inference: InferenceSettingsCheck.Finding?
   ) {
     self.format = format
     self.files = files
@@ -49,7 +49,7 @@ package struct Audit: Sendable {
     self.byImage = byImage
     self.byPatient = byPatient
     self.examples = examples
-    self.conventions = conventions
+    self.inference = inference
   }
 
   /// The predictions that the metrics are about.
@@ -68,7 +68,7 @@ package struct Audit: Sendable {
   package var findings: [Finding] {
     let accuracy = accuracy
     let chance = 1 / Double(testedClassCount)
-    let start = [conventions.map(Finding.conventions)].compactMap(\.self)
+    let start = [inference.map(Finding.inference)].compactMap(\.self)
     let missed = MissedClass.all(in: counted.confusion, classes: format.classes)
     let failures = missed.isEmpty ? [] : [Finding.missedClasses(missed)]
     // The swap test says nothing about a model that cannot classify the original images.

@@ -82,7 +82,7 @@ package struct StudyReport: Sendable {
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
     images: [ExampleImage], examples: [ExampleMap], regions: [SavedExample] = [], swaps: [SavedExample] = [],
     datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], caveats: [Caveat] = [],
-    versions: SoftwareVersions, isContinuing: Bool = false
+    versions: SoftwareVersions, expectsMoreResults: Bool = false
   ) {
     self.study = study
     self.studyText = studyText
@@ -98,7 +98,7 @@ package struct StudyReport: Sendable {
     dataWarnings = datasets.warnings
     unusableFiles = (datasets.flatMap(\.unusableFiles.lines) + externalTests.flatMap(\.unusableFiles)).uniqued()
     self.versions = versions
-    isInterim = isContinuing && analysis.counts.pending > 0
+    isInterim = expectsMoreResults && analysis.counts.pending > 0
   }
 
   /// Writes `results.csv`, `images.csv` (if there are metrics per image), `summary.json`, the report and its figures

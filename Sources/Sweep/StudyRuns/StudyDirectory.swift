@@ -127,7 +127,7 @@ package struct StudyDirectory: Sendable {
       images: examples.images, examples: examples.maps, regions: examples.regions, swaps: examples.swaps,
       datasets: datasets,
       externalTests: externalTests ?? [], caveats: caveats,
-      versions: .current, isContinuing: isRunning || stored.trials.contains { $0.state == .otherShard })
+      versions: .current, expectsMoreResults: isRunning || stored.trials.contains { $0.state == .otherShard })
     report.resultsDigest = digest
     return report
   }

@@ -50,7 +50,7 @@ package struct StudyTrialRunner: TrialRunner {
   }
 
   private func train(_ planned: Trial, in session: TrialSession) throws -> TrialOutcome {
-    let trial: Trial = planned.awaitsSampler ? try session.ask(.trial) : planned
+    let trial: Trial = planned.hasUnsampledValues ? try session.ask(.trial) : planned
     if let reason = trial.rejectionReason { throw HeatsweepError("invalid trial: \(reason)") }
     try trial.pinInstructionSet()
     if trial.experiment.usesBFloat16, !BFloat16Product.isFast {
@@ -90,7 +90,7 @@ package struct StudyTrialRunner: TrialRunner {
     var trainer = TrialTrainer(
       trial: trial, images: inputs.images, pretrained: inputs.weights, directory: session.directory)
     trainer.stagingDirectory = session.stagingDirectory
-    trainer.inheritedImages = try weightsCache.trainingImages(for: trial, remoteData: session.remoteData)
+    trainer.pretrainingImages = try weightsCache.trainingImages(for: trial, remoteData: session.remoteData)
     trainer.featureCache = features
     features.share(through: session.fileExchange)
     trainer.warn = session.warnAboutMachine

@@ -15,7 +15,7 @@ extension TrialRecord {
       case .cancelled: .cancelled
       default: .pending
       }
-    let values = result?.sampledValues ?? (trial.awaitsSampler ? search?.trials[trial.id]?.values : nil)
+    let values = result?.sampledValues ?? (trial.hasUnsampledValues ? search?.trials[trial.id]?.values : nil)
     self.init(
       trial: values.flatMap { study.applying($0, to: trial) } ?? trial, state: result?.state ?? stateWithoutResult,
       result: result,

@@ -36,7 +36,7 @@ package struct StatusWatch {
     var watched = first
     while true {
       try show(watched)
-      guard watched.status.isUnderway else { return }
+      guard watched.status.isRunningOrQueued else { return }
       sleep(1)
       watched = try next()
     }
@@ -55,7 +55,7 @@ package struct StatusWatch {
       if state != lastState { screen.write(lines.joined(separator: "\n") + "\n") }
       lastState = state
       let results = watched.resultLines
-      for line in results where !status.isUnderway || !(line.hasPrefix(" ") || lastResultLines.contains(line)) {
+      for line in results where !status.isRunningOrQueued || !(line.hasPrefix(" ") || lastResultLines.contains(line)) {
         screen.write(line + "\n")
       }
       lastResultLines = results
@@ -67,7 +67,7 @@ package struct StatusWatch {
   private mutating func draw(_ status: StudyStatus, above results: [String]) {
     let lines = status.lines.map { Screen.Line(text: $0) }
     var footer = results.map { Screen.Line(text: $0, isWrapped: true) }
-    guard status.isUnderway else { return screen.draw(lines + footer) }
+    guard status.isRunningOrQueued else { return screen.draw(lines + footer) }
     while screen.rowCount(of: footer) > screen.size().rows / 2 {
       footer.removeLast()
     }

@@ -118,14 +118,14 @@ package struct TrainedModel: Codable, Sendable {
   }
 
   /// The network of a model that is nothing else up to its calibration; `nil` if it has steps or several branches.
-  package var plainNetwork: FittedNetwork? {
+  package var singleStageNetwork: FittedNetwork? {
     branches.count == 1 && branches[0].steps.isEmpty ? branches[0].network : nil
   }
 
   package var hasPatientClassifier: Bool { branches.contains { $0.patientClassifier != nil } }
 
   /// Whether decisions on patients take more than the mean logits of their images.
-  package var hasPatientSteps: Bool { hasPatientClassifier || sliceLocalizer != nil || patientRule != nil }
+  package var hasPatientAggregation: Bool { hasPatientClassifier || sliceLocalizer != nil || patientRule != nil }
 
   /// Returns the model with the thresholds for a sensitivity; `nil` unless it has two classes and held-out positives.
   package func withSensitivity(_ sensitivity: Double, positiveClass: Int) -> TrainedModel? {

@@ -20,7 +20,7 @@ package struct TrialTrainer {
   package var stagingDirectory: URL
 
   /// The images that the pretrained weights were trained on.
-  package var inheritedImages = ImageHashes()
+  package var pretrainingImages = ImageHashes()
 
   package var featureCache = FeatureCache(directory: nil)
 
@@ -95,7 +95,7 @@ package struct TrialTrainer {
   /// The images that the model learns from. Validation images only calibrate it, unless its head is refitted.
   private var trainingImages: ImageHashes {
     let own = [images.training, images.counterexamples?.training, trial.arm.refit ? images.validation : nil]
-    return ImageHashes(unionOf: own.compactMap { $0.map(ImageHashes.init(of:)) } + [inheritedImages])
+    return ImageHashes(unionOf: own.compactMap { $0.map(ImageHashes.init(of:)) } + [pretrainingImages])
   }
 
   private func makeRun(
@@ -185,7 +185,7 @@ package struct TrialTrainer {
     }
     var examples = try tester.examples(of: result, test, localizer: preparation.predictedRegions?.localizer)
     if trial.swappedObjectCount > 0 {
-      if trial.experiment.evaluation.swapTest == .auto, images.original.training.seemsToShowBody {
+      if trial.experiment.evaluation.swapTest == .auto, images.original.training.looksLikeMedicalImages {
         result.swap = .skipped(because: .body)
       } else {
         tester.willEvaluate("test images with swapped backgrounds")

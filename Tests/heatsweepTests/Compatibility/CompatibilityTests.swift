@@ -154,7 +154,7 @@ extension EndToEndTests {
       try #require(try run.waitForExit() == 0, "\(run.errors)")
       for (old, new) in zip(before, try StudyDirectory(sandbox.output).records) {
         #expect(old.state == .pending ? new.isValidated : new == old, "\(old.trial.id)")
-        #expect(old.trial.awaitsSampler || new.trial == old.trial, "\(old.trial.id)")
+        #expect(old.trial.hasUnsampledValues || new.trial == old.trial, "\(old.trial.id)")
       }
       let log = sandbox.text("output/logs/trials/\(interrupted).log")
       #expect(log.contains("continuing from checkpoint") == (TrainingVersion.current == 1), "\(log)")

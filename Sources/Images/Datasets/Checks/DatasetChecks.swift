@@ -34,7 +34,7 @@ final class DatasetChecks {
       checkClassSizes, checkDuplicates, checkMaskLosses, checkMaskCoverage, checkMissingMasks, checkVolumes,
       checkHeaders, checkIntensities, checkCrop, checkPatients, checkPatientFields, checkProperties, checkMaskValues,
       checkMaskChanges, checkMaskEncoding, checkIgnoredBoxes, checkLabels, checkFoldCount, checkSites,
-      checkPatientsOfSites, checkConventions, checkLosses, checkResolution, checkTransparency, checkScaling,
+      checkPatientsOfSites, checkInferenceSettings, checkLosses, checkResolution, checkTransparency, checkScaling,
     ]
     for check in checks {
       check()

@@ -51,7 +51,7 @@ package struct MaskValueArea: Codable, Sendable, Equatable {
 
 extension DatasetChecks {
   /// Says which mask values and labels commonly mean something else than what became of them.
-  func checkConventions() {
+  func checkInferenceSettings() {
     for remark in LabelSpelling.warnings(among: manifest.labelSpellings) {
       warn(remark)
     }

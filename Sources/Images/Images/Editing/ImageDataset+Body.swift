@@ -7,7 +7,7 @@ extension ImageDataset {
   ///
   /// They do if they have patients, if most are gray like scans, or if their colors are those of skin and tissue. Of
   /// the colored pixels, 98 % were reddish in dermoscopy, and at most 35 % in nine sets of other photographs.
-  package var seemsToShowBody: Bool {
+  package var looksLikeMedicalImages: Bool {
     guard format.channels == 3, !format.hasVolumes, patientNames.allSatisfy(\.isEmpty) else { return true }
     let sampleCount = min(count, Self.maxInspectedCount)
     var random = RandomGenerator(seed: 0)

@@ -72,6 +72,7 @@ package struct LogPrinter {
   private func hasEnded() throws -> Bool {
     if try store.changedTrials().contains(where: { $0.number == trial?.number && $0.state.isFinal }) { return true }
     guard !StudyStore.isLocked(directory) else { return false }
-    return try BatchSystem.submittedJobs(of: directory) == nil || !statusReader.statusAfterFetchingResults().isUnderway
+    return try BatchSystem.submittedJobs(of: directory) == nil
+      || !statusReader.statusAfterFetchingResults().isRunningOrQueued
   }
 }

@@ -51,7 +51,7 @@ package struct StatusReader {
   private func statusIfStarted() throws -> StudyStatus? {
     do {
       let status = try statusAfterFetchingResults()
-      return status.isUnderway || status.isComplete ? status : nil
+      return status.isRunningOrQueued || status.isComplete ? status : nil
     } catch _ where !StudyDirectory.containsStudy(directory) || StudyStore.isLocked(directory) {
       // The store does not exist yet, or a coordinator is still creating its tables.
       return nil

@@ -31,7 +31,7 @@ package struct StudyList {
       let submission = submissions.first { $0.submission.name == name }
       submissions.removeAll { $0.submission.name == name }
       let entry = Entry(directory: lookup.directory.path, status: status, kubernetes: submission)
-      if status.isUnderway {
+      if status.isRunningOrQueued {
         active.append(entry)
       } else {
         inactive.append(entry)

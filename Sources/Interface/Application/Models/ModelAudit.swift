@@ -18,7 +18,7 @@ import TrialResults
 /// Tests a model file, which may be a third-party ONNX network, on an external test set.
 package struct ModelAudit {
   private let pipeline: Pipeline
-  private let foreign: ForeignNetwork?
+  private let thirdParty: ThirdPartyNetwork?
   private let path: String
   private let dataset: ExternalDataset
   private let images: ImageDataset
@@ -28,11 +28,11 @@ package struct ModelAudit {
 
   /// Reads the images, except those on which the model was trained.
   /// - Parameters:
-  ///   - foreign: the network of the pipeline if it is a third-party one.
+  ///   - thirdParty: the network of the pipeline if it is a third-party one.
   ///   - path: the file of the model, for messages.
-  package init(_ pipeline: Pipeline, foreign: ForeignNetwork?, path: String, on dataset: ExternalDataset) throws {
+  package init(_ pipeline: Pipeline, thirdParty: ThirdPartyNetwork?, path: String, on dataset: ExternalDataset) throws {
     self.pipeline = pipeline
-    self.foreign = foreign
+    self.thirdParty = thirdParty
     self.path = path
     self.dataset = dataset
     var external = try ExternalImages(
@@ -44,10 +44,10 @@ package struct ModelAudit {
     for line in warnings {
       Logger.console.warning("\(line)")
     }
-    guard !external.evidence.isEmpty else {
+    guard !external.includedImages.isEmpty else {
       throw HeatsweepError("\(dataset.path): \(path) was trained on all of these images; test it on new ones")
     }
-    images = external.images.subset(external.evidence)
+    images = external.images.subset(external.includedImages)
   }
 
   /// The directory of the report, which is named after the model and the test set.
@@ -67,7 +67,7 @@ package struct ModelAudit {
     let oodCount = oodLevels.count { $0 == .outOfDistribution }
     let details = oodLevels.isEmpty ? [] : ["out-of-distribution: \(oodCount) of \(images.count.counted("image"))"]
     var notes = warnings + details
-    if let assumptions = foreign?.assumptionLine { notes.insert(assumptions, at: 0) }
+    if let assumptions = thirdParty?.assumptionLine { notes.insert(assumptions, at: 0) }
     if DistributionShift(oodLevels, patients: images.imagesByPatient).isOutOfDistribution {
       let warning = "\(dataset.path): \(DistributionShift.testSetWarning)"
       Logger.console.warning("\(warning)")
@@ -93,11 +93,11 @@ package struct ModelAudit {
     result.logits = ClassLogits(of: decisions.images)
     var examples = try TrialExamples(of: result, on: images) { try heatmaps(of: $0, predictions: result.predictions) }
     progress.update("Checking the assumptions")
-    let conventions = try checkConventions()
+    let inference = try checkInferenceSettings()
     try testBackground(swapPolicy, into: &result, &examples, progress: progress)
     let audit = Audit(
       format: images.format, files: images.names, result: result, byImage: byImage, byPatient: byPatient,
-      examples: examples, conventions: conventions)
+      examples: examples, inference: inference)
     return (audit, decisions.oodLevels)
   }
 
@@ -121,9 +121,9 @@ package struct ModelAudit {
   }
 
   /// Checks whether another input size or normalization than the assumed ones makes a third-party network better.
-  private func checkConventions() throws -> ConventionCheck.Finding? {
-    guard let foreign, !foreign.assumptions.isEmpty else { return nil }
-    let list = try ImageList(dataset, for: pipeline.preprocessing).sample(by: ConventionCheck.sample)
+  private func checkInferenceSettings() throws -> InferenceSettingsCheck.Finding? {
+    guard let thirdParty, !thirdParty.assumptions.isEmpty else { return nil }
+    let list = try ImageList(dataset, for: pipeline.preprocessing).sample(by: InferenceSettingsCheck.sample)
 
     func read(_ preprocessing: Preprocessing) throws -> NewImages {
       try preprocessing.read(list, allowsMismatch: dataset.allowsMismatch)
@@ -131,10 +131,11 @@ package struct ModelAudit {
 
     let sizes = try read(pipeline.preprocessing).fileSizes.sorted { $0.rows * $0.columns < $1.rows * $1.columns }
     let medianSize = sizes.isEmpty ? nil : sizes[sizes.count / 2]
-    return try ConventionCheck(of: foreign, assuming: foreign.assumptions).run(fileSize: medianSize) { preprocessing in
+    return try InferenceSettingsCheck(of: thirdParty, assuming: thirdParty.assumptions).run(fileSize: medianSize) {
+      preprocessing in
       // The images are sampled again, since one 3D file yields many slices.
       let images = try read(preprocessing).images
-      return images.subset(ConventionCheck.sample(ofClasses: images.classIndices))
+      return images.subset(InferenceSettingsCheck.sample(ofClasses: images.classIndices))
     }
   }
 
@@ -143,7 +144,7 @@ package struct ModelAudit {
     progress: ProgressLine
   ) throws {
     guard policy != .never, !images.format.masksMarkIrrelevantRegion else { return }
-    guard policy == .always || !images.seemsToShowBody else {
+    guard policy == .always || !images.looksLikeMedicalImages else {
       result.swap = .skipped(because: .body)
       return
     }

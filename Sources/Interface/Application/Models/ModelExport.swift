@@ -28,10 +28,10 @@ package struct ModelExport {
   package var defaultFormat: Format { isSingleStage && !classifiesPatients ? .onnx : .heatsweep }
 
   /// Whether each model is one network from the image to the logits, without a localizer that crops for a second pass.
-  private var isSingleStage: Bool { pipeline.models.allSatisfy { $0.plainNetwork != nil } }
+  private var isSingleStage: Bool { pipeline.models.allSatisfy { $0.singleStageNetwork != nil } }
 
   /// Whether the models have a learned aggregation of a patient's images.
-  private var classifiesPatients: Bool { pipeline.models.contains(where: \.hasPatientSteps) }
+  private var classifiesPatients: Bool { pipeline.models.contains(where: \.hasPatientAggregation) }
 
   private var name: String {
     let trial = members[0].trial

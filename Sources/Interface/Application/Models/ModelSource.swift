@@ -9,15 +9,15 @@ import Terminal
 
 /// The model that a user names in `predict` or `test`.
 package enum ModelSource {
-  /// A model in a file, with its `ForeignNetwork` if it is a third-party ONNX file.
-  case file(Pipeline, ForeignNetwork?)
+  /// A model in a file, with its `ThirdPartyNetwork` if it is a third-party ONNX file.
+  case file(Pipeline, ThirdPartyNetwork?)
 
   /// The trained models of a study.
   case study(StudyDirectory)
 
   /// Reads the model or the study, and logs the preprocessing that is assumed for a third-party network.
   /// - Parameter defaultClasses: the classes of a third-party network if neither its file nor the options name them.
-  package init(path: String, options: Conventions.Options, defaultClasses: () throws -> [String]?) throws {
+  package init(path: String, options: InferenceSettings.Options, defaultClasses: () throws -> [String]?) throws {
     let url = URL(filePath: path)
     let fileExtension = url.pathExtension.lowercased()
     if ["pth", "pt", "ckpt"].contains(fileExtension), !StudyDirectory.containsStudy(url) {
@@ -30,7 +30,7 @@ package enum ModelSource {
     do {
       let onnx = fileExtension == "onnx" ? try ImportedNetwork.contents(of: url) : nil
       if let onnx, !Pipeline.isExport(onnx: onnx) {
-        let network = try ForeignNetwork(onnx, name: path, options: options, defaultClasses: defaultClasses)
+        let network = try ThirdPartyNetwork(onnx, name: path, options: options, defaultClasses: defaultClasses)
         self = .file(try network.pipeline(), network)
         if let line = network.assumptionLine { Logger.console.notice("\(line)") }
         return

@@ -71,7 +71,7 @@ package struct Predictor {
       table.rows += rows
       shift.add(oodLevels, patients: images.imagesByPatient)
     }
-    if shift.isOutOfDistribution { table.warning = DistributionShift.adviceToTest }
+    if shift.isOutOfDistribution { table.warning = DistributionShift.unlabeledSetWarning }
     return table
   }
 

@@ -56,10 +56,10 @@ extension StudyDirectory {
     let warn = { (line: String) in Logger.console.warning("\(line)") }
     guard let distributedTest else { return try test(on: dataset, datasets: datasets, warn: warn) }
     var run: ExternalRun?
-    try test(on: dataset, datasets: datasets, warn: warn) { works in
+    try test(on: dataset, datasets: datasets, warn: warn) { jobs in
       // The coordinator's display replaces the progress line.
       datasets.report(nil)
-      let started = try ExternalRun(works, of: self)
+      let started = try ExternalRun(jobs, of: self)
       run = started
       return try distributedTest.classify(started)
     }

@@ -23,7 +23,7 @@ struct LocalWorkers {
   let command: [String]
 
   /// The cores or GPUs that the workers reserve, so that other studies on this machine do not use them.
-  let share: MachineShare
+  let reservation: ResourceReservation
 
   private let device: Device
 
@@ -38,10 +38,10 @@ struct LocalWorkers {
     if case .gpus(let installation) = device {
       let capacity = installation.gpus.count * (settings.number(.workersPerGPU) ?? 1)
       self.count = count ?? capacity
-      share = MachineShare(of: .gpus, capacity: capacity, unitsPerWorker: 1, isRequired: count == nil)
+      reservation = ResourceReservation(of: .gpus, capacity: capacity, unitsPerWorker: 1, isRequired: count == nil)
     } else {
       self.count = count ?? max(1, AvailableCores.count / threads)
-      share = MachineShare(
+      reservation = ResourceReservation(
         of: .cores, capacity: AvailableCores.count, unitsPerWorker: threads, isRequired: count == nil)
     }
     let setting: DeviceSetting =

@@ -21,7 +21,7 @@ extension SweepSession {
       localWorkers: workers.count, workerCommand: workers.command, build: try CurrentExecutable.buildID())
     options.endpoint = launch.endpoint
     options.advertisedAddresses = launch.advertisedAddresses
-    options.machineShare = workers.share
+    options.reservation = workers.reservation
     options.keyDirectory = slurmJobs?.keys ?? settings.keys
     try studyRun.configure(&options)
     if !settings.contains(.noSharedFeatures) {

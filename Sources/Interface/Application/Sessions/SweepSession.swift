@@ -103,7 +103,7 @@ package struct SweepSession {
   /// Logs the warnings about the design of the study and about its datasets.
   func logWarnings(about datasets: [DatasetRecord]) {
     let study = studyRun.study
-    var lines = study.powerWarning.map { [$0] } ?? []
+    var lines = study.statisticalPowerWarning.map { [$0] } ?? []
     lines += study.foldNotes
     lines += study.modelWarnings.map { "warning: \($0)" }
     lines += study.lines(for: datasets.warnings, in: studyRun.file)

@@ -12,7 +12,7 @@ import Training
 /// The study file of a folder of images, in the current directory.
 ///
 /// The first command for a folder scans it, preprocesses the images if the choice of arms depends on them, and writes
-/// the file. The same command later finds that file by its `DraftStamp`.
+/// the file. The same command later finds that file by its `StudyFileChecksum`.
 struct FolderStudy {
   /// The minimum R² of the class, predicted from the background, at which the background counts as a shortcut. In
   /// public medical datasets, anatomy alone explains up to 22 %, and background exchange did not help there.
@@ -30,20 +30,20 @@ struct FolderStudy {
 
   /// Returns the file of an earlier command if the user has edited it, or if it is up to date. Otherwise, writes it.
   func file(datasets: DatasetStore) throws -> StudyFile {
-    let (name, stamp) = findFile()
+    let (name, checksum) = findFile()
     let path = "\(name).yaml"
-    if let stamp, let file = try reusableFile(at: path, stamp) { return file }
+    if let checksum, let file = try reusableFile(at: path, checksum) { return file }
     try writeDraft(name: name, to: path, datasets: datasets)
     return try StudyFile(path: path)
   }
 
   /// Returns `nil` for an unedited file that is out of date: it was written before the images could be read, or it
   /// lacks the pseudo-masks.
-  private func reusableFile(at path: String, _ stamp: DraftStamp) throws -> StudyFile? {
-    guard stamp.isEdited || !stamp.isProvisional else { return nil }
+  private func reusableFile(at path: String, _ checksum: StudyFileChecksum) throws -> StudyFile? {
+    guard checksum.isEdited || !checksum.isProvisional else { return nil }
     let file = try StudyFile(path: path)
     let lacksMasks = pseudoMasks?.areUsed(by: file) == false
-    guard stamp.isEdited || !lacksMasks else { return nil }
+    guard checksum.isEdited || !lacksMasks else { return nil }
     Logger.console.info("study file: \(path)")
     if lacksMasks, let fields = pseudoMasks?.fieldList(from: directory) {
       Logger.console.warning(
@@ -52,15 +52,15 @@ struct FolderStudy {
     return file
   }
 
-  /// Returns the name of the study, and the stamp of its file; `nil` if it has no file yet.
-  private func findFile() -> (name: String, stamp: DraftStamp?) {
+  /// Returns the name of the study, and the checksum of its file; `nil` if it has no file yet.
+  private func findFile() -> (name: String, checksum: StudyFileChecksum?) {
     let command = StudyDraft.command(for: folder, options, in: directory)
     let folderName = StudyDraft.name(of: folder)
     var name = folderName
     var number = 1
     while FileManager.default.fileExists(atPath: "\(name).yaml") {
       let text = (try? String(contentsOfFile: "\(name).yaml", encoding: .utf8)) ?? ""
-      if let stamp = DraftStamp(in: text, command: command) { return (name, stamp) }
+      if let checksum = StudyFileChecksum(in: text, command: command) { return (name, checksum) }
       // This file is for another command, or the user wrote it. A name has at most 40 characters.
       number += 1
       name = "\(folderName.prefix(36))-\(number)"
@@ -105,7 +105,8 @@ struct FolderStudy {
 
   private func backgroundPredictsClass(in sets: ImageSets) -> Bool {
     // This heuristic is only for medical scans. In photographs, the background swap test measures the effect.
-    guard sets.training.seemsToShowBody, let explained = RelatedObjects(sets.all).varianceExplainedByBackground else {
+    guard sets.training.looksLikeMedicalImages, let explained = RelatedObjects(sets.all).varianceExplainedByBackground
+    else {
       return false
     }
     let percent = Int(100 * max(explained, 0))

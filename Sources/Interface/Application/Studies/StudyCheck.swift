@@ -40,7 +40,7 @@ package struct StudyCheck {
     Threads.setCount(1)
     print(StudyPlan(measuring: study).lines(cores: AvailableCores.count).joined(separator: "\n") + "\n")
     var warnings = try study.datasetRecords(from: datasets).flatMap(\.weightWarnings).map(\.text).uniqued()
-    if let warning = study.powerWarning { warnings.append(warning) }
+    if let warning = study.statisticalPowerWarning { warnings.append(warning) }
     for warning in warnings + study.modelWarnings {
       print("warning: \(warning)\n")
     }

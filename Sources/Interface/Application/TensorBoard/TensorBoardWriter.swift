@@ -91,7 +91,7 @@ package struct TensorBoardWriter {
     guard let epochs = try? latest.epochs(), !epochs.isEmpty else { return }
     let writer = try SummaryWriter(directory: url.appending(path: trial.id), startTime: time)
     // Hyperparameters chosen by a search are only stored in the result.
-    if !trial.awaitsSampler { try writer.addHyperparameters(of: trial, settings, at: time) }
+    if !trial.hasUnsampledValues { try writer.addHyperparameters(of: trial, settings, at: time) }
     try writer.add(epochs, from: time, to: time)
   }
 

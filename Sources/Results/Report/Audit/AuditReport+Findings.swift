@@ -11,7 +11,7 @@ extension AuditReport {
   /// The purpose of the next step as a phrase, and its command.
   var nextStep: (purpose: String, command: String) {
     switch audit.findings[0] {
-    case .conventions(let finding):
+    case .inference(let finding):
       ("if the model was trained in that way, say so", "\(command) \(options(of: finding))")
     case .guessing:
       (
@@ -39,7 +39,7 @@ extension AuditReport {
 
   private func sentences(about finding: Audit.Finding) -> [String] {
     switch finding {
-    case .conventions(let finding):
+    case .inference(let finding):
       let (assumed, better) = MetricUnit.fraction.texts(finding.assumedAccuracy, finding.accuracy)
       let claim = """
         The model probably needs \(options(of: finding)): it then gets \(better) of \(finding.imageCount) images \
@@ -65,8 +65,8 @@ extension AuditReport {
     }
   }
 
-  private func options(of finding: ConventionCheck.Finding) -> String {
-    finding.changes.map { "--\($0.rawValue) \(finding.conventions.optionValue(of: $0).shellWord)" }
+  private func options(of finding: InferenceSettingsCheck.Finding) -> String {
+    finding.changes.map { "--\($0.rawValue) \(finding.inference.optionValue(of: $0).shellWord)" }
       .joined(separator: " ")
   }
 }

@@ -72,7 +72,7 @@ private enum Hyperparameter: String {
   case mitigationWeight = "mitigation weight"
 
   func value(of trial: Trial) -> Double? {
-    guard !trial.awaitsSampler else { return nil }
+    guard !trial.hasUnsampledValues else { return nil }
     return switch self {
     case .learningRate: trial.arm.learningRate
     case .mitigationWeight: trial.arm.mitigationWeight

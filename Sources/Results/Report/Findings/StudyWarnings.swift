@@ -65,7 +65,7 @@ extension Study {
 
   /// A warning if the study has too few trials for any planned comparison to reach significance. Subsets get no
   /// warning.
-  package var powerWarning: String? {
+  package var statisticalPowerWarning: String? {
     guard subset == nil else { return nil }
     let compared = experiments.filter { experiment in plannedComparisons.contains { $0.experiment == experiment.name } }
     let custom = compared.filter { $0.source.customDataset != nil }

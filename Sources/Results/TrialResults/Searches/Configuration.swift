@@ -46,7 +46,7 @@ package struct Configuration: Sendable {
   private static func keys(of records: [TrialRecord], in experiment: Experiment) -> [Key] {
     let settingsByArm = Dictionary(experiment.arms.map { ($0.name, experiment.tunedSettings(of: $0)) }) { $1 }
     var keysByRound: [Key: Key] = [:]
-    for trial in records.map(\.trial) where !trial.awaitsSampler {
+    for trial in records.map(\.trial) where !trial.hasUnsampledValues {
       let values = settingsByArm[trial.arm.name, default: []].map { trial.sampledValues[$0] }
       keysByRound[.round(arm: trial.arm.name, trial.round)] = .values(arm: trial.arm.name, values)
     }

@@ -91,8 +91,8 @@ extension ResultsColumn {
     ResultsColumn("fold") { $0.trial.fold.map { "\($0)" } },
     ResultsColumn(
       "learning_rate",
-      number: { $0.trial.arm.isLinearProbe || $0.trial.awaitsSampler ? nil : $0.trial.arm.learningRate }),
-    ResultsColumn("mitigation_weight", number: { $0.trial.awaitsSampler ? nil : $0.trial.arm.mitigationWeight }),
+      number: { $0.trial.arm.isLinearProbe || $0.trial.hasUnsampledValues ? nil : $0.trial.arm.learningRate }),
+    ResultsColumn("mitigation_weight", number: { $0.trial.hasUnsampledValues ? nil : $0.trial.arm.mitigationWeight }),
     ResultsColumn("seed") { "\($0.trial.seed)" },
   ]
 
@@ -207,7 +207,7 @@ extension [ResultsColumn] {
     let taken = Set(map { $0.name.lowercased() })
     let added = SettingColumn.varying(among: trials).filter { !listed.contains($0.name) }.map { setting in
       ResultsColumn(taken.contains(setting.name) ? "setting_\(setting.name)" : setting.name) {
-        $0.trial.awaitsSampler ? nil : setting.valueInArm($0.trial.arm)?.description
+        $0.trial.hasUnsampledValues ? nil : setting.valueInArm($0.trial.arm)?.description
       }
     }
     return self[..<position] + added + self[position...]

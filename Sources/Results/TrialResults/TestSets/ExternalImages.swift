@@ -59,8 +59,8 @@ package struct ExternalImages {
     exclude(repeated, because: "they repeat other images of this test set")
   }
 
-  /// The indices of the images that count as evidence.
-  package var evidence: [Int] { (0..<images.count).filter { !excluded.contains($0) } }
+  /// The indices of the images that are not `excluded`.
+  package var includedImages: [Int] { (0..<images.count).filter { !excluded.contains($0) } }
 
   /// The images as they are stored with the results.
   package var withoutPredictions: ExternalTest.Predictions {

@@ -64,8 +64,8 @@ package struct ExternalTest: Codable, Sendable, Equatable {
       fingerprints = Array(repeating: 0, count: trueClasses.count)
     }
 
-    /// The indices of the images that count as evidence.
-    var evidence: [Int] {
+    /// The indices of the images that are not excluded.
+    var includedImages: [Int] {
       let excluded = Set(excludedImages)
       return trueClasses.indices.filter { !excluded.contains($0) }
     }
@@ -73,7 +73,8 @@ package struct ExternalTest: Codable, Sendable, Equatable {
     /// Whether the images that count as evidence are out-of-distribution as a whole to most of the models that can
     /// tell.
     package var isOutOfDistribution: Bool {
-      let patients = Array(Dictionary(grouping: evidence) { images.patients.isEmpty ? $0 : images.patients[$0] }.values)
+      let patients = Array(
+        Dictionary(grouping: includedImages) { images.patients.isEmpty ? $0 : images.patients[$0] }.values)
       let count = oodLevels.values.count { DistributionShift($0, patients: patients).isOutOfDistribution }
       return 2 * count > oodLevels.count
     }
@@ -88,7 +89,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
   /// - Parameter records: the trials that have logits in `stored`, and any others.
   package mutating func add(_ stored: Predictions, of experiment: Experiment, records: [TrialRecord]) {
     let format = experiment.source.format
-    let evidence = stored.evidence
+    let evidence = stored.includedImages
     for record in records {
       guard let logits = stored.logits[record.trial.id] else { continue }
       modelDigests[record.trial.id] = record.result?.modelDigest

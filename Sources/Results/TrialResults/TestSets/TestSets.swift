@@ -107,7 +107,7 @@ package struct TestSets: Sendable {
     let experiment = records[0].trial.experiment.name
     var sets = scope.contains(.external) ? [] : [ownSet(of: records[0])].compactMap(\.self)
     for test in scope.contains(.external) ? externalTests(of: experiment) : [] {
-      guard let evidence = test.predictions[experiment]?.evidence,
+      guard let evidence = test.predictions[experiment]?.includedImages,
         let set = allImages(of: test, meanOf: records)?.subset(evidence)
       else { return [] }
       sets.append(set)

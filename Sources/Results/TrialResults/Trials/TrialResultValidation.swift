@@ -9,7 +9,7 @@ extension TrialResult {
   /// The reason to reject this result from another machine: the first value that a trial cannot produce.
   /// - Parameter trial: the trial with the values that its sampler has chosen.
   package func rejectionReason(for trial: Trial, files: [String]) -> String? {
-    guard !trial.awaitsSampler, sampledValues == (trial.arm.isAdaptive ? trial.sampledValues : nil) else {
+    guard !trial.hasUnsampledValues, sampledValues == (trial.arm.isAdaptive ? trial.sampledValues : nil) else {
       return "sampledValues: expected \(trial.arm.isAdaptive ? "those that the sampler has chosen" : "none")"
     }
     guard [divergence != nil, isPruned, test != nil].count(where: \.self) == 1 else {

@@ -7,7 +7,7 @@ extension StudyDraft {
   /// The reduced input size that the file suggests to save time, as the side of a square.
   private static let reducedSide = 140.0
 
-  /// The contents of the study file, which end with a checksum line; see `DraftStamp`.
+  /// The contents of the study file, which end with a checksum line; see `StudyFileChecksum`.
   package var text: String {
     let classes = survey.classes.isEmpty ? "whose class is not clear" : "of \(survey.classes.count) classes"
     let experiment: [YAMLEntry] = [
@@ -21,7 +21,7 @@ extension StudyDraft {
     entries += settings
     entries += [.emptyLine, .field("experiments", .block([.item(.block(experiment))]))]
     entries += comparisons
-    return DraftStamp.stamping(entries.yaml, command: command, isProvisional: screening == .failed)
+    return StudyFileChecksum.stamping(entries.yaml, command: command, isProvisional: screening == .failed)
   }
 
   private var comparisons: [YAMLEntry] {

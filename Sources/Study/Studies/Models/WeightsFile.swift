@@ -18,7 +18,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   package private(set) var imageHashCount = 0
 
   /// The conventions of a third-party model that are guessed, since neither its file nor the study file declares them.
-  package var assumptions: [Conventions.Kind] = []
+  package var assumptions: [InferenceSettings.Kind] = []
 
   /// The name by which workers request the file from the coordinator.
   package var name: String { "weights \(digest)" }

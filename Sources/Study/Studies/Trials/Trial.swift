@@ -22,7 +22,8 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The experiment, without its arms. In a cross-validation, its numbers of images are those of `fold`.
   package var experiment: Experiment
 
-  /// The arm, with `sampledValues`. While the trial `awaitsSampler`, it has provisional values, for estimating costs.
+  /// The arm, with `sampledValues`. While the trial `hasUnsampledValues`, it has provisional values, for estimating
+  /// costs.
   package var arm: Arm
 
   /// The values of the active dimensions of the arm's search space.
@@ -60,7 +61,7 @@ package struct Trial: Codable, Sendable, Equatable {
   package var stepCount: Int { arm.epochs * ((experiment.images.training + arm.batchSize - 1) / arm.batchSize) }
 
   /// Whether an adaptive sampler has yet to choose the trial's values, which it does when the trial begins.
-  package var awaitsSampler: Bool { arm.isAdaptive && sampledValues.isEmpty }
+  package var hasUnsampledValues: Bool { arm.isAdaptive && sampledValues.isEmpty }
 }
 
 /// The kind of device on which a trial has to run.

@@ -39,7 +39,7 @@ package struct CoordinatorOptions: Sendable {
   package var otherShards: Set<Int>?
 
   /// The part of this machine that each local worker occupies; `nil` to disregard other studies.
-  package var machineShare: MachineShare?
+  package var reservation: ResourceReservation?
 
   /// The maximum size of the database in pages, for tests of full disks.
   package var maxStorePages: Int?

@@ -19,7 +19,7 @@ package final class LocalLauncher: Launcher {
   /// even after a crash.
   private let lifeline: (readEnd: Int32, writeEnd: Int32)
 
-  private let share: MachineShare?
+  private let share: ResourceReservation?
   private var nextShareCheck: Duration = .zero
 
   /// The state that was shown last; `nil` unless another study competes.
@@ -31,7 +31,7 @@ package final class LocalLauncher: Launcher {
 
   /// - Parameter command: the worker's program and arguments; `--connect`, `--name`, `--identity` and `--supervised`
   ///   are appended.
-  package init(command: [String], count: Int, logs: URL, share: MachineShare? = nil) throws {
+  package init(command: [String], count: Int, logs: URL, share: ResourceReservation? = nil) throws {
     self.command = command
     self.share = share
     logDirectory = logs

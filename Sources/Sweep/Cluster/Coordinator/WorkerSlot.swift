@@ -51,7 +51,7 @@ package final class WorkerSlot {
   }
 
   /// Tries to acquire the worker's part of the machine. Returns whether the worker may start.
-  package func acquire(_ share: MachineShare?) -> Bool {
+  package func acquire(_ share: ResourceReservation?) -> Bool {
     guard let share else { return true }
     shareLocks = shareLocks ?? share.acquire()
     return shareLocks != nil || !share.isRequired

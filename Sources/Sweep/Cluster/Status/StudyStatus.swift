@@ -99,7 +99,7 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   package var isRunning: Bool { state == .running }
 
   /// Whether the study is running, or will be without the user's help.
-  package var isUnderway: Bool { isRunning || state == .queued }
+  package var isRunningOrQueued: Bool { isRunning || state == .queued }
 
   /// Whether no trial is left to run.
   package var isComplete: Bool { trials.finished == trials.planned }

@@ -41,7 +41,7 @@ struct AgentConfiguration: Codable {
   var nice = 0
 
   /// The cores or the part of a GPU that each worker reserves.
-  var share: MachineShare?
+  var share: ResourceReservation?
 
   /// The program's path, which unlike the target of `/proc/self/exe` stays valid if another host replaces the file.
   static var programPath: String { CommandLine.arguments[0] }

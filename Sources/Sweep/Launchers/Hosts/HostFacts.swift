@@ -67,11 +67,11 @@ package struct HostFacts {
   }
 
   /// Returns the cores or the part of a GPU that each worker reserves.
-  func reservation(for host: HostSettings) -> MachineShare {
+  func reservation(for host: HostSettings) -> ResourceReservation {
     let isRequired = host.workers == nil
     return host.mayUseGPU && gpus > 0
-      ? MachineShare(of: .gpus, capacity: defaultWorkers(host), unitsPerWorker: 1, isRequired: isRequired)
-      : MachineShare(of: .cores, capacity: cores, unitsPerWorker: host.threads, isRequired: isRequired)
+      ? ResourceReservation(of: .gpus, capacity: defaultWorkers(host), unitsPerWorker: 1, isRequired: isRequired)
+      : ResourceReservation(of: .cores, capacity: cores, unitsPerWorker: host.threads, isRequired: isRequired)
   }
 
   /// Returns whether the host's system, CPU and glibc are supported. Any other problem may be temporary.

@@ -12,19 +12,19 @@ package struct ExternalRun: Workload {
 
   package let sweep: Sweep
   package let directory: URL
-  private let works: [ExternalWork]
+  private let jobs: [ExternalTestJob]
 
-  /// The index in `works` and the index of the chunk, by trial number.
-  private let trialChunks: [(work: Int, chunk: Int)]
+  /// The index in `jobs` and the index of the chunk, by trial number.
+  private let trialChunks: [(job: Int, chunk: Int)]
 
   /// The data that workers can request, by name.
   private let loaders: [String: Loader]
 
-  package init(_ works: [ExternalWork], of results: StudyDirectory) throws {
+  package init(_ jobs: [ExternalTestJob], of results: StudyDirectory) throws {
     var data: [String: Loader] = [:]
     var trials: [PlannedTrial] = []
-    for work in works {
-      let models = try work.records.map { record in
+    for job in jobs {
+      let models = try job.records.map { record in
         let file = results.weightsFile(of: record.trial).absoluteURL
         let read: @Sendable () throws -> Data = { try Data(contentsOf: file, options: .alwaysMapped) }
         let digest = blake2b(try read())
@@ -35,17 +35,17 @@ package struct ExternalRun: Workload {
       let list = try JSONEncoder.stable.encode(models)
       let listDigest = blake2b(list)
       data[listDigest] = { (list, nil) }
-      for index in work.chunks.indices {
-        let encode: @Sendable () throws -> Data = { try ChunkFile.encode(work.images(ofChunk: index)) }
+      for index in job.chunks.indices {
+        let encode: @Sendable () throws -> Data = { try ChunkFile.encode(job.images(ofChunk: index)) }
         let task = ChunkTask(chunk: blake2b(try encode()), models: listDigest)
         data[task.chunk] = { (try encode(), nil) }
         let payload = try WorkerTask.classify(chunk: task).payload()
-        trials.append(PlannedTrial(id: "\(work.experiment.name)-chunk-\(index)", payload: payload))
+        trials.append(PlannedTrial(id: "\(job.experiment.name)-chunk-\(index)", payload: payload))
       }
     }
-    self.works = works
+    self.jobs = jobs
     loaders = data
-    trialChunks = works.indices.flatMap { work in works[work].chunks.indices.map { (work, $0) } }
+    trialChunks = jobs.indices.flatMap { job in jobs[job].chunks.indices.map { (job, $0) } }
     sweep = try Sweep(name: "\(results.study.name)-test", studyText: "", trials: trials)
     directory = results.url.appending(path: "\(Self.folderName)/\(sweep.fingerprint.prefix(16))")
   }
@@ -60,22 +60,22 @@ package struct ExternalRun: Workload {
   }
 
   package func rejectionReason(of report: ResultReport, files: URL?) -> String? {
-    let (work, chunk) = trialChunks[report.attempt.trialNumber]
-    let images = works[work].images(ofChunk: chunk)
+    let (job, chunk) = trialChunks[report.attempt.trialNumber]
+    let images = jobs[job].images(ofChunk: chunk)
     let all = Self.predictions(in: report.payload) ?? []
-    let isValid = all.count == works[work].records.count && all.allSatisfy { $0.isValid(for: images) }
+    let isValid = all.count == jobs[job].records.count && all.allSatisfy { $0.isValid(for: images) }
     return isValid ? nil : "expected the logits of each model for \(images.count) images"
   }
 
   /// Returns the results of the finished sweep by experiment, chunk and model.
   package func predictions() throws -> [[[ChunkPredictions]]] {
-    var all = works.map { _ in [[ChunkPredictions]]() }
+    var all = jobs.map { _ in [[ChunkPredictions]]() }
     for (trial, chunk) in zip(try StoredStudy(directory: directory).trials, trialChunks) {
       guard let predictions = trial.result.flatMap(Self.predictions(in:)) else {
         throw HeatsweepError(
           "\(directory.path): \(trial.id) has no result: \(trial.failureReason?.firstLine ?? trial.state.rawValue)")
       }
-      all[chunk.work].append(predictions)
+      all[chunk.job].append(predictions)
     }
     return all
   }

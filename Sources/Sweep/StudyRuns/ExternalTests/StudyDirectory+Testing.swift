@@ -10,24 +10,24 @@ extension StudyDirectory {
   ///   - classifier: runs the models; `nil` to run them in this process.
   package func test(
     on dataset: ExternalDataset, datasets: DatasetStore, warn: (String) -> Void,
-    classifier: ExternalWork.Classifier? = nil
+    classifier: ExternalTestJob.Classifier? = nil
   ) throws {
     // This clears the progress line.
     defer { datasets.report(nil) }
-    let works = try study.experiments.compactMap { experiment -> ExternalWork? in
+    let jobs = try study.experiments.compactMap { experiment -> ExternalTestJob? in
       let included = records.filter { $0.isIncluded && $0.trial.experiment.name == experiment.name }
       guard !included.isEmpty else { return nil }
       let models = try included.map(model(of:))
       var images = try ExternalImages(dataset.withAbsolutePath, for: experiment, datasets: datasets, warn: warn)
       images.exclude(ImageHashes(unionOf: models.map(\.trainingImages)))
-      return ExternalWork(experiment, external: images, models: models, records: included)
+      return ExternalTestJob(experiment, external: images, models: models, records: included)
     }
-    guard !works.isEmpty else { throw HeatsweepError("\(url.path): no trained model is included in the comparisons") }
+    guard !jobs.isEmpty else { throw HeatsweepError("\(url.path): no trained model is included in the comparisons") }
     // The test gets its name when it is stored, since the name depends on the other tests.
     var test = ExternalTest(name: "", dataset: dataset.withAbsolutePath)
-    let predictions = try classifier?(works) ?? works.map { try $0.predictions(report: datasets.report) }
-    for (work, chunks) in zip(works, predictions) {
-      try test.add(chunks, of: work)
+    let predictions = try classifier?(jobs) ?? jobs.map { try $0.predictions(report: datasets.report) }
+    for (job, chunks) in zip(jobs, predictions) {
+      try test.add(chunks, of: job)
     }
     for omission in test.omissions {
       warn("\(dataset.path): \(omission.text)")
@@ -42,32 +42,32 @@ extension StudyDirectory {
 extension ExternalTest {
   /// Adds the results of an experiment's models.
   /// - Parameter chunks: the predictions by chunk and model.
-  fileprivate mutating func add(_ chunks: [[ChunkPredictions]], of work: ExternalWork) throws {
-    let images = work.external.images
-    var stored = work.external.withoutPredictions
-    for (index, trial) in work.records.map(\.trial).enumerated() {
-      let predictions = ChunkPredictions(joining: chunks.map { $0[index] }, of: work.chunks)
+  fileprivate mutating func add(_ chunks: [[ChunkPredictions]], of job: ExternalTestJob) throws {
+    let images = job.external.images
+    var stored = job.external.withoutPredictions
+    for (index, trial) in job.records.map(\.trial).enumerated() {
+      let predictions = ChunkPredictions(joining: chunks.map { $0[index] }, of: job.chunks)
       stored.logits[trial.id] = predictions.logits
       stored.patientDecisions[trial.id] = predictions.patientDecisions
       if !predictions.oodLevels.isEmpty { stored.oodLevels[trial.id] = predictions.oodLevels }
       if let overlap = predictions.regionOverlap { regionOverlaps[trial.id] = overlap }
     }
-    add(stored, of: work.experiment, records: work.records)
-    try addRegionExamples(of: work)
-    var warnings = work.external.omissions
-    if let warning = work.models.viewWarning(for: images) { warnings.append(DatasetWarning(warning)) }
+    add(stored, of: job.experiment, records: job.records)
+    try addRegionExamples(of: job)
+    var warnings = job.external.omissions
+    if let warning = job.models.viewWarning(for: images) { warnings.append(DatasetWarning(warning)) }
     if stored.isOutOfDistribution { warnings.append(DatasetWarning(DistributionShift.testSetWarning)) }
     omissions = (omissions + warnings).uniqued()
-    unusableFiles = (unusableFiles + work.external.unusableFiles.lines).uniqued()
+    unusableFiles = (unusableFiles + job.external.unusableFiles.lines).uniqued()
   }
 
   /// Adds example images for the first model of each arm that predicts regions.
-  private mutating func addRegionExamples(of work: ExternalWork) throws {
-    let images = work.external.images
+  private mutating func addRegionExamples(of job: ExternalTestJob) throws {
+    let images = job.external.images
     var armsWithExamples: Set<String> = []
     // All models use the same example images, whose frozen features the batch caches.
     var sharedBatch: ImageBatch?
-    for (model, trial) in zip(work.models, work.records.map(\.trial)) where regionOverlaps[trial.id] != nil {
+    for (model, trial) in zip(job.models, job.records.map(\.trial)) where regionOverlaps[trial.id] != nil {
       guard armsWithExamples.insert(trial.arm.name).inserted else { continue }
       let examples = try TrialExamples(regionsIn: images) { indices in
         let batch = sharedBatch ?? ImageBatch(images, indices)

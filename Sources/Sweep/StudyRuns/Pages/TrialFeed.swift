@@ -36,7 +36,7 @@ struct TrialFeed {
       let row = row(of: record, stored)
       if record.state != .pending || previous.state != .pending { areLeaderboardsOutdated = true }
       records[stored.number] = record
-      awaitingSampler[stored.number] = row.state == .running && record.trial.awaitsSampler ? stored : nil
+      awaitingSampler[stored.number] = row.state == .running && record.trial.hasUnsampledValues ? stored : nil
       rows.append(row)
     }
     guard areLeaderboardsOutdated else { return [.trials(rows)] }

@@ -8,7 +8,7 @@ extension Pipeline {
   /// branches. Layers that the models share occur once. If these are all but a linear head, the network has the same
   /// layers as each model's.
   package func meanNetwork() throws -> (network: Network, parameters: Parameters)? {
-    let networks = models.compactMap(\.plainNetwork)
+    let networks = models.compactMap(\.singleStageNetwork)
     guard networks.count == models.count else { return nil }
     let factor = 1 / Float(models.count)
     let members = try zip(networks, models).map { try $0.calibrated(by: $1.rule.calibration, times: factor) }

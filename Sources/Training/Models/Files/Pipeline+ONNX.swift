@@ -39,13 +39,13 @@ extension Pipeline {
     // The layers of the first model keep their names in the mean network.
     metadata[Key.oodDetector] = try models[0].oodDetector.map(json)
     metadata[Key.warnings] = try json(
-      warnings + (models.contains(where: \.hasPatientSteps) ? [Self.patientWarning] : []))
+      warnings + (models.contains(where: \.hasPatientAggregation) ? [Self.patientWarning] : []))
     return ONNXModel(
       network, parameters, classNames: classes, preprocessing: preprocessing.intensityExpression,
       cutoffs: operatingPoint.cutoffs, metadata: metadata)
   }
 
-  /// Returns whether `heatsweep export` has written an ONNX file. Any other one is a `ForeignNetwork`.
+  /// Returns whether `heatsweep export` has written an ONNX file. Any other one is a `ThirdPartyNetwork`.
   package static func isExport(onnx data: Data) -> Bool {
     ONNXMetadata(data).properties[Key.preprocessing] != nil
   }

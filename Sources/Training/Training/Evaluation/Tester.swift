@@ -143,7 +143,7 @@ package struct Tester {
   ) -> [Metric.Quantity: Double] {
     let metrics = heatmap.metrics()
     // Deleting pixels would change what a step does, which a network alone cannot show.
-    guard isSlowMethodImage(image, of: images), let fitted = model.plainNetwork else { return metrics }
+    guard isSlowMethodImage(image, of: images), let fitted = model.singleStageNetwork else { return metrics }
     let explainer = Explainer(fitted.network, fitted.parameters)
     let pixels = images.tensor([image], channels: fitted.network.imageChannels).reshaped(fitted.network.inputShape)
     var explained = heatmap

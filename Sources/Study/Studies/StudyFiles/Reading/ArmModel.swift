@@ -41,7 +41,7 @@ struct ArmModel {
       weights = try field.weights(for: kind, network: network, directory: directory)
     }
     guard let network else { return }
-    // The conventions of a third-party model apply only as long as it keeps the weights of its own file.
+    // The inference settings of a third-party model apply only as long as it keeps the weights of its own file.
     let ownWeights = weights == onnxWeights ? weights : nil
     let thirdParty = try ownWeights?.thirdPartyNetwork(for: experiment.source.format, normalization: inputNormalization)
     inputNormalization = inputNormalization ?? weights?.declaredNormalization(for: network)
@@ -79,12 +79,15 @@ struct ArmModel {
     }
   }
 
-  /// Records which conventions of a third-party model, such as its input size, are guessed, and sets its normalization.
-  private mutating func useConventions(of model: ForeignNetwork, _ fields: DocumentFields, source: ImageSource) throws {
+  /// Records which inference settings of a third-party model, such as its input size, are guessed, and sets its
+  /// normalization.
+  private mutating func useConventions(of model: ThirdPartyNetwork, _ fields: DocumentFields, source: ImageSource)
+    throws
+  {
     if let error = model.trainingError(for: source.format) { throw try fields.required("model").error(error) }
     weights?.assumptions = model.assumptions(
       for: source, isNormalizationKnown: inputNormalization != nil, isLossKnown: fields["classification_loss"] != nil)
-    inputNormalization = inputNormalization ?? model.conventions.normalization
+    inputNormalization = inputNormalization ?? model.inference.normalization
   }
 }
 

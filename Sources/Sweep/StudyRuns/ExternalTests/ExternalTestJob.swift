@@ -7,9 +7,9 @@ import TrialResults
 /// The test of an experiment's models on an external test set, divided into chunks of whole patients.
 ///
 /// The chunks do not depend on the machines that classify them, and so neither do the results.
-package struct ExternalWork: Sendable {
+package struct ExternalTestJob: Sendable {
   /// Classifies all chunks. Returns the predictions by experiment, chunk and model.
-  package typealias Classifier = ([ExternalWork]) throws -> [[[ChunkPredictions]]]
+  package typealias Classifier = ([ExternalTestJob]) throws -> [[[ChunkPredictions]]]
 
   /// A chunk of this size takes about a minute with a large frozen network, and bounds the work that is lost if a
   /// worker dies.

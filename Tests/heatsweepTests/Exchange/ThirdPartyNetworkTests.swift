@@ -10,7 +10,7 @@ import Testing
 
 extension EndToEndTests {
   /// Networks that state nothing about their images, and whose right outcome is known by construction.
-  @Suite struct ForeignNetworkTests {
+  @Suite struct ThirdPartyNetworkTests {
     private static let side = 32
     private let sandbox: StudySandbox
 

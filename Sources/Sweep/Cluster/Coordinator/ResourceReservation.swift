@@ -5,7 +5,7 @@ import Processes
 /// The part of a machine's cores or GPUs that a worker occupies, so that the studies of a user share them.
 ///
 /// Each core, or slot on a GPU, is a file. The process that starts a worker holds the locks of its files.
-package struct MachineShare: Codable, Sendable, Equatable {
+package struct ResourceReservation: Codable, Sendable, Equatable {
   package enum Resource: String, Codable, Sendable {
     case cores
     case gpus = "GPUs"

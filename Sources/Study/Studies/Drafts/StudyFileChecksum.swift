@@ -5,7 +5,7 @@ import Foundation
 ///
 /// A digest of the command lets the same command find the file again. A digest of the other lines shows whether the
 /// user has edited them. An edited file is never replaced.
-package struct DraftStamp {
+package struct StudyFileChecksum {
   /// Whether the file was written without checking the images for confounders, since they could not be prepared.
   package let isProvisional: Bool
 
