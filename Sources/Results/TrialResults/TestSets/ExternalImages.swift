@@ -96,7 +96,7 @@ package struct ExternalImages {
         training patients have the same names, and are taken for the same people; if they are not, put the site \
         before the names of this test set
         """)
-    let testedCount = evidence.count { originals[$0] != nil }
+    let testedCount = includedImages.count { originals[$0] != nil }
     if testedCount > 0 {
       omissions.append(
         DatasetWarning(
