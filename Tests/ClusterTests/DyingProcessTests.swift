@@ -62,7 +62,10 @@ import Testing
     #expect(try cluster.coordinator.exitCode() == 0, "seed \(seed): \(cluster.coordinator.errors)")
     #expect(cluster.coordinator.output == (try FixtureSweep.expectedOutput(Self.trials)), "seed \(seed)")
     let trials = try sweep.stored().trials
-    #expect(trials.allSatisfy { !$0.hasResultMismatch && $0.failureReason == nil }, "seed \(seed)")
+    #expect(trials.filter(\.hasResultMismatch).map(\.id) == [], "seed \(seed)")
+    // Three kills without a checkpoint between them, as during the trial that waits, count as a failed attempt.
+    let reasons = trials.compactMap(\.failureReason).filter { !$0.contains("workers exited while training it") }
+    #expect(reasons == [], "seed \(seed)")
   }
 }
 

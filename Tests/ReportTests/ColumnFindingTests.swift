@@ -84,7 +84,7 @@ import Testing
 
     let page = try text(of: report)
     let parts = [
-      "The arm “arm0” follows “Marks”: among images of the same class, Marks = Yes changes how often models predict",
+      "The arm “arm0” relies on “Marks”: among images of the same class, Marks = Yes changes how often models predict",
       "Compared with “arm0”, “arm1” changes the accuracy balanced over classes and groups from",
       "These are associations", "heatsweep cannot know whether a column is a shortcut", "80 (40)",
       "If “Marks” should count, keep “arm0”",
@@ -129,8 +129,8 @@ import Testing
     study.addColumn("site", kind: .site) { $0 / 2 % 5 < 2 ? 1 : 0 }
     let text = try text(of: study.report())
     let parts = [
-      "No arm is shown to follow “Marks”", "have a single value of “dx”, so that no test is possible",
-      "“typo” is associated with the class, but whether models follow it cannot be tested: too few test patients",
+      "No arm is shown to rely on “Marks”", "have a single value of “dx”, so that no test is possible",
+      "“typo” is associated with the class, but whether models rely on it cannot be tested: too few test patients",
       "cannot be tested: each site is tested by other models",
     ]
     for part in parts {
@@ -185,6 +185,6 @@ import Testing
       ImageColumn(name: "Marks", kind: .category, values: ["No", "Yes"], indices: [7])
     ]
     #expect(try columns(study.report()).isEmpty)
-    #expect(try !study.report().html().contains("follow “Marks”"))
+    #expect(try !study.report().html().contains("rely on “Marks”"))
   }
 }

@@ -51,7 +51,7 @@ import TrialResults
     let sentence = /“Marks”, a possible shortcut: accuracy on (\w+) is \d+ % with Marks = \w+, but (\d+) % with/
     let match = try #require(report.title.firstMatch(of: sentence), "\(report.title)")
     #expect(
-      report.title.hasPrefix("The arm “arm0” follows ") && report.title.contains(" (the worst group, 40 images). "))
+      report.title.hasPrefix("The arm “arm0” relies on ") && report.title.contains(" (the worst group, 40 images). "))
     #expect(Double(match.2) == (100 * worst[0]).rounded())
     #expect(paragraphs[1][1].hasSuffix("worst-group accuracy"))
     let shown = paragraphs[1].dropFirst(2).map { $0.split(separator: /\s{2,}/).map(String.init) }
@@ -96,13 +96,13 @@ import TrialResults
     }
     study.datasets.append(DatasetRecord(experiment: "clean", folds: study.datasets[0].folds))
     let report = study.report()
-    #expect(report.title.hasPrefix("Experiment “scans”: The arm “arm0” follows “Marks”"), "\(report.title)")
+    #expect(report.title.hasPrefix("Experiment “scans”: The arm “arm0” relies on “Marks”"), "\(report.title)")
     #expect(report.findings.sentences.last?.hasPrefix("Experiment “clean”: AUROC is ") == true, "\(report.title)")
   }
 
   @Test func `adjusted arm that makes the groups worse is not recommended`() {
     let report = PatientStudy(.init(skills: [3, 0], markEffects: [1.5, 0], hasAdjustedArm: true)).report()
-    #expect(report.title.contains("follows “Marks”") && report.conclusions[0].choice?.arm == "arm0")
+    #expect(report.title.contains("relies on “Marks”") && report.conclusions[0].choice?.arm == "arm0")
   }
 
   @Test func `long names keep their ends`() {

@@ -55,7 +55,7 @@ import Training
   @Test func `warning about many arms of a sweep is given once`() throws {
     let sweep = try experiment("model: resnet18", mitigation: "{type: energy, weight: [1, 2, 3, 4, 5]}")
     let warnings = Study(name: "layers", seed: 1, experiments: [sweep]).modelWarnings
-    #expect(warnings.map { $0.hasPrefix("arms guided") && $0.contains(" and 2 more: the cells") } == [true])
+    #expect(warnings.map { $0.hasPrefix("arms guided") && $0.contains(" and 2 more: the receptive field") } == [true])
   }
 
   @Test func `description has the cells and their receptive field`() throws {

@@ -2,6 +2,6 @@ import ArgumentParser
 
 /// The option to skip `UnusableFiles` instead of failing, in every command that reads images.
 struct SkipOption: ParsableArguments {
-  @Flag(help: "Leave out images that cannot be used, such as damaged files or images whose masks have another size.")
+  @Flag(help: "Leave out images that cannot be used, such as damaged files or images whose masks do not match them.")
   var skipDamaged = false
 }

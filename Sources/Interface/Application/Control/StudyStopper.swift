@@ -9,10 +9,15 @@ import Terminal
 package struct StudyStopper {
   private let directory: URL
 
+  /// Whether the study was submitted to Kubernetes. A command that is still submitting it removes the record when it is
+  /// stopped, so this is read first.
+  private let wasOnKubernetes: Bool
+
   /// - Throws: `HeatsweepError` if the directory contains no study.
   package init(directory: URL) throws {
     _ = try StudyDirectory.status(of: directory)
     self.directory = directory
+    wasOnKubernetes = try KubernetesJobs(directory: directory).submission != nil
   }
 
   /// Stops the study now, and waits until its checkpoints are saved.
@@ -38,7 +43,7 @@ package struct StudyStopper {
   private func stopWithoutCoordinator() throws {
     let hadJobs = try cancelJobs()
     let status = try StatusReader(directory: directory).statusAfterFetchingResults()
-    guard hadJobs || status.state == .died || status.mayHaveWorkers else {
+    guard hadJobs || wasOnKubernetes || status.state == .died || status.mayHaveWorkers else {
       throw HeatsweepError(
         "\(directory.relativePath): the study is not running (\(status.state.rawValue)); see 'heatsweep list'")
     }
@@ -51,14 +56,12 @@ package struct StudyStopper {
     }
   }
 
-  /// Returns whether the study had jobs or other objects on a cluster.
+  /// Returns whether the study had jobs in the queue of a cluster.
   private func cancelJobs() throws -> Bool {
-    // These are read first, since cancelling downloads the results and deletes the record of the submission.
-    let kubernetes = KubernetesJobs(directory: directory)
-    let hadSubmission = try kubernetes.submission != nil
-    let hadResultsOnVolume = try kubernetes.activeName != nil
-    let hadQueuedJobs = try BatchSystem.submittedJobs(of: directory)?.cancel() ?? false
+    // This is read first, since cancelling downloads the results.
+    let hadResultsOnVolume = try KubernetesJobs(directory: directory).activeName != nil
+    let hadJobs = try BatchSystem.submittedJobs(of: directory)?.cancel() ?? false
     if hadResultsOnVolume { try KubernetesResults(directory: directory).writeReportIfComplete() }
-    return hadQueuedJobs || hadSubmission
+    return hadJobs
   }
 }

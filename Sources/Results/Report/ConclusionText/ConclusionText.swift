@@ -90,7 +90,7 @@ struct ConclusionText: Sendable {
     }
     let others = own.count > 2 ? [(own.count - 2).counted("more column")] : []
     let names = (Array(own.prefix(2)) + others).list("and")
-    return "\(Self.subject(arm)) follows \(names), \(own.count == 1 ? "a possible shortcut" : "possible shortcuts")"
+    return "\(Self.subject(arm)) relies on \(names), \(own.count == 1 ? "a possible shortcut" : "possible shortcuts")"
   }
 
   private func figures(of gap: Shortcut.Gap, in column: String) -> String {

@@ -66,21 +66,21 @@ extension ColumnAnalysis {
   /// Whether a table by class and value says more than one by class.
   fileprivate var hasTable: Bool { if case .singleValuePerClass = test { false } else { true } }
 
-  /// Whether the models follow the column, in one sentence.
+  /// Whether the models rely on the column, in one sentence.
   var sentence: String {
-    let untested = "\(quotedName) is associated with the class, but whether models follow it cannot be tested"
+    let untested = "\(quotedName) is associated with the class, but whether models rely on it cannot be tested"
     switch test {
     case .unassociated: return "The group \(quotedName) is not shown to be associated with the class."
     case .singleValuePerClass: return "\(untested): the test images of each class have a single value."
     case .differsByFold: return "\(untested): each site is tested by other models."
-    case .tooFewPatients: return "\(untested): too few test \(experiment.unitNoun)s contradict it."
+    case .tooFewPatients: return "\(untested): too few test \(experiment.unitNoun)s go against the association."
     case .tested(let effects):
-      let followers = effects.filter(\.isFollowed).map(\.arm.name).uniqued()
+      let relyingArms = effects.filter(\.isFollowed).map(\.arm.name).uniqued()
       let start =
-        switch followers.count {
-        case 0: "No arm is shown to follow"
-        case 1: "\(ConclusionText.subject(followers[0])) follows"
-        default: "The arms \(followers.map(\.inQuotes).list("and")) follow"
+        switch relyingArms.count {
+        case 0: "No arm is shown to rely on"
+        case 1: "\(ConclusionText.subject(relyingArms[0])) relies on"
+        default: "The arms \(relyingArms.map(\.inQuotes).list("and")) rely on"
         }
       let clauses = effects.map(\.contrast.value).uniqued().map { value in
         clause(effects.filter { $0.contrast.value == value })
@@ -95,7 +95,7 @@ extension ColumnAnalysis {
     let names = contrast.favoredClasses.map(experiment.source.className(at:))
     let classes =
       names.count > Self.maxNamedClassCount
-      ? "the \(names.count) classes that it speaks for" : names.joined(separator: " or ")
+      ? "the \(names.count) classes that it is associated with" : names.joined(separator: " or ")
     let changes = effects.map { effect in
       let isLost = !effect.isFollowed && effect.difference.isSignificant(testCount: 1)
       return "\(Self.text(effect.difference.estimate)) in \(effect.arm.quotedName)"

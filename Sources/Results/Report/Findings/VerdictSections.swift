@@ -131,7 +131,8 @@ extension Evidence {
     var blocks = ([verdict] + others).map { Block.table(VerdictTable($0).table) }
     if choice?.mitigation != nil, !verdict.isExternal {
       blocks.append(
-        .note("The choice follows the test against the shortcut, since original test images can reward the shortcut."))
+        .note(
+          "The choice is based on the test in which the shortcut misleads, since original test images can reward it."))
     }
     if let shortfall = choice?.shortfall, !verdict.isExternal {
       blocks.append(.note("The choice follows from the exploratory finding that \(shortfall.arm.inQuotes) fails."))

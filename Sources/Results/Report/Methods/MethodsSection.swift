@@ -211,10 +211,10 @@ extension StudyReport {
       All columns of the dataset, with many numbers divided at their median, were tested for an association with the \
       class in the training images, by permuting the \(unit)s, with mutual information as the statistic, and with \
       Bonferroni’s correction at a level of \(AssociationTest.level). For each value of an associated column, the \
-      rate at which models predicted the classes that it speaks for was compared between the test images with and \
-      without this value, within the true classes and, if the folds were sites, within these (Mantel and Haenszel, \
+      rate at which models predicted the classes that it is associated with was compared between the test images with \
+      and without this value, within the true classes and, if the folds were sites, within these (Mantel and Haenszel, \
       1959). The variance is the larger of the jackknife’s over the \(unit)s and that for exchangeable errors within \
-      \(unit)s. Models are said to follow a column if a two-sided p-value is below \
+      \(unit)s. Models are said to rely on a column if a two-sided p-value is below \
       \(NumberText.short(GroupComparison.significanceLevel)) after Bonferroni’s correction for the values, columns and \
       arms. The accuracy balanced over classes and groups is the mean over their combinations of at least \
       \(Metric.Quantity.minPatientsPerSubgroup) \(unit)s.
