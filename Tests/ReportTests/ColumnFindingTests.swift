@@ -87,7 +87,7 @@ import Testing
       "The arm “arm0” relies on “Marks”: among images of the same class, Marks = Yes changes how often models predict",
       "Compared with “arm0”, “arm1” changes the accuracy balanced over classes and groups from",
       "These are associations", "heatsweep cannot know whether a column is a shortcut", "80 (40)",
-      "If “Marks” should count, keep “arm0”",
+      "If “Marks” is legitimate evidence, keep “arm0”",
     ]
     for part in parts {
       #expect(page.contains(part), "\(part)")

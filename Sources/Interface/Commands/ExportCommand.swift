@@ -15,9 +15,10 @@ struct ExportCommand: ParsableCommand {
       Exports the model that 'heatsweep predict' uses with the same options: the calibrated ensemble of an arm's models.
       A .heatsweep file holds any model with its preprocessing and thresholds, and 'heatsweep predict' reads it on \
       any machine.
-      An ONNX file holds a model without a second pass, and classifies single images. Its input has the shape N x \
-      channels x height x width, and it returns the logits, the activations of the target layer, and the class that is \
-      'predicted'. Its metadata have the 'size', the 'preprocessing', the 'threshold', and statistics of the training \
+      An ONNX file holds one network, so not a model that locates a region and then classifies its crop. It predicts \
+      per image, not per patient. Its input has the shape N x channels x height x width, and it returns the logits, \
+      the activations of the target layer, and the class ('predicted'). \
+      Its metadata have the 'size', the 'preprocessing', the 'threshold', and statistics of the training \
       files ('fingerprint').
       A safetensors file holds the weights of one network. The manual's exporting.md has PyTorch code to load it, and \
       a study can use it as initial weights ('weights').
@@ -45,7 +46,7 @@ struct ExportCommand: ParsableCommand {
     help: .value(
       "path",
       """
-      Output file (default: STUDY-ARM or STUDY-ID, with the format as extension). For tensorboard, a directory \
+      Output file (default: STUDY-ARM or STUDY-TRIAL, with the format as extension). For tensorboard, a directory \
       (default: tensorboard in the output directory).
       """))
   var output: String?

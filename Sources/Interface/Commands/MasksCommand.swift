@@ -2,6 +2,8 @@ import Application
 import ArgumentParser
 import Dashboard
 import Files
+import Kernels
+import Processes
 
 struct MasksCommand: ParsableCommand {
   private static let defaultSize = 224
@@ -49,6 +51,7 @@ struct MasksCommand: ParsableCommand {
   }
 
   func run() throws {
+    Threads.setCount(AvailableCores.count)
     let session = MaskSession(
       study: study.source, experiment: experiment, subject: irrelevant ? .irrelevant : .object, side: size,
       cache: cache.settings, command: command)

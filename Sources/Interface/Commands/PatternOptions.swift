@@ -34,8 +34,8 @@ struct PatientOption: ParsableArguments {
     help: .value(
       "pattern",
       """
-      Pattern that reads {patient} and {view} from the end of each path, or 'none' if each file is a separate patient \
-      (default: as for the training images).
+      Pattern that reads {patient} and {view} (such as frontal or lateral) from the end of each path, or 'none' if \
+      each file is a separate patient (default: as for the training images).
       """),
     transform: { try PatientRule($0) })
   private var patients: PatientRule?

@@ -37,7 +37,7 @@ struct SweepOptions: ParsableArguments {
     help: "Let each host compute all features of frozen layers itself. Faster on slow connections.")
   var computesFeaturesPerHost = false
 
-  /// The values of the options that are set; none for a flag.
+  /// The values of the options that are set; an empty array for a flag.
   var values: [LaunchSettings.Name: [String]] {
     var values: [LaunchSettings.Name: [String]] = [:]
     values[.threads] = threads.map { ["\($0)"] }

@@ -42,7 +42,7 @@ struct WorkerCommand: ParsableCommand {
 
   @OptionGroup var cache: CacheOptions
 
-  // Launchers pass this option and the next one; see `WorkerOptions`.
+  // Launchers pass an identity by which they recognize the worker, and --supervised if it must exit with them.
   @Option(help: .hidden) var identity: String?
 
   @Flag(help: .hidden) var supervised = false

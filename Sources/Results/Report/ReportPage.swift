@@ -51,13 +51,13 @@ extension StudyReport {
     return [study.question.map { "Question: \($0)" }, experiment].compactMap(\.self).joined(separator: " ")
   }
 
-  /// The line above the title, such as "default: 110 trials in 2 experiments, all included".
+  /// The line above the title, such as "default: 110 trials in 2 experiments, all analyzed".
   private var overline: String {
     let counts = analysis.counts
     let experiments = analysis.experiments.count.counted("experiment")
     let subset = study.subset == nil ? "" : "subset of the study, "
     let outcome =
-      counts.included == counts.planned ? "all included" : "\(counts.included) included, \(counts.outcomeSummary)"
+      counts.included == counts.planned ? "all analyzed" : "\(counts.included) included, \(counts.outcomeSummary)"
     let separator = study.name.last?.isPunctuation == true ? "" : ":"
     return "\(study.name)\(separator) \(subset)\(counts.planned.counted("trial")) in \(experiments), \(outcome)"
   }

@@ -62,6 +62,7 @@ package struct GPUSlots: Sendable {
     }
   }
 
+  /// Returns the limit that `reduceSharing` has set, and removes it if the GPU has no workers.
   private func maxWorkers(on gpu: TorchInstallation.GPU, usedSlots: [Int]) -> Int {
     // The limit ends with the last worker, since later ones may train smaller models.
     if usedSlots.isEmpty { unlink(path(gpu, "limit")) }

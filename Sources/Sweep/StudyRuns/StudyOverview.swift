@@ -73,11 +73,13 @@ package struct StudyOverview: WatchedStatus {
 
     let origin: Origin
 
+    /// Reads the results from the report, which is written first if the study has ended without a current one.
     init(in url: URL, at status: StudyStatus) throws {
       let header = try StoreHeader(directory: url)
       let summary = StoredSummary(in: url)
       let isCurrent = summary?.isCurrent(for: header, in: url) == true
-      if let summary, isCurrent || (status.isRunning && status.trials.finished > Self.maxLiveResultCount) {
+      let isTooLargeToAnalyze = status.isRunning && status.trials.finished > Self.maxLiveResultCount
+      if let summary, isCurrent || isTooLargeToAnalyze {
         rankings = summary.rankings
         conclusions = summary.conclusions
         origin = isCurrent ? .currentReport : .earlierReport

@@ -4,7 +4,8 @@ import Foundation
 
 /// Passes the trials that change in a study's store to a handler, once per second, on a thread of its own.
 package final class StudyWatcher: Sendable {
-  /// A closure that is called with the trials that have changed, at first with all trials.
+  /// A closure that is called with the trials that have changed, at first with all trials. The last call
+  /// follows `finish`.
   package typealias ChangeHandler = (_ changes: [StoredTrial], _ isLastCall: Bool) -> Void
 
   private let finishRequest = DispatchSemaphore(value: 0)

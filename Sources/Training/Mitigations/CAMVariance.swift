@@ -76,8 +76,8 @@ extension MitigationKind {
   package static let camVariance = MitigationKind(
     name: "cam_variance", title: "CAM variance loss", mechanism: .penalizedRegionPooling,
     definition: """
-      a linear head on the frozen network classifies the mean features of the predicted region, as in region \
-      pooling, and the loss is the variance of its class activation map over the cells outside the regions of the \
+      a linear head on the frozen network classifies the mean features within the predicted object mask, and the \
+      loss is the variance of its class activation map (CAM) over the feature-map positions outside the masks of the \
       training images, averaged over the classes; it is quadratic in the weights, so that L-BFGS fits the head
       """
   ) { CAMVariance(pooling: RegionPooling(settings: $0), weight: $0.weight) }

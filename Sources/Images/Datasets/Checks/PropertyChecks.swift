@@ -58,7 +58,7 @@ extension DatasetChecks {
       """
       \(name.prefix(1).uppercased() + name.dropFirst()) alone \(finding). Unless \(name) is what distinguishes the \
       classes, it is a shortcut, and accuracy on images from elsewhere may be far lower. \(isBlurred ? blurring : "")\
-      Test the models on such images: heatsweep test STUDY FOLDER
+      Test the models on such images: heatsweep test DIRECTORY FOLDER
       """, canOverturnConclusion: true, testSetBias: "\(name) alone \(bias)")
     warning.property = result
     warn(warning)

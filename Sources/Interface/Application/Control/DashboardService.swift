@@ -40,9 +40,16 @@ package struct DashboardService {
     try waitForOtherServer(at: address)
     let dashboard = try DashboardObserver(at: address, directory: directory)
     defer { dashboard.page.close() }
-    var generation = try StudyDirectory.status(of: directory).generation
+    let generation = try StudyDirectory.status(of: directory).generation
     printLink(try dashboard.open())
     Logger.console.info("Ctrl-C ends the dashboard, and does not affect the study")
+    try publishStatus(on: dashboard, from: generation)
+  }
+
+  /// Publishes the status every second. Throws only if the study can no longer be read, as when it was deleted.
+  /// - Parameter firstGeneration: the number of coordinators that the study had when the dashboard was opened.
+  private func publishStatus(on dashboard: DashboardObserver, from firstGeneration: Int) throws -> Never {
+    var generation = firstGeneration
     var shown: Snapshot?
     while true {
       let status = try StudyDirectory.status(of: directory)
@@ -70,7 +77,8 @@ package struct DashboardService {
     while files.servedLink(at: address) != nil {
       sleep(1)
     }
-    // A killed process may release its lock before its port.
+    // A killed process may release its lock before its port. A failed bind cannot be retried instead, since the server
+    // falls back to another port, which would change the link.
     sleep(1)
   }
 

@@ -18,6 +18,7 @@ package struct LogPrinter {
   private var log: LogReader
   private var hasFoundLog = false
 
+  /// Finds the log, after downloading it if the study has ended on Kubernetes.
   /// - Parameter trial: the ID or number of a trial; `nil` for the whole study.
   package init(directory: URL, trial: String?) throws {
     let study = try StudyDirectory(showingProgress: directory)
@@ -70,9 +71,11 @@ package struct LogPrinter {
   }
 
   private func hasEnded() throws -> Bool {
-    if try store.changedTrials().contains(where: { $0.number == trial?.number && $0.state.isFinal }) { return true }
-    guard !StudyStore.isLocked(directory) else { return false }
-    return try BatchSystem.submittedJobs(of: directory) == nil
-      || !statusReader.statusAfterFetchingResults().isRunningOrQueued
+    let changed = try store.changedTrials().first { $0.number == trial?.number }
+    if changed?.state.isFinal == true { return true }
+    if StudyStore.isLocked(directory) { return false }
+    // Without a coordinator on this machine, only the jobs of a cluster can still be running.
+    guard BatchSystem.submittedJobs(of: directory) != nil else { return true }
+    return try !statusReader.statusAfterFetchingResults().isRunningOrQueued
   }
 }

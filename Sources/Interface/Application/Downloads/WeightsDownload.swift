@@ -40,6 +40,7 @@ package enum WeightsDownload {
   ///   cache, and to download what it lacks.
   package static func fetch(_ weights: HubWeights, from folder: String? = nil) throws {
     let environment = ProcessInfo.processInfo.environment
+    // Each file comes from the named folder, else from a snapshot in a cache of Hugging Face, else from the network.
     let sourceFolder = folder.map { URL(filePath: $0) }
     let cache = sourceFolder.map(HubCache.init(directory:)) ?? HubCache(environment: environment)
     let local = cache.snapshot(of: weights) ?? sourceFolder

@@ -13,9 +13,11 @@ import Terminal
 
 /// The web page on which a user corrects masks. Each click changes the masks of all images, and is stored at once.
 final class MaskEditor: Sendable {
+  /// The number of sample images that the page shows at a time.
   private static let samplesPerPage = 24
 
-  /// The distance between samples. As a large prime, it mixes classes and splits, and rarely repeats an image.
+  /// The distance between the indices of the sample images. As a large prime, it mixes classes and splits, and rarely
+  /// repeats an image.
   private static let sampleStride = 7919
 
   private enum Request {
@@ -55,7 +57,10 @@ final class MaskEditor: Sendable {
     let command: String
     let width: Int
     let height: Int
+
+    /// Whether a server accepts clicks, as opposed to the saved copy of the page.
     let isServed: Bool
+
     let marksObjects: Bool
     let clickCount: Int
     let samples: [Sample]

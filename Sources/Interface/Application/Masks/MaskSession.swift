@@ -5,11 +5,9 @@ import Documents
 import Files
 import Foundation
 import Images
-import Kernels
 import Logging
 import Masking
 import PixelProcessing
-import Processes
 import Studies
 import Terminal
 
@@ -49,45 +47,57 @@ package struct MaskSession {
   ///   - editorAddress: the address of the page for corrections; `nil` to apply only the stored ones.
   package func run(output: String?, editorAddress: WebAddress?) throws -> String {
     let datasets = cache.makeDatasetStore()
-    var file = try study.file(usesPseudoMasks: false, datasets: datasets)
+    let current = try study.file(usesPseudoMasks: false, datasets: datasets)
     try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
-    let directory = URL(filePath: output ?? PseudoMasks.directoryPrefix + file.unresolved.name)
-    if let earlier = try PseudoMasks.read(in: directory), earlier.areUsed(by: file) {
-      file = try StudyFile(text: earlier.studyText, name: file.name, directory: file.directory)
-    }
-    let experiment = try file.resolvedImages(
-      of: experiment, with: datasets, skippingDamagedFiles: study.skipsDamagedFiles)
-    Threads.setCount(AvailableCores.count)
-    let sets = try images(of: experiment, seed: file.unresolved.imageSeed(of: experiment), datasets: datasets)
-    let maskFiles = MaskFiles(
-      of: subject, directory: directory, sets: sets, files: try experiment.source.imageFiles(),
-      planes: experiment.source.customDataset?.fingerprint?.planes ?? SlicePlanes())
+    let directory = URL(filePath: output ?? PseudoMasks.directoryPrefix + current.unresolved.name)
+    let file = try withoutEarlierMasks(current, from: directory)
+    let chosen = try file.resolvedImages(of: experiment, with: datasets, skippingDamagedFiles: study.skipsDamagedFiles)
+    let sets = try images(of: chosen, seed: file.unresolved.imageSeed(of: chosen), datasets: datasets)
+
     let editor = try MaskEditor(
-      features(of: sets, experiment.precision), subject: subject, directory: directory, command: command)
+      features(of: sets, chosen.precision), subject: subject, directory: directory, command: command)
     if let editorAddress { try editor.edit(at: editorAddress) }
     guard subject == .object || editor.hasClicks else {
       throw HeatsweepError("--irrelevant: click on what models must ignore; run: \(command) --web 8080")
     }
-    let masks = editor.masks
-    let progress = ProgressLine()
-    defer { progress.update(nil) }
-    let (files, markedCount) = try maskFiles.write(
-      region: { try masks.mask(at: sets.position($0, $1)) }, report: { progress.update($0) })
+
+    let (record, markedCount) = try write(editor.masks, of: sets, in: chosen, file, to: directory)
     try editor.writePage()
-    let record = PseudoMasks(
-      files: files, irrelevantValues: maskFiles.irrelevantValues, source: URL(filePath: study.path),
-      studyText: file.text, time: Date().timeIntervalSince1970)
     try record.write(to: directory)
     return """
       masks of \(markedCount) of \(sets.imageCount.counted("image")): \
       \(directory.appending(path: subject.folderName).relativePath)
       Look at some of them: \(directory.appending(path: "masks.html").path)
       If they are wrong, correct them with a few clicks: \(command) --web 8080
-      To train with them, \(try instruction(for: file, using: record))run: heatsweep run \(study.path.shellWord)
+      \(try trainingHint(for: file, using: record))
       """
   }
 
-  /// Returns the images at the input size of the vision transformer.
+  /// Returns the study file as it was before it used the masks of an earlier session. Otherwise, the localizer would
+  /// learn from its own output instead of the dataset's masks.
+  private func withoutEarlierMasks(_ file: StudyFile, from directory: URL) throws -> StudyFile {
+    guard let earlier = try PseudoMasks.read(in: directory), earlier.areUsed(by: file) else { return file }
+    return try StudyFile(text: earlier.studyText, name: file.name, directory: file.directory)
+  }
+
+  /// Writes a file per mask, and returns their description and the number of masks that are not empty.
+  private func write(
+    _ masks: ObjectMasks, of sets: ImageSets, in experiment: Experiment, _ file: StudyFile, to directory: URL
+  ) throws -> (record: PseudoMasks, markedCount: Int) {
+    let writer = MaskFiles(
+      of: subject, directory: directory, sets: sets, files: try experiment.source.imageFiles(),
+      planes: experiment.source.customDataset?.fingerprint?.planes ?? SlicePlanes())
+    let progress = ProgressLine()
+    defer { progress.update(nil) }
+    let (files, markedCount) = try writer.write(
+      region: { try masks.mask(at: sets.position($0, $1)) }, report: { progress.update($0) })
+    let record = PseudoMasks(
+      files: files, irrelevantValues: writer.irrelevantValues, source: URL(filePath: study.path),
+      studyText: file.text, time: Date().timeIntervalSince1970)
+    return (record, markedCount)
+  }
+
+  /// Returns the images. Those of files are resized to about `side` x `side`; synthetic ones keep their size.
   private func images(of experiment: Experiment, seed: UInt64, datasets: DatasetStore) throws -> ImageSets {
     switch experiment.source {
     case .generated(let stored):
@@ -117,10 +127,11 @@ package struct MaskSession {
     return try PatchFeatures(sets, usesBFloat16: precision.usesBFloat16, cache: cache) { progress.update($0) }
   }
 
-  /// Returns a clause that says how to make a study use the masks; empty if `run` finds them by itself.
-  private func instruction(for file: StudyFile, using masks: PseudoMasks) throws -> String {
-    let isFound = try PseudoMasks.latest(for: URL(filePath: study.path), in: .currentDirectory()) == masks
-    guard !isFound || !study.isFolderOfImages else { return "" }
-    return "set \(masks.fieldList(from: file.directory)) in `data` of \(file.name), and "
+  private func trainingHint(for file: StudyFile, using masks: PseudoMasks) throws -> String {
+    let run = "run: heatsweep run \(study.path.shellWord)"
+    // The study of a folder uses the latest masks in the current directory automatically.
+    let latest = try PseudoMasks.latest(for: URL(filePath: study.path), in: .currentDirectory())
+    if study.isFolderOfImages, latest == masks { return "To train with them, \(run)" }
+    return "To train with them, set \(masks.fieldList(from: file.directory)) in `data` of \(file.name), and \(run)"
   }
 }

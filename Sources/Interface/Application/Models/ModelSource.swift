@@ -27,6 +27,7 @@ package enum ModelSource {
         (torch.rand(1, 3, 224, 224),), "model.onnx")`, and use that file. See “Test your own model” in the manual
         """)
     }
+    // `heatsweep export` marks its ONNX files. All others are third-party networks, to which the options apply.
     do {
       let onnx = fileExtension == "onnx" ? try ImportedNetwork.contents(of: url) : nil
       if let onnx, !Pipeline.isExport(onnx: onnx) {

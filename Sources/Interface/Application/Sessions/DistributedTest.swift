@@ -27,6 +27,7 @@ package struct DistributedTest {
     self.cache = cache
   }
 
+  /// Returns the predictions by experiment, chunk of images, and model.
   fileprivate func classify(_ run: ExternalRun) throws -> [[[ChunkPredictions]]] {
     var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: try CurrentExecutable.buildID())
     options.endpoint = endpoint

@@ -19,6 +19,8 @@ final class KubernetesMonitor {
 
   private let jobs: KubernetesJobs
   private let directory: URL
+
+  /// The name of the submission that is monitored; `nil` if none was needed, since the study is complete.
   private let name: String?
 
   /// The number of workers of a new study, until the first one has joined.

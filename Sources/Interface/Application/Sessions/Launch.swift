@@ -13,7 +13,7 @@ package struct Launch {
   package enum Mode {
     case attached
 
-    /// The study runs in the background after the checks.
+    /// The study runs in the background once its files, images and hosts have been validated.
     case detached
 
     /// The manifests for Kubernetes are printed, and nothing runs.
@@ -34,7 +34,7 @@ package struct Launch {
 
   /// The number of workers on this machine; `nil` for the default, which depends on the device.
   var localWorkers: Int? {
-    settings.backend == .local ? settings.number(.workers) : settings.number(.workers) ?? 0
+    settings.backend == .local ? settings.number(.workers) : (settings.number(.workers) ?? 0)
   }
 
   /// Creates the launch that a command line describes.

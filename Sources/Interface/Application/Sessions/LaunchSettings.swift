@@ -64,7 +64,7 @@ package struct LaunchSettings: Codable, Equatable {
   struct Option: Codable, Equatable {
     let name: Name
 
-    /// A value for each time that the option is given; none for a flag.
+    /// A value for each time that the option is given; an empty array for a flag.
     let values: [String]
 
     /// The working directory in which the option was given, where its commands run.
@@ -102,7 +102,7 @@ package struct LaunchSettings: Codable, Equatable {
   }
 
   /// - Parameters:
-  ///   - values: the values of each option that is set; none for a flag.
+  ///   - values: the values of each option that is set; an empty array for a flag.
   ///   - directory: the working directory for the commands among them.
   package init(_ values: [Name: [String]], in directory: String = FileManager.default.currentDirectoryPath) {
     options = Name.allCases.compactMap { name in

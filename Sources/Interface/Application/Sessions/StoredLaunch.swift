@@ -56,7 +56,8 @@ struct StoredLaunch: Codable {
     }
   }
 
-  /// Returns the stored options that stay in effect with a new command line, without untrusted ones.
+  /// Returns the stored options that stay in effect with a new command line. Those that can run commands are kept
+  /// only if this user has stored them.
   /// - Throws: `HeatsweepError` if there are untrusted options, and the command line does not say where to train.
   func trustedSettings(
     in directory: URL, overriddenBy new: LaunchSettings, removing removed: [LaunchSettings.Name]

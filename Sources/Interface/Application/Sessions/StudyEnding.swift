@@ -5,7 +5,7 @@ import Logging
 import Processes
 import Terminal
 
-/// The way in which a run of a study has ended.
+/// The outcome of a run of a study: complete, incomplete (trials were cancelled) or failed.
 struct StudyEnding {
   let directory: URL
   let status: StudyStatus

@@ -31,7 +31,7 @@ struct LaunchOptions: ParsableArguments {
 
   @OptionGroup(title: "Options for Kubernetes") var kubernetes: KubernetesOptions
 
-  /// The values of the options that are set; none for a flag.
+  /// The values of the options that are set; an empty array for a flag.
   var values: [LaunchSettings.Name: [String]] {
     var values = sweep.values
     values[.onFinish] = unattended.onFinish.map { [$0] }

@@ -79,8 +79,8 @@ extension ConclusionText {
       return CaveatText(
         "Accuracy on real images from other places may be far lower or higher than in the swap test.",
         """
-        Objects carry a part of a shortcut with them, such as their light or their pose, and regions can cut off parts \
-        that define the class.
+        Objects carry a part of a shortcut with them, such as their light or their pose, and their masks can cut off \
+        parts that define the class.
         """)
     case .untestedBackground(let obstacle):
       return CaveatText("Whether the models rely on the background is unknown: \(obstacle.text).")

@@ -30,7 +30,7 @@ extension ConclusionText {
       return ("classify such images with \(arm.inQuotes)", "\(predict) --arm \(arm.shellWord)")
     case .keep(let arm, let target):
       let subject = if case .column(let name) = target { name.inQuotes } else { "the background" }
-      return ("if \(subject) should count, keep \(arm.inQuotes)", "\(predict) --arm \(arm.shellWord)")
+      return ("if \(subject) is legitimate evidence, keep \(arm.inQuotes)", "\(predict) --arm \(arm.shellWord)")
     case .adjust(let column, let isGroup):
       let setting = isGroup ? "" : "set `group: \(YAMLText.scalar(column))` in `data`, and "
       let arm = "`{name: adjusted, mitigation: group_adjustment}`"

@@ -19,8 +19,8 @@ extension StudyReport {
       "property", title: "\(result.property.capitalizedStart) reveals the class",
       caption: """
         \(result.property) alone tells \(name.inQuotes) from the rest, with an AUROC of \
-        \(NumberText.fixed(separation.auroc, 2)). Each point is an image, in the color of its border. This shows that \
-        the data permit a shortcut, and not that the models use it.
+        \(NumberText.fixed(separation.auroc, 2)). Each point is an image, in the mean color of its edge pixels. \
+        This shows that the data permit a shortcut, and not that the models use it.
         """,
       panels: [plot(rows, axis: "probability of \(name) from \(result.property) alone"), examples].compactMap(\.self),
       data: DataTable(

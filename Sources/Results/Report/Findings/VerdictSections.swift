@@ -132,7 +132,7 @@ extension Evidence {
     if choice?.mitigation != nil, !verdict.isExternal {
       blocks.append(
         .note(
-          "The choice is based on the test in which the shortcut misleads, since original test images can reward it."))
+          "The arm is chosen by its accuracy where the shortcut misleads, since it also helps on the original images."))
     }
     if let shortfall = choice?.shortfall, !verdict.isExternal {
       blocks.append(.note("The choice follows from the exploratory finding that \(shortfall.arm.inQuotes) fails."))

@@ -47,7 +47,8 @@ struct VerdictTable {
   private var titles: [String] {
     let start = ["arm", verdict.metric.title(in: verdict.experiment.source)]
     guard hasComparisons else { return start + ["95\u{A0}% confidence interval"] }
-    return start + ["difference (95\u{A0}% CI)", "verdict"] + (rows.contains { $0.need != nil } ? ["to decide"] : [])
+    return start + ["difference (95\u{A0}% CI)", "verdict"]
+      + (rows.contains { $0.need != nil } ? ["needed for a verdict"] : [])
   }
 
   /// The caption, which explains the numbers and what they are based on.

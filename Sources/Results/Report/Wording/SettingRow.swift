@@ -55,7 +55,7 @@ struct SettingRow: Sendable {
     SettingRow("replacement", fields: ["fill"]) { $0.fill?.title },
     SettingRow("masks", fields: ["mask", "mask_fraction"]) { $0.maskTitle },
     // `delayEpochs` is the number of epochs before the loss is added; the report counts epochs from 1.
-    SettingRow("first epoch with mitigation", fields: ["delay_epochs"]) { "\($0.delayEpochs + 1)" },
+    SettingRow("mitigation starts in epoch", fields: ["delay_epochs"]) { "\($0.delayEpochs + 1)" },
     SettingRow("mitigation weight", fields: ["weight"]) { $0.weightTitle },
   ]
 }
