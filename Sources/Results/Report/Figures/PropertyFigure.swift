@@ -15,10 +15,12 @@ extension StudyReport {
     let name = source.className(at: separation.classIndex)
     let rows = [(name, separation.members), ("others", separation.others)]
     let examples = showsImages ? try examplePanel(of: main.experiment, revealedClass: separation.classIndex) : nil
+    let isCompression = result.property == ImageProperty.compression.rawValue
+    let definition = isCompression ? " (JPEG quality and file bytes per pixel)" : ""
     let figure = main.experiment.figure(
       "property", title: "\(result.property.capitalizedStart) reveals the class",
       caption: """
-        \(result.property) alone tells \(name.inQuotes) from the rest, with an AUROC of \
+        \(result.property)\(definition) alone tells \(name.inQuotes) from the rest, with an AUROC of \
         \(NumberText.fixed(separation.auroc, 2)). Each point is an image, in the mean color of its edge pixels. \
         This shows that the data permit a shortcut, and not that the models use it.
         """,
