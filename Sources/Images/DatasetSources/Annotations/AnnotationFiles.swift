@@ -12,7 +12,7 @@ package struct AnnotationFiles {
   /// The categories that the files list or use, in the order in which they occur.
   private(set) var categories: [String] = []
 
-  /// A sentence for each format of the files, which says how its coordinates are read.
+  /// A note for the user per annotation format found, which says how its coordinates are interpreted.
   private(set) var formatNotes: Set<String> = []
 
   /// JSON, XML and text files without annotations.

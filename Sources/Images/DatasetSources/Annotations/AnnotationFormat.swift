@@ -22,7 +22,7 @@ struct AnnotationFile {
   /// The full path, for errors.
   let location: String
 
-  /// The class names that the YOLO files of the folder share. An error matters only if there are such files.
+  /// The class names that the folder's YOLO files share. A failure is thrown only when a YOLO file is read.
   let yoloClasses: Result<YOLOClasses, any Error>
 }
 
@@ -33,6 +33,7 @@ let annotationFormats: [any AnnotationFormat.Type] = [
 
 /// The contents of a file, by which its format is recognized.
 enum AnnotationContents {
+  /// A JSON document, with the keys of its top-level object, or of the first object in its top-level array.
   case json(any Decoder, fields: Set<String>)
   case xml(XMLTree)
   case text(String)

@@ -17,7 +17,7 @@ struct CVATFile: AnnotationFormat {
     return try root.children.filter { $0.name == "image" }.map { image in
       let path = image.text("name") ?? ""
       let location = "\(file.location): image \(quoted(path))"
-      let size = try image.size(location)
+      let size = try image.size(errorLocation: location)
       let objects = try image.children.compactMap { shape in
         try Self.outline(shape, size, location: "\(location): \(shape.name)").map { outline in
           AnnotatedObject(category: shape.text("label") ?? "object", outline: outline)
@@ -29,15 +29,11 @@ struct CVATFile: AnnotationFormat {
 
   /// - Returns: `nil` for tags, lines, points and other elements without an area.
   private static func outline(_ shape: XMLTree, _ size: PixelSize?, location: String) throws -> Outline? {
-    let rotation = try shape.text("rotation") == nil ? 0 : shape.number("rotation", location)
+    let rotation = try shape.text("rotation") == nil ? 0 : shape.number("rotation", errorLocation: location)
+    let point = { (x: String, y: String) in try shape.point(x, y, errorLocation: location) }
     switch shape.name {
-    case "box":
-      return .rectangle(
-        try shape.point("xtl", "ytl", location), try shape.point("xbr", "ybr", location), rotatedBy: rotation)
-    case "ellipse":
-      return .ellipse(
-        around: try shape.point("cx", "cy", location), radii: try shape.point("rx", "ry", location), rotatedBy: rotation
-      )
+    case "box": return .rectangle(try point("xtl", "ytl"), try point("xbr", "ybr"), rotatedBy: rotation)
+    case "ellipse": return .ellipse(around: try point("cx", "cy"), radii: try point("rx", "ry"), rotatedBy: rotation)
     case "polygon":
       let numbers = try (shape.text("points") ?? "").split { ",;".contains($0) || $0.isWhitespace }.map { text in
         guard let number = Double(text), number.isFinite else {
@@ -49,11 +45,11 @@ struct CVATFile: AnnotationFormat {
     case "mask":
       // CVAT's runs go row by row. `RunLengths`, whose order is column by column, checks their sum.
       let lengths = (shape.text("rle") ?? "").split { ", ".contains($0) }.compactMap { Int($0) }
-      guard let box = try shape.size(location), let size, RunLengths(size: box.transposed, lengths: lengths) != nil
+      guard let box = try shape.size(errorLocation: location), let size,
+        RunLengths(size: box.transposed, lengths: lengths) != nil
       else { throw DatasetError("\(location): `rle`", "expected run lengths with a sum of `width` x `height`") }
       let pixels = lengths.enumerated().flatMap { [Bool](repeating: !$0.isMultiple(of: 2), count: $1) }
-      return .runs(
-        RunLengths(size: size, pixels: pixels, width: box.columns, corner: try shape.point("left", "top", location)))
+      return .runs(RunLengths(size: size, pixels: pixels, width: box.columns, corner: try point("left", "top")))
     default: return nil
     }
   }

@@ -17,11 +17,10 @@ extension DatasetManifest {
       // The names may differ in other ways, such as `1_tumor.png` or `mask_1.png` for `img_1.png`.
       try findMasks(in: folder).add(to: &self)
       if entries.hasMasks { return }
-      guard unmatched.count == masks.count else {
-        throw DatasetError(folder, "the folder contains the images, but no masks such as `1_mask.png` for `1.png`")
-      }
       let examples = "the folder has \(quoted(masks[0].path)), the dataset \(matcher.exampleName)"
-      throw DatasetError(folder, "no mask has the name of an image: \(examples)")
+      let onlyImages = "the folder contains the images, but no masks such as `1_mask.png` for `1.png`"
+      let containsImages = unmatched.count < masks.count
+      throw DatasetError(folder, containsImages ? onlyImages : "no mask has the name of an image: \(examples)")
     }
     for (image, masks) in masksByImage {
       let entry = entries[image.entryIndices[0]]
@@ -66,7 +65,7 @@ extension DatasetManifest {
     }
   }
 
-  /// Returns the manifest with the masks that some settings select, for callers that need no mask values.
+  /// Returns a copy with the masks that `settings` select, discarding the updates to `settings.maskValues`.
   package func withMasks(of settings: DatasetSettings) throws -> DatasetManifest {
     var manifest = self
     var settings = settings

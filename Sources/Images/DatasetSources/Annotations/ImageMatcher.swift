@@ -26,7 +26,7 @@ struct ImageMatcher {
   /// The name of some image, for errors.
   var exampleName: String { quoted(images.first?.name ?? "no images") }
 
-  /// Returns the image of each mask or annotation; `nil` if it is not in the dataset.
+  /// Returns the image of each mask or annotation, or `nil` if it is not in the dataset. Errors begin with `location`.
   /// - Parameter candidates: the possible paths of each image, the most likely first.
   func images(for candidates: [[ImagePath]], location: String) throws -> [Image?] {
     // The path by which each image has been found.

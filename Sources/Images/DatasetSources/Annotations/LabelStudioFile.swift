@@ -134,7 +134,7 @@ extension LabelStudioFile.Region.Value {
     var pixels = [Bool](repeating: false, count: count)
     var index = 0
     while index < 4 * count {
-      // A run has a single value; other sequences have one for each index.
+      // A run repeats one value; any other block stores each of its values.
       let isRun = read(1) == 1
       let end = index + 1 + read(lengthSizes[read(2)])
       guard end <= 4 * count, position < 8 * bytes.count else { return nil }

@@ -3,7 +3,7 @@ import Foundation
 
 /// Assigns mask values to the categories that annotations and mask folders contain.
 extension MaskValues {
-  /// The highest value that a category gets. Higher ones are left for `ignoredValue`.
+  /// The highest mask value that a category gets. Higher ones are left for the irrelevant boxes (`ignoredValue`).
   private static let maxCategoryValue: UInt8 = 200
 
   /// Reads the names of colors from `labelmap.txt`, which CVAT writes next to the folder of masks.
@@ -41,7 +41,7 @@ extension MaskValues {
     return colors
   }
 
-  /// Checks that every name in the study file is one of the categories.
+  /// Checks that every name in `labels` is among `categories`. `location` is the file that defines them, for errors.
   func requireLabels(among categories: [String], location: String) throws {
     guard let label = labels.first(where: { !categories.contains($0.name) }) else { return }
     let suggestion = SpellingSuggestion.text(for: label.name, among: categories)
@@ -67,7 +67,7 @@ extension MaskValues {
 
   /// Chooses the value with which `DatasetSettings.irrelevantBoxes` are drawn.
   mutating func addIrrelevantBoxes(hasMasks: Bool) {
-    // Without other masks, everything outside the boxes is relevant.
+    // If the dataset has no masks of its own, everything outside the boxes is relevant.
     if assignedValues.isEmpty, !hasMasks { marksIrrelevantRegion = true }
     // The value 255 is avoided, since it is the most common one in mask files.
     ignoredValue = (1...254).last { !assignedValues.contains($0) && name(of: $0) == nil }

@@ -1,6 +1,6 @@
 import Documents
 
-/// Annotations, and the images of a dataset to which they belong.
+/// The annotations at the path `location`, matched to the images of a dataset.
 struct MatchedAnnotations {
   private let files: AnnotationFiles
   private let matcher: ImageMatcher

@@ -17,7 +17,7 @@ struct PascalVOCFile: AnnotationFormat {
         outline: try Self.outline(object, location: "\(file.location): object \(index + 1)"))
     }
     let paths = [file.path, root.text("filename")].compactMap(\.self)
-    return [AnnotatedImage(paths: paths, size: try? root["size"]?.size(file.location), objects: objects)]
+    return [AnnotatedImage(paths: paths, size: try? root["size"]?.size(errorLocation: file.location), objects: objects)]
   }
 
   private static func outline(_ object: XMLTree, location: String) throws -> Outline {
@@ -26,8 +26,8 @@ struct PascalVOCFile: AnnotationFormat {
       if points.count >= 3 { return .polygons([points]) }
     }
     guard let box = object["bndbox"] else { throw DatasetError(location, "missing element `bndbox`") }
-    let first = try box.point("xmin", "ymin", location)
-    let last = try box.point("xmax", "ymax", location)
+    let first = try box.point("xmin", "ymin", errorLocation: location)
+    let last = try box.point("xmax", "ymax", errorLocation: location)
     // Coordinates are 1-based, and the box includes the pixels at `xmax` and `ymax`.
     return .box(left: first.x - 1, top: first.y - 1, right: last.x, bottom: last.y)
   }
@@ -35,8 +35,8 @@ struct PascalVOCFile: AnnotationFormat {
   /// Returns the corners of a polygon: `<x1>`, `<y1>`, `<x2>`, ..., or elements `<pt>` with `<x>` and `<y>`.
   private static func points(_ polygon: XMLTree, location: String) throws -> [Outline.Point] {
     let corners = polygon.children.filter { $0.name == "pt" }
-    guard corners.isEmpty else { return try corners.map { try $0.point("x", "y", location) } }
+    guard corners.isEmpty else { return try corners.map { try $0.point("x", "y", errorLocation: location) } }
     let count = polygon.children.count { $0.name.hasPrefix("x") }
-    return try (1..<count + 1).map { try polygon.point("x\($0)", "y\($0)", location) }
+    return try (1..<count + 1).map { try polygon.point("x\($0)", "y\($0)", errorLocation: location) }
   }
 }

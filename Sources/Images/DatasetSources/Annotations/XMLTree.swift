@@ -1,7 +1,7 @@
 import CExpat
 import Foundation
 
-/// An element of an XML document. Its attributes are its first children.
+/// An element of an XML document. Its attributes are stored as children, before the child elements.
 struct XMLTree {
   /// The maximum nesting depth. Annotations use four levels.
   fileprivate static let maxDepth = 50
@@ -40,22 +40,24 @@ extension XMLTree {
     return text?.isEmpty == false ? text : nil
   }
 
-  func number(_ name: String, _ location: String) throws -> Double {
+  /// Returns the number in a child. Here and below, `errorLocation` is the file and element with which errors begin.
+  func number(_ name: String, errorLocation: String) throws -> Double {
     let value = text(name)
     guard let number = value.flatMap({ Double($0) }), number.isFinite else {
-      throw DatasetError("\(location): `\(name)`", expected: "a number", found: value.map(quoted) ?? "nothing")
+      throw DatasetError("\(errorLocation): `\(name)`", expected: "a number", found: value.map(quoted) ?? "nothing")
     }
     return number
   }
 
   /// Returns the point whose coordinates are the numbers in two children.
-  func point(_ x: String, _ y: String, _ location: String) throws -> Outline.Point {
-    Outline.Point(x: try number(x, location), y: try number(y, location))
+  func point(_ x: String, _ y: String, errorLocation: String) throws -> Outline.Point {
+    Outline.Point(x: try number(x, errorLocation: errorLocation), y: try number(y, errorLocation: errorLocation))
   }
 
   /// Returns the size in the children `height` and `width`; `nil` if it is out of range.
-  func size(_ location: String) throws -> PixelSize? {
-    PixelSize(declaredHeight: try number("height", location), width: try number("width", location))
+  func size(errorLocation: String) throws -> PixelSize? {
+    let height = try number("height", errorLocation: errorLocation)
+    return PixelSize(declaredHeight: height, width: try number("width", errorLocation: errorLocation))
   }
 }
 

@@ -6,6 +6,7 @@ struct YOLOClasses {
   /// Names by class number; `nil` if there is no file with names. The numbers then serve as names.
   private let names: [Int: String]?
 
+  /// The path of the file with the names, for errors; empty if there is none.
   private let file: String
 
   private static let fileNames = ["classes.txt", "obj.names", "data.yaml", "data.yml"]
