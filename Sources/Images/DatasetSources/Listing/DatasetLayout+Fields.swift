@@ -88,7 +88,7 @@ extension DatasetLayout {
     masks = masks.map { absolute($0).replacingPrefix(root.withTrailingSlash, with: "") }
   }
 
-  /// Returns the entries of a study file for a proposed layout, which has no `labelRule`. `masks: auto` is omitted.
+  /// Returns the YAML entries that describe the layout in a study file, except for `labelRule` and `masks: auto`.
   /// - Parameter path: formats the path of a file or a folder.
   package func fields(path: (String) -> String) -> [YAMLEntry] {
     guard !isFolder else { return [.field("folder", .text(path(root)))] }
@@ -107,7 +107,7 @@ extension DatasetLayout {
     return entries
   }
 
-  /// The lines of a study file that describe patterns and tables, for messages.
+  /// The YAML lines of `fields(path:)` for messages, shortened by omitting `root` and the folders of tables.
   var lines: [String] {
     let text = fields { NSString(string: $0).lastPathComponent }.yaml
     return text.split(separator: "\n").map(String.init).filter { !$0.hasPrefix("root:") }

@@ -18,7 +18,7 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
 
   package var masks: WildcardPattern?
 
-  /// Whether images get the masks that are recognized below `root`, if `masks` is `nil`.
+  /// Whether `MaskFinder` searches `root` for the masks of the images. It applies only if `masks` is `nil`.
   package var recognizesMasks = false
 
   /// A table with more fields. It is joined on its column `image`, or else on the fields that it shares with the paths.
@@ -27,7 +27,7 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   /// A table that assigns masks to images, for paths that do not identify the image.
   package var maskTable: TableSource?
 
-  /// The way in which masks define the classes; `nil` if a field is the class.
+  /// The rule that derives each image's class from its mask; `nil` if the field `label` is the class.
   package var maskClass: MaskClass?
 
   package var labelRule = LabelRule.name
@@ -79,7 +79,7 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   }
 }
 
-/// The shorthand of study files.
+/// The layouts for which the keys `folder`, `table` and `acdc` of a study file stand.
 extension DatasetLayout {
   /// A field that matches only the names of splits.
   static let splitField = WildcardPattern.Part.field(

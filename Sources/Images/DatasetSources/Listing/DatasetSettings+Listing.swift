@@ -6,7 +6,7 @@ extension DatasetSettings {
   /// Lists the images of a study, with their classes and the splits that the dataset defines.
   package func manifest() throws -> DatasetManifest {
     var manifest = try labeledImages(patients: patients.patterns)
-    try checkPatientPatterns(&manifest)
+    try reportMissingPatients(in: &manifest)
     if folds == .sites { manifest.entries.set(\.split, to: nil) }
     manifest.removeImagesOutsideSplits()
     manifest.assignMissingSplits()
@@ -14,7 +14,7 @@ extension DatasetSettings {
     return manifest
   }
 
-  /// Lists the images that have a label, or all if masks define the classes. See `ImageLister.manifest`.
+  /// Lists the labeled images, or all if masks define the classes. `ImageLister.manifest` describes the parameters.
   package func labeledImages(patients: [WildcardPattern], override: PatientRule = .unstated) throws -> DatasetManifest {
     var manifest =
       switch source {
@@ -22,22 +22,22 @@ extension DatasetSettings {
       case .archive(let path, let names): DatasetManifest(entries: try NumPyLister.entries(archive: path, names: names))
       case .arrays(let names): DatasetManifest(entries: try NumPyLister.entries(files: names))
       }
-    // `ImageLister` has already merged the patients of files.
+    // For files, `ImageLister` has already merged the different spellings of patients' names.
     if source.layout == nil { manifest.notes += manifest.entries.mergePatients() }
     if source.layout?.maskClass == nil { removeUnlabeledImages(from: &manifest) }
     return manifest
   }
 
-  private func listFiles(of layout: DatasetLayout, patients: [WildcardPattern], override: PatientRule) throws
-    -> DatasetManifest
-  {
+  private func listFiles(
+    of layout: DatasetLayout, patients: [WildcardPattern], override: PatientRule
+  ) throws -> DatasetManifest {
     let lister = try ImageLister(layout, classes: classes ?? [], needsLabels: true)
     var manifest = try lister.manifest(patients: patients, override: override)
     try layout.labelRule.requireLabel(in: manifest.entries, location: layout.path)
     if layout.isACDC { manifest.entries.removeAll { entry in !phases.contains { $0.rawValue == entry.view } } }
     if layout.hasClassFolders { manifest.notes += Self.notes(onClassFoldersOf: manifest.entries) }
     if !lister.hasClasses {
-      // Annotations define the classes only if no field could.
+      // The categories of annotations become the classes only if no path field or table column could be the label.
       let candidates = LabelCandidates(lister)
       guard candidates.isEmpty, let labeled = try labeledByAnnotations(manifest) else { throw candidates.error() }
       return labeled
@@ -49,12 +49,12 @@ extension DatasetSettings {
     return manifest
   }
 
-  /// Rejects patterns in `patients` that match no image, and counts the images without a patient.
-  private func checkPatientPatterns(_ manifest: inout DatasetManifest) throws {
-    let others = manifest.entries.filter { !$0.patient.isNamed }
-    if others.count < manifest.entries.count {
-      manifest.notes.add("Images without a patient count as separate patients", others.map(\.name), kind: .remark)
-    } else if let first = others.first, let pattern = patients.patterns.first {
+  /// Rejects patterns in `patients` that match no image. If only some images lack a patient, it adds a note.
+  private func reportMissingPatients(in manifest: inout DatasetManifest) throws {
+    let unnamed = manifest.entries.filter { !$0.patient.isNamed }
+    if unnamed.count < manifest.entries.count {
+      manifest.notes.add("Images without a patient count as separate patients", unnamed.map(\.name), kind: .remark)
+    } else if let first = unnamed.first, let pattern = patients.patterns.first {
       throw DatasetError(
         source.path,
         "`patients`: \(quoted(pattern.text)) does not match the end of \(quoted(first.path)), or of any path")
@@ -70,7 +70,7 @@ extension DatasetSettings {
       classes == nil || names.contains($0.label)
     }
     let counts = Dictionary(grouping: added, by: \.label).mapValues(\.count)
-    // Each fold of a cross-validation tests some of them.
+    // The counterexamples are cross-validated, so every fold needs an image of each class.
     guard Set(counts.keys) == names, counts.values.allSatisfy({ $0 >= SplitFractions.minFolds }) else {
       let found = counts.sorted { $0.key < $1.key }.map { "\($0.value) of \(quoted($0.key))" }
       throw DatasetError(
@@ -90,7 +90,7 @@ extension DatasetSettings {
 
   /// Leaves out images whose label stands for a missing value, unless the study file lists it as a class.
   private func removeUnlabeledImages(from manifest: inout DatasetManifest) {
-    // A folder that is a class by its name is never a missing value, even if it is `NA`.
+    // The name of a class folder is never a missing value, even if it is `NA`.
     if let layout = source.layout, layout.hasClassFolders, layout.labelRule == .name { return }
     let labels = Set(manifest.entries.map(\.label))
     let numbers = Set(labels.compactMap(decimalNumber))
@@ -103,8 +103,7 @@ extension DatasetSettings {
     let images = manifest.entries.filter { missing.contains($0.label) }
     guard let first = images.first else { return }
     manifest.entries.removeAll { missing.contains($0.label) }
-    manifest.notes.append(
-      ManifestNote(
-        "Left out \(images.count.counted("image")) without a label, such as \(quoted(first.name)).", kind: .omission))
+    let text = "Left out \(images.count.counted("image")) without a label, such as \(quoted(first.name))."
+    manifest.notes.append(ManifestNote(text, kind: .omission))
   }
 }

@@ -6,7 +6,7 @@ extension ImageLister {
   /// Returns the manifest of the images. An image without a label gets the empty string.
   /// - Parameters:
   ///   - patients: patterns that capture a missing patient or view at the end of a path.
-  ///   - override: the user's rule for new images. It replaces `patients` and the patterns of the layout.
+  ///   - override: the user's rule for images to test or predict. Unless `unstated`, it replaces all other patterns.
   package func manifest(patients: [WildcardPattern] = [], override: PatientRule = .unstated) throws -> DatasetManifest {
     guard records.count <= DatasetManifest.maxImages else {
       throw DatasetError(
@@ -23,7 +23,7 @@ extension ImageLister {
     if hasCustomPatterns { manifest.layoutDescription = summaryLines.joined(separator: "\n") }
     let hasBoxes = manifest.entries.contains { if case .shapes = $0.mask { true } else { false } }
     if hasBoxes, let note = table?.boxNote { manifest.notes.append(note) }
-    // With patterns, the masks were recognized when they were separated from the images.
+    // With patterns, `recognizeMasks` has already found the masks. With only a table, the folder is searched now.
     let needsSearch = layout.recognizesMasks && layout.isTableOnly && !manifest.entries.hasMasks
     let masks = needsSearch ? try manifest.findMasks(in: finder.folder.url.path) : recognizedMasks
     masks.add(to: &manifest)
@@ -100,7 +100,7 @@ extension ImageLister {
       guard let mask = try finder.findScan(path, kind: .mask, location: location)?.pixels else {
         throw finder.folder.missingFileError(path, location: location)
       }
-      // If there is no file at the mask's path, a file with the same name is used, which can be the image.
+      // For a missing mask, the finder falls back to a file of the same name, which can be the image itself.
       guard mask != image else {
         throw error(in: "mask", of: record, expected: "a file other than the image").caused(by: .missingMask)
       }
@@ -124,7 +124,7 @@ extension ImageLister {
     throw error(expected: "left, top, right and bottom in pixels, such as `10 20 110 80`")
   }
 
-  /// Returns the cell or the part of the path from which a field comes or, without a field, the row or the path.
+  /// Returns, for errors, the table cell or path wildcard that supplied a field; without a field, the row or the path.
   private func location(of record: Record, field: String? = nil) -> String {
     if let table, let row = record.rows.first, layout.isTableOnly || field.map(hasCSVColumn) == true {
       return table.location(of: row, field: field)

@@ -23,7 +23,7 @@ extension ImageLister {
     return masks.paths
   }
 
-  /// Gives each image the masks that have the same values in the fields that both have.
+  /// Gives each image the masks that agree with it in all shared fields. Images whose masks conflict are left out.
   mutating func pair(masks files: [Record]) throws {
     let (masks, maskFields) = try joinMaskTable(to: files)
     let shared = layout.imageFields.filter(maskFields.contains)

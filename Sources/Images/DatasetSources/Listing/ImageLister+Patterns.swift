@@ -51,6 +51,7 @@ extension ImageLister {
 
     func record(for scan: Scan) -> Record {
       var values = found.matchesByPath[scan.path]?.values ?? [:]
+      // The `slice` of a series' first file does not apply to the whole volume.
       if case .series = scan.pixels { values["slice"] = nil }
       return Record(scan: scan, masks: scan.segmentations.map(\.pixels), values: values)
     }
@@ -67,7 +68,8 @@ extension ImageLister {
     return (scans.images + scans.unpairedSegmentations).filter { maskMatches[$0.path] != nil }.map(record)
   }
 
-  /// Returns what the files of one volume have in common. They may differ in `slice`, unless it is a join key.
+  /// Returns a key that is equal for all files of a volume: their fields, without `slice` unless it pairs masks or
+  /// rows.
   private func volumeGroupingKey(of match: Match) -> AnyHashable {
     let pairsSlices = layout.masks?.fields.contains("slice") == true && layout.imageFields.contains("slice")
     guard !pairsSlices, table?.joinKeys.contains("slice") != true else { return match }

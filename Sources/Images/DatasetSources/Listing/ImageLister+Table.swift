@@ -2,7 +2,7 @@ import Documents
 
 /// Joins the table to the images.
 extension ImageLister {
-  /// The rows of each of the `records`, and the lines whose files exist but are unusable.
+  /// The table rows of each of the `records`, and the line numbers of the rows whose files exist but are unusable.
   private typealias Matches = (rowsByRecord: [[CSVTable.Row]], unusableLines: Set<Int>)
 
   mutating func join(_ table: MetadataTable) throws {
@@ -24,7 +24,7 @@ extension ImageLister {
     }
   }
 
-  /// An image needs no row in a table of files if its path supplies every field that a row could.
+  /// Whether an image without a row is left out. It is kept if the table lists files and adds no field to its path's.
   private func needsRow(_ record: Record, in table: MetadataTable) -> Bool {
     table.join != .imageColumn || table.columns.keys.contains { $0 != "image" && record.values[$0] == nil }
   }

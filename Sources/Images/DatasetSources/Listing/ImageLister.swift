@@ -37,9 +37,10 @@ package struct ImageLister {
   let table: MetadataTable?
   var finder: TableFileFinder
   var records: [Record] = []
+  /// The masks that were found by their names and pixels, if the layout has no pattern for masks.
   var recognizedMasks = FoundMasks()
 
-  /// The notes and the unusable files that the steps have collected, in a manifest without entries.
+  /// The notes and the missing or unusable files found so far, in a manifest to which `manifest` adds the entries.
   var diagnostics = DatasetManifest()
 
   /// - Parameters:

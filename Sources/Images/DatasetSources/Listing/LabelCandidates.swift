@@ -12,7 +12,7 @@ package struct LabelCandidates {
     /// The layout in which the candidate is the label.
     let layout: DatasetLayout
 
-    /// Whether the user has to choose the candidate even if there is no other.
+    /// Whether the candidate is too doubtful to be chosen automatically, even if it is the only one.
     var needsConfirmation = false
   }
 

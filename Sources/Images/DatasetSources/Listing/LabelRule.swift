@@ -39,7 +39,7 @@ package enum LabelRule: Codable, Sendable, Equatable {
 
   var singleLabel: String? { if case .single(let label) = self { label } else { nil } }
 
-  /// Checks that some image has the label of `single`.
+  /// Checks that some image has the label that `single_label` selects. `location` is the dataset's path, for errors.
   func requireLabel(in entries: [ManifestEntry], location: String) throws {
     guard let singleLabel, !entries.contains(where: { $0.label == singleLabel }) else { return }
     let labels = Set(entries.flatMap { MultiLabel.labels(in: $0.rawLabel ?? "") }).sorted()

@@ -5,7 +5,7 @@ package enum MaskClass: String, Codable, Sendable, CaseIterable {
   /// The class is `marked` if the mask has any relevant pixel, and otherwise `empty`.
   case presence
 
-  /// The class is the only value that the mask has, or `empty`.
+  /// The class is the name of the single relevant value in the mask, or `empty` if it has none.
   case value
 
   static let field = FieldDefinition(

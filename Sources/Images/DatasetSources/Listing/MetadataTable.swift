@@ -49,7 +49,7 @@ struct MetadataTable {
     let listsFiles = fileFields.contains("image") && !shared.contains("image") && hasFileColumn(in: source)
     if shared.isEmpty || listsFiles { return }
     join = .fields(shared)
-    // A row can now apply to several images, so it cannot refer to a file or a box.
+    // When joined on fields, a row can apply to several images, so it cannot refer to a file or a box.
     columns = columns.filter { shared.contains($0.key) || !fileFields.contains($0.key) }
     rowsByKey = Dictionary(grouping: csv.rows) { key(values(of: $0)) }
   }
@@ -65,7 +65,7 @@ struct MetadataTable {
     for field in fields where columns[field] == nil && !source.ignoredFields.contains(field) {
       columns[field] = unboundColumn(named: field)
     }
-    // A column `phase` has the views, unless it has only the names of splits.
+    // A column `phase` contains views, such as cardiac phases, unless all its cells are names of splits.
     guard columns["view"] == nil, let phase = unboundColumn(named: "phase") else { return }
     let hasViews = csv.rows.isEmpty || csv.rows.contains { DatasetSplit(name: trimmed($0.cells[phase])) == nil }
     if hasViews { columns["view"] = phase }
@@ -106,7 +106,7 @@ struct MetadataTable {
     return "\(line): column \(quoted(csv.columns[index]))"
   }
 
-  /// The indices of the columns that are not bound to a field, except those that a merge has left without a name.
+  /// The indices of the columns that are not bound to a field, except those that were merged into `box` or `label`.
   var unusedColumns: [Int] {
     csv.columns.indices.filter { !columns.values.contains($0) && !csv.columns[$0].isEmpty }
   }

@@ -2,6 +2,7 @@ import Documents
 
 /// The rule that finds patients if the layout has no field `patient`: the field `patients`, or the option `--patients`.
 package enum PatientRule: Codable, Sendable, Equatable {
+  /// The user has set no rule, so patients come only from the layout or are inferred from the files.
   case unstated
 
   /// Each file is a separate patient.

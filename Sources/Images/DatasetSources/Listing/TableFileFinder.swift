@@ -12,7 +12,7 @@ struct TableFileFinder {
 
   let folder: DatasetFolder
 
-  /// The notes about files that are left out of DICOM series, once for each cell that refers to the series.
+  /// The notes about files that are left out of DICOM series. They repeat if several cells refer to one series.
   private(set) var seriesNotes: [ManifestNote] = []
 
   private var cachedIndex: ImageFileIndex?
@@ -26,7 +26,7 @@ struct TableFileFinder {
     cachedIndex = ImageFileIndex(paths, masks: FoundMasks())
   }
 
-  /// Finds the file, or the folder of the DICOM series, to which a cell refers; `nil` if it is missing.
+  /// Finds the file or DICOM folder to which a cell refers; `nil` if it is missing. Errors begin with `location`.
   mutating func findScan(_ path: String, kind: FileKind, location: String) throws -> Scan? {
     guard !path.isEmpty else { throw DatasetError(location, expected: "a path", found: "an empty cell") }
     if let series = try series(path, location: location) { return series }

@@ -29,7 +29,7 @@ struct TablePath {
     }
   }
 
-  /// The shorter paths that still include a folder, the longest first.
+  /// The paths that remain when leading folders are dropped, the longest first. The bare file name is not among them.
   var suffixes: [String] {
     let starts = components.indices.dropFirst(origin == .parentFolder ? 0 : 1).dropLast()
     return starts.map { components[$0...].joined(separator: "/") }

@@ -10,6 +10,7 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
   package enum Part: Equatable, Sendable {
     case literal(String)
     case field(String, constraint: String? = nil)
+    /// The wildcard `*`, whose match is not captured.
     case anything
 
     package var name: String? { if case .field(let name, _) = self { name } else { nil } }
@@ -78,7 +79,7 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
   /// The names of the fields, in the order of their first occurrence.
   package var fields: [String] { parts.compactMap(\.name).uniqued() }
 
-  /// The parts of each folder, and those of the name.
+  /// The parts split at slashes: an array per folder, then one for the file name.
   package var components: [[Part]] {
     let characters = parts.flatMap { part -> [Part] in
       guard case .literal(let text) = part else { return [part] }
@@ -153,7 +154,7 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
     return parts.dropLast(2) + [.literal(String(text.dropLast()))]
   }
 
-  /// - Parameter anything: the regular expression for `*`.
+  /// Compiles the pattern, with `anything` as the expression for `*`. The group `f0` captures `fields[0]`, and so on.
   private func expression(anything: String) -> NSRegularExpression? {
     let parts = partsWithoutExtension ?? parts
     let fields = fields
@@ -175,7 +176,7 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
     return try? NSRegularExpression(pattern: "\\A\(pieces.joined())\\z")
   }
 
-  /// Also removes the extension of a format that cannot be read, so that such a file matches and is reported.
+  /// Removes an image extension, even that of an unsupported format, so that such a file matches and is reported.
   private static func withoutExtension(_ path: String) -> String {
     let stem = String(ImageFileName(path).stem)
     return stem != path || ImageFileName.unsupportedFormatProblem(path) == nil
