@@ -30,7 +30,7 @@ extension DatasetLayout {
     if hasPartialSplitFolders || !images.contains(pattern) { images = [pattern] }
   }
 
-  /// Returns the part of a pattern for the outermost folders, and the names that it covers; `nil` without folders.
+  /// Returns the pattern part (split, literal, patient or label) for the outermost folders, and the names it matches.
   private static func outermostLevel(
     of paths: [Folders], below levels: [WildcardPattern.Part]
   ) -> (WildcardPattern.Part, Set<String>)? {

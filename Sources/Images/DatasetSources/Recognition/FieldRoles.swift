@@ -46,7 +46,7 @@ struct FieldRoles {
   /// Whether the patients are folders, or several levels of folders can be the class.
   var hasAmbiguousFolders: Bool { patient?.isInFolder == true || classCandidates.count { fields[$0].isInFolder } > 1 }
 
-  /// The index of the outermost folder field that can be the class, provided that all others are nested in it.
+  /// The index of the outermost folder field that can be the class, if all other such fields are nested in it.
   var classFolder: Int? {
     let folders = classCandidates.filter { fields[$0].isInFolder }
     guard let outer = folders.first, folders.allSatisfy({ fields[$0].determines(fields[outer]) }) else { return nil }

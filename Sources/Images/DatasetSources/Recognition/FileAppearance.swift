@@ -21,7 +21,7 @@ struct FileAppearance {
 
   private static let minRows = 32
 
-  /// A label map has few values, and most of its pixels equal their neighbors.
+  /// A label map (a mask with a value per region) has few values, and most of its pixels equal their neighbors.
   private static let maxLabels = 32
   private static let maxEdgePercent = 30
 

@@ -53,6 +53,7 @@ struct FolderSample {
     }
   }
 
+  /// Pairs masks whose file names match no image by the words that their paths share, such as a patient's folder.
   private mutating func pairByWords(_ masks: [Scan]) {
     let pairing = WordPairing(images: images.map(\.scan.name))
     for mask in masks {

@@ -10,7 +10,7 @@ struct FoundMasks {
 
   private(set) var masksByImage: [PixelSource: [Scan]] = [:]
 
-  /// The first paired mask of each group, for the note.
+  /// The first paired mask of each group of similarly named files, as examples for the note to the user.
   private var examples: [String] = []
 
   /// - Parameter masks: each with its image, if it has one.

@@ -32,19 +32,19 @@ struct JoinColumn {
     return bestColumn(in: table, betterThan: best, parts: parts, paths: paths)
   }
 
-  /// Returns the column of a table with the most matches, or `previous` if that has at least as many.
+  /// Returns the column whose cells match one of the `parts` of the paths most often, or `previous` if none beats it.
   private static func bestColumn(
     in table: CSVTable, betterThan previous: JoinColumn?, parts: [PathPart], paths: [String]
   ) -> JoinColumn? {
     var best = previous
-    let applies = pathsCovered(by: table.file, among: paths)
+    let isCovered = pathsCovered(by: table.file, among: paths)
     for column in table.columns.indices where !table.columns[column].isEmpty {
       let cells = Set(table.rows.map { Spelling.normalizedID(trimmed($0.cells[column])) })
       for part in parts {
         let minCount = best.map { $0.matchCount + 1 } ?? minMatches
         guard let matchCount = part.matchCount(with: cells, atLeast: minCount) else { continue }
-        let values = zip(part.values, applies).map { value, applies in
-          value.flatMap { applies && cells.contains(Spelling.normalizedID($0)) ? $0 : nil }
+        let values = zip(part.values, isCovered).map { value, isCovered in
+          value.flatMap { isCovered && cells.contains(Spelling.normalizedID($0)) ? $0 : nil }
         }
         let candidate = JoinColumn(table: table, column: column, values: values, matchCount: matchCount)
         if !candidate.classColumns.isEmpty { best = candidate }

@@ -7,6 +7,9 @@ struct MaskFinder {
   /// The words in the name of a folder.
   private typealias Words = [String]
 
+  /// The indices in `files` of similarly named files. It is never empty, and its first file represents it.
+  private typealias Group = [Int]
+
   /// What the files of a group have in common. Their paths differ only in the part that identifies an image.
   private struct GroupKey: Hashable {
     var folders: [Words]
@@ -35,8 +38,8 @@ struct MaskFinder {
     return finder.pair(finder.maskGroups(), classes: classes)
   }
 
-  /// Returns the indices of the files in each group of masks.
-  private func maskGroups() -> [[Int]] {
+  /// Returns the groups that consist of masks.
+  private func maskGroups() -> [Group] {
     let candidates = candidateGroups()
     let sampleSize = min(max(Self.totalSampleSize / max(candidates.count, 1), 1), Self.sampleSize)
     let sampled = candidates.map { (indices: $0, content: content(of: $0.evenSample(of: sampleSize))) }
@@ -51,10 +54,10 @@ struct MaskFinder {
     return withKeyword + paired.map(\.indices)
   }
 
-  /// Returns the indices of the files in each group whose paths could be those of masks, ordered by first file.
-  private func candidateGroups() -> [[Int]] {
+  /// Returns the groups whose paths could be those of masks, ordered by first file.
+  private func candidateGroups() -> [Group] {
     let keyCounts = Dictionary(grouping: paths, by: \.key).mapValues(\.count)
-    // The suffix that a name adds to another file's name: `tumor` for `7_tumor` and `7`, empty for `7_1`.
+    // The suffix that a name adds to another file's name: `tumor` for `7_tumor` and `7`, empty for `7_1`, else `nil`.
     let suffixes = paths.map { path -> String? in
       guard let shorter = path.keyPrefixes.first(where: { keyCounts[$0] != nil }) else { return nil }
       return path.key.dropFirst(shorter.count).last { !PathWords.isNumber($0) } ?? ""
@@ -77,7 +80,7 @@ struct MaskFinder {
     }
   }
 
-  /// The words of the folders in each path. Of a patient folder, only stop words such as `mask` remain.
+  /// The words of each path's folders. At a level with many names, presumably patients, only stop words remain.
   private var folderPatterns: [[Words]] {
     let patterns = paths.map(\.foldersWithoutIDs)
     var namesByParent: [[Words]: Set<Words>] = [:]
@@ -103,6 +106,7 @@ struct MaskFinder {
     return contents.max() ?? .image
   }
 
+  /// Whether most files of a group pair with other files, and a sampled partner is an image of the same aspect ratio.
   private func pairsWithImages(_ indices: [Int], _ pairing: MaskPairing) -> Bool {
     let pairs = indices.compactMap { mask in pairing.image(ofMask: mask).map { (mask: mask, image: $0) } }
     guard Double(pairs.count) >= Self.minPairedFraction * Double(indices.count) else { return false }
@@ -112,12 +116,12 @@ struct MaskFinder {
     }
   }
 
-  private func pairing(without masks: [[Int]]) -> MaskPairing {
+  private func pairing(without masks: [Group]) -> MaskPairing {
     let maskIndices = Set(masks.joined())
     return MaskPairing(paths, images: files.indices.lazy.filter { !maskIndices.contains($0) })
   }
 
-  private func pair(_ candidates: [[Int]], classes: [String]) -> FoundMasks {
+  private func pair(_ candidates: [Group], classes: [String]) -> FoundMasks {
     var found = FoundMasks()
     guard !candidates.isEmpty else { return found }
     let groups = removingClasses(classes, from: candidates)
@@ -134,8 +138,8 @@ struct MaskFinder {
     return found
   }
 
-  /// Removes the groups that are the only files in the folder of a class, and so must be its images.
-  private func removingClasses(_ classes: [String], from groups: [[Int]]) -> [[Int]] {
+  /// Removes the mask-like groups in class folders that have no other files, since they must be the class's images.
+  private func removingClasses(_ classes: [String], from groups: [Group]) -> [Group] {
     let folders = files.map { $0.name.parentFolder.split(separator: "/").map(String.init) }
     let maskIndices = Set(groups.joined())
     let imageFolders = files.indices.filter { !maskIndices.contains($0) }.flatMap { folders[$0] }

@@ -9,7 +9,7 @@ struct MaskPairing {
 
   private let paths: [PathWords]
 
-  /// The images by key and folder. The key alone is too coarse if thousands of patients have files of the same name.
+  /// The images by `PathWords.key` and folder. The key alone is slow if thousands of patients share a file name.
   private var images: [KeyInFolder: [Int]] = [:]
 
   private var imageFolders: Set<[String]> = []

@@ -58,7 +58,7 @@ struct PathTemplate {
 
   /// - Parameters:
   ///   - paths: at least one path, all with the same number of folders. A final `*` stands for the files of a series.
-  ///   - known: fields that are used wherever the paths have their values.
+  ///   - known: fields found earlier, such as a table's join key. They are reused wherever the paths have their values.
   init(_ paths: [String], known: [Field] = []) {
     fields = known
     let names = paths.map(ImageFileName.init)

@@ -7,7 +7,7 @@ package struct PatternProposal {
 
   package fileprivate(set) var layout: DatasetLayout
 
-  /// Whether a field or a column is clearly the class.
+  /// Whether a path field or a table column was clearly identified as the class label.
   package let hasClass: Bool
 
   /// Whether the paths have folders that are, or may be, something other than the classes.
@@ -41,7 +41,7 @@ package struct PatternProposer {
     joinColumn = template.parts.contains(.field(Self.joinField)) ? column : nil
   }
 
-  /// A table of masks has precedence over words that their names share with those of images, perhaps by chance.
+  /// The proposed layout. Pairing masks by a table takes precedence over pairing by names, which may match by chance.
   package var proposal: PatternProposal { withMaskTable() ?? withMaskPattern() }
 
   /// Returns a proposal in which a table pairs the masks of one folder with the images; `nil` if no table lists both.

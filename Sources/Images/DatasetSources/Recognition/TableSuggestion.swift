@@ -24,7 +24,7 @@ package struct TableSuggestion {
     return !name.lastPathComponent.hasPrefix(".") && ["csv", "tab", "tsv"].contains(name.pathExtension.lowercased())
   }
 
-  /// Returns `columns` for a table with common names for images and labels, without looking for its files; else `nil`.
+  /// Returns the setting `columns` from headers such as `filename` and `class`, or `nil`. It looks for no image files.
   package static func commonColumns(in path: String) -> [String: String]? {
     guard var table = try? CSVTable.read(path) else { return nil }
     table.mergeBoxColumns()
@@ -69,8 +69,8 @@ package struct TableSuggestion {
   /// Adds a column such as `mask_filename` if the table has no other masks, and all its sampled cells refer to files.
   private mutating func addingMaskColumn(to columns: [String: String]) -> [String: String] {
     guard !header.contains(where: { ["mask", "box"].contains($0.lowercased()) }) else { return columns }
-    for (index, name) in header.enumerated() where name.lowercased().contains("mask") && !columns.values.contains(name)
-    {
+    for (index, name) in header.enumerated() where name.lowercased().contains("mask") {
+      if columns.values.contains(name) { continue }
       let cellCount = sample(ofColumn: index).count
       guard cellCount > 1, fileCount(inColumn: index, kind: .mask) == cellCount else { continue }
       return columns.merging(["mask": name]) { $1 }
