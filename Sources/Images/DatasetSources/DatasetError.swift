@@ -9,8 +9,8 @@ package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible,
 
   package let problem: String
 
-  /// The reason why one image cannot be used; `nil` if the problem concerns the whole dataset. After an error
-  /// with a defect, reading continues, and the image is added to the `UnusableFiles`.
+  /// The reason why one image cannot be used; `nil` if the problem concerns the whole dataset. If it is set,
+  /// reading continues after the error, and the image is recorded as an `UnusableFile`.
   package private(set) var defect: FileDefect?
 
   /// Whether the problem is that the layout yields no labels, so that another layout may still fit the files.
@@ -59,7 +59,7 @@ package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible,
       }
   }
 
-  /// Returns a copy of the error that concerns only one image, which can therefore be skipped.
+  /// Returns the error with `defect` set, which marks it as affecting only one image, so that the image can be skipped.
   package func caused(by defect: FileDefect) -> DatasetError {
     var error = self
     error.defect = defect

@@ -36,7 +36,7 @@ struct DatasetFolder {
     return "the link \(quoted(file.lastPathComponent)) leads to \(quoted(target)), which does not exist"
   }
 
-  /// Returns a file as `file` does, or `nil` if it does not exist.
+  /// Returns the URL for a path like `file(_:location:)`, but `nil` instead of an error if the file does not exist.
   func existingFile(_ path: String, location: String) throws -> URL? {
     let relativePath = relativePath(path)
     let isAbsolute = relativePath.hasPrefix("/")

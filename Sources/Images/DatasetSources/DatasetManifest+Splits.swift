@@ -75,7 +75,7 @@ extension DatasetManifest {
       else { continue }
       let original = "\(entry.label)/\(name[..<suffix.range.lowerBound])"
       splits[original, default: []].insert(entry.split)
-      // Images that have the same original file count as one patient.
+      // Treating the copies of an original as one patient keeps them in the same random split.
       if entry.split == nil { entries[index].patient = .unknown(file: original) }
     }
     let count = splits.values.count { $0.count > 1 }

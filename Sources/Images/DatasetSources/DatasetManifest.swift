@@ -25,7 +25,8 @@ package struct DatasetManifest {
   /// The images that the table lists, but that do not exist.
   package var missingFiles: [UnusableFile] = []
 
-  /// Lines for the user about the patterns, the values of their fields and the annotation formats; `nil` without any.
+  /// A summary for the user of the path patterns, the values they match and the annotation formats; `nil` if none
+  /// apply.
   package var layoutDescription: String?
 
   /// The distinct texts in the label column, also of images that are left out; empty without a label column.

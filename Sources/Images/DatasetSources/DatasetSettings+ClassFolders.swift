@@ -1,7 +1,7 @@
 import Documents
 import Images
 
-/// Checks of folders that would silently become wrong classes.
+/// Heuristics that detect folders which would be mistaken for classes, such as folders of patients or of masks.
 extension DatasetSettings {
   /// - Throws: `DatasetError` if the folders of the classes seem to be something else.
   package func checkClassFolders(_ manifest: DatasetManifest) throws {
@@ -18,6 +18,7 @@ extension DatasetSettings {
       let advice = "Describe the paths in `images` or, if these folders are the classes, list them in `classes`"
       throw DatasetError(layout.root, "\(problem). \(advice)", lacksClasses: true)
     }
+    // A series is named after its folder, so this finds the class folders that directly contain one DICOM series.
     let series = entries.filter { $0.pixels.isVolume && $0.name.split(separator: "/").last == $0.label[...] }
     guard let name = series.map(\.name).min() else { return }
     // If every folder is a series, the folders may be patients, and a table may have the labels.
@@ -55,12 +56,13 @@ extension DatasetSettings {
   static func notes(onClassFoldersOf entries: [ManifestEntry]) -> [ManifestNote] {
     let subfolders = subfolders(of: entries)
     let names = Set(entries.map(\.label)).sorted()
-    let inner = names.map { subfolders[$0] ?? [] }
-    let common = inner.reduce(inner.first ?? []) { $0.intersection($1) }.filter { DatasetSplit(name: $0) == nil }
+    let subfoldersByClass = names.map { subfolders[$0] ?? [] }
+    let shared = subfoldersByClass.reduce(subfoldersByClass.first ?? []) { $0.intersection($1) }
+    let common = shared.filter { DatasetSplit(name: $0) == nil }
     guard names.count > 1, common.count > 1 else { return [] }
-    let examples = [names, common.sorted()].map { $0.prefix(2).map(quoted).list("and") }
-    let text = "The classes are the outer folders, such as \(examples[0]), although they contain the same folders"
-    return ["\(text), \(examples[1])."]
+    let outer = names.prefix(2).map(quoted).list("and")
+    let inner = common.sorted().prefix(2).map(quoted).list("and")
+    return ["The classes are the outer folders, such as \(outer), although they contain the same folders, \(inner)."]
   }
 
   /// Returns the names of the direct subfolders of each class folder.

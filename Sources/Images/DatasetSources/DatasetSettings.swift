@@ -51,7 +51,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// `full` for files of 8 bits, else percentiles 0.5 and 99.5.
   package var intensities: IntensityScaling?
 
-  /// The window of all CT files (see `ImageFormat.ctWindow`); `nil` until the images are known.
+  /// The intensity window of all CT files (see `ImageFormat.ctWindow`); `nil` until the images have been read.
   package var ctWindow: DisplayWindow?
 
   /// The colors of the prepared images; `nil` for RGB if any image has three channels, else gray.
@@ -60,7 +60,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The fractions of the splits that the files do not define; `nil` for the default, and if `folds` is set.
   package var splitFractions: SplitFractions?
 
-  /// The folds of a cross-validation, in which each model is tested on another one; `nil` for one test set.
+  /// The folds of a cross-validation, each of which is the test set of one model; `nil` for a single test set.
   package var folds: Folds?
 
   package var patients = PatientRule.unstated
@@ -73,7 +73,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The columns that are not reported as shortcuts, even if they correlate with the class: the field `not_shortcuts`.
   package var dismissedColumns: [String] = []
 
-  /// Whether `UnusableFiles` are left out: the option `--skip-damaged`.
+  /// Whether images that cannot be used are skipped instead of causing an error: the option `--skip-damaged`.
   package var skipsDamagedFiles = false
 
   package init(source: DatasetSource) {
@@ -111,6 +111,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   }
 }
 
+/// The slices of each volume that become images of the dataset.
 package enum SliceSelection: String, Codable, Sendable, CaseIterable {
   case all
 

@@ -8,6 +8,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
   /// A NumPy archive, and the names of its arrays if they differ from the default names.
   case archive(path: String, names: ArrayNames)
 
+  /// Separate `.npy` files, with the path of each array.
   case arrays(ArrayNames)
 
   /// The layout of the files; `nil` for arrays.

@@ -9,9 +9,8 @@ package struct FileTree {
   /// network drives keep thumbnails, old versions and deleted files.
   private static let ignoredFolders = [
     "heatsweep-audit-", "heatsweep-data-", "heatsweep-explain", "heatsweep-images-", "heatsweep-masks-",
-    "heatsweep-output",
-    "heatsweep-shortcuts-", "__macosx", "@eadir", "@recently-snapshot", "@recycle", "#recycle", "#snapshot",
-    "$recycle.bin", "lost+found", "system volume information",
+    "heatsweep-output", "heatsweep-shortcuts-", "__macosx", "@eadir", "@recently-snapshot", "@recycle", "#recycle",
+    "#snapshot", "$recycle.bin", "lost+found", "system volume information",
   ]
 
   /// Relative paths, sorted by folder and name. Linked folders are searched, but hidden and ignored ones are not.

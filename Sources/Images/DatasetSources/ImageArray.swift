@@ -52,6 +52,6 @@ package final class ImageArray: Sendable, Hashable {
 }
 
 extension NumPyArray {
-  /// A description of the contents, for errors.
+  /// The shape of a numeric array, or the word "strings", for errors.
   package var contents: String { isString ? "strings" : "the shape \(ImageArray.description(of: shape))" }
 }

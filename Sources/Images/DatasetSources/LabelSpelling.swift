@@ -8,7 +8,7 @@ package struct LabelSpelling: Codable, Sendable, Equatable {
     /// The label stands for a missing value.
     case missing
 
-    /// The field `classes` does not list it.
+    /// The study file's `classes` does not list the label, so its images are left out.
     case unlisted
   }
 
@@ -41,7 +41,7 @@ package struct LabelSpelling: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns warnings about labels that other datasets use differently, each with the setting that overrides it.
+  /// Returns warnings about ambiguous labels (-1, empty, `unknown`), each with the setting that changes their meaning.
   package static func warnings(among spellings: [LabelSpelling]) -> [String] {
     let classes = spellings.filter { $0.fate == .className($0.text) }.map(\.text)
     let missing = spellings.filter { $0.fate == .missing }.map(\.text)

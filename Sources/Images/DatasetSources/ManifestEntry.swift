@@ -6,7 +6,7 @@ package struct ManifestEntry {
   package var pixels: PixelSource
   package var mask: MaskSource?
 
-  /// The slice of a volume; `nil` to select slices by the settings.
+  /// The index of the slice to read from a volume; `nil` to select slices by `DatasetSettings.slices`.
   package var slice: Int?
 
   package var label: String
@@ -17,6 +17,7 @@ package struct ManifestEntry {
   /// The split of the image; `nil` to assign it randomly.
   package var split: DatasetSplit?
 
+  /// The subgroup for metrics such as worst-group accuracy; `nil` if the dataset defines none.
   package var group: String?
 
   /// The view or cardiac phase of the image; `nil` if it is unknown.
@@ -34,6 +35,7 @@ package struct ManifestEntry {
   /// The file, line or entry that lists the image, for errors.
   package var location: String
 
+  /// The name in reports: the path of the file or DICOM folder, or an array entry such as `images[5]`.
   package var name: String
 
   /// The path of the file, or of the first file of a series, relative to the root of the dataset.

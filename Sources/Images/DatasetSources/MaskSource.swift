@@ -6,13 +6,15 @@ package enum MaskSource: Hashable {
   /// Several files, each with one of the objects in an image. Each pixel gets its highest value in these files.
   case files([PixelSource])
 
+  /// Annotated objects, which are rasterized when the mask is read.
   case shapes([MaskShape])
 
   /// A mask that is known to be unusable before it is read, such as a missing file that a table lists. The error has a
   /// `defect`, and is thrown only if the mask is read.
   case unusable(DatasetError)
 
-  /// Combines the mask files of an image, and fails if there are none. Mixing volumes and 2D images gives `unusable`.
+  /// Combines an image's mask files; `nil` if there are none. Mixing 2D and 3D gives `unusable`, an error at
+  /// `location`.
   init?(_ files: [PixelSource], of image: PixelSource, location: String) {
     guard let first = files.first else { return nil }
     guard let other = files.first(where: { !$0.canBeMask(of: image) }) else {

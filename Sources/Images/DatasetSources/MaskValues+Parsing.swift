@@ -45,7 +45,7 @@ extension MaskValues {
 
 /// Parses the lists of mask values in a study file. They can contain names, each of which gets an unused value.
 private struct MaskValueParser {
-  /// Whether masks are drawn from annotations. The lists then contain only categories, even `1`.
+  /// Whether masks are drawn from annotations. Every item of a list is then a category name, even a number such as `1`.
   private let hasAnnotations: Bool
 
   /// Whether the masks are files in a folder, whose colors can have names.

@@ -23,10 +23,10 @@ package struct MaskValues: Codable, Sendable, Equatable {
   /// The names that stand for mask values in the study file or the annotations.
   package var labels: [MaskLabel] = []
 
-  /// The color of each name in RGB masks, such as `#ff0000`; `nil` until the masks of images are known.
+  /// The color of each name in RGB masks, such as `#ff0000`; `nil` unless a `labelmap.txt` has been read.
   package var colors: [String: String]?
 
-  /// The value with which `DatasetSettings.irrelevantBoxes` are drawn; `nil` until the masks of images are known.
+  /// The mask value of `DatasetSettings.irrelevantBoxes`; `nil` without boxes, or before `assignMasks(in:)` chooses it.
   package var ignoredValue: UInt8?
 
   /// Whether mask values are weights, as in eye-gaze maps: the field `soft_masks`. `nil` to infer it from the masks.

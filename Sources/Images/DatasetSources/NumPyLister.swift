@@ -46,7 +46,7 @@ enum NumPyLister {
     }
   }
 
-  /// - Parameter namePrefix: the first part of the names of the images. The second is the index, as in `images[5]`.
+  /// - Parameter namePrefix: the text before the index in each image's name, such as `images` in `images[5]`.
   private static func entries(
     of names: ArrayNames, namePrefix: String, load array: (String) throws -> NumPyArray
   ) throws -> [ManifestEntry] {

@@ -12,9 +12,10 @@ package enum Outline: Hashable, Sendable {
   /// The parts of an object, each enclosed by a polygon.
   case polygons([[Point]])
 
+  /// A run-length encoded binary mask.
   case runs(RunLengths)
 
-  /// Returns the corners of a polygon, from its coordinates x1, y1, x2, y2, ...
+  /// Returns the corners of a polygon, from its coordinates x1, y1, x2, y2, ... Errors begin with `location`.
   static func points(_ coordinates: [Double], location: String) throws -> [Point] {
     guard coordinates.count.isMultiple(of: 2) else {
       throw DatasetError(location, expected: "pairs of x and y", found: "\(coordinates.count) numbers")

@@ -2,7 +2,7 @@
 package enum Patient: Hashable {
   case named(String)
 
-  /// An inferred group: copies of an image, or DICOM files with the same patient ID (see `RelatedImages`).
+  /// An inferred patient: duplicates of an image, or DICOM files with the same patient ID (see `RelatedImages`).
   case related(String)
 
   /// The unknown patient of a file, or of an entry of an array. All slices of a file belong to one patient.

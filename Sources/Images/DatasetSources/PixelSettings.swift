@@ -60,7 +60,7 @@ package struct PixelSize: Codable, Sendable, Hashable, CustomStringConvertible {
   package var transposed: PixelSize { PixelSize(rows: columns, columns: rows) }
 }
 
-/// A window that is cropped from images. Pixels outside an image are black.
+/// A rectangle that is cropped from images. Pixels outside an image are black.
 package struct Crop: Codable, Sendable, Equatable {
   package enum Center: String, Codable, Sendable, CaseIterable {
     /// The bounding box of the relevant region, over all slices of a volume. Test images then need a mask too.
@@ -130,6 +130,7 @@ package enum IntensityScaling: Codable, Sendable, Equatable {
     return bounds
   }
 
+  /// The reason why decoded bounds are invalid; `nil` if they are valid.
   var rejectionReason: String? {
     func error(_ low: Double, _ high: Double, in range: ClosedRange<Double>) -> String? {
       range.error(for: low, of: "intensities") ?? (low...range.upperBound).error(for: high, of: "intensities")

@@ -35,7 +35,7 @@ package struct Scans {
     self.init(Scan.files(among: paths, in: folder))
   }
 
-  /// - Parameter groupIDs: a value for each path. Files with different values are never in the same volume.
+  /// - Parameter groupIDs: a key for each path, such as its pattern's fields. Files of one volume have equal keys.
   init(_ allFiles: [Scan], groupIDs: [String: AnyHashable] = [:]) {
     // `DICOMDIR` is the index of a DICOM medium.
     let imageFiles = allFiles.filter { NSString(string: $0.path).lastPathComponent != "DICOMDIR" }

@@ -14,7 +14,7 @@ package enum Spelling {
   package static func normalizedValue(_ text: String) -> String? {
     let content = trimmed(text).lowercased()
     guard !missingValues.contains(content) else { return nil }
-    // Separators are kept only between digits, as in the codes `1_12` and `11_2`.
+    // Spaces and underscores are dropped, except between digits, so that the codes `1_12` and `11_2` stay distinct.
     let words = withoutZeroPadding(content).split { $0 == " " || $0 == "_" }
     let joined = words.reduce("") { text, word in
       text + (text.last?.isNumber == true && word.first?.isNumber == true ? " " : "") + word
@@ -28,28 +28,31 @@ package enum Spelling {
     return missingValues.contains(content) || missingPatients.contains(content) ? nil : withoutZeroPadding(content)
   }
 
-  /// Returns the form in which join keys are compared. Tables drop leading zeros, and add folders and extensions.
+  /// Returns the form in which IDs in paths and in table cells are compared: `007`, `7.0` and `scans/7.png` give `7`.
   static func normalizedID(_ value: String) -> String {
     var text = value[...]
     if text.contains("."), ImageFileName(value).fileExtension != nil {
       text = ImageFileName(value).stem.split { $0 == "/" || $0 == "\\" }.last ?? ""
     }
     if let number = UInt(text.hasSuffix(".0") ? text.dropLast(2) : text) { return "\(number)" }
+    // Names of splits are unified too, so that the folder `val` matches the cell `validation`.
     return DatasetSplit(name: value)?.rawValue ?? String(text)
   }
 
   /// Removes leading zeros and a trailing `.0` from the number at the end of a text. Other decimals are kept, since
   /// `2.1`, `2.10` and `2.01` may be different versions or codes.
   private static func withoutZeroPadding(_ text: String) -> String {
-    var rest = text[...]
-    if let point = text.lastIndex(of: "."), text[point...].dropFirst().allSatisfy({ $0 == "0" }),
-      text[..<point].last?.isNumber == true
-    {
-      rest = text[..<point]
-    }
+    let rest = text.dropLast(zeroFractionLength(of: text))
     let digits = rest.suffix(rest.reversed().prefix(while: \.isNumber).count)
     let prefix = rest.dropLast(digits.count)
+    // Digits after a point or a comma are decimals, whose zeros matter. The last digit stays, so that `00` gives `0`.
     guard let lastDigit = digits.last, prefix.last != ".", prefix.last != "," else { return text }
     return "\(prefix)\(digits.dropLast().drop { $0 == "0" })\(lastDigit)"
+  }
+
+  /// Returns the length of a suffix such as `.0` or `.00` that follows a digit; 0 if there is none.
+  private static func zeroFractionLength(of text: String) -> Int {
+    guard let point = text.lastIndex(of: "."), text[..<point].last?.isNumber == true else { return 0 }
+    return text[point...].dropFirst().allSatisfy { $0 == "0" } ? text[point...].count : 0
   }
 }

@@ -5,7 +5,7 @@ package struct SplitFractions: Codable, Sendable, Equatable {
   package var training: Double
   package var validation: Double
 
-  /// The fraction of the images that are tested; `nil` if the dataset defines the test set.
+  /// The fraction of images in the test set; `nil` if the dataset defines the test set.
   package var test: Double?
 
   package init(training: Double, validation: Double, test: Double?) {

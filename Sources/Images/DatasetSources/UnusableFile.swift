@@ -35,7 +35,9 @@ package enum FileDefect: String, Codable, Sendable, CaseIterable {
   case damagedMask
   case unsupportedMask
   case invalidMaskValues
+  /// The mask and its image differ in size.
   case maskSize
+  /// The mask and its volume differ in their position or orientation in scanner coordinates.
   case maskPosition
 
   /// The file is incompatible with the files on which the model was trained.

@@ -100,7 +100,7 @@ struct VolumeAssembler {
     }
   }
 
-  /// Returns the files at one position in the order of their instance numbers, without copies.
+  /// Returns the files at one slice position in the order of their DICOM instance numbers, without duplicate files.
   private static func distinctFiles(_ slices: [Slice]) -> [Scans.File] {
     let sorted = slices.sorted { ($0.header.instanceNumber, $0.file.index) < ($1.header.instanceNumber, $1.file.index) }
     var distinct: [Slice] = []
