@@ -7,7 +7,7 @@ extension ArmSetting {
   /// All settings of arms. A study file may set them for the study, an experiment or an arm. Optional features have
   /// a value that switches them off, such as `none`, so that an arm can override an inherited value.
   ///
-  /// This is their order in the manual, in tables, and in the names of swept arms.
+  /// This is their order in the manual, in tables, and in the names of the arms that a grid search generates.
   package static let all = modelSettings + lossSettings + optimizationSettings + searchSettings
 
   static let forGradientDescent = all.filter(\.requiresGradientDescent)
@@ -86,7 +86,7 @@ extension ArmSetting {
     ArmSetting(
       mitigationName, \.mitigations,
       """
-      The method against shortcuts: `none` (default), [`recommended`](mitigations.md), the name of a \
+      The method against shortcut learning: `none` (default), [`recommended`](mitigations.md), the name of a \
       [type](reference-mitigations.md), the fields below, or a list of these, which are applied together.
       """,
       columns: MitigationSettings.columns, checkedBy: { _ = try RequestedMitigation.list($0) }),
@@ -104,8 +104,8 @@ extension ArmSetting {
       "last_layer_init", \.lastLayerInit, title: "last-layer initialization", requiresGradientDescent: true,
       """
       The initial weights of the layer that computes the logits: `near_zero`, or `uniform` as in PyTorch. The default \
-      is `uniform` with formulas and the losses `contrastive`, `energy`, `l1` and `dice`, and otherwise `near_zero`. \
-      Set it for the whole study, so that arms differ only in their losses.
+      is `uniform` with user-defined losses (`formula`) and the losses `contrastive`, `energy`, `l1` and `dice`, and \
+      otherwise `near_zero`. Set it for the whole study, so that arms differ only in their losses.
       """),
     .choice(
       "batch_norm", \.batchNorm,
@@ -169,8 +169,8 @@ extension ArmSetting {
     ArmSetting(
       "patience", \.patience, requiresGradientDescent: true,
       """
-      Ends the training after this number of epochs without a higher accuracy, as for `keep`; `none` by default. \
-      `lr_schedule` still refers to all `epochs`.
+      Ends the training after this number of epochs without a higher validation accuracy (the one that `keep: best` \
+      maximizes); `none` by default. `lr_schedule` still spans all `epochs`.
       """,
       columns: [.number("patience") { Double($0.patience ?? 0) }],
       numericSettings: [
@@ -183,11 +183,12 @@ extension ArmSetting {
       "keep", \.keep, title: "tested epoch", requiresGradientDescent: true,
       """
       The epoch whose weights are tested and saved: `last` (default), or `best`, the one with the highest accuracy on \
-      validation images. With masks, this is the robust accuracy.
+      validation images. With masks, this is the robust accuracy: the accuracy after the irrelevant region of each \
+      image is replaced with that of an image from the most misleading class.
       """),
     .hyperparameter(
       "batch_size", \.batchSize, in: StudyLimits.batchSize,
-      "Images per step. The default depends on the weights and on the number of images."),
+      "Images per optimizer step. The default depends on the weights and on the number of images."),
     ArmSetting(
       "refit", \.refit, title: "learns from validation images",
       """
@@ -202,10 +203,10 @@ extension ArmSetting {
     .choice(
       "sampler", \.sampler,
       """
-      The way in which trials get their values from [ranges and choices](searching.md): `random` (default), `sobol` \
+      The way in which trials sample their hyperparameters from [ranges and choices](searching.md): `random` (default), `sobol` \
       (evenly spaced), or `bayesian` (learns from finished trials).
       """, hashedValue: { $0.isAdaptive }),
     .choice(
-      "pruner", \.pruner, "`asha` [stops underperforming trials](searching.md#pruning) early; `none` by default."),
+      "pruner", \.pruner, "`asha` (successive halving) [stops underperforming trials](searching.md#pruning) early; `none` by default."),
   ]
 }

@@ -100,20 +100,21 @@ extension StudyDraft {
     let recommended = YAMLEntry.item(["name": "recommended", "mitigation": "recommended"])
     let loss = YAMLEntry.item(["name": "heatmap_loss", "mitigation": "cam_variance"])
     let exchange = YAMLEntry.item(["name": "exchange", "mitigation": "background_exchange"])
+    let meaning = YAMLEntry.comment("`background_exchange` trains on objects pasted into other images’ backgrounds.")
     if needsBackgroundCheck {
-      return [
-        recommended, loss, .comment(exchangeReason), screening.needsBackgroundExchange ? exchange : .disabled(exchange),
-      ]
+      let exchangeArm = screening.needsBackgroundExchange ? exchange : .disabled(exchange)
+      return [recommended, loss, meaning, .comment(exchangeReason), exchangeArm]
     }
-    // For a network that is trained as a whole, and for artifacts, `recommended` is background exchange.
+    // If all layers are trained, or if masks mark artifacts, `recommended` already means background exchange.
     guard canFindObjects else { return [hasMasks ? recommended : .disabled(recommended)] }
     let benefit = "Classifies the objects that the attention finds, and penalizes the heatmap’s variance elsewhere:"
     let objection = "Left out for gray images, since the network’s attention has found nothing useful in X-rays:"
     let cost = "These use the same regions, but send the images through the network again, which is slow:"
     let lossArm: [YAMLEntry] = usesAttention ? [.comment(benefit), loss] : [.comment(objection), .disabled(loss)]
-    return lossArm + [.comment(cost), .disabled(recommended), .disabled(exchange)]
+    return lossArm + [meaning, .comment(cost), .disabled(recommended), .disabled(exchange)]
   }
 
+  /// The comment that says why the arm with background exchange is enabled or commented out.
   private var exchangeReason: String {
     switch screening {
     case .done(backgroundPredictsClass: true, _): "The area outside the masks predicts the class:"
@@ -146,7 +147,7 @@ extension StudyDraft {
   }
 
   private func source(of dataset: DatasetSettings) -> [YAMLEntry] {
-    // The scan of a folder always finds a layout.
+    // The scan of a folder always finds a `DatasetLayout`: the path patterns or the table that list the images.
     guard let layout = dataset.source.layout else { return [] }
     var fields = layout.fields(path: directory.abbreviating)
     if !layout.isFolder, !layout.images.isEmpty {

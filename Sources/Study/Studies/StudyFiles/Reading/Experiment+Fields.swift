@@ -14,7 +14,7 @@ extension Experiment {
     Setting(
       "images",
       """
-      For a `scenario`, the number of images in each split, a multiple of the number of classes, such as \
+      For a `scenario` (demo dataset), the number of images in each split, a multiple of the number of classes, such as \
       `{training: 1200, validation: 100, test: 300}`. All three numbers are required.
       """
     ) { $0.images = try ImageCounts($1) },
@@ -29,7 +29,7 @@ extension Experiment {
       "min_selection_accuracy",
       """
       Models with a lower accuracy on validation images are excluded from comparisons; none by default. With masks, \
-      this is the robust accuracy.
+      this is the robust accuracy, for which irrelevant regions are replaced with those of a misleading class.
       """
     ) { $0.minSelectionAccuracy = try $1.number(in: StudyLimits.fraction) },
     Setting(
@@ -44,11 +44,12 @@ extension Experiment {
       """
       `methods` is a list of [attribution methods](reference-metrics.md#attribution-methods), or `all`; `hirescam` and \
       `gradcam` by default. `slow_method_images` is the number of test images per class for `integrated_gradients`, \
-      `occlusion`, deletion and insertion. `robustness: false` skips the tests with changed regions; a search then \
-      maximizes the clean accuracy. `variants: false` skips the tests with a scenario's marker removed, added or \
-      swapped. For two classes, `sensitivity: 0.9` sets the [threshold](testing.md#probabilities-and-the-threshold) \
-      for this sensitivity instead of the best balanced accuracy. `swap_test` is `auto`, which runs the \
-      [swap test](swap-test.md) on photographs, `always` or `never`.
+      `occlusion`, deletion and insertion. `robustness: false` skips the tests that edit irrelevant regions; a \
+      search then maximizes the accuracy on unedited images. `variants: false` skips the tests with a demo dataset's \
+      shortcut removed, added or swapped. For two classes, `sensitivity: 0.9` sets the \
+      [threshold](testing.md#probabilities-and-the-threshold) for this sensitivity instead of the best balanced \
+      accuracy. `swap_test` is `auto`, which runs the [background swap test](swap-test.md) on photographs, `always` or \
+      `never`.
       """
     ) { $0.evaluation = try EvaluationPlan($1) },
   ]
@@ -103,7 +104,7 @@ extension Experiment {
 
   /// - Parameters:
   ///   - study: the fields of the study, which the experiment inherits.
-  ///   - context: `nil` to read no other files.
+  ///   - context: the access to images and weights; `nil` to parse the study file without reading them.
   init(_ field: DocumentField, in study: DocumentFields, seed: UInt64, context: StudyFile.Context?) throws {
     try self.init(withoutArms: field, in: study, seed: seed, context: context)
     let armFields = try ArmFields.all(of: Self.ownFields(of: field).inheriting(study))
@@ -157,7 +158,7 @@ extension Experiment {
     }
   }
 
-  /// Enables `refit` unless it is set, but only if it suits all arms, so that they learn from the same images.
+  /// Enables `refit` in the arms that omit the field, if all arms support it, so that they learn from the same images.
   private mutating func enableRefitByDefault(_ armFields: [ArmFields]) {
     guard alternatives.allSatisfy({ $0.refitError(on: source) == nil }) else { return }
     for index in arms.indices where armFields[index].fields["refit"] == nil {

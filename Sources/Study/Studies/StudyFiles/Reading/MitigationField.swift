@@ -5,7 +5,7 @@ import Mitigations
 extension MitigationSettings {
   /// Reads a mapping with the fields of a mitigation.
   init(_ field: DocumentField) throws {
-    // The formula is read first, since the rest of a formula without quotes looks like an unknown field.
+    // The formula is read first, since YAML splits an unquoted one at commas into what look like unknown fields.
     let formula = try MitigationKind.formula(in: field)
     let fields = try field.fields(known: Self.fields.names)
     let type = try formula ?? fields.required("type").choice(MitigationKind.self)
@@ -44,7 +44,7 @@ extension MitigationSettings {
       Field.mask.rawValue,
       """
       `inside` (default) is the image's own mask, and `object` the same without the background, for masks that mark an \
-      artifact. Controls are `permuted` (the mask's cells in random order), `other_image` (another image's mask), \
+      artifact. Controls are `permuted` (the mask's values in random order), `other_image` (another image's mask), \
       `whole` (the whole image), `shifted` (by half the image) and `half` (covers half of the irrelevant region).
       """
     ) { $0.mask = try $1.choice(MaskKind.self) },
@@ -102,7 +102,7 @@ extension MitigationSettings {
         "compares the maps of all classes"
       case (.method, _), (.targetLayers, _), (.targetClass, _):
         kind.usesActivationMaps ? nil : "uses no class activation map"
-      // User-defined mitigations, from formulas or the Swift library, have no such options.
+      // Mitigations that users define, by a loss formula or in Swift code, have no `fill` or `scale`.
       case (.fill, .imageEdit(defaultFill: nil)), (.scale, .mapFunction):
         "is not built in"
       case (.fill, _):
