@@ -203,10 +203,11 @@ extension ArmSetting {
     .choice(
       "sampler", \.sampler,
       """
-      The way in which trials sample their hyperparameters from [ranges and choices](searching.md): `random` (default), `sobol` \
-      (evenly spaced), or `bayesian` (learns from finished trials).
+      The way in which trials sample their hyperparameters from [ranges and choices](searching.md): `random` \
+      (default), `sobol` (evenly spaced), or `bayesian` (learns from finished trials).
       """, hashedValue: { $0.isAdaptive }),
     .choice(
-      "pruner", \.pruner, "`asha` (successive halving) [stops underperforming trials](searching.md#pruning) early; `none` by default."),
+      "pruner", \.pruner,
+      "`asha` (successive halving) [stops underperforming trials](searching.md#pruning) early; `none` by default."),
   ]
 }

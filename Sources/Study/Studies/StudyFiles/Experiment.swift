@@ -15,7 +15,7 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// The number of replicates. Replicate k has the same random initial weights and order of images in every arm.
   package var trialsPerArm: Int
 
-  /// The number that was rounded up to `trialsPerArm` for a cross-validation; `nil` if there was no need.
+  /// The study file's `trials_per_arm` if it was rounded up to a multiple of the number of folds; otherwise `nil`.
   package var requestedTrialsPerArm: Int?
 
   /// The validation accuracy below which models are excluded from comparisons.

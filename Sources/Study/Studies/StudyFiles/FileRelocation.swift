@@ -37,7 +37,7 @@ package struct FileRelocation: Sendable {
     return study
   }
 
-  /// Returns a test set at its new location. It is not searched for in `dataFolder`, which has the study's own images.
+  /// Returns an external test set at its new location. `dataFolder` is not searched: it has the study's own images.
   package func relocated(_ dataset: ExternalDataset) -> ExternalDataset {
     guard dataFolder == nil else { return dataset }
     var dataset = dataset

@@ -1,7 +1,7 @@
 import Files
 
-/// One of several parts of a study that are run independently and merged afterwards. A shard has whole replicates, so
-/// that the trials that are compared in pairs are trained in the same run.
+/// One of several parts of a study that are run independently and merged afterwards. Trial k of every arm is in the
+/// same shard, so that the trials that are compared in pairs are trained in the same run.
 package struct Shard: Sendable, Equatable, CustomStringConvertible {
   /// The number of the shard, from 1.
   private let number: Int

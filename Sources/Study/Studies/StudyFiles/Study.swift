@@ -27,8 +27,7 @@ package struct Study: Codable, Sendable, Equatable {
 
   package var subset: StudySubset?
 
-  /// The instruction set that all workers use, for identical results on different CPUs; `nil` for the widest that each
-  /// CPU has.
+  /// The SIMD instruction set of all workers, for identical results on different CPUs; `nil` for each CPU's widest.
   package var instructionSet: InstructionSet?
 
   package var device = StudyDevice.auto
@@ -49,7 +48,8 @@ package enum StudyDevice: String, Codable, Sendable, CaseIterable {
   /// Trials use the devices of the workers, but the same kind if they are compared with each other.
   case auto
 
-  case cpu
-  case gpu
+  case cpu, gpu
+
+  /// Each trial uses the device of its worker, even if trials that are compared then run on different kinds.
   case any
 }

@@ -23,6 +23,7 @@ package struct StudyFile {
   /// weights are placeholders whose `isResolved` is `false`, and checks that depend on them are skipped.
   package let unresolved: Study
 
+  /// The parsed YAML document.
   package let root: DocumentField
 
   /// What is needed to resolve a study by reading the images and weights that it names.
@@ -55,7 +56,7 @@ package struct StudyFile {
 
   /// Returns the study with the formats and digests of its images and weights, and with the defaults that depend on
   /// them. Reading images can take minutes.
-  /// - Parameter skipsDamagedFiles: whether `UnusableFiles` are left out, also of external test sets.
+  /// - Parameter skipsDamagedFiles: whether unreadable image files are left out, also of external test sets.
   /// - Throws: `DocumentError` if a setting does not fit the files; `DatasetError`.
   package func resolved(with datasets: DatasetStore, skippingDamagedFiles skipsDamagedFiles: Bool = false) throws
     -> Study

@@ -18,6 +18,6 @@ enum StudyLimits {
   static let weightDecay = 0...1000.0
   static let gradientNorm = 0...1e6
 
-  /// The maximum number of combinations of the values in a field or an arm. More are probably a mistake.
+  /// The maximum number of combinations of the grid or choice values of an arm. More are probably a mistake.
   static let maxCombinations = 1000
 }

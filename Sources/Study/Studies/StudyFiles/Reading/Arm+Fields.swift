@@ -24,7 +24,7 @@ extension Arm {
 
     let format = experiment.source.format
     if fields["optimizer"] == nil { optimizer = defaultOptimizer(fields, network: model.network, format: format) }
-    // While the network is unknown, so is whether it can be a linear probe, and all settings are read.
+    // Until the network has been read, a linear probe may prove impossible, so all settings are read.
     if isLinearProbe, model.network != nil {
       classWeights = .balanced
     } else {
@@ -55,11 +55,11 @@ extension Arm {
   /// Returns L-BFGS if a mitigation needs it, or if a linear probe is possible and no field asks for gradient descent.
   private func defaultOptimizer(_ fields: DocumentFields, network: Network?, format: ImageFormat) -> OptimizerKind {
     guard mitigationRequiringLinearProbe == nil else { return .lbfgs }
-    // Studies set `last_layer_init` for all their arms, of which only some are trained by gradient descent.
+    // `last_layer_init` does not count: studies set it for all arms, of which only some use gradient descent.
     let setsHyperparameter = ArmSetting.forGradientDescent.contains {
       $0.property != \Arm.lastLayerInit && fields[$0.name] != nil
     }
-    // In a sweep over the strength of an augmentation, the arm with 0 is trained like the others.
+    // Even a strength of 0 counts, so that all arms of a grid over an augmentation use the same optimizer.
     let setsAugmentation = fields["augmentation"]?.node.fields != nil
     if let network, !setsHyperparameter, !setsAugmentation, linearProbeError(on: network, format: format) == nil {
       return .lbfgs

@@ -25,7 +25,7 @@ struct ArmFields {
     }
   }
 
-  /// Throws if a setting of arms has an invalid value, also within a list or a choice.
+  /// Throws if a setting of arms has an invalid value, also within a grid or a `{choice: [...]}`.
   static func check(_ fields: DocumentFields) throws {
     for setting in ArmSetting.all {
       guard let field = fields[setting.name] else { continue }
@@ -69,7 +69,8 @@ struct ArmFields {
     var seen: Set<[ArmSweep.Value]> = []
     for (fields, selections) in try GridValue.variants(ofArm: fields) {
       var gridValues = selections
-      // Beside other arms or optimizers, a grid such as `epochs: [5, 10]` is meant for those, not for a linear probe.
+      // A linear probe ignores a grid such as `epochs: [5, 10]` if other arms or optimizers may use it. Its grid points
+      // then have equal values, and only the first is kept.
       let mayHaveOtherOptimizers = baseName != nil || selections.contains { $0.settingName == "optimizer" }
       if mayHaveOtherOptimizers, try fields.requestsLinearProbe() {
         gridValues.removeAll { ArmSetting.forGradientDescent.map(\.name).contains($0.settingName) }

@@ -12,7 +12,7 @@ struct ArmModel {
     /// The base of relative paths; `nil` to read no files.
     let directory: URL?
 
-    /// The models by the texts of their fields.
+    /// The models by the YAML texts of the four fields that define them; a text is `nil` if its field is not set.
     var models: [[String?]: ArmModel] = [:]
 
     mutating func model(_ fields: DocumentFields, in experiment: Experiment) throws -> ArmModel {
@@ -41,11 +41,11 @@ struct ArmModel {
       weights = try field.weights(for: kind, network: network, directory: directory)
     }
     guard let network else { return }
-    // The inference settings of a third-party model apply only as long as it keeps the weights of its own file.
+    // The input size, normalization and classes of a third-party ONNX model apply only to the weights in its own file.
     let ownWeights = weights == onnxWeights ? weights : nil
     let thirdParty = try ownWeights?.thirdPartyNetwork(for: experiment.source.format, normalization: inputNormalization)
     inputNormalization = inputNormalization ?? weights?.declaredNormalization(for: network)
-    if let thirdParty { try useConventions(of: thirdParty, fields, source: experiment.source) }
+    if let thirdParty { try applyInferenceSettings(of: thirdParty, fields, source: experiment.source) }
   }
 
   /// Reads the field `model`. For an ONNX file, this also sets `weights` to those in the file.
@@ -81,9 +81,9 @@ struct ArmModel {
 
   /// Records which inference settings of a third-party model, such as its input size, are guessed, and sets its
   /// normalization.
-  private mutating func useConventions(of model: ThirdPartyNetwork, _ fields: DocumentFields, source: ImageSource)
-    throws
-  {
+  private mutating func applyInferenceSettings(
+    of model: ThirdPartyNetwork, _ fields: DocumentFields, source: ImageSource
+  ) throws {
     if let error = model.trainingError(for: source.format) { throw try fields.required("model").error(error) }
     weights?.assumptions = model.assumptions(
       for: source, isNormalizationKnown: inputNormalization != nil, isLossKnown: fields["classification_loss"] != nil)

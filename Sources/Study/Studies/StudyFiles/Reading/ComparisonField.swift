@@ -41,9 +41,8 @@ extension PlannedComparison {
     let metrics = try fields.required("metrics").items(expected: "metrics").map { field in
       let metric = try Metric(field)
       let errors = compared.compactMap { $0.source.missingMasksError(for: metric.name) }
-      if metric.quantity.needsMask, errors.count == compared.count, let error = errors.first {
-        throw field.error(error)
-      }
+      let noExperimentHasMasks = errors.count == compared.count
+      if metric.quantity.needsMask, noExperimentHasMasks, let error = errors.first { throw field.error(error) }
       return metric
     }
     return arms.flatMap { arm in

@@ -23,7 +23,7 @@ extension Experiment {
 }
 
 extension Arm {
-  /// The arm without what has no effect on its models: how it was written, paths, and the order or scale of lists.
+  /// The arm without differences that do not affect training: names, paths, list order, and the scale of class weights.
   fileprivate var canonicalForm: Arm {
     var arm = self
     arm.name = baseName

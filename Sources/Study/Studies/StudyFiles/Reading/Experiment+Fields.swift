@@ -14,8 +14,8 @@ extension Experiment {
     Setting(
       "images",
       """
-      For a `scenario` (demo dataset), the number of images in each split, a multiple of the number of classes, such as \
-      `{training: 1200, validation: 100, test: 300}`. All three numbers are required.
+      For a `scenario` (demo dataset), the number of images in each split, a multiple of the number of classes, such \
+      as `{training: 1200, validation: 100, test: 300}`. All three numbers are required.
       """
     ) { $0.images = try ImageCounts($1) },
     Setting(

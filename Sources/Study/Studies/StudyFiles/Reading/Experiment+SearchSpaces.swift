@@ -13,7 +13,7 @@ extension Experiment {
       let model = try models.model(fields, in: self)
       var arm = try Arm(name: armFields.name, fields, ranges: ranges, model: model, in: self)
       arm.sweep = armFields.sweep
-      // Variants that differ only in settings without an effect on the arm are the same alternative.
+      // Combinations that differ only in settings without an effect on the arm are the same alternative.
       let usedSettings = ArmSetting.all.filter(arm.uses).map(\.name)
       let subspace = selections.filter { usedSettings.contains($0.settingName) }
       guard seen.insert(subspace.choices).inserted else { continue }
@@ -31,6 +31,7 @@ extension SearchSpace {
   /// The order of the dimensions. The learning rate is first, so that a Sobol sequence gives all arms the same rates.
   private static let settingOrder = ([ArmSetting.learningRateName] + ArmSetting.all.map(\.name)).uniqued()
 
+  /// - Parameter subspaces: the sampled fields of each combination of categorical values.
   fileprivate init(subspaces: [[SampledField]]) {
     let ordered = Self.settingOrder.flatMap { name in subspaces.joined().filter { $0.settingName == name } }
     let paths = ordered.map(\.path).uniqued()

@@ -3,7 +3,7 @@ import Documents
 import Mitigations
 
 extension MitigationKind {
-  /// Reads the field `formula` among the fields of a mitigation; `nil` if there is none.
+  /// Reads the field `formula`, a user-defined loss, among the fields of a mitigation; `nil` if there is none.
   static func formula(in mitigation: DocumentField) throws -> MitigationKind? {
     let entries = try mitigation.entries(expected: "fields")
     guard let field = entries.first(where: { $0.name.node.text == "formula" })?.value else { return nil }

@@ -9,7 +9,7 @@ struct GridValue: SweptValue {
 
   var settingName: String { SettingPath(value.setting).root }
 
-  /// Values that need the name of their field in a label, since they mean nothing without it.
+  /// Values that need the name of their field in an arm's name, since they mean nothing without it.
   private static let genericValues: Set<String> = ["none", "auto", "random", "all", "true"]
 
   /// List-valued fields, whose grids must be written as `{grid: [...]}`.

@@ -7,7 +7,10 @@ import Networks
 
 /// The field `model` of a study file.
 enum ModelField {
+  /// The name of a built-in architecture.
   case builtIn(String)
+
+  /// The path of an ONNX file.
   case file(String)
 
   /// A list of layers in the syntax of `Network.sequential`.
@@ -68,8 +71,7 @@ enum ModelField {
     }
 
     guard format.isResolved else {
-      // Until the size of the images is known, the layers are valid if they fit any size. Errors refer to a typical
-      // one.
+      // Until the size of the images is known, one fitting size suffices. If none fits, the error is for `typicalSide`.
       let firstValid = candidateSides.lazy.compactMap { try? network(height: $0, width: $0) }.first
       return try firstValid ?? network(height: typicalSide, width: typicalSide)
     }

@@ -2,12 +2,14 @@ import Documents
 import Networks
 
 extension InputNormalization {
-  /// Reads a value of the field `preprocessing` that is given elsewhere, such as on the command line.
+  /// Parses a value of `preprocessing` outside a study file, such as `imagenet` or `{mean: 0.5, std: 0.2}`.
+  /// - Parameter name: the origin of the text, such as `--preprocessing`. It is used only in error messages.
   package init(text: String, name: String) throws {
     let root = try DocumentField(document: "preprocessing: \(text)", file: name, expected: "a normalization")
     try self.init(root.fields(known: ["preprocessing"]).required("preprocessing"))
   }
 
+  /// Reads the field `preprocessing`: the name of a standard normalization, or `mean` and `std`.
   init(_ field: DocumentField) throws {
     guard field.node.fields != nil else {
       let name = try field.choice(among: Self.named.map(\.key))

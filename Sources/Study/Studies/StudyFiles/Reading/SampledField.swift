@@ -11,7 +11,7 @@ struct SampledField: SweptValue {
 
   let dimension: SearchDimension
 
-  /// The value in this variant; `nil` for a range.
+  /// The categorical value that was selected from a `{choice: [...]}`; `nil` for a range.
   let choice: SettingValue?
 
   var settingName: String { SettingPath(dimension.name).root }

@@ -5,15 +5,14 @@ import Foundation
 
 /// A demo dataset: the value of the field `scenario`.
 private enum Scenario: String, CaseIterable {
-  /// Synthetic images; see `SyntheticDataset`.
+  /// Synthetic cardiac MRI images, named after what reveals the class; see `SyntheticDataset`.
   case size, marker, corner, edge, near
 
   /// Images with a patch whose gray level encodes the class, and images without any shortcut.
   case decoy, clean
 
-  /// Photographs with a timestamp in one corner or anywhere.
+  /// Photographs of solar cells with a timestamp in one corner, or at a random position.
   case stamp
-
   case movingStamp = "moving_stamp"
 
   private static let defaultTimestampStrength = 0.9

@@ -5,7 +5,7 @@ struct Setting<Root>: Sendable {
   let definition: FieldDefinition
   let read: @Sendable (inout Root, DocumentField) throws -> Void
 
-  /// - Parameter text: see `FieldDefinition.text`.
+  /// - Parameter text: the description in the manual.
   init(_ name: String, _ text: String, read: @escaping @Sendable (inout Root, DocumentField) throws -> Void) {
     definition = FieldDefinition(name, text)
     self.read = read

@@ -51,7 +51,7 @@ extension Study {
 
   static let topLevelNames = fields.names + Experiment.fieldNames + Experiment.sourceFields.names
 
-  /// - Parameter context: `nil` to read no other files.
+  /// - Parameter context: the access to images and weights; `nil` to parse the study file without reading them.
   init(_ field: DocumentField, context: StudyFile.Context?) throws {
     let fields = try field.fields(known: Self.topLevelNames)
     for name in Experiment.sourceFields.names {
@@ -65,18 +65,20 @@ extension Study {
     comparisons = try fields["comparisons"].map { try PlannedComparison.list($0, in: experiments) } ?? []
     let publishedItems = try fields["published"]?.items(expected: "published comparisons") ?? []
     published = try publishedItems.map { try PublishedComparison($0, in: experiments) }
-    if let field = fields["external"] {
-      let items = field.node.list == nil ? [field] : try field.items(expected: "folders of images")
-      external = try items.map { try ExternalDataset($0, directory: context?.directory) }
-    }
-    for index in external.indices {
-      external[index].skipsDamagedFiles = context?.skipsDamagedFiles == true
-    }
+    if let field = fields["external"] { try readExternalTestSets(field, context: context) }
     if let field = fields["subset"] { try applySubset(field) }
   }
 
+  private mutating func readExternalTestSets(_ field: DocumentField, context: StudyFile.Context?) throws {
+    for item in field.node.list == nil ? [field] : try field.items(expected: "folders of images") {
+      var dataset = try ExternalDataset(item, directory: context?.directory)
+      dataset.skipsDamagedFiles = context?.skipsDamagedFiles == true
+      external.append(dataset)
+    }
+  }
+
   private mutating func readOptions(_ fields: DocumentFields) throws {
-    // `native` means the widest set of each worker's CPU.
+    // `native` means the widest SIMD instruction set of each worker's CPU.
     let setName = try fields["instruction_set"]?.choice(among: ["native"] + InstructionSet.allCases.map(\.rawValue))
     instructionSet = setName.flatMap(InstructionSet.init(rawValue:))
     device = try fields["device"]?.choice(StudyDevice.self) ?? .auto

@@ -53,7 +53,7 @@ extension DocumentField {
   /// Returns the name in timm of a file's architecture; `nil` unless its configuration or its name declares it.
   private static func architectureName(ofWeights file: URL) -> String? {
     let name = file.deletingPathExtension().lastPathComponent
-    // Weights converted from TensorFlow need other paddings, and are the only ones that timm's file names distinguish.
+    // Only timm's prefix `tf_` is reliable in a file name. It marks TensorFlow ports, which need another padding.
     return WeightsConfiguration(beside: file)?.architecture ?? (name.hasPrefix("tf_") ? name : nil)
   }
 
