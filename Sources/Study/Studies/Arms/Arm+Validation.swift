@@ -33,7 +33,7 @@ extension Arm {
   /// Returns an error message if the settings do not fit the images of an experiment; otherwise `nil`.
   func datasetError(in experiment: Experiment) -> String? {
     let source = experiment.source
-    // Until the images have been read, the recommendation may still change.
+    // Until the images have been read, `mitigation: recommended` may still resolve to another mitigation.
     if source.format.isResolved, let recommendation, mitigations.count(where: { $0.type == recommendation }) > 1 {
       return "mitigation: `recommended` means `\(recommendation.name)`, which is also listed; remove one"
     }
@@ -81,7 +81,7 @@ extension Arm {
       ?? regionPoolingError(in: network(from: backbone, for: format)) ?? missingLayerError(in: backbone)
   }
 
-  /// Returns a clause such as `needs a linear head` if the head cannot be a linear probe; otherwise `nil`.
+  /// Returns a clause such as `needs a linear head` if L-BFGS cannot fit the head as a linear probe; otherwise `nil`.
   func linearProbeError(on backbone: Network, format: ImageFormat) -> String? {
     guard let plan = frozenBackbonePlan else {
       return "needs `weights`, `trainable_layers: head` and no `augmentation`"
@@ -91,11 +91,11 @@ extension Arm {
     return network(from: backbone, for: format).hasLinearHead ? nil : "needs a linear head"
   }
 
-  /// Returns an error message if `refit` is known to be impossible; otherwise `nil`.
+  /// Returns an error message if `refit` (retraining the head with the validation images) is impossible, else `nil`.
   func refitError(on source: ImageSource) -> String? {
     let isResolved = source.format.isResolved
     if isResolved, source.foldCount == nil { return "`refit` needs `split: {folds: N}`" }
-    // Retraining by gradient descent would invalidate the calibration, and leave no held-out images to repeat it.
+    // Retraining by gradient descent would invalidate the calibrated probabilities, with no images left to recalibrate.
     let mayBeLinearProbe = isLinearProbe || (!isResolved && frozenBackbonePlan != nil)
     guard mayBeLinearProbe else {
       return "`refit` needs a linear probe: `weights`, `trainable_layers: head` and `optimizer: lbfgs`"
@@ -103,7 +103,7 @@ extension Arm {
     return usesCounterexamples ? "`refit` does not apply to last-layer retraining" : nil
   }
 
-  /// Returns an error message if a mitigation that predicts regions does not fit the other settings; otherwise `nil`.
+  /// Returns an error message if a mitigation that predicts the relevant region conflicts with a setting, else `nil`.
   private func regionPredictionError(for format: ImageFormat) -> String? {
     let predicting = mitigations.filter(\.type.predictsRegions)
     if let unmasked = predicting.first(where: { $0.maskFraction == 0 }), !format.segments.isEmpty {
@@ -131,7 +131,7 @@ extension Arm {
     return "`\(cropping.type.name)` changes the images that the other mitigations learn from; list it first"
   }
 
-  /// Returns an error message if the settings name layers that region pooling has replaced; otherwise `nil`.
+  /// Returns an error message if a setting names a layer that is replaced by pooling over the predicted region.
   private func regionPoolingError(in network: Network) -> String? {
     guard network.regionLayerIndex != nil else { return nil }
     var errors = [missingLayerError(in: network)]

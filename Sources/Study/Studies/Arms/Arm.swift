@@ -52,7 +52,7 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The fraction of each label that is distributed over all classes, 0...1.
   package var labelSmoothing = 0.0
 
-  /// The methods against shortcuts, all of which are applied; empty to train with the classification loss alone.
+  /// The methods against shortcut learning, applied together; empty to train with the classification loss alone.
   package var mitigations: [MitigationSettings]
 
   // MARK: Optimization
@@ -80,6 +80,7 @@ package struct Arm: Codable, Sendable, Equatable {
   /// ends early.
   package var patience: Int?
 
+  /// The epoch whose checkpoint is tested and saved.
   package var keep = SelectedEpoch.last
   package var batchSize: Int
 
@@ -117,7 +118,7 @@ extension Arm {
   /// Learning rates and epochs then have no effect; for seeds, see `isDeterministic`.
   package var isLinearProbe: Bool { optimizer == .lbfgs }
 
-  /// Whether all models that learn from the same images are identical.
+  /// Whether training needs no random numbers, so that all seeds give the same model on the same images.
   package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !usesCounterexamples }
 
   /// Whether the arm has the mitigation that heatsweep recommends, as `recommended` or `region_ensemble`. Group
@@ -130,18 +131,18 @@ extension Arm {
   /// Whether the models pool or crop a predicted region, which confines their heatmaps to it without a heatmap loss.
   package var usesPredictedRegion: Bool { mitigations.contains(where: \.type.predictsRegions) }
 
-  /// Whether the arm uses group logit adjustment in all its `alternatives`.
+  /// Whether all `alternatives` use group logit adjustment, which offsets the logits by each group's class priors.
   package var adjustsForGroups: Bool {
     mitigations.contains { $0.implementation.requirement == .groups }
       && otherAlternatives.allSatisfy(\.adjustsForGroups)
   }
 
-  /// The mitigations that do not use the groups of the images.
+  /// The mitigations that do not use the groups of the images (the values of a metadata column, such as the scanner).
   package var mitigationsExceptGroupAdjustment: [MitigationSettings] {
     mitigations.filter { $0.implementation.requirement != .groups }
   }
 
-  /// The weight of the first mitigation; `nil` without one.
+  /// The `weight` (usually the factor of the loss term) of the first mitigation; `nil` without one.
   package var mitigationWeight: Double? { mitigations.first?.weight }
 
   /// Whether a mitigation retrains the head on the dataset's counterexamples (bias-conflicting samples).

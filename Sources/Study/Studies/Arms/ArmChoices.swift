@@ -4,17 +4,17 @@
 package enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
   case crossEntropy = "cross_entropy"
 
-  /// Cross-entropy of sigmoid(logits) divided by their sum: used in the paper (see `README.md`) without a heatmap term.
+  /// Cross-entropy of sigmoid(logits) divided by their sum. The paper in `README.md` uses it without a heatmap loss.
   case sigmoidCrossEntropy = "sigmoid_cross_entropy"
 
-  /// Mean squared error between sigmoid(logits) and the one-hot label: used with a heatmap term in the paper.
+  /// Mean squared error between sigmoid(logits) and the one-hot label: that paper uses it with a heatmap loss.
   case meanSquaredError = "mse"
 }
 
 /// The initial weights of the layer that computes the logits. Both kinds are the same random numbers, on another scale.
 package enum LastLayerInit: String, Codable, Sendable, CaseIterable {
-  /// Weights within ±0.0001. A heatmap loss that ignores the scale of maps then has a far larger gradient than the
-  /// classification loss at first, and aligns the maps with the masks before the classes are learned.
+  /// Weights within ±0.0001. A heatmap loss that ignores the scale of CAMs then has a far larger gradient than the
+  /// classification loss at first, and aligns the CAMs with the masks before the classes are learned.
   case nearZero = "near_zero"
 
   /// Weights within ±1 / sqrt(inputs), as in PyTorch.

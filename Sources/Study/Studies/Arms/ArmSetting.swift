@@ -3,7 +3,7 @@ import Documents
 /// A setting of arms: a field of the study file, and the property of `Arm` that holds its value.
 ///
 /// Everything that handles settings one by one takes them from `ArmSetting.all`: the reader of study files, the manual,
-/// sweeps, the validation and the identity of trials, the columns of tables, and the report.
+/// grid searches, the validation and hashing of trials, the columns of tables, and the report.
 package struct ArmSetting: Sendable {
   typealias Property<Value> = KeyPath<Arm, Value> & Sendable
   typealias WritableProperty<Value> = WritableKeyPath<Arm, Value> & Sendable
@@ -19,7 +19,7 @@ package struct ArmSetting: Sendable {
   /// Whether the setting has no effect on linear probes; see `Arm.isLinearProbe`.
   let requiresGradientDescent: Bool
 
-  /// The columns that show the value: one, or one for each of its parts.
+  /// The columns that show the value: one, or one for each nested field, such as `augmentation.shift`.
   package let columns: [SettingColumn]
 
   /// The numbers in the field that may be sampled from a range.
@@ -28,7 +28,7 @@ package struct ArmSetting: Sendable {
   /// Throws if a field is not a value of this setting.
   let check: @Sendable (DocumentField) throws -> Void
 
-  /// The reader of the field; `nil` if the value also depends on other fields or on files.
+  /// The parser that stores the field in an arm; `nil` if the value also depends on other fields or on files.
   private(set) var reader: Setting<Arm>?
 
   /// Returns the value that is hashed into `Trial.identity`. By default, that is the whole property.
@@ -95,6 +95,7 @@ extension ArmSetting {
       numericSettings: [NumericSetting(name, property, in: limits)], parsedBy: { try $0.integer(in: limits) })
   }
 
+  /// Returns a setting whose value is a case of an enumeration.
   static func choice<Choice: PropertyValue & RawRepresentable<String> & CaseIterable>(
     _ name: String, _ property: WritableProperty<Choice>, title: String? = nil, requiresGradientDescent: Bool = false,
     _ text: String, hashedValue: HashedValue? = nil
@@ -114,7 +115,7 @@ extension Arm {
     !(setting.requiresGradientDescent && isLinearProbe)
   }
 
-  /// Returns whether both arms have the same value and distributions of a setting, or whether one does not use it.
+  /// Returns whether both arms have the same value and sampling ranges of a setting, or one of them ignores it.
   package func hasSame(_ setting: ArmSetting, as other: Arm) -> Bool {
     guard uses(setting), other.uses(setting) else { return true }
     return setting.areEqual(self, other) && dimensions(within: setting.name) == other.dimensions(within: setting.name)

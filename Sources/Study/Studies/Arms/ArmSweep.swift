@@ -23,7 +23,7 @@ package struct ArmSweep: Codable, Sendable, Equatable {
   /// The name of the arm in the study file; empty if the file has no `arms`.
   package var baseName: String
 
-  /// The values of the swept settings, of which there is at least one.
+  /// The values of the settings that the grid varies, of which there is at least one.
   package var values: [Value]
 }
 
@@ -31,7 +31,7 @@ extension Arm {
   /// The name in the study file, which the arms of all grid points share.
   package var baseName: String { sweep?.baseName ?? name }
 
-  /// Whether the settings that are swept in both arms have the same values.
+  /// Whether the settings that the grids of both arms vary have the same values.
   func agreesInSweptValues(with other: Arm) -> Bool {
     (sweep?.values ?? []).allSatisfy { value in
       guard let otherValue = other.sweep?.values.first(where: { $0.setting == value.setting }) else { return true }

@@ -9,6 +9,7 @@ package enum ClassWeights: Codable, Sendable, Equatable {
   /// images has the weight n / (k m).
   case balanced
 
+  /// An explicit weight for each class, in the order of the classes.
   case values([Double])
 
   package static let range = 1e-6...1e6

@@ -1,6 +1,6 @@
 import Mitigations
 
-/// The parts of the setting `mitigation`, as columns of tables and as numeric hyperparameters.
+/// The nested fields of the setting `mitigation`, as columns of tables and as numeric hyperparameters.
 extension MitigationSettings {
   static let columns: [SettingColumn] = [
     .list("mitigation", ifEmpty: "none") { $0.mitigations.map(\.type.name) },

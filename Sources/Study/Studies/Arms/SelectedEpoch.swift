@@ -2,7 +2,7 @@
 package enum SelectedEpoch: String, Codable, Sendable, CaseIterable {
   case last
 
-  /// The epoch with the highest accuracy on the validation images.
+  /// The epoch with the highest `EpochResult.selectionAccuracy`, which is measured on the validation images.
   case best
 }
 

@@ -1,6 +1,6 @@
 import Search
 
-/// A setting, or a part of one, as a column of tables with a row per trial.
+/// A setting, or a field nested in one, as a column of tables with a row per trial.
 package struct SettingColumn: Sendable {
   /// The path of the field in a study file, such as `mitigation.weight`.
   package let field: String

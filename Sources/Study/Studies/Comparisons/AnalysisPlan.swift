@@ -1,4 +1,4 @@
-/// The comparisons and criteria of a study when its first results arrived, so that the report can state later changes.
+/// The comparisons and inclusion criteria of a study at its first results, so that the report can list post hoc edits.
 package struct AnalysisPlan: Codable, Sendable, Equatable {
   /// A comparison of the study file, or one that was removed from the file when its result was known.
   struct Entry: Codable, Sendable, Equatable {

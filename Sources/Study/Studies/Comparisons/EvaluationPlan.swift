@@ -6,14 +6,14 @@ import Networks
 package struct EvaluationPlan: Codable, Sendable, Equatable {
   package var methods: [AttributionMethodKind]
 
-  /// Test images per class for slow methods and the metrics `deletion` and `insertion`; 0 to skip them.
+  /// Test images per class for slow methods, such as occlusion, and for `deletion` and `insertion`; 0 to skip them.
   package var slowMethodImages: Int
 
-  /// Whether to skip the tests that exchange, remove or add masked regions, which take longer than the other tests
-  /// together.
+  /// Whether to skip the tests that replace, remove or add the irrelevant region of the test images. They take longer
+  /// than the other tests together.
   package var skipsRobustness = false
 
-  /// Whether to skip the tests on the variants of a demo dataset's test images, such as with the marker removed.
+  /// Whether to skip the tests on edited versions of a demo dataset's test images, such as without the shortcut.
   package var skipsVariants = false
 
   /// The datasets on which the background swap test runs, which pastes objects into the backgrounds of other images.
@@ -26,7 +26,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
 
   package var swapTest = SwapPolicy.auto
 
-  /// The sensitivity for which the threshold is chosen; `nil` for the best balanced accuracy.
+  /// The sensitivity (recall) for which the decision threshold is chosen; `nil` for the best balanced accuracy.
   package var sensitivity: Double?
 
   package init(methods: [AttributionMethodKind], slowMethodImages: Int) {

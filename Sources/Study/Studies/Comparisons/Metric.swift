@@ -5,7 +5,7 @@ package struct Metric: Sendable, Hashable {
   /// The kind of metric, such as accuracy or IoU, regardless of the attribution method and the test set.
   package let quantity: Quantity
 
-  /// The method that computes the maps; `nil` for metrics of predictions.
+  /// The method that computes the heatmaps; `nil` for metrics of predictions.
   package let method: AttributionMethodKind?
 
   package let scope: Scope
@@ -40,7 +40,7 @@ package struct Metric: Sendable, Hashable {
     self.quantity = quantity
   }
 
-  /// The metric of the paper (see `README.md`).
+  /// The fraction of the HiResCAM heatmap inside the mask: the metric of the paper that `README.md` cites.
   package static let hirescamInside = Metric(.hirescam, .inside)
 
   package static let testAccuracy = Metric(.testAccuracy)
@@ -53,10 +53,10 @@ package struct Metric: Sendable, Hashable {
     Quantity.predictionQuantities.map { Metric($0, scope: scope) }
   }
 
-  /// The metrics of the study's own test images, except the metrics of regions that a dataset names.
+  /// The metrics of the study's own test images, except those of named mask regions, such as `hirescam_on_hair`.
   package static let all = all(regions: [])
 
-  /// Returns the metrics of the study's own test images, for a dataset with some named regions.
+  /// Returns the metrics of the study's own test images, including those of named mask regions, such as `hair`.
   package static func all(regions: [String]) -> [Metric] {
     let mapMetrics = AttributionMethodKind.allCases.flatMap { method in
       Quantity.mapQuantities(regions: regions).map { Metric(method, $0) }
@@ -89,7 +89,8 @@ package struct Metric: Sendable, Hashable {
   /// Returns whether the images have what the metric needs, such as masks.
   package func isDefined(for source: ImageSource) -> Bool {
     if let region = quantity.regionName { return source.regions.contains(.named(region)) }
-    // Study files may plan the same comparisons for scenarios with different edited test sets (variants).
+    // Demo datasets have different edited test sets (variants), such as one without the marker. Any variant counts,
+    // so that a study file can plan the same comparisons for several demo datasets.
     if quantity.variant != nil { return !source.variants.isEmpty }
     return switch quantity {
     // These also count as defined if the images have not been read, since the format then has no classes.

@@ -1,11 +1,13 @@
 import Documents
 
-/// A comparison of two arms by one metric. p-values are corrected over all planned comparisons.
+/// A comparison of two arms by one metric. p-values are corrected for multiple testing over all planned comparisons.
 package struct PlannedComparison: Codable, Sendable, Hashable {
   /// The name of the experiment. It is `nil` only in `Study.comparisons`, for all experiments that have both arms.
   package var experiment: String?
 
   package var metric: Metric
+
+  /// The name of the control arm, with which `arm` is compared.
   package var reference: String
   package var arm: String
 
@@ -18,7 +20,7 @@ package struct PlannedComparison: Codable, Sendable, Hashable {
 }
 
 extension Study {
-  /// Returns the default metrics for comparing arms: only a few, since each costs power in the correction of p-values.
+  /// Returns the default metrics for comparing arms: only a few, since each further test costs statistical power.
   package static func defaultMetrics(for source: ImageSource) -> [Metric] {
     [.robustAccuracy, source.accuracyMetric, .hirescamInside]
   }
@@ -60,10 +62,11 @@ extension Experiment {
   }
 
   /// Returns the comparisons of single arms that a comparison expands to. If it names arms with grids, each grid point
-  /// is compared with the one that has the same values.
+  /// is compared with the other arm's grid point that has the same values.
   fileprivate func comparisons(for planned: PlannedComparison) -> [PlannedComparison] {
     let references = arms(named: planned.reference)
     let compared = arms(named: planned.arm)
+    // A grid point that is named explicitly is compared regardless of its values.
     let refersToGridPoint = (references + compared).contains {
       $0.sweep != nil && ($0.name == planned.reference || $0.name == planned.arm)
     }

@@ -28,7 +28,7 @@ extension Quantity {
     variants.map(accuracy) + variants.filter(\.isMisleading).map(flipRate)
   }
 
-  /// The variant of the test images on which the quantity is measured; `nil` for all other quantities.
+  /// The edited version of the test images on which the quantity is measured; `nil` for all other quantities.
   package var variant: ImageVariant? { Self.variantsByQuantity[self] }
 
   /// Whether the quantity is the flip rate on its `variant`, and not the accuracy.
@@ -43,7 +43,7 @@ extension Quantity {
   /// The name as it follows a prefix such as `external_`, which replaces the `test_` of `test_accuracy`.
   package var nameAfterPrefix: String { self == .testAccuracy ? "accuracy" : rawValue }
 
-  /// Whether the quantity needs masks. Of the quantities of maps, only the slow ones, deletion and insertion, do not.
+  /// Whether the quantity needs masks. All heatmap metrics do, except the slow ones: deletion and insertion.
   var needsMask: Bool { (needsMap && !isSlow) || changesMaskedRegions }
 
   /// Whether the quantity is measured on images whose irrelevant regions are edited.
@@ -54,8 +54,8 @@ extension Quantity {
   /// Whether the quantity is measured in the background swap test, which pastes objects into other backgrounds.
   package var isSwapTestMetric: Bool { self == .swapAccuracy || self == .swapControlAccuracy }
 
-  /// The minimum size of a subgroup: a combination of a class and a value of a column. The accuracy of a smaller one is
-  /// mostly noise, so that it is left out of the mean over the subgroups, and is never the worst group.
+  /// The minimum size of a subgroup: a combination of a class and a value of a metadata column. The accuracy of a
+  /// smaller one is mostly noise, so that it is left out of the mean over the subgroups, and is never the worst group.
   package static let minPatientsPerSubgroup = 3
 
   private static let classNote =

@@ -15,7 +15,7 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
     /// A folder with a mask for each file of an image.
     case folder(String)
 
-    /// A table of masks and of copies of the images, if the originals are stored in arrays or volumes.
+    /// A table that lists masks and exported image files, if the originals are stored in arrays or 3D volumes.
     case table(String)
   }
 
@@ -27,8 +27,8 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
   /// The absolute path of the command's argument: a folder of images, or a study file.
   package let source: String
 
-  /// The study file from which the pseudo-masks were predicted. When the user corrects them, the localizer is trained
-  /// again from this file, and never from its own predictions.
+  /// The study file from which the pseudo-masks were predicted. When the user corrects them, the model that predicts
+  /// masks is trained again from this file, and never from its own predictions.
   package let studyText: String
 
   /// The time at which the masks were written, in seconds since 1970.
@@ -78,7 +78,7 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
     return [field, .field("irrelevant", .list(irrelevantValues.map { .number(Int($0)) }))]
   }
 
-  /// Returns these fields for a message, such as `` `masks: masks` and `irrelevant: [255]` ``.
+  /// Returns `fields(from:)` as a phrase, such as `` `masks: masks` and `irrelevant: [255]` ``.
   package func fieldList(from directory: URL) -> String {
     fields(from: directory).yaml.split(separator: "\n").map { "`\($0)`" }.joined(separator: " and ")
   }
@@ -105,7 +105,7 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
     settings.source = .files(layout)
     settings.maskFolder = path
     settings.maskSearch = nil
-    // Annotations are kept if the images are given by patterns, since they may then define the classes.
+    // Annotations are kept if the images are given by path patterns, since they may then define the classes.
     if layout.images.isEmpty { settings.annotations = nil }
     settings.maskValues.marker = irrelevantValues
     settings.maskValues.marksIrrelevantRegion = !irrelevantValues.isEmpty

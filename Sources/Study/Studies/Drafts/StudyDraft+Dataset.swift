@@ -49,6 +49,7 @@ extension StudyDraft {
   /// Returns a size with about the area of a square and the images' aspect ratio, in multiples of the network's stride.
   func size(withAreaOfSquare side: Double) -> PixelSize {
     let unit = Double(architecture.sizeUnit)
+    // The aspect ratio is limited to 2:1 either way.
     let ratio = min(max(Double(survey.size.rows) / Double(survey.size.columns), 0.5), 2)
 
     func rounded(_ length: Double) -> Int {
@@ -70,7 +71,7 @@ extension StudyDraft {
     return isUpsampled && Double(largest) > Self.visibleSizeRatio * Double(smallest) ? smallest : nil
   }
 
-  /// Returns whether a resolution is at least half of what the largest images would have otherwise.
+  /// Returns whether a resolution is at least half of the side that the largest images have after resizing to `size`.
   func keepsEnoughDetail(_ resolution: Int) -> Bool {
     resolution >= min(survey.sides.largest, size.longerSide) / 2
   }

@@ -8,7 +8,7 @@ import Networks
 /// The study that heatsweep proposes for a folder of images. It trains a few models within minutes.
 ///
 /// A draft begins with a scan of the folder (`survey`), and `text` is its study file. If it `needsConfounderCheck`, the
-/// caller prepares the images of `dataset`, checks them, and stores the result in `screening`.
+/// caller prepares the images of `dataset`, checks them for confounders, and stores the result in `screening`.
 package struct StudyDraft: Sendable {
   package struct Options: Sendable, Equatable {
     /// The name of an architecture, or one of `StudyDraft.modelAliases`; `nil` for `best`.
@@ -29,16 +29,16 @@ package struct StudyDraft: Sendable {
 
   /// The result of checking the prepared images for confounders, on which the arms depend.
   package enum Screening: Sendable, Equatable {
-    /// The images have not been prepared.
+    /// The images have not been read and resized yet.
     case notRun
 
     /// - Parameters:
     ///   - backgroundPredictsClass: whether the pixels outside the masks predict the class so well that a model will
     ///     use them.
-    ///   - group: the column that is associated with the class; `nil` if none is.
+    ///   - group: the metadata column that is associated with the class; `nil` if none is.
     case done(backgroundPredictsClass: Bool, group: Group?)
 
-    /// The images could not be prepared. The study gets all arms that it may need.
+    /// The images could not be read. The study gets all arms that it may need.
     case failed
 
     var group: Group? { if case .done(_, let group) = self { group } else { nil } }
@@ -47,7 +47,7 @@ package struct StudyDraft: Sendable {
     var needsBackgroundExchange: Bool { if case .done(let predicts, _) = self { predicts } else { self == .failed } }
   }
 
-  /// A column whose values become the groups of the images.
+  /// A metadata column, such as the scanner, whose values become the groups of the images.
   package struct Group: Sendable, Equatable {
     package let column: String
 
@@ -122,7 +122,7 @@ package struct StudyDraft: Sendable {
   /// Whether to check if the background predicts the class, since the study has an arm that helps only then.
   package var needsBackgroundCheck: Bool { hasMasks && !marksArtifacts && isPretrained }
 
-  /// Whether to check the metadata columns for a `group`. Counterexamples would define the groups themselves.
+  /// Whether to check the metadata columns for a confounder. With `--counterexamples`, those images define the groups.
   package var needsColumnCheck: Bool { survey.hasColumns && options.counterexamples == nil }
 
   var isPretrained: Bool { architecture.pretrainedWeights != nil }
@@ -139,6 +139,6 @@ package struct StudyDraft: Sendable {
     return network?.hasAttentionOverFeatureMap == true
   }
 
-  /// Whether the study relies on that attention, which is not reliable in gray images.
+  /// Whether the study finds objects by the network's attention, which is not reliable in gray images.
   var usesAttention: Bool { canFindObjects && survey.isInColor }
 }

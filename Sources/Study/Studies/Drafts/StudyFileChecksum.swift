@@ -6,7 +6,7 @@ import Foundation
 /// A digest of the command lets the same command find the file again. A digest of the other lines shows whether the
 /// user has edited them. An edited file is never replaced.
 package struct StudyFileChecksum {
-  /// Whether the file was written without checking the images for confounders, since they could not be prepared.
+  /// Whether the file was written without checking the images for confounders, since they could not be read.
   package let isProvisional: Bool
 
   /// Whether the file differs from what was written.

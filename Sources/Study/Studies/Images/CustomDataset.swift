@@ -23,7 +23,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// Whether the classes of the test set are imbalanced, so that accuracy would hide errors in the small ones.
   package var hasRareClasses = false
 
-  /// Statistics of the files, against which new files are checked.
+  /// Statistics of the image files, with which files are compared before a trained model classifies them.
   package var fingerprint: DatasetFingerprint?
 
   /// The `ImageSets.digest` of the images.
@@ -32,18 +32,18 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// The `PreparedDataset.fileDigest`, which also covers the columns of a table of metadata.
   package var fileDigest: String
 
-  /// The column whose values are the groups of the images.
+  /// The metadata column, such as the scanner, whose values are the groups of the images.
   package struct Group: Codable, Sendable, Equatable {
     package var name: String
 
     /// The `ImageColumn.digest`.
     package var digest: String
 
-    /// See `ScreenedColumn.determinesClass`.
+    /// Whether, in the training images, each value occurs in a single class, or each class has a single value.
     package var determinesClass: Bool
   }
 
-  /// The group; `nil` if the images have none.
+  /// The column that the field `group` names; `nil` if the images have no groups.
   package var group: Group?
 
   package init(settings: DatasetSettings, seed: UInt64, format: ImageFormat, counts: ImageCounts, digest: String) {
@@ -73,10 +73,10 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns the prepared images of a resolved dataset: from the cache, from the coordinator, or else from its files.
+  /// Returns the decoded and resized images: from the cache, from the coordinator, or else from the original files.
   /// - Parameters:
-  ///   - remoteData: returns the file of the dataset; `nil` if this machine has the study's files.
-  ///   - progress: receives a line from time to time. If it throws an error, the preparation stops.
+  ///   - remoteData: returns the dataset that the coordinator sends; `nil` if this machine has the study's files.
+  ///   - progress: receives a progress message from time to time. If it throws an error, the preparation stops.
   /// - Throws: `DatasetError` or `UnusableFiles`; `ImageError` if the images have changed since the study began; errors
   ///   of `remoteData`.
   package func load(

@@ -52,6 +52,7 @@ package struct ImageCounts: Codable, Sendable, Equatable {
     self.init(training: try count("training"), validation: try count("validation"), test: try count("test"))
   }
 
+  /// Returns what an error message expects of a count that is not a multiple of `divisor`.
   static func requirement(divisor: Int) -> String {
     "a multiple of \(divisor), for balanced classes"
   }

@@ -26,7 +26,7 @@ extension ImageSets {
       }
     }
 
-    /// Returns the images as `RemoteData` of other machines, and the file that contains them, if any.
+    /// Returns the serialized images that are sent to workers, and the path of the file that contains them, if any.
     package func encodedImages(from store: DatasetStore) throws -> (bytes: Data, path: String?) {
       guard let dataset = imageSource.customDataset else { return (try ImageSets(self, from: store).encoded, nil) }
       let prepared = try dataset.load(from: store)
@@ -49,7 +49,7 @@ extension ImageSets {
   package init(_ dataset: PreparedDataset, _ source: Source) {
     let sets = dataset.sets.fold(source.fold ?? 0, of: dataset.foldCount ?? 1)
     let counts = source.counts
-    // Complete splits keep their `omitted` images.
+    // Unless a split is truncated, the sets keep `omitted`: the images that were left out to balance the classes.
     guard DatasetSplit.allCases.contains(where: { sets[$0].count > counts[$0] }) else {
       self = sets
       return
@@ -61,7 +61,7 @@ extension ImageSets {
 
   /// Decodes images that another machine has created from the same source.
   package init?(encoded data: Data, _ source: Source) {
-    // For other datasets, `ImageCache` copies the prepared file instead.
+    // For the user's own datasets, `ImageCache` transfers the prepared dataset's file instead.
     guard let generator = source.imageSource.generator else { return nil }
     var rest = data[...]
 

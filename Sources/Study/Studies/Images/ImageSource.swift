@@ -6,7 +6,10 @@ import Images
 
 /// The source of an experiment's images.
 package enum ImageSource: Codable, Sendable, Equatable {
+  /// A demo dataset with a known shortcut: the field `scenario`.
   case generated(StoredGenerator)
+
+  /// The user's own images: the field `data`.
   case custom(CustomDataset)
 
   /// The user's own dataset; `nil` for generated images.
@@ -48,7 +51,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
     customDataset?.hasRareClasses == true ? Metric(.balancedAccuracy) : .testAccuracy
   }
 
-  /// The class whose training images have a letter stamped on them as a test shortcut; `nil` for none.
+  /// The class whose training images have a letter stamped on them as an artificial shortcut; `nil` for none.
   package var stampedClass: String? { customDataset?.settings.stampedClass }
 
   package var regions: Set<Region> { generator?.regions ?? format.regions }

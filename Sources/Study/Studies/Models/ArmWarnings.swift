@@ -7,7 +7,7 @@ struct ArmWarnings {
   private var entries: [(text: String, arm: String?)] = []
 
   /// Adds a warning, unless it is `nil`.
-  /// - Parameter arm: `nil` if the text names its subject.
+  /// - Parameter arm: the arm whose name is put before the text; `nil` if the text itself says what it is about.
   mutating func add(_ text: String?, about arm: Arm? = nil) {
     if let text { entries.append((text, arm?.name)) }
   }

@@ -7,7 +7,7 @@ import Networks
 import PixelProcessing
 
 extension WeightsFile {
-  /// Returns the network for images of a format; `nil` unless this is a third-party ONNX file.
+  /// Returns the network for images of a format; `nil` unless this is an ONNX file that heatsweep has not exported.
   func thirdPartyNetwork(for format: ImageFormat, normalization: InputNormalization?) throws -> ThirdPartyNetwork? {
     guard isONNX, isResolved else { return nil }
     let data = try contents()
@@ -16,7 +16,7 @@ extension WeightsFile {
     options.size = PixelSize(rows: format.height, columns: format.width)
     options.normalization = normalization
     let classifier = try? ThirdPartyNetwork(data, name: path, options: options) { format.classes }
-    // Otherwise, the network may be a backbone, whose outputs are not the classes of these images.
+    // If that fails, the network may be a pretrained backbone, whose outputs are not the classes of these images.
     return try classifier ?? ThirdPartyNetwork(data, name: path, options: options)
   }
 }
@@ -58,6 +58,7 @@ extension Experiment {
       normalization: arm.inputNormalization ?? .inception,
       activation: arm.classificationLoss == .crossEntropy ? .softmax : .sigmoid)
     let phrases = file.assumptions.map { kind in
+      // `field(of:)` returns YAML such as `size: [224, 224]`, of which only the key is shown.
       let fieldName = inference.field(of: kind).prefix { $0 != ":" }
       return "\(inference.phrase(of: kind)) (`\(fieldName)`)"
     }
@@ -76,8 +77,8 @@ extension Experiment {
       guard let network = try file.thirdPartyNetwork(for: source.format, normalization: normalization),
         network.inference.classes == source.format.classes
       else { return nil }
-      let finding = try InferenceSettingsCheck(of: network, assuming: file.assumptions).run(fileSize: nil) {
-        preprocessing in
+      let check = InferenceSettingsCheck(of: network, assuming: file.assumptions)
+      let finding = try check.run(fileSize: nil) { preprocessing in
         let size = PixelSize(rows: preprocessing.height, columns: preprocessing.width)
         return training.resized(sample, to: size, channels: training.format.channels)
       }

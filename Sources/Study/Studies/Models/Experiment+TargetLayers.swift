@@ -11,13 +11,13 @@ extension Experiment {
     return !networks.isEmpty && networks.allSatisfy(\.hasIdenticalCAMs)
   }
 
-  /// The size of maps that are too coarse to localize a region; `nil` if all arms have finer ones.
+  /// The size of class activation maps that are too coarse to localize a region; `nil` if all arms have finer ones.
   package var coarseMapSize: (rows: Int, columns: Int)? {
     let sizes = backbones.flatMap { network in network.attributionLayers.compactMap { network.mapSize(ofLayer: $0) } }
     return sizes.first { min($0.rows, $0.columns) < Network.minMapSize }
   }
 
-  /// A line for each layer whose maps are used, with their number of cells (spatial positions) and receptive field.
+  /// A line for each layer whose CAMs are used, with their number of cells (spatial positions) and receptive field.
   package var targetLayerDescriptions: [String] {
     let hasSeveralModels = arms.contains { $0.model != arms[0].model }
     return arms.flatMap { arm in

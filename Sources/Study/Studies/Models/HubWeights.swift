@@ -38,6 +38,7 @@ package struct HubWeights: Sendable {
   package static let weightsFileName = "model.safetensors"
 
   /// Downloads the weights and their configuration. If a download fails or is invalid, the directory is unchanged.
+  /// - Parameter download: saves the file of the repository that has a name at a local URL.
   package func fetch(download: (_ file: String, _ target: URL) throws -> Void) throws {
     let staging = directory.deletingLastPathComponent().appending(path: ".\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: staging, withIntermediateDirectories: true)

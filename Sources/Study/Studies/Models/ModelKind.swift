@@ -16,7 +16,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
   /// Five convolutions, whose feature maps are as large as in VGG16's five blocks; trained from scratch.
   package static let compact = ModelKind.named("compact")
 
-  /// The publications of all architectures.
+  /// The citations of the papers that introduced the built-in architectures.
   package static let references = Architecture.all.compactMap(\.reference)
 
   package var name: String {
@@ -58,7 +58,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
     case .file(let path): throw NetworkError("\(path): the file has not been read")
     }
     if let error = network.layerNameError(in: layers) { throw LayerNameError(description: error) }
-    // The attribution layers are chosen once, since each forward pass needs them.
+    // The getter searches for the default layers. Storing its result spares each forward pass that search.
     network.attributionLayers = layers.isEmpty ? network.attributionLayers : layers
     guard network.attributionLayerIndex != nil else {
       throw NetworkError("\(network.name) has no layer with a spatial feature map; add a convolution")

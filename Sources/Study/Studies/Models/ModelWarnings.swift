@@ -36,9 +36,9 @@ extension Study {
 extension Experiment {
   fileprivate func addMitigationWarnings(for arm: Arm, to warnings: inout ArmWarnings) {
     warnings.add(zeroMapWarning(for: arm))
-    // A study with a recommended arm follows the advice of this warning already.
+    // The warning advises a comparison with `mitigation: recommended`, so it is omitted if an arm has that already.
     if !arms.contains(where: \.isRecommended) { warnings.add(receptiveFieldWarning(for: arm), about: arm) }
-    // A mitigation that penalizes the head still applies region pooling if its weight is 0.
+    // A mitigation that penalizes the head still pools over the predicted region if its weight is 0.
     let hasZeroWeight = arm.mitigations.contains { $0.weight == 0 && !$0.type.penalizesHead }
     if hasZeroWeight || arm.mitigations.contains(where: { $0.maskFraction == 0 }) {
       warnings.add("the mitigation is switched off, since its `weight` or `mask_fraction` is 0", about: arm)

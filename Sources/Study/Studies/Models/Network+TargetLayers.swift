@@ -14,7 +14,7 @@ extension Network {
     return "\(name) has no layer `\(unknown)` with a feature map; its layers are \(listed)\(rest)"
   }
 
-  /// Returns an error message if all maps of one of the layers are empty, whatever the weights.
+  /// Returns an error message if all class activation maps of one of the layers are zero, whatever the weights.
   func emptyMapError(ofLayers layers: [String]) -> String? {
     layers.first { !logitsDepend(onPixelsOf: $0) }.map { layer in
       """

@@ -17,7 +17,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   /// The number of `trainingImages()`; 0 unless heatsweep has trained the weights on images from files.
   package private(set) var imageHashCount = 0
 
-  /// The conventions of a third-party model that are guessed, since neither its file nor the study file declares them.
+  /// The inference settings of a third-party model, such as its input size, that no file declares and that are guessed.
   package var assumptions: [InferenceSettings.Kind] = []
 
   /// The name by which workers request the file from the coordinator.
@@ -54,7 +54,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
   /// The path, relative to `UserDirectory.data`, to which the file is copied when a study moves to another machine.
   package var pathOfCopy: String { "weights/\(digest).\(isONNX ? "onnx" : "safetensors")" }
 
-  /// The file on this machine. If the study comes from another one, that is a copy or a download.
+  /// The file on this machine. For a study from another machine, it is at `pathOfCopy` or among the hub downloads.
   private var local: WeightsFile {
     let copy = UserDirectory.data.appending(path: pathOfCopy).path
     let candidates = [copy, path, HubWeights(downloadedTo: path)?.file.path].compactMap(\.self)
@@ -65,7 +65,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     try local.weights(for: network, in: contents())
   }
 
-  /// Returns the images that the weights were trained on, if the file records them.
+  /// Returns the hashes of the images that the weights were trained on, if the file records them.
   package func trainingImages() throws -> ImageHashes {
     imageHashCount > 0 ? try trainingImages(in: contents()) : ImageHashes()
   }

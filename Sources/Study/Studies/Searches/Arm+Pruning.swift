@@ -9,7 +9,7 @@ package enum PrunerKind: String, Codable, Sendable, CaseIterable {
 }
 
 extension Arm {
-  /// The first epoch, counted from 1, after which the warm-up has ended and all mitigations have been applied. It
+  /// The first epoch, counted from 1, after which the warm-up has ended and all mitigations have begun. It
   /// is `nil` without a pruner, and if a mitigation or a member of an ensemble is trained only after the last epoch.
   package var firstComparableEpoch: Int? {
     let trainsAfterLastEpoch = usesCounterexamples || mitigations.contains(where: \.isEnsemble)

@@ -45,7 +45,7 @@ extension Arm {
     return arm
   }
 
-  /// Returns the dimensions of a field and of the fields within it.
+  /// Returns the search dimensions of a field and of the fields within it.
   /// - Parameter field: a path such as `lr_schedule` or `mitigation.weight`. It matches all mitigations of a list.
   package func dimensions(within field: String) -> [SearchDimension] {
     searchSpace.dimensions.filter { dimension in
@@ -57,7 +57,7 @@ extension Arm {
   /// The learning rate; `nil` if it is sampled.
   fileprivate var fixedLearningRate: Double? { searchSpace.contains(ArmSetting.learningRateName) ? nil : learningRate }
 
-  /// Returns whether a replicate has the same values of the settings that both arms sample.
+  /// Returns whether trial k of both arms gets the same values of the settings that both sample.
   fileprivate func hasSameSamples(as other: Arm) -> Bool {
     let own = searchSpace.dimensions.enumerated().filter { other.searchSpace.contains($0.element.name) }
     let others = other.searchSpace.dimensions.enumerated().filter { searchSpace.contains($0.element.name) }
@@ -70,7 +70,7 @@ extension Arm {
 
 extension Experiment {
   /// Returns whether the trials of two arms are matched pairs: trial k has the same seed, learning rate and, if both
-  /// sample them, other settings. Adaptive searches are never matched, since their values depend on the results.
+  /// sample them, other settings. Bayesian searches are never matched, since their values depend on the results.
   package func areMatched(_ first: Arm, _ second: Arm) -> Bool {
     guard !first.isAdaptive, !second.isAdaptive, first.hasSameSamples(as: second) else { return false }
     // A linear probe has no learning rate.

@@ -2,7 +2,7 @@ import Documents
 import Search
 
 extension Experiment {
-  /// The arms with each combination of their choices: all ways in which models may be trained.
+  /// The arms with each combination of their categorical values: all ways in which models may be trained.
   package var alternatives: [Arm] { arms.flatMap(\.alternatives) }
 
   /// Whether the experiment is a hyperparameter search.
@@ -19,7 +19,7 @@ extension Experiment {
   private static let maxJitterRatio = 9.99
 
   /// Returns whether a dimension is jitter, which only adds variance between replicates and is not tuned. That holds
-  /// for a narrow range of random learning rates if several arms are compared, as in the paper.
+  /// for a narrow range of random learning rates if several arms are compared, as in the paper in `README.md`.
   func isJitter(_ dimension: SearchDimension, of arm: Arm) -> Bool {
     guard dimension.name == ArmSetting.learningRateName, arm.sampler == .random,
       let rates = dimension.distribution.bounds
@@ -66,15 +66,15 @@ extension Arm {
 }
 
 extension Trial {
-  /// Returns the trial's value of one of `Experiment.sweptSettings`; `nil` if its arm does not sweep the setting, if it
-  /// is inactive, or if the sampler has yet to choose it.
+  /// Returns the trial's value of one of `Experiment.sweptSettings`; `nil` if its arm does not vary the setting, if it
+  /// does not apply to the sampled categorical values, or if the sampler has yet to choose it.
   package func value(of setting: SearchDimension) -> SettingValue? {
     sampledValues[setting.name] ?? arm.gridValue(of: setting.name)
   }
 }
 
 extension Study {
-  /// A note for each cross-validation whose trials were rounded up, or which is repeated in a search (in rounds).
+  /// A note for each cross-validation whose trial count was rounded up, or which a search repeats per configuration.
   package var foldNotes: [String] {
     fullExperiments.compactMap { experiment -> String? in
       guard let foldCount = experiment.source.foldCount else { return nil }

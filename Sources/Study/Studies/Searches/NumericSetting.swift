@@ -15,11 +15,12 @@ package struct NumericSetting: Sendable {
   /// Returns an error message if the value in an arm is outside the limits; otherwise `nil`.
   let rangeError: @Sendable (Arm) -> String?
 
+  /// Stores a sampled value in an arm.
   let apply: @Sendable (inout Arm, Double) -> Void
 }
 
 extension NumericSetting {
-  /// The settings of an arm with one mitigation.
+  /// The numeric settings of an arm with one mitigation.
   package static let all = ArmSetting.all.flatMap(\.numericSettings) + MitigationSettings.numericSettings(at: 0)
 
   init(_ name: String, _ property: ArmSetting.WritableProperty<Double>, in limits: ClosedRange<Double>) {

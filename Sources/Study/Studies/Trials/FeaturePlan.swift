@@ -12,7 +12,7 @@ package enum FeaturePlan: Sendable {
   /// The features of the images are cached, and the loss computes heatmaps from them.
   case cachedForHeatmaps
 
-  /// The features of a few edited views of each training image are cached, and all epochs use these views.
+  /// The features of a few versions of each training image, as edited by a mitigation, are cached for all epochs.
   case cachedViews
 
   /// Creates the plan that the settings of an arm allow.

@@ -1,7 +1,7 @@
 /// A difference between two revisions of a study, such as `epochs (3, now 5)`.
 package struct SettingChange: Hashable, CustomStringConvertible {
   package enum Detail: Hashable {
-    /// Only the field is known.
+    /// The field has changed, but its values are unknown or too long to show.
     case unknown
 
     case values(old: String, new: String)

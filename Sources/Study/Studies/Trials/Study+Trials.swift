@@ -31,8 +31,8 @@ extension Study {
   ///   - storedStudy: the study of the output directory, of which this one may be an edited version.
   package func trials(keepingValuesOf stored: [Trial], of storedStudy: Study) -> [Trial] {
     let storedValues = Dictionary(uniqueKeysWithValues: stored.map { ($0.id, $0.sampledValues) })
-    // Deriving the stored study's trials again gives the identities that unedited trials have with the current
-    // samplers.
+    // `Trial.identity` hashes the sampled values. Sampling the stored study again with this version's samplers
+    // therefore gives the identities by which the unedited trials of this study are recognized.
     var valuesByIdentity: [String: SettingValues] = [:]
     for trial in storedStudy.trials() where storedValues[trial.id] != trial.sampledValues {
       valuesByIdentity[trial.identity] = storedValues[trial.id]
@@ -77,7 +77,7 @@ extension Study {
     return trial
   }
 
-  /// Returns the point of a trial in the search space. For an adaptive sampler, it is the initial suggestion.
+  /// Returns a trial's point in the search space, as coordinates in 0...1. A Bayesian sampler may replace it later.
   private func point(replicate: Int, of arm: Arm, in experiment: Experiment) -> [Double] {
     // This is `Trial.round`: all folds of one repetition of a cross-validation get the same point.
     let round = replicate / (experiment.source.foldCount ?? 1)
@@ -100,8 +100,8 @@ extension Study {
     RandomGenerator.derive(seed, "experiment", experiment.name, "images")
   }
 
-  /// Returns the study with the precision with which it began, unless its file sets one. The default depends on the
-  /// machine, and a change would make all results incomparable.
+  /// Returns the study with the floating-point precision with which it began, unless its file sets one. The default
+  /// depends on the CPU, and a change would make all results incomparable.
   /// - Parameter storedStudy: the study of the output directory.
   package func keepingPrecision(of storedStudy: Study) -> Study {
     func keeping(_ experiment: Experiment) -> Experiment {

@@ -46,7 +46,7 @@ extension Trial {
 }
 
 extension Arm {
-  /// Returns whether the pretrained layers can predict regions: by a localizer trained on masks, or else by attention.
+  /// Returns whether the pretrained layers can predict masks: by a small head trained on masks, or else by attention.
   package func canPredictRegions(with backbone: Network, in format: ImageFormat) -> Bool {
     guard isPretrained else { return false }
     return format.segments.isEmpty

@@ -22,17 +22,16 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The experiment, without its arms. In a cross-validation, its numbers of images are those of `fold`.
   package var experiment: Experiment
 
-  /// The arm, with `sampledValues`. While the trial `hasUnsampledValues`, it has provisional values, for estimating
-  /// costs.
+  /// The arm, with `sampledValues` applied. While the trial `hasUnsampledValues`, provisional ones estimate its cost.
   package var arm: Arm
 
-  /// The values of the active dimensions of the arm's search space.
+  /// The sampled hyperparameters, except conditional ones that do not apply to the sampled categorical values.
   package var sampledValues: SettingValues = [:]
 
-  /// The SHA-256 digest of the settings of all `Arm.alternatives`; `nil` unless an adaptive sampler chooses one.
+  /// The SHA-256 digest of the settings of all `Arm.alternatives`; `nil` unless a Bayesian sampler chooses among them.
   var alternativesDigest: String?
 
-  /// The instruction set that the worker must use; `nil` for the widest one that its CPU has.
+  /// The SIMD instruction set that the worker must use; `nil` for the widest one that its CPU has.
   package var instructionSet: InstructionSet?
 
   /// The device that the worker must use; `nil` if either a GPU or a CPU will do.
@@ -60,7 +59,7 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The number of training steps over all epochs. The last batch of an epoch may be smaller than the others.
   package var stepCount: Int { arm.epochs * ((experiment.images.training + arm.batchSize - 1) / arm.batchSize) }
 
-  /// Whether an adaptive sampler has yet to choose the trial's values, which it does when the trial begins.
+  /// Whether a Bayesian sampler has yet to choose the trial's values, which it does when the trial begins.
   package var hasUnsampledValues: Bool { arm.isAdaptive && sampledValues.isEmpty }
 }
 

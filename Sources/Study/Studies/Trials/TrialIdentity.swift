@@ -27,7 +27,7 @@ extension Trial {
 
   /// Everything that determines the trained model. All trials have the same inputs, in the same order.
   ///
-  /// Stores and checkpoints contain identities, so that a new setting must leave those of earlier trials unchanged.
+  /// Identities are saved with results and checkpoints, so a new setting must leave those of earlier trials unchanged.
   private var trainingInputs: [TrainingInput] {
     let images = experiment.images
     let counts = [("training", images.training), ("validation", images.validation), ("test", images.test)]
@@ -48,7 +48,7 @@ extension Trial {
     return others + settings
   }
 
-  /// The search space of an adaptive sampler. It is hashed, since the trial's values are unknown until it begins.
+  /// The search space of a Bayesian sampler. It is hashed, since the trial's values are unknown until it begins.
   private var searchSpaceInput: TrainingInput {
     let space = arm.isAdaptive ? arm.searchSpace : SearchSpace()
     return TrainingInput("sampler", space) { space.dimensions.map { ($0.name, "\($0)") } }
@@ -56,7 +56,7 @@ extension Trial {
 
   /// The digest of the groups; `nil` unless the model depends on them.
   private var groupDigest: String? {
-    // An adaptive sampler may still choose an alternative with group logit adjustment.
+    // A Bayesian sampler may still choose a mitigation with group logit adjustment.
     let mayAdjust = arm.adjustsForGroups || alternativesDigest != nil
     // Bias-conflicting samples are excluded from ordinary training, so that these groups affect every arm.
     let hasCounterexamples = experiment.source.format.groups == CounterexampleGroup.names
@@ -93,7 +93,7 @@ private struct TrainingInput {
 
   private let value: any Encodable
 
-  /// Returns the parts of the value as texts for messages, by the paths of their fields; empty if it has no such texts.
+  /// Returns the nested values as texts for messages, by the paths of their fields; empty if it has no such texts.
   private let texts: () -> [(field: String, text: String)]
 
   private static let maxTextLength = 24
@@ -117,7 +117,7 @@ private struct TrainingInput {
     }
   }
 
-  /// Returns the parts whose texts differ from those of an earlier value, or else the name of the whole field.
+  /// Returns the nested fields whose texts differ from those of an earlier value, or else the name of the whole field.
   func changes(since old: TrainingInput) -> [SettingChange] {
     let changes = texts().compactMap { field, text -> SettingChange? in
       guard let oldText = old.texts().first(where: { $0.field == field })?.text, oldText != text else { return nil }
