@@ -2,7 +2,8 @@ import Foundation
 
 /// The timeouts and polling intervals for Kubernetes on the user's machine.
 package enum KubernetesTiming {
-  /// The divisor of all times. Tests set it, since a call that hangs would cost each of them a minute.
+  /// The divisor of all times; 1 except in tests, where a hanging `kubectl` would otherwise cost a minute. It cannot be
+  /// injected, since those tests run the real program as a child process, whose only test hook is the environment.
   private static let speedup = max(1, Int(ProcessInfo.processInfo.environment["HEATSWEEP_TEST_SPEEDUP"] ?? "") ?? 1)
 
   /// The time between two queries of a command that monitors a study.
@@ -14,24 +15,25 @@ package enum KubernetesTiming {
   /// The time limit for a call of `kubectl`.
   static let commandTimeout = Duration.seconds(50) / speedup
 
-  /// The time without data after which a copy fails. A slow volume needs a while to store a large file.
+  /// The time without data after which a `FileStream` fails. A slow volume needs a while to store a large file.
   static let idleTimeout = Duration.seconds(90) / speedup
 
   /// The time for which a `PendingReason` is ignored, since an image pull may fail once, and quotas lag behind.
   static let pendingGracePeriod = Duration.seconds(15) / speedup
 
-  /// The time for a pod to start or end without a known `PendingReason`. It exceeds the grace period of the pods.
+  /// The time for a pod to start or end without a known `PendingReason`. It exceeds their termination grace period.
   static let podTimeout = Duration.seconds(150) / speedup
 
-  /// The pauses between the attempts of a step. Together they cover an outage of two minutes.
+  /// The pauses before the retries of a failed operation. Together they cover an outage of two minutes.
   static let retryDelays = [1, 2, 4, 8, 15, 30, 30, 30].map { Duration.seconds($0) / speedup }
 
-  /// Waits, and calls `checkInterruption` often.
+  /// Sleeps for `duration`. Calls `checkInterruption` at the start and every 50 ms, and ends early if that throws.
   package static func pause(for duration: Duration, _ checkInterruption: () throws -> Void) rethrows {
     let end = ContinuousClock.now + duration
     repeat {
       try checkInterruption()
-      usleep(50_000)
+      let remaining = max(.zero, end - .now)
+      usleep(UInt32(min(remaining, .milliseconds(50)) / .microseconds(1)))
     } while .now < end
   }
 }
