@@ -13,8 +13,7 @@ struct AgentConfiguration: Codable {
     var logOffset: UInt64
   }
 
-  /// The name of the study's directory on hosts. It contains a directory per host, since hosts may share a home
-  /// directory.
+  /// The name of the study's directory on hosts. It has a subdirectory per host, since hosts may share a home.
   var studyDirectoryName: String
 
   var host: String
@@ -34,7 +33,7 @@ struct AgentConfiguration: Codable {
   /// The `--cache-limit` of the workers; `nil` for their default.
   var cacheLimit: Double?
 
-  /// The hours in which workers may run; see `HostSettings` for this and the following settings.
+  /// The hours in which workers may run. This, `isIdleOnly` and `nice` are copied from the `HostSettings`.
   var hours: WorkingHours?
 
   var isIdleOnly = false

@@ -8,7 +8,7 @@ package enum AgentReport: Codable, Equatable {
   /// A worker is running. It may have been running before the agent was started.
   case started(worker: Int)
 
-  /// A worker is not running. `identity` is that of its last process under a previous agent, if it is known.
+  /// A worker is not running. `identity` is the `PeerIdentity` of its last process under a previous agent, if known.
   case absent(name: String, identity: String?)
 
   case log(worker: Int, bytes: Data)

@@ -7,7 +7,7 @@
 /// - A lost connection stops no worker, and does not interrupt a stop.
 package struct AgentStateMachine {
   package enum Phase: Equatable {
-    /// Waits for the lock. A previous agent with a lost connection may still hold it, and can be killed safely.
+    /// Waits for `agent.lock`. A previous agent with a lost connection may still hold it, and can be killed safely.
     case locking
 
     /// Waits until the workers that were started with another configuration have exited.
@@ -22,7 +22,7 @@ package struct AgentStateMachine {
     case lockTimedOut
     case disconnected
 
-    /// The workers were stopped on request.
+    /// The workers were stopped on request, and their checkpoints and logs on the host are kept or removed.
     case keepingFiles, removingFiles
   }
 

@@ -32,7 +32,7 @@ final class AgentWorker {
   /// The running process; `nil` if there is none.
   private(set) var record: Record?
 
-  /// The identity of the process that a previous agent has recorded, even if it has ended.
+  /// The `PeerIdentity` of the process that a previous agent has recorded, even if it has ended.
   private(set) var previousIdentity: String?
 
   /// Whether this agent started the process and therefore can get its exit status.
@@ -123,8 +123,7 @@ final class AgentWorker {
   /// a zombie.
   private static func startTicks(of process: pid_t) -> String? {
     let text = try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8)
-    // The fields are read from the third one on, since the second one, a name in parentheses, may itself contain spaces
-    // and parentheses.
+    // The first two fields are skipped, since the second one, `(NAME)`, may itself contain spaces and parentheses.
     let fields = text?.split(separator: ")").last?.split(separator: " ") ?? []
     let startTimeIndex = 19
     guard fields.count > startTimeIndex else { return nil }

@@ -10,9 +10,9 @@ import ZeroMQ
 ///
 /// Reads its configuration and commands as lines from standard input, and writes reports as lines to standard output.
 /// If the connection is lost, the agent exits, but its workers keep running, and the next agent finds them by their
-/// records. This is the event loop; `AgentStateMachine` decides.
+/// `AgentWorker.Record` files. This is the event loop; `AgentStateMachine` decides.
 package final class HostAgent {
-  /// The interval for polling the logs, the host's users and adopted workers, which produce no events.
+  /// The interval for polling the logs, user activity and a previous agent's workers, which produce no events.
   private static let tickMilliseconds: Int32 = 200
 
   private let configuration: AgentConfiguration
@@ -191,6 +191,7 @@ package final class HostAgent {
     if let holder = FileLock.holder(lockFile), holder > 0 { kill(holder, signal) }
   }
 
+  /// Replaces the recorded workers by those of the configuration, and reports which of them are running.
   private func adoptWorkers() throws {
     let previous = workers
     workers = configuration.workers.map { AgentWorker(name: $0.name, directory: directory, settings: $0) }
@@ -200,6 +201,7 @@ package final class HostAgent {
       try step(.exited(worker: name))
     }
     if !workers.isEmpty { try SecretFile.write(configuration.key, to: keyFile) }
+    // No worker is passed as ready, so that only the availability is reported before the adopted workers are.
     try step(.hostPolled(reserveResources().availability, ready: []))
     for settings in workers.filter(\.isRunning).compactMap(\.settings) {
       report(.started(worker: settings.number))

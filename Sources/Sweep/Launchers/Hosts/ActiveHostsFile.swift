@@ -13,7 +13,7 @@ package struct ActiveHostsFile {
     path = directory.appending(path: StudyStore.launchedHostsFileName).path
   }
 
-  /// Writes the hosts as a host file, so that its values are checked like those of any other.
+  /// Writes the hosts as a host file, so that `HostFile.parse` validates them when they are read back.
   func write(_ hosts: [HostSettings]) throws {
     let locations = hosts.map { host in
       Location(
@@ -32,10 +32,18 @@ package struct ActiveHostsFile {
     let listed = try HostFile.parse(
       text: HostFile.readUnlessWritableByOthers(path: path, knownContents: nil), name: path)
     let context = try HostContext.loadOrCreate(in: directory, bundle: .current(), workerSetup: nil)
-    // ssh may exit before it has read its input.
+    // ssh may exit before it has read its input, and writing to it must not kill this process.
     signal(SIGPIPE, SIG_IGN)
-    // On the CPU, the check of a host does not import PyTorch.
-    var hosts = listed.map { ManagedHost($0.applyingDevice(.cpu), context: context) { _ in } }
+    // With the device `cpu`, `RemoteScript.check` skips the slow import of PyTorch.
+    let hosts = listed.map { ManagedHost($0.applyingDevice(.cpu), context: context) { _ in } }
+    let failures = Self.stopWorkers(on: hosts)
+    if failures.isEmpty { remove() }
+    return failures
+  }
+
+  /// Polls the hosts' ssh processes until each host has stopped or failed once. Returns a line per failure.
+  private static func stopWorkers(on allHosts: [ManagedHost]) -> [String] {
+    var hosts = allHosts
     for host in hosts {
       host.step(at: .zero) { $0.setGoal(.stopOrphans, at: .zero) }
     }
@@ -51,7 +59,6 @@ package struct ActiveHostsFile {
       hosts.removeAll { $0.state.phase == .stopped || $0.state.failureReason != nil }
       usleep(20_000)
     }
-    if failures.isEmpty { remove() }
     return failures
   }
 

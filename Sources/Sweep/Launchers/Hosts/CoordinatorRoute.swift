@@ -6,8 +6,10 @@ package struct CoordinatorRoute: Equatable {
   /// connect directly.
   package var forwardedPort: Int?
 
-  /// The coordinator as seen from this machine.
+  /// The coordinator's `ADDRESS:PORT` as seen from this machine.
   package var forwardTarget: String
+
+  var portForwarding: (port: Int, to: String)? { forwardedPort.map { ($0, forwardTarget) } }
 
   /// Chooses a direct route if possible, and otherwise a tunnel from `remotePort`.
   /// - Parameter clientAddress: this machine's address as seen by the host.

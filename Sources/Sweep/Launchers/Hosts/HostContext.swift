@@ -20,8 +20,8 @@ struct HostContext {
   let workerSetup: WorkerSetup?
 
   /// The name of the study's directory on hosts. It contains the inode of `launch.json`, which stays the same if the
-  /// output directory is moved, so that running workers are found. In a copy it differs, since two runs must not
-  /// share workers.
+  /// output directory is moved, so that running workers are found. In a copy of the directory it differs, since
+  /// two runs must not share workers.
   let studyDirectoryName: String
 
   /// Whether a previous run of the study may have left workers on the hosts.

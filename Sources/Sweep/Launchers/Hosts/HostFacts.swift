@@ -10,7 +10,7 @@ package struct HostFacts {
   private static let megabyte = 1_000_000
   private static let yes = ["yes"]
 
-  /// The words that follow each key in the output.
+  /// The words that follow each key in the output of `RemoteScript.check`.
   private var values: [Key: [String]] = [:]
   private var fileDigests: [String: String] = [:]
 
@@ -33,7 +33,7 @@ package struct HostFacts {
 
   package var cores: Int { number(.cores, in: 1...1024) }
 
-  /// The number of GPUs that PyTorch can use there; 0 if no GPU was allowed when the host was checked.
+  /// The number of GPUs that PyTorch can use there; 0 if the host's `device` excludes GPUs.
   private var gpus: Int { number(.gpus, in: 0...64) }
 
   /// The address of this machine as seen by the host; `nil` if it is unknown or a link-local IPv6 address.

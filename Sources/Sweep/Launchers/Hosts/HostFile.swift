@@ -18,10 +18,10 @@ package struct HostFile: Sendable {
   /// The contents of the last valid version.
   package private(set) var text: String
 
-  /// The version that was parsed last, valid or not.
+  /// The version of the file that was parsed last, whether it was valid or not.
   private var parsedVersion: FileVersion?
 
-  /// The version at the last check.
+  /// The version of the file at the last call of `refresh`.
   private var checkedVersion: FileVersion?
 
   /// Reads a file that the user has just named.

@@ -8,8 +8,7 @@ package struct HostSettings: Sendable, Equatable {
   /// The host's unique name, which is also used in the names of workers and logs.
   package var name: String
 
-  /// The address for `ssh`, or an alias from the user's ssh configuration; `local` for this machine, which needs no
-  /// ssh.
+  /// The address for `ssh`, or an alias from the user's ssh configuration; `local` for this machine, without ssh.
   package var address: String
 
   package var user: String?
@@ -18,6 +17,7 @@ package struct HostSettings: Sendable, Equatable {
   /// The jump host, `[USER@]HOST[:PORT]`, or several separated by commas.
   package var jump: String?
 
+  /// The path of the private ssh key; `nil` for that of the ssh configuration.
   package var identity: String?
 
   /// Whether workers connect to the coordinator through the ssh connection.
@@ -85,7 +85,7 @@ package struct HostSettings: Sendable, Equatable {
 /// Settings that a host file can contain for all hosts or for a single host. The file may be from an untrusted source:
 /// neither ssh nor a shell can interpret the allowed characters as options or commands.
 extension HostSettings {
-  /// The fields that only an item of `hosts` has.
+  /// The fields that only an item of `hosts` has; `fields` may also be set for all hosts at the top of the file.
   package static let perHostFields = [
     FieldDefinition(
       "host", "The host name or address, as for `ssh`; `local` for the machine on which you run the study."),
@@ -162,7 +162,7 @@ extension HostSettings {
     return name.hasPrefix("_") ? "host\(name)" : name
   }
 
-  /// Rejects the settings with which a host file could run commands on this machine, and ignores their defaults.
+  /// Rejects the settings with which a host file could run commands on this machine, and resets inherited ones.
   private mutating func rejectRemoteOnlySettings(_ fields: DocumentFields?) throws {
     if let field = fields?["environment"] {
       throw field.error(
@@ -178,29 +178,18 @@ extension HostSettings {
   mutating func apply(_ fields: DocumentFields) throws {
     user = try fields["user"]?.text(expected: "a user's name") { $0.fullyMatches(Pattern.user) } ?? user
     port = try fields["port"]?.integer(in: 1...65_535) ?? port
-    jump =
-      try fields["jump"]?.text(expected: "[USER@]HOST[:PORT], or several separated by commas") {
-        $0.fullyMatches(Pattern.jump)
-      } ?? jump
+    jump = try fields["jump"].map(Self.jumpHosts) ?? jump
     identity = try fields["identity"].map(Self.keyFile) ?? identity
     tunnel = try fields["tunnel"]?.bool() ?? tunnel
     workers = try fields["workers"]?.integer(in: 1...1024) ?? workers
     threads = try fields["threads"]?.integer(in: 1...1024) ?? threads
     device = try fields["device"]?.choice(DeviceSetting.self) ?? device
-    python =
-      try fields["python"]?.text(expected: "a Python interpreter on the host, such as `/opt/ml/bin/python`") {
-        $0.fullyMatches("(?![~-])\(Pattern.path)")
-      } ?? python
+    python = try fields["python"].map(Self.interpreter) ?? python
     workersPerGPU = try fields["workers_per_gpu"]?.integer(in: 1...32) ?? workersPerGPU
     hours = try fields["hours"].map(WorkingHours.init) ?? hours
     isIdleOnly = try fields["idle_only"]?.bool() ?? isIdleOnly
     nice = try fields["nice"]?.integer(in: 0...19) ?? nice
-    if let field = fields["directory"] {
-      let expected = "a directory on the host, absolute or relative to the home directory: \(Pattern.pathDescription)"
-      // Commands would interpret a leading hyphen as an option.
-      let path = try field.text(expected: expected) { $0.fullyMatches("(~/)?(?![~-])\(Pattern.path)") }
-      directory = String(path.trimmingPrefix("~/"))
-    }
+    directory = try fields["directory"].map(Self.remoteDirectory) ?? directory
     for (name, value) in try fields["environment"]?.entries(expected: "variables by name") ?? [] {
       let variable = try name.text(expected: "the name of an environment variable except LD_...") {
         $0.fullyMatches("(?!LD_)[A-Za-z_][A-Za-z0-9_]*")
@@ -209,6 +198,22 @@ extension HostSettings {
         $0.fullyMatches("\\P{Cc}{0,4096}")
       }
     }
+  }
+
+  private static func jumpHosts(_ field: DocumentField) throws -> String {
+    try field.text(expected: "[USER@]HOST[:PORT], or several separated by commas") { $0.fullyMatches(Pattern.jump) }
+  }
+
+  private static func interpreter(_ field: DocumentField) throws -> String {
+    let expected = "a Python interpreter on the host, such as `/opt/ml/bin/python`"
+    return try field.text(expected: expected) { $0.fullyMatches("(?![~-])\(Pattern.path)") }
+  }
+
+  private static func remoteDirectory(_ field: DocumentField) throws -> String {
+    let expected = "a directory on the host, absolute or relative to the home directory: \(Pattern.pathDescription)"
+    // Commands would interpret a leading hyphen as an option.
+    let path = try field.text(expected: expected) { $0.fullyMatches("(~/)?(?![~-])\(Pattern.path)") }
+    return String(path.trimmingPrefix("~/"))
   }
 
   private static func keyFile(_ field: DocumentField) throws -> String {

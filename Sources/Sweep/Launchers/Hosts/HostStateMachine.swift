@@ -7,9 +7,9 @@ import Randomness
 /// Decides how to launch the workers of a host, without processes or a clock: gets the time and the output of ssh, and
 /// returns actions.
 ///
-/// One ssh process runs at a time: a check of the host, a copy of the program if the host has none, then the agent,
-/// which starts the workers there (`HostAgent`). A failure is followed by another check, with exponential backoff.
-/// Meanwhile the host's workers keep running.
+/// One ssh process runs at a time: the check, which collects `HostFacts`; the upload of the program, unless the host
+/// has it; then the `HostAgent`, which starts the workers there. A failure is followed by another attempt, from the
+/// check on, with exponential backoff. Meanwhile the host's workers keep running.
 package struct HostStateMachine {
   package enum Phase: Equatable {
     /// Waits for the next attempt. `reason` is `nil` unless the previous one has failed.
@@ -17,7 +17,7 @@ package struct HostStateMachine {
 
     case checking(deadline: Duration)
 
-    /// There is no deadline, since networks may be slow, and ssh detects a dead connection.
+    /// Uploads the program. There is no deadline, since networks may be slow, and ssh detects a dead connection.
     case copying
 
     /// The agent has not reported anything yet.
@@ -42,6 +42,7 @@ package struct HostStateMachine {
     case failed(reason: String)
   }
 
+  /// The state that the host should reach.
   package enum Goal: Equatable {
     case run
 
@@ -51,7 +52,7 @@ package struct HostStateMachine {
     /// Stop the workers that a previous run has left running, and keep their files.
     case stopOrphans
 
-    /// Stop the workers if the agent is connected, because the run ends.
+    /// Stop the workers if the agent is connected, because the run ends. A complete study's files are removed.
     case shutDown(isComplete: Bool)
   }
 
@@ -87,7 +88,7 @@ package struct HostStateMachine {
   /// Whether workers of the study may be running on the host, or have left files there.
   package private(set) var mayHaveWorkers: Bool
 
-  /// The result of the latest successful check; `nil` before the first.
+  /// The host's properties according to its latest successful check; `nil` before the first.
   private(set) var facts: HostFacts?
 
   private let bundle: ProgramBundle
@@ -183,6 +184,7 @@ package struct HostStateMachine {
     -> [HostAction]
   {
     if case .checking = phase, let facts = HostFacts(output) { return handleCheckResult(facts, at: now) }
+    // Only the upload and a stopping agent are expected to exit. `processFailed` also completes a successful stop.
     if status == .exited(0) {
       if phase == .copying { return startAgent(at: now) }
       if isStopping { mayHaveWorkers = false }
@@ -190,7 +192,7 @@ package struct HostStateMachine {
     return processFailed(with: SSHFailure(status, errors: errors, host: host), at: now)
   }
 
-  /// Handles a process that could not be started, or that has exited without a result.
+  /// Handles a process that could not be started, or whose exit does not lead to the next process of the attempt.
   package mutating func processFailed(with failure: SSHFailure, at now: Duration) -> [HostAction] {
     if failure.isPortInUse { remotePort = Int.random(in: Self.tunnelPorts, using: &random) }
     switch phase {
@@ -214,6 +216,7 @@ package struct HostStateMachine {
     }
   }
 
+  /// Handles a report of the agent. The first one shows that it has started. Unknown worker numbers are ignored.
   package mutating func handle(_ report: AgentReport, at now: Duration) -> [HostAction] {
     switch phase {
     case .starting: phase = .running(since: now, reconnectTime: nil)
@@ -223,7 +226,7 @@ package struct HostStateMachine {
     switch report {
     case .availability(let reported):
       availability = reported
-      // An available host changes its status when its first worker starts.
+      // An available host without workers would display "running 0 workers", so its first worker triggers the update.
       return availability == .available && runningWorkers.isEmpty ? [] : [.statusChanged]
     case .started(let number) where workers[number] != nil:
       workers[number] = .running
@@ -246,8 +249,7 @@ package struct HostStateMachine {
     }
   }
 
-  /// Changes whether the host should run workers. If it is unreachable, its workers are stopped as soon as it can be
-  /// reached.
+  /// Changes whether the host should run workers. An unreachable host's workers are stopped once it is reachable.
   package mutating func setGoal(_ new: Goal, at now: Duration) -> [HostAction] {
     guard new != goal, !isShuttingDown else { return [] }
     goal = new
@@ -263,8 +265,10 @@ package struct HostStateMachine {
   package mutating func update(_ new: HostSettings, at now: Duration) -> [HostAction] {
     guard new != (nextHost ?? host) else { return [] }
     let hasMoved = !new.hasSameLocation(as: host)
-    switch (phase, hasMoved) {
-    case (.stopping, _), (.starting, true), (.running, true), (.stoppingAfterFailure, true):
+    switch phase {
+    // An agent at the new login or directory would not find the running workers, so the current one stops them first.
+    case .stopping,
+      .starting where hasMoved, .running where hasMoved, .stoppingAfterFailure where hasMoved:
       nextHost = new
       return isStopping ? [] : stopWorkers(at: now)
     default:
@@ -384,10 +388,12 @@ package struct HostStateMachine {
 
 /// An action that `HostStateMachine` requests. It requests a new ssh process only when the previous process has exited.
 package enum HostAction: Equatable {
-  /// Start an ssh process that checks the host, or copies the program to it.
+  /// Start an ssh process that collects the `HostFacts`, or uploads the program.
   case check, copy
 
+  /// Start an ssh process that runs the agent. Without a route, the agent only stops workers.
   case startAgent(CoordinatorRoute?, workers: Int)
+
   case send(AgentCommand)
   case kill
   case log(worker: Int, Data)

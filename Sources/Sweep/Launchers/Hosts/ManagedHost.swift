@@ -9,7 +9,7 @@ final class ManagedHost {
   private(set) var state: HostStateMachine
   var finishedTrials = 0
 
-  /// Releasing the process kills it.
+  /// The running ssh process, if any. Setting it to `nil` kills the process.
   var process: PipedProcess?
 
   /// Whether a worker has connected to the coordinator, or the agent has reported a problem.
@@ -48,6 +48,7 @@ final class ManagedHost {
     }
   }
 
+  /// Flushes the pending input of ssh, and passes the agent's reports and the exit of ssh to the state machine.
   func readOutput(at now: Duration) {
     guard let process else { return }
     process.write()
@@ -55,11 +56,12 @@ final class ManagedHost {
     do {
       try reportLines.append(bytes)
       while let line = try reportLines.next() {
-        // Other lines are the output of a check, or of the user's login scripts.
+        // Other lines are the output of `RemoteScript.check`, or of the user's login scripts.
         guard let report = try? JSONDecoder().decode(AgentReport.self, from: line) else { continue }
         step(at: now) { $0.handle(report, at: now) }
       }
     } catch {
+      // A line has exceeded the limit. The exit of the killed process schedules another attempt.
       reportLines = LineBuffer(limit: AgentReport.maxLineLength)
       notify("\(error)", at: now)
       process.kill()
@@ -151,7 +153,7 @@ final class ManagedHost {
       python: settings.python, environment: settings.environment, cacheLimit: context.workerSetup?.cacheLimit,
       hours: settings.hours, isIdleOnly: settings.isIdleOnly, nice: settings.nice,
       share: state.facts?.reservation(for: settings))
-    try start(.agent, forward: route.flatMap { route in route.forwardedPort.map { ($0, route.forwardTarget) } })
+    try start(.agent, forward: route?.portForwarding)
     send(String(decoding: try JSONEncoder().encode(configuration), as: UTF8.self))
   }
 }

@@ -1,7 +1,6 @@
 /// Command lines for OpenSSH's client.
 package enum SSHCommand {
-  /// - Parameter forward: a port on the host's loopback interface, and the address on this machine that it is forwarded
-  ///   to.
+  /// - Parameter forward: a port on the host's loopback interface, and its forwarding target on this machine.
   package static func arguments(
     for host: HostSettings, remote: String, forward: (port: Int, to: String)? = nil
   ) -> [String] {

@@ -128,7 +128,7 @@ package final class SSHLauncher: Launcher {
   /// Reconnects the hosts whose keys were replaced or revoked.
   private func checkKeys(at now: Duration) {
     let version = keys.version
-    // If the list cannot be read, the next call tries again.
+    // If the list of allowed keys cannot be read, the next call tries again.
     guard version != keysVersion, let list = try? keys.allowList() else { return }
     keysVersion = version
     for host in hosts where !host.isRemoved {
