@@ -48,7 +48,7 @@ final class BatchCommand {
   }
 
   /// Waits for the command, and returns or throws as `poll` does.
-  /// - Parameter checkInterruption: called meanwhile; its errors end the wait.
+  /// - Parameter checkInterruption: called every few milliseconds; it throws to end the wait.
   @discardableResult func wait(_ checkInterruption: () throws -> Void = {}) throws -> String {
     while true {
       if let output = try poll() { return output }

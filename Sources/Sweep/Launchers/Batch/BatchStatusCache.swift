@@ -29,7 +29,7 @@ package final class BatchStatusCache {
     if let remoteStatus = query.remoteStatus {
       status = remoteStatus
     } else if !status.isRunning, !query.queue.contains(.coordinator) {
-      // The coordinator may have begun or ended meanwhile. It writes all its files before it leaves the queue.
+      // The status is read again, since the coordinator may have written it and left the queue during the query.
       status = try stored()
     }
     status.add(query.queue, failure: jobs.failure)

@@ -5,7 +5,7 @@ import Foundation
 /// Copies files between two processes through a pair of pipes, such as those of `kubectl exec`.
 ///
 /// The sender lists its files with their digests, and the receiver asks for those that it lacks, so that a repeated
-/// copy continues an interrupted one. Each file is checked and durable before it is renamed into place.
+/// transfer resumes an interrupted one. Each file is verified by its digest and synced before it is renamed into place.
 package struct FileStream {
   /// A failure of the connection, or of the other process.
   package enum Failure: Error, CustomStringConvertible {
@@ -40,7 +40,7 @@ package struct FileStream {
     }
   }
 
-  /// Receives the copied and the total bytes. Its errors stop the copy.
+  /// A callback with the numbers of transferred and total bytes. It throws to cancel the transfer.
   package typealias Progress = (_ copied: Int, _ total: Int) throws -> Void
 
   private struct Entry: Codable, Equatable {
@@ -52,8 +52,7 @@ package struct FileStream {
   private static let chunkBytes = 1 << 20
   private static let maxFileBytes: UInt = 1 << 44
 
-  /// The byte that may precede a message. A process sends it while it computes digests, so that the other does not time
-  /// out.
+  /// A byte that a process sends before a message while it computes digests, so that its peer does not time out.
   private static let heartbeat = Data(" ".utf8)
 
   private let input: Int32
@@ -61,7 +60,7 @@ package struct FileStream {
   private let checkInterruption: () throws -> Void
 
   /// The descriptors have to stay open, and are set to non-blocking.
-  /// - Parameter checkInterruption: called while waiting for the other process; its errors stop the copy.
+  /// - Parameter checkInterruption: called while waiting for the other process; it throws to cancel the transfer.
   package init(
     input: Int32 = STDIN_FILENO, output: Int32 = STDOUT_FILENO, checkInterruption: @escaping () throws -> Void = {}
   ) {
@@ -81,7 +80,7 @@ package struct FileStream {
     let total = Self.size(of: entries.filter { wanted.contains($0.path) })
     var copied = 0
     for file in files where wanted.contains(file.path) {
-      // A log may have grown since it was listed.
+      // The file is read and hashed again, since a log may have grown since it was listed.
       guard let contents = try file.contents() else { continue }
       try write(message: makeEntry(file.path, contents))
       for offset in stride(from: 0, to: contents.count, by: Self.chunkBytes) {
@@ -90,6 +89,7 @@ package struct FileStream {
       }
       copied += contents.count
     }
+    // `nil` ends the list, and the receiver answers once it has stored all files.
     try write(message: Entry?.none)
     _ = try readMessage(Bool.self)
   }

@@ -17,7 +17,7 @@ struct JobManifest {
   let cpus: Int
   let keyFiles: [String]
 
-  // These properties are fragments of YAML.
+  // These properties are fragments of YAML. `errorAction` is the pod failure policy's action for `errorCodes`.
   let annotations: String
   let errorAction: String
   let specFields: [String]

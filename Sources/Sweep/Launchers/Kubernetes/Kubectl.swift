@@ -4,7 +4,7 @@ import Files
 import Foundation
 import Processes
 
-/// The user's `kubectl`, tied to a context and a namespace, so that a study is found after the user selects others.
+/// The user's `kubectl`, tied to a context and a namespace, so that a study is found if the defaults change.
 ///
 /// All calls have timeouts. Those that need the cluster throw `KubernetesError`.
 package struct Kubectl: Codable, CustomStringConvertible {
@@ -22,7 +22,7 @@ package struct Kubectl: Codable, CustomStringConvertible {
   /// The arguments of `kubectl exec` that select the container and the program.
   private static let execTarget = ["--container=heatsweep", "--", "heatsweep"]
 
-  /// The context and the namespace are empty in a pod, where `kubectl` needs no configuration.
+  /// The kubeconfig context. It and the namespace may be empty in a pod, where `kubectl` needs no configuration.
   package let context: String
 
   package let namespace: String
@@ -68,7 +68,7 @@ package struct Kubectl: Codable, CustomStringConvertible {
     return try BatchCommand("kubectl", command: ["kubectl"] + arguments, timeout: timeout)
   }
 
-  /// Calls `body` with the option that passes manifests to `kubectl`.
+  /// Writes manifests to a temporary file, and calls `body` with the option `--filename=PATH` for it.
   static func withFile<Value>(of manifests: [String], _ body: (String) throws -> Value) throws -> Value {
     let scratch = try PrivateDirectory()
     defer { withExtendedLifetime(scratch) {} }
@@ -120,6 +120,7 @@ package struct Kubectl: Codable, CustomStringConvertible {
   package func requirePermissions() throws {
     var missing: [String] = []
     for (resource, verbs) in Self.permissions {
+      // `auth can-i` would read `pods/exec` as the pod named `exec`.
       let words = resource == "pods/exec" ? ["pods", "--subresource=exec"] : [resource]
       let checks = try verbs.map { try Self.start(options + ["auth", "can-i", $0] + words) }
       for (verb, check) in zip(verbs, checks) {

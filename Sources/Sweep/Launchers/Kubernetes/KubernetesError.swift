@@ -2,8 +2,8 @@ import Coordination
 
 /// An error of the cluster, not of the study: a call of `kubectl` has failed or hung, or a pod has not started.
 ///
-/// It never ends a study on the cluster. A failed call may still have had its effect, so each step that throws this
-/// error is safe to repeat.
+/// It never ends a study on the cluster. A failed call may still have had its effect, so each operation that throws
+/// this error is safe to repeat.
 package struct KubernetesError: Error, CustomStringConvertible {
   /// A description of the problem, without `fix`.
   package let reason: String

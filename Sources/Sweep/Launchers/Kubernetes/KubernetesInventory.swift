@@ -6,11 +6,11 @@ import Terminal
 
 /// The studies that the user has on clusters, even those whose output directories are gone.
 ///
-/// The objects have an owner annotation. A file per submission in the user's home only lists the namespace to search.
+/// They are found by an annotation with the user's name. Files in the user's home only list the namespaces to search.
 package struct KubernetesInventory {
   package struct Entry: Encodable {
     package enum State: String, Encodable {
-      /// A pod for a copy to or from the volume is running or pending.
+      /// The pod that uploads the study to the volume, or downloads it, is running or pending.
       case copying
 
       /// No worker is running at the moment.
@@ -60,8 +60,7 @@ package struct KubernetesInventory {
     }
   }
 
-  /// Returns the user's studies in the namespaces of their submissions and in the current one. Warns of a namespace
-  /// that is unreachable.
+  /// Returns the user's studies in the recorded namespaces and the current one. Warns of unreachable recorded ones.
   package func entries() -> [Entry] {
     let known = recordedSubmissions
     var entries: [Entry] = []

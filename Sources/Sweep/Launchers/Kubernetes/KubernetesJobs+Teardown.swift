@@ -5,7 +5,7 @@ import Logging
 import Processes
 import Terminal
 
-/// Fetches the results and deletes the cluster's objects. Any command can continue from any phase of the record.
+/// Fetches the results and deletes the cluster's objects. Any command can resume from any `KubernetesRecord.Phase`.
 extension KubernetesJobs {
   /// Copies the results so far from the running coordinator, unless the output directory has all of them.
   package func fetchSnapshot() throws {
@@ -18,7 +18,7 @@ extension KubernetesJobs {
     }
   }
 
-  /// Whether the cluster may have objects of the study, and no command is transferring it.
+  /// Whether the cluster may have objects of the study, and no other process is uploading or downloading it.
   package var needsCleanup: Bool { (try? record()) != nil && FileLock.holder(lockPath) == nil }
 
   /// Makes one attempt to fetch the results if the Jobs have ended, and to delete what is left on the cluster. Does
@@ -49,7 +49,7 @@ extension KubernetesJobs {
     return true
   }
 
-  /// Makes the next `fetchIfEnded` end the Jobs, and keeps the reason for `status`.
+  /// Makes the next `fetchIfEnded` end the Jobs, and keeps the reason for `heatsweep status`.
   package func fail(reason: String) throws {
     try withLock { _ in
       guard let record = try record(), record.phase == .submitted else { return }
@@ -75,7 +75,7 @@ extension KubernetesJobs {
     }
   }
 
-  /// Does what `fetchIfEnded` does, but waits for other commands, and retries.
+  /// Fetches the results and deletes the objects if the Jobs have ended or `stopsJobs`. Waits for the lock; retries.
   private func tearDown(stopsJobs: Bool) throws {
     try withLock { progress in
       try progress.retrying {
@@ -107,7 +107,7 @@ extension KubernetesJobs {
     case .submitting, .submitted, .fetched: return false
     case .stopping(let failure), .ended(let failure):
       try fetchResults(of: record, progress)
-      // The record overrides the coordinator's failure file. A stop on request is not a failure.
+      // The failure that Kubernetes has reported replaces the downloaded one. A stop on request is not a failure.
       if let failure { try DurableFile.write(Data(failure.utf8), to: failurePath) }
       if record.phase == .stopping(failure: nil) { unlink(failurePath) }
       try record.write(phase: .fetched, in: directory)
@@ -154,7 +154,7 @@ extension KubernetesJobs {
     }
   }
 
-  /// Performs a step. If the cluster fails, stores the reason for `status`, and throws the error with a fix.
+  /// Calls `step`. Stores the reason of a `KubernetesError` for `heatsweep status`, and rethrows it with `fix`.
   private func recordingError(in record: KubernetesRecord, fix: String, _ step: () throws -> Void) throws {
     do {
       try step()
@@ -176,7 +176,7 @@ extension KubernetesJobs {
     KubernetesRecord.remove(in: directory)
   }
 
-  /// Throws if the volume is missing. The study may still run, since the context's name may now mean another cluster.
+  /// Throws if the volume is missing. The study may still run, since the kubectl context may now be another cluster.
   private func requireVolume(of submission: KubernetesSubmission, in objects: SubmissionObjects) throws {
     guard objects.claim == nil else { return }
     throw HeatsweepError(

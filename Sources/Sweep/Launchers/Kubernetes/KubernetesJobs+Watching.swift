@@ -5,7 +5,7 @@ import Processes
 
 /// Queries the state of a study on Kubernetes, without changing the cluster.
 extension KubernetesJobs {
-  /// Returns the queue, with entries only while trials may be trained, and with `advice` if the study is waiting.
+  /// Returns the queue, with entries only while the Jobs are active. Its `advice` tells the user why no trials run.
   package func queue() throws -> BatchQueue {
     var queue = BatchQueue(system, tasks: [])
     guard let record = try record() else { return queue }
@@ -54,8 +54,8 @@ extension KubernetesJobs {
     "heatsweep \(name) \(directory.path.shellWord)"
   }
 
-  /// Returns the coordinator's status or, if it is unreachable, the last one that was seen. Until its results are
-  /// fetched, a study that cannot train is `queued`.
+  /// Returns the coordinator's status or, if it is unreachable, the cached one; `nil` if the directory has the study.
+  /// Until its results are fetched, a study without a running coordinator or workers is `queued`.
   package func remoteStatus(in queue: BatchQueue) -> StudyStatus? {
     guard let phase = try? record()?.phase else { return nil }
     let isUploading = phase == .submitting && FileLock.holder(lockPath) != nil
@@ -67,7 +67,7 @@ extension KubernetesJobs {
     guard var status = try? StudyStatus(json: Data(contentsOf: statusFile)) else { return nil }
     let mayBeTraining = canTrain || (phase == .submitted && queue.error != nil)
     let state = mayBeTraining ? status.state : .queued
-    // `end` keeps the counts of trials, and clears the outdated workers and rates.
+    // `end` is called only to clear the outdated workers and rates, so the state that it sets is overwritten.
     status.end()
     status.state = state
     return status

@@ -9,7 +9,7 @@ import Terminal
 /// The Kubernetes Jobs of an output directory.
 ///
 /// The cluster does not share the directory. So the study moves to a volume before the Jobs start, and back when they
-/// have ended. At any time, one of the two holds the study, and a `KubernetesRecord` stores which.
+/// have ended. A `KubernetesRecord` stores whether the directory or the volume has the latest results.
 package struct KubernetesJobs: BatchJobs {
   /// `inputs` are the images and the pretrained weights, with paths on the volume.
   package typealias Request = (kubectl: Kubectl, manifests: KubernetesManifests, inputs: [FileStream.File])
@@ -23,7 +23,7 @@ package struct KubernetesJobs: BatchJobs {
   package let directory: URL
   private let checkInterruption: () throws -> Void
 
-  /// - Parameter checkInterruption: called during long steps, which its errors stop.
+  /// - Parameter checkInterruption: called repeatedly during long operations; it throws to cancel them.
   package init(directory: URL, checkInterruption: @escaping () throws -> Void = {}) {
     self.directory = directory.absoluteURL.resolvingSymlinksInPath()
     self.checkInterruption = checkInterruption
@@ -34,12 +34,12 @@ package struct KubernetesJobs: BatchJobs {
     get throws { try record().flatMap { $0.phase.isOnVolume ? $0.submission.name : nil } }
   }
 
-  /// The submission of which the cluster may have objects; `nil` if there is none.
+  /// The submission that may still have Jobs, a volume or other objects on the cluster; `nil` if there is none.
   package var submission: KubernetesSubmission? {
     get throws { try record()?.submission }
   }
 
-  /// The workers stay suspended until `startWorkers`, which any later command can call as well.
+  /// Uploads the study and creates the Jobs, or rolls back. The workers stay suspended until `startWorkers`.
   package func submit(_ request: Request) throws -> (line: String, release: () throws -> Void) {
     let submission = KubernetesSubmission(kubectl: request.kubectl, name: request.manifests.name)
     let record = KubernetesRecord(submission, in: directory)
@@ -63,7 +63,7 @@ package struct KubernetesJobs: BatchJobs {
   }
 
   /// Starts the workers or changes their number, and repeats that until the cluster has answered.
-  /// - Throws: `HeatsweepError` if no worker can start, and `KubernetesError` if it is permanent.
+  /// - Throws: `HeatsweepError` if no worker can start, and a `KubernetesError` only if it `isPermanent`.
   package func startWorkers(count: Int) throws {
     try withProgress { progress in
       try progress.retrying(maxRetries: .max) {
@@ -73,7 +73,7 @@ package struct KubernetesJobs: BatchJobs {
     }
   }
 
-  /// Adds a check for `heatsweep stop`, whose request goes to the holder of the directory's lock: now this process.
+  /// Makes `heatsweep stop` interrupt the submission. This process gets its request, as it has locked the directory.
   private func handlingStopRequests(_ progress: StepProgress) -> StepProgress {
     StepProgress(line: progress.line) {
       if StudyControl(directory: directory).receive().contains(where: { $0.request == .stop }) { throw Interrupted() }
@@ -101,7 +101,7 @@ package struct KubernetesJobs: BatchJobs {
     _ progress: StepProgress
   ) throws {
     KubernetesInventory().add(submission)
-    // The Service is created first and deleted last, so that `list` finds a submission without reading Secrets.
+    // The Service is created first and deleted last, so that `heatsweep list` need not read Secrets.
     for manifest in [manifests.service, manifests.secret, manifests.claim] {
       try progress.retrying { try request.kubectl.createIfMissing(manifest) }
     }

@@ -18,7 +18,7 @@ package struct KubernetesManifests {
 
   package static let port = 5555
 
-  /// Workers exit after this long without a heartbeat, since they may hold the capacity that the coordinator needs.
+  /// The time without a heartbeat after which workers exit, to free CPUs that a restarting coordinator may need.
   package static let coordinatorTimeout = Duration.seconds(60)
 
   static let separator = "\n---\n"
@@ -34,7 +34,7 @@ package struct KubernetesManifests {
   /// directory, which may come from someone else.
   static let transferAnnotation = "heatsweep/transfer"
 
-  /// The space that the volume has beyond `inputBytes`.
+  /// The volume's space for checkpoints, models and logs, in addition to `inputBytes`.
   private static let spareGibibytes = 20
 
   /// The prefix of the names of all objects. It is random, since users of a namespace may use the same output path.
@@ -44,13 +44,13 @@ package struct KubernetesManifests {
   let workerCount: Int
   private let directory: URL
 
-  /// See `Kubectl.user`; `nil` if the cluster is not contacted.
+  /// The submitting user, as named by `Kubectl.user`; `nil` if the manifests are only printed.
   package var owner: String?
 
   /// The CPUs of a worker; `nil` for one, or as many as a patch requests.
   package var threads: Int?
 
-  /// The size of the files that are copied to the volume.
+  /// The size in bytes of the files that are uploaded to the volume.
   package var inputBytes = 0
 
   package var coordinatorOptions: [String] = []
@@ -108,8 +108,8 @@ package struct KubernetesManifests {
     }
   }
 
-  /// Stores the manifest of the transfer Job in an annotation of the claim. That Job is the coordinator's with another
-  /// command, so that it gets the same patches, and shows whether the coordinator can start.
+  /// Stores the manifest of the transfer Job in an annotation of the claim. That Job mounts the volume for uploads and
+  /// downloads. It is the coordinator's Job with another command, so that it gets the same patches.
   func addingTransfer(to rendered: Rendered) throws -> Rendered {
     let labels = #""labels": {"\#(Self.componentLabel)": "transfer"}"#
     let transfer = try Self.applying(

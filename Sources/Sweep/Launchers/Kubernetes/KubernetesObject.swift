@@ -1,7 +1,7 @@
 import Coordination
 import Foundation
 
-/// A Job, pod, claim or event, as the API of Kubernetes describes it, with the fields that heatsweep reads.
+/// A Job, pod, volume claim or event from the Kubernetes API, with the fields that heatsweep reads.
 package struct KubernetesObject: Decodable {
   struct Metadata: Decodable {
     let name: String?
@@ -88,7 +88,7 @@ package struct KubernetesObject: Decodable {
     status?.containerStatuses?.lazy.compactMap { $0.state?[state] }.first
   }
 
-  /// The reason why a pod has failed, with the fix if it is known; `nil` unless it has, or if it was only interrupted.
+  /// The reason why a pod has failed, with a remedy if one is known; `nil` if it has not, or only by SIGTERM.
   var failure: String? {
     guard hasFailed else { return nil }
     guard let termination = containerState(named: "terminated"), let code = termination.exitCode else {

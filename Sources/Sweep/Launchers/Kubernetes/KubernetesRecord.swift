@@ -7,9 +7,10 @@ import Foundation
 /// Each phase is stored before it begins, so that the next command can continue the work of one that was killed.
 struct KubernetesRecord: Codable {
   enum Phase: Codable, Equatable {
-    /// The study is being copied to the volume. No worker has started, so that the volume has nothing new.
+    /// The study is being uploaded to the volume. No worker has started, so the volume has no new results.
     case submitting
 
+    /// The Jobs were created, and are not known to have ended.
     case submitted
 
     /// The Jobs have to end, on request or for the given reason, and the results have to be fetched.
@@ -31,7 +32,7 @@ struct KubernetesRecord: Codable {
   /// The reason why the last attempt to complete the phase has failed; `nil` unless one has.
   private(set) var problem: String?
 
-  /// The path of the directory when it was submitted.
+  /// The path of the directory when it was submitted. `inode` and `host` are its inode and machine at that time.
   let path: String
 
   private let inode: UInt64
@@ -49,7 +50,7 @@ struct KubernetesRecord: Codable {
     let file = file(in: directory)
     let fix = "restore it, or remove it to continue with the local results"
     guard let record = try JSONDecoder().decodeIfPresent(Self.self, at: file, fix: fix) else { return nil }
-    // A directory from someone else must not name other objects of the user.
+    // A directory from someone else must not make heatsweep delete unrelated objects on the user's cluster.
     guard KubernetesSubmission.isName(record.submission.name) else {
       throw HeatsweepError("\(file.path): the file is damaged; \(fix)")
     }

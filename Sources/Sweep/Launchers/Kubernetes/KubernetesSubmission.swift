@@ -7,16 +7,16 @@ import Terminal
 
 /// The objects of one submission of a study on a cluster: finds them, waits for them, and deletes them.
 ///
-/// Each step starts from the current state of the cluster, so that it can be repeated after a `KubernetesError`.
+/// Each operation starts from the current state of the cluster, so that it can be repeated after a `KubernetesError`.
 package struct KubernetesSubmission: Codable {
   typealias Component = SubmissionObjects.Component
 
-  /// The kinds of its objects, except for the Secret.
+  /// The resource types of its objects, for `kubectl get`. Secrets are omitted, since listing them is not required.
   static let kinds = "jobs,pods,persistentvolumeclaims,services"
 
   package var kubectl: Kubectl
 
-  /// See `KubernetesManifests.name`.
+  /// The prefix of the names of its objects, such as `heatsweep-0123abcd`.
   package let name: String
 
   package static func isName(_ text: String) -> Bool {
@@ -66,6 +66,7 @@ package struct KubernetesSubmission: Codable {
     try patch(.workers, #"{"spec": {"suspend": false, "parallelism": \#(count), "completions": \#(count)}}"#)
     let workersStart = try wait(for: .workers, progress)
     guard case .limitedByQuota(let allowed) = workersStart.state, allowed < count else { return }
+    // The recursion ends, since the count decreases with each call.
     try startWorkers(count: allowed, progress)
     Logger.console.warning("the quota of \(kubectl) has room for \(allowed) of \(count.counted("worker"))")
   }
@@ -85,7 +86,7 @@ package struct KubernetesSubmission: Codable {
     guard let manifest = annotation.flatMap(KubernetesManifests.transferJob) else {
       throw HeatsweepError("\(kubectl): the volume \(name)-volume is gone, or has no Job for transfers")
     }
-    // A blocked Job is replaced, since it would retry only after a delay.
+    // A Job whose pod was rejected or cannot start is replaced, since Kubernetes would retry only after a backoff.
     let isBlocked = found.pendingReason(of: .transfer).map { $0.kind != .temporary } ?? false
     if found.hasEnded(.transfer) || isBlocked {
       if found.job(.transfer) != nil { try deleteJobs([.transfer], progress) }
@@ -103,7 +104,7 @@ package struct KubernetesSubmission: Codable {
     try waitForEnd(of: components, progress)
   }
 
-  /// Deletes all objects, including the volume. The Service is deleted last, so that `list` finds whatever is left.
+  /// Deletes all objects, including the volume. The Service is last, so that `heatsweep list` finds any leftovers.
   func deleteAll() throws {
     try delete(Component.allCases.map(job) + ["pvc/\(name)-volume", "secret/\(name)-keys"])
     try delete(["service/\(name)-coordinator"])
@@ -142,7 +143,7 @@ package struct KubernetesSubmission: Codable {
     }
   }
 
-  /// Polls the cluster until the pods of a Job have started. Throws if they are blocked.
+  /// Polls the cluster until the pods of a Job have started. Throws if a `PendingReason` persists; see `startState`.
   private func wait(
     for component: Component, waitsForever: Bool = true, _ progress: StepProgress
   ) throws -> (state: SubmissionObjects.StartState, objects: SubmissionObjects) {

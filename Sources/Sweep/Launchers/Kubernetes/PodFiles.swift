@@ -3,7 +3,7 @@ import Foundation
 
 /// The paths of a study's files in its pods.
 package enum PodFiles {
-  /// The persistent volume, which only the coordinator and the transfers mount.
+  /// The persistent volume, which only the coordinator's pod and the pod for uploads and downloads mount.
   package static let volume = URL(filePath: "/volume")
 
   /// The output directory.

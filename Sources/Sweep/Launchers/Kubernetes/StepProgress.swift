@@ -5,7 +5,7 @@ import Terminal
 package struct StepProgress {
   let line: ProgressLine
 
-  /// Called with each update. Its errors end the operation.
+  /// Called with each update of the line. It throws to cancel the operation.
   let checkInterruption: () throws -> Void
 
   func show(_ text: String) throws {
@@ -17,7 +17,7 @@ package struct StepProgress {
     { try show(String(format: "Copying \(subject): %.1f of %.1f MB", Double($0) / 1e6, Double($1) / 1e6)) }
   }
 
-  /// Repeats a step while it throws a `KubernetesError` that is not permanent, by default for two minutes.
+  /// Repeats an operation while it throws a `KubernetesError` that is not permanent, by default for two minutes.
   func retrying(maxRetries: Int = KubernetesTiming.retryDelays.count, _ step: () throws -> Void) throws {
     let delays = KubernetesTiming.retryDelays
     for retry in 0..<maxRetries {

@@ -35,7 +35,7 @@ package struct StudyCopy {
   package func send(through stream: FileStream, progress: FileStream.Progress = { _, _ in }) throws {
     let scratch = try PrivateDirectory()
     defer { withExtendedLifetime(scratch) {} }
-    // The store is read first, so that the weights of all its results exist.
+    // The database is read first, so that the files listed afterwards include the weights of all its results.
     let snapshot = URL(filePath: scratch.path).appending(path: StudyStore.fileName)
     try withReadableErrors(path: storePath) {
       try Database(reading: storePath).execute("VACUUM INTO ?", [snapshot.path])
@@ -44,17 +44,17 @@ package struct StudyCopy {
     try stream.send(files + [FileStream.File(path: Self.storeName, at: snapshot)], progress: progress)
   }
 
-  /// Replaces the directory's study. If the copy is interrupted or unreadable, the directory keeps its store.
+  /// Replaces the directory's study. If the transfer is interrupted or unreadable, the previous database stays.
   package func receive(from stream: FileStream, progress: FileStream.Progress = { _, _ in }) throws {
     let existing = try Self.roots.flatMap(paths)
     let received = try stream.receive(into: directory, roots: Self.roots + [Self.storeName], progress: progress)
-    // Reading the received store validates it before it replaces the previous one.
+    // Reading the received database validates it before it replaces the previous one.
     _ = try StoredStudy(directory: directory, fileName: Self.storeName)
-    // The write-ahead log of the previous store would damage the new one.
+    // The write-ahead log of the previous database would damage the new one.
     unlink("\(storePath)-wal")
     unlink("\(storePath)-shm")
     try DurableFile.rename(directory.appending(path: Self.storeName).path, to: storePath)
-    // Only stale checkpoints, partial files and the failure file are deleted, since others may be the user's.
+    // Only stale checkpoints, partial files and the failure file are deleted, since the user may have added others.
     for path in existing where !received.contains(path) {
       guard path.contains(/\/checkpoint[^\/]*$|\.partial$|-jobs\/failure$/) else { continue }
       unlink(directory.appending(path: path).path)

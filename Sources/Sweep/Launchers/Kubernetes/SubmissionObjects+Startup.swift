@@ -9,18 +9,19 @@ extension SubmissionObjects {
     /// The namespace's quota admits only some of the workers.
     case limitedByQuota(workerCount: Int)
 
+    /// The pods have been unable to start for longer than `KubernetesTiming.pendingGracePeriod`.
     case blocked(PendingReason)
   }
 
   /// - Parameters:
   ///   - time: the time for which the Job has had the same number of active pods and the same kind of `PendingReason`.
-  ///   - waitsForever: whether to wait without a time limit, unless waiting cannot help.
+  ///   - waitsForever: whether to wait without a time limit while the `PendingReason` is unknown or temporary.
   func startState(of component: Component, unchangedFor time: Duration, waitsForever: Bool) -> StartState {
     let reason = pendingReason(of: component)
     let count = activeCount(of: component)
-    if component == .workers, reason?.kind == .quota, count > 0, time >= KubernetesTiming.queryInterval {
-      return .limitedByQuota(workerCount: count)
-    }
+    // The Job creates its pods one by one, so their count shows the quota only once it is stable.
+    let isCountStable = count > 0 && time >= KubernetesTiming.queryInterval
+    if component == .workers, reason?.kind == .quota, isCountStable { return .limitedByQuota(workerCount: count) }
     if hasStartedOrEnded(component) { return .doneWaiting }
     if waitsForever, reason == nil || reason?.kind == .temporary { return .waiting }
     guard let reason else { return time < KubernetesTiming.podTimeout ? .waiting : .doneWaiting }
@@ -36,7 +37,7 @@ extension SubmissionObjects {
     }
   }
 
-  /// Whether all pods of the workers exist, and one has started or they only wait for capacity.
+  /// Whether all pods of the workers exist, and one has started or they only wait for a free node.
   private var haveWorkersStarted: Bool {
     let pods = pods(of: .workers)
     let reason = pendingReason(of: .workers)?.kind

@@ -14,19 +14,20 @@ package struct SubmissionObjects {
   /// A reason why a pod does not start.
   package struct PendingReason: Equatable {
     package enum Kind: Sendable {
-      /// Waiting may help, as for a free node.
+      /// Waiting may help, for example until a node is free.
       case temporary
 
       /// The namespace's quota has no room for another pod.
       case quota
 
+      /// The user has to change something, such as the name of the image.
       case permanent
     }
 
     package let kind: Kind
     package let message: String
 
-    /// A suggested change of the options of `run`; `nil` if none is known.
+    /// A suggested change of the options of `heatsweep run`; `nil` if none is known.
     let fix: String?
 
     init(_ kind: Kind, _ message: String, fix: String? = nil) {
@@ -79,7 +80,7 @@ package struct SubmissionObjects {
     Component.allCases.contains { lacksPods($0) || pods(of: $0).contains(where: \.isPending) }
   }
 
-  /// Whether no more trials will be trained.
+  /// Whether no more trials will be trained: the coordinator's Job has ended, or the workers' has failed or is gone.
   package var hasEnded: Bool {
     hasEnded(.coordinator) || (hasEnded(.workers) && job(.workers)?.condition("Complete") == nil)
   }

@@ -4,7 +4,7 @@ import Foundation
 
 /// A job to submit to Slurm, and its batch script.
 package struct SlurmJob {
-  /// Shell commands that run before the program, such as `module load`, and their directory, if the node has it.
+  /// Shell commands that run before the program, such as `module load`, and their working directory.
   package typealias Prologue = (commands: [String], directory: String)
 
   let role: BatchQueue.Role
@@ -14,8 +14,8 @@ package struct SlurmJob {
 
   private let prologue: Prologue
 
-  /// The program and its arguments. It has to exit with `EX_TEMPFAIL` to be requeued. Workers also get `--batch-job`,
-  /// and `--threads` with the number of cores of their job, unless the command has it.
+  /// The program and its arguments. It has to exit with `EX_TEMPFAIL` to be requeued. The script appends `--batch-job`
+  /// for workers and, unless it is present, `--threads` with the number of cores of their job.
   private let command: [String]
 
   package init(_ role: BatchQueue.Role, options: [String], prologue: Prologue, command: [String]) {
@@ -127,7 +127,7 @@ package struct SlurmJob {
       """#
   }
 
-  /// The program runs as a job step, since only steps get a signal before a time limit or a preemption.
+  /// The program runs as a Slurm job step (`srun`), since only steps get a signal before a time limit or a preemption.
   private static func step(_ commandLine: String) -> String {
     #"""
     # If the job is cancelled or requeued, the script waits until the program has saved its progress.

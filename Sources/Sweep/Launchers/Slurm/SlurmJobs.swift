@@ -7,7 +7,7 @@ import Terminal
 
 /// The Slurm jobs of an output directory: one for the coordinator, and an array of workers.
 ///
-/// Their names are made from the directory's path. So no file has to list them, which could be outdated, be copied
+/// Their names contain a hash of the directory's path. So no file has to list them, which could be outdated, be copied
 /// with the directory, or name jobs that have nothing to do with the study.
 package struct SlurmJobs: BatchJobs {
   package typealias Request = (coordinator: SlurmJob, workers: SlurmJob, workerCount: Int)
@@ -64,8 +64,7 @@ package struct SlurmJobs: BatchJobs {
       guard ContinuousClock.now < deadline else {
         throw HeatsweepError("\(directory.path): its jobs do not end; \(queue.lines.joined(separator: "; "))")
       }
-      // Workers are cancelled first, since those that wait for the coordinator's start would begin when it is
-      // cancelled.
+      // Workers are cancelled first, since cancelling a pending coordinator would satisfy their `--dependency`.
       for role in [BatchQueue.Role.workers, .coordinator]
       where queue.entries.contains(where: { $0.role == role && $0.state != "completing" }) {
         // This fails for a job that has just ended. The next query verifies the cancellation.
@@ -102,8 +101,7 @@ package struct SlurmJobs: BatchJobs {
     defer { withExtendedLifetime(scratch) {} }
     let script = "\(scratch.path)/\(job.role.rawValue).sbatch"
     try DurableFile.write(Data(job.script(of: self).utf8), to: script)
-    // The script opens its log itself, since Slurm interprets `%` and `\` in the path of a log, even in that of the
-    // working directory.
+    // The script opens its log itself, since Slurm interprets `%` and `\` in a log's path and the working directory.
     var arguments = ["--ntasks=1", "--requeue", "--output=/dev/null"] + defaults + job.options
     arguments += ["--parsable", "--job-name=\(name(of: job.role))"] + required + [script]
     let output: String
