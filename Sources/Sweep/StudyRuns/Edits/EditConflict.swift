@@ -6,7 +6,7 @@ import Studies
 package struct EditConflict: Error {
   let changes: [SettingChange]
 
-  /// The first arm that is affected.
+  /// The first arm whose results have the old settings.
   let arm: ArmID
 
   let otherArmCount: Int
@@ -21,7 +21,7 @@ package struct EditConflict: Error {
     return "\(subject) results with other settings: \(changeList)"
   }
 
-  /// A new name for the arm is suggested only if the other arms stay valid, unlike with another seed or other images.
+  /// The suggested remedy. Renaming an arm does not help if the seed or the images have changed, which all arms share.
   private var hint: String {
     if changes.contains(where: \.isSeed) {
       return "restore the \(changes.count == 1 ? "seed" : "settings"), or choose another directory with --output"

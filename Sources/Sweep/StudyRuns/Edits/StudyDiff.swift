@@ -28,7 +28,7 @@ package struct StudyDiff {
     }
   }
 
-  /// The inputs of training that are single files, and the fields of the study file that name them.
+  /// Maps the `SettingChange.field` of each setting that names a file to its path in the study file.
   private static let fileFields = ["weights": "weights", "group": "data.group"]
 
   private let datasets: DatasetStore
@@ -68,7 +68,7 @@ package struct StudyDiff {
     return [change]
   }
 
-  /// Another seed also changes splits and sampled values, so only the study files show what else was edited.
+  /// Returns the fields that were edited along with the seed, ignoring splits and sampled values that follow from it.
   private static func editsExceptSeed(from old: Revision, to new: Revision) -> [SettingChange] {
     var reseeded = old.trial
     reseeded.seed = new.trial.seed
@@ -107,7 +107,7 @@ extension YAMLNode {
     fields?.first { $0.name.text == field }?.value
   }
 
-  /// Returns the item of a list with a name, or else the grid whose expansion has produced that name.
+  /// Returns the list item whose `name` is the longest prefix of `name`, since a grid appends its values to its name.
   fileprivate func item(named name: String) -> YAMLNode? {
     let items = (list ?? []).map { (name: $0.value(of: "name")?.text ?? "", node: $0) }
     return items.filter { name.hasPrefix($0.name) }.max { $0.name.count < $1.name.count }?.node

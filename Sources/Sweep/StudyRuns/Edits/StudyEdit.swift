@@ -21,7 +21,7 @@ struct StudyEdit {
   private let matching: TrialMatching
   private let matches: [Match]
 
-  /// The finished models that are evaluated again, since the field `evaluation` or the groups have changed.
+  /// The finished models that are evaluated again, since the field `evaluation` or `data.group` has changed.
   private let reevaluated: [(match: Match, result: TrialResult)]
 
   /// - Throws: `EditConflict` if the settings of an arm with results have changed.
@@ -62,7 +62,7 @@ struct StudyEdit {
 
   func apply() throws {
     let store = try StudyStore(stored)
-    try removeDerivedFiles()
+    try removeStaleTrialState()
     // Trials are requeued before the study is replaced, or a crash in between would leave results without the new
     // metrics.
     let checkpoints = try makeCheckpoints()
@@ -94,8 +94,8 @@ struct StudyEdit {
     return checkpoints
   }
 
-  /// Removes the TensorBoard files and the search state of trials that have changed.
-  private func removeDerivedFiles() throws {
+  /// Removes the TensorBoard files of changed trials, and what the sampler and the pruner have stored about them.
+  private func removeStaleTrialState() throws {
     let renamedIDs = matches.filter { $0.old.id != $0.new.id }.flatMap { [$0.old.id, $0.new.id] }
     let changedIDs = Set(matching.replacements.map(\.stored.id) + renamedIDs)
     StudyDirectory.removeTensorBoardFiles(
@@ -106,14 +106,12 @@ struct StudyEdit {
     try search.write(to: edited.directory)
   }
 
-  /// Returns the analysis plan of the edited study, in which changes of comparisons with results are marked post hoc.
+  /// Returns the analysis plan of the edited study, which marks comparisons edited after results as post hoc.
   private func updatedAnalysisPlan() throws -> AnalysisPlan {
     let newIDs = Dictionary(matches.map { ($0.old.armID, $0.new.armID) }) { _, last in last }
-    // Decoding thousands of trials again would take a second.
-    let decoded = Dictionary(uniqueKeysWithValues: matches.map { ($0.stored.number, $0.old) })
     var armsWithResults: Set<ArmID> = []
     for trial in stored.allTrials where trial.result != nil {
-      var id = try (decoded[trial.number] ?? Trial(payload: trial.plan.payload)).armID
+      var id = try Trial(payload: trial.plan.payload).armID
       id.arm = newIDs[id]?.arm ?? id.arm
       armsWithResults.insert(id)
     }

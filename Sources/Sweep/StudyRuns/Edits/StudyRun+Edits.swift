@@ -9,7 +9,7 @@ extension StudyRun {
   /// - Throws: `HeatsweepError` if the directory contains another study, `EditConflict` if the settings of an arm
   ///   with results have changed.
   package func applyEdits() throws -> String? {
-    // The coordinator reports errors when it opens the directory.
+    // Read errors are ignored here, since the coordinator reports them when it opens the directory.
     guard let header = try? StoreHeader(directory: directory), differs(from: header),
       let stored = try? StoredStudy(directory: directory)
     else { return nil }
@@ -33,8 +33,8 @@ extension StudyRun {
     old.fingerprint != sweep.fingerprint || old.studyText != sweep.studyText || old.resolvedStudy != sweep.resolvedStudy
   }
 
-  /// Throws if the output directory contains results with another value of `--images`, since such results are not
-  /// comparable.
+  /// Throws if the output directory contains results with another value of `--images`, the option that limits the
+  /// number of images per split. Such results are not comparable.
   private func checkSubset(of storedStudy: Study) throws {
     guard storedStudy.name == study.name, storedStudy.subset?.imagesPerSplit != study.subset?.imagesPerSplit
     else { return }
