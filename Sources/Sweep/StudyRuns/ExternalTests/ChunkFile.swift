@@ -2,8 +2,8 @@ import Files
 import Foundation
 import Images
 
-/// The images of a chunk as workers get them, without their classes and without the names of files and patients: their
-/// pixels and masks, a line break, and a line of JSON.
+/// The file in which workers get a chunk of an external test set: pixels, masks, a line break, and a JSON footer.
+/// Class labels and the names of files and patients are omitted, since inference does not need them.
 enum ChunkFile {
   private struct Footer: Codable {
     let format: ImageFormat

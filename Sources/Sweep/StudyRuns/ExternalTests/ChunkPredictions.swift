@@ -8,13 +8,13 @@ package struct ChunkPredictions: Codable, Sendable {
   let logits: ClassLogits?
   let patientDecisions: PatientDecisions?
 
-  /// The out-of-distribution level of each image; empty if the model has no detector.
+  /// How far each image is out of distribution; empty if the model has no out-of-distribution detector.
   let oodLevels: [OODLevel]
 
-  /// The overlaps of predicted regions and masks, one per image; empty unless the model predicts regions.
+  /// The overlaps of predicted regions and masks, one per image; empty unless the model has a localizer.
   let regionOverlaps: [RegionOverlap]
 
-  /// Runs models on the images of some patients. Models share the forward pass of a frozen backbone.
+  /// Runs models on the images of a chunk. Models share the forward pass of a frozen backbone.
   /// - Parameter progress: receives the number of finished images. Its errors stop the work.
   /// - Returns: the predictions of each model.
   static func all(
@@ -38,15 +38,15 @@ package struct ChunkPredictions: Codable, Sendable {
     }
   }
 
-  /// Returns an upper bound of the encoded size.
+  /// Returns an upper bound of the bytes that one image adds to the JSON of a model's predictions.
   static func maxBytesPerImage(classCount: Int) -> Int {
-    // Each class has a logit for the image and one for its patient, in Base64. The rest is per image.
+    // Each class has a logit for the image and one for its patient, in Base64. The other fields have a fixed size.
     let bytesPerClass = 12
     let otherBytes = 62
     return bytesPerClass * classCount + otherBytes
   }
 
-  /// Returns whether the shapes and ranges fit some images. Logits may be NaN, as those of a diverged model are.
+  /// Returns whether the shapes and ranges match `images`. Logits may be NaN, as those of a diverged model are.
   func isValid(for images: ImageDataset) -> Bool {
     func hasExpectedShape(_ logits: ClassLogits?) -> Bool {
       logits?.imageCount == images.count && logits?.classCount == images.format.classes.count
@@ -62,7 +62,7 @@ package struct ChunkPredictions: Codable, Sendable {
 
 extension ChunkPredictions {
   /// Joins the predictions of a model for all chunks, in the order of the images.
-  /// - Parameter chunks: the indices of the images of each of `parts`.
+  /// - Parameter chunks: for each element of `parts`, the indices of its images in the test set.
   init(joining parts: [ChunkPredictions], of chunks: [[Int]]) {
     let locations = chunks.enumerated()
       .flatMap { part, images in images.enumerated().map { (image: $1, part: part, row: $0) } }
@@ -70,6 +70,7 @@ extension ChunkPredictions {
     logits = parts.first?.logits.map { first in
       ClassLogits(locations.flatMap { parts[$0.part].logits?[$0.row] ?? [] }, classCount: first.classCount)
     }
+    // Without patients, these arrays are empty, so `dropFirst(_:).first` serves as a checked subscript.
     let decisions = parts.map { $0.patientDecisions?.all ?? [] }
     patientDecisions = PatientDecisions(locations.compactMap { decisions[$0.part].dropFirst($0.row).first })
     let hasOODLevels = parts.allSatisfy { !$0.oodLevels.isEmpty }
@@ -78,7 +79,7 @@ extension ChunkPredictions {
     regionOverlaps = hasRegions ? locations.map { parts[$0.part].regionOverlaps[$0.row] } : []
   }
 
-  /// The overlap of predicted regions and masks over all images; `nil` unless the model predicts regions.
+  /// The overlap of predicted regions and masks over all images; `nil` unless the model has a localizer.
   var regionOverlap: RegionOverlap? {
     guard let missingFraction = regionOverlaps.map(\.missingFraction).mean else { return nil }
     return RegionOverlap(dice: regionOverlaps.compactMap(\.dice).mean, missingFraction: missingFraction)

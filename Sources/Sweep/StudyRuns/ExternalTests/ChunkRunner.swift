@@ -24,7 +24,7 @@ package struct ChunkTask: Codable {
 
 /// Classifies chunks of an external test in a worker, on the CPU as `heatsweep test` does.
 final class ChunkRunner: Sendable {
-  /// The models of the latest chunk, which the next one usually needs too.
+  /// The models of the latest chunk with the digest of their list. The next chunk usually needs the same models.
   private let latest = Mutex<(digest: String, models: [TrainedModel])?>(nil)
 
   func run(_ task: ChunkTask, in session: TrialSession) throws -> TrialOutcome {
@@ -41,6 +41,7 @@ final class ChunkRunner: Sendable {
 
   private func models(of task: ChunkTask, in session: TrialSession) throws -> [TrainedModel] {
     if let known = latest.withLock(\.self), known.digest == task.models { return known.models }
+    // The previous models are freed first, so that both sets are never in memory at once.
     latest.withLock { $0 = nil }
     let list = try JSONDecoder().decode([ChunkTask.Model].self, from: try session.data(named: task.models).contents())
     let models = try list.enumerated().map { index, model in

@@ -17,37 +17,45 @@ package struct ExternalRun: Workload {
   /// The index in `jobs` and the index of the chunk, by trial number.
   private let trialChunks: [(job: Int, chunk: Int)]
 
-  /// The data that workers can request, by name.
+  /// The functions that produce the data that workers can request, by name: see `Workload.data(named:)`.
   private let loaders: [String: Loader]
 
   package init(_ jobs: [ExternalTestJob], of results: StudyDirectory) throws {
-    var data: [String: Loader] = [:]
+    var loaders: [String: Loader] = [:]
     var trials: [PlannedTrial] = []
     for job in jobs {
-      let models = try job.records.map { record in
-        let file = results.weightsFile(of: record.trial).absoluteURL
-        let read: @Sendable () throws -> Data = { try Data(contentsOf: file, options: .alwaysMapped) }
-        let digest = blake2b(try read())
-        data[digest] = { (try read(), file.path) }
-        if let weights = record.trial.arm.weights { data[weights.name] = { weights.dataForWorkers } }
-        return ChunkTask.Model(trial: record.trial, digest: digest)
-      }
-      let list = try JSONEncoder.stable.encode(models)
-      let listDigest = blake2b(list)
-      data[listDigest] = { (list, nil) }
+      let listDigest = try Self.addModels(of: job, in: results, to: &loaders)
       for index in job.chunks.indices {
         let encode: @Sendable () throws -> Data = { try ChunkFile.encode(job.images(ofChunk: index)) }
         let task = ChunkTask(chunk: blake2b(try encode()), models: listDigest)
-        data[task.chunk] = { (try encode(), nil) }
+        loaders[task.chunk] = { (try encode(), nil) }
         let payload = try WorkerTask.classify(chunk: task).payload()
         trials.append(PlannedTrial(id: "\(job.experiment.name)-chunk-\(index)", payload: payload))
       }
     }
     self.jobs = jobs
-    loaders = data
+    self.loaders = loaders
     trialChunks = jobs.indices.flatMap { job in jobs[job].chunks.indices.map { (job, $0) } }
     sweep = try Sweep(name: "\(results.study.name)-test", studyText: "", trials: trials)
     directory = results.url.appending(path: "\(Self.folderName)/\(sweep.fingerprint.prefix(16))")
+  }
+
+  /// Adds loaders for the models of a job, their pretrained weights and their list. Returns the digest of the list.
+  private static func addModels(
+    of job: ExternalTestJob, in results: StudyDirectory, to loaders: inout [String: Loader]
+  ) throws -> String {
+    let models = try job.records.map { record in
+      let file = results.weightsFile(of: record.trial).absoluteURL
+      let read: @Sendable () throws -> Data = { try Data(contentsOf: file, options: .alwaysMapped) }
+      let digest = blake2b(try read())
+      loaders[digest] = { (try read(), file.path) }
+      if let weights = record.trial.arm.weights { loaders[weights.name] = { weights.dataForWorkers } }
+      return ChunkTask.Model(trial: record.trial, digest: digest)
+    }
+    let list = try JSONEncoder.stable.encode(models)
+    let listDigest = blake2b(list)
+    loaders[listDigest] = { (list, nil) }
+    return listDigest
   }
 
   package func data(named name: String) throws -> (bytes: Data, path: String?)? {
@@ -55,7 +63,7 @@ package struct ExternalRun: Workload {
   }
 
   package func maxFileSize(_ kind: FileOffer.Kind, ofTrial number: Int) -> Int {
-    // A chunk has neither checkpoints nor weights. The limit of output files does not apply to its result.
+    // The trial of a chunk uploads no files: its predictions are the payload of its result.
     0
   }
 
@@ -83,7 +91,7 @@ package struct ExternalRun: Workload {
   /// Removes the directory of the test, once its results are stored with the study.
   package func removeDirectory() {
     try? FileManager.default.removeItem(at: directory)
-    // This removes the parent only if it is empty.
+    // This fails, as intended, if the parent still contains the directory of another test.
     rmdir(directory.deletingLastPathComponent().path)
   }
 

@@ -15,7 +15,7 @@ package struct ExternalTestJob: Sendable {
   /// worker dies.
   private static let maxChunkSize = 200
 
-  /// Small test sets are divided into this many chunks, so that they occupy many workers, too.
+  /// Small test sets are divided into this many chunks, so that many workers can share them.
   private static let minChunkCount = 40
 
   let experiment: Experiment
@@ -23,7 +23,7 @@ package struct ExternalTestJob: Sendable {
 
   let models: [TrainedModel]
 
-  /// The trials, one per model.
+  /// The trials that have trained `models`, in the same order.
   let records: [TrialRecord]
 
   /// The indices of the images of each chunk.
@@ -35,7 +35,7 @@ package struct ExternalTestJob: Sendable {
     self.external = external
     self.records = records
     let images = external.images
-    // The result of a chunk has to fit into a message, with a margin, since its last patient may overflow the chunk.
+    // The result of a chunk may fill only a quarter of a message, since its last patient may overflow the chunk.
     let bytesPerImage = records.count * ChunkPredictions.maxBytesPerImage(classCount: images.format.classes.count)
     let batchCount = max(1, images.count / Self.minChunkCount / ImageBatch.size)
     let size = min(batchCount * ImageBatch.size, Self.maxChunkSize, MessageLimits.payloadSize / 4 / bytesPerImage)

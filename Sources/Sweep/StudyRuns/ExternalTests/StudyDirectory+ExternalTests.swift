@@ -11,7 +11,7 @@ extension StudyDirectory {
 
   private var externalFile: URL { url.appending(path: Self.externalFileName) }
 
-  /// The results of `readExternalTests()`; empty if they cannot be read, which the report says.
+  /// The results of `readExternalTests()`; empty if they cannot be read. The report then has a caveat.
   package var externalTests: [ExternalTest] { (try? readExternalTests()) ?? [] }
 
   /// Returns the stored results of the current models, oldest first.
@@ -52,14 +52,14 @@ extension StudyDirectory {
     }
   }
 
-  /// Returns the previous name of a test set, or else the shortest suffix of its path that is unique among the existing
-  /// test sets, followed by its file pattern.
+  /// Returns the previous name of a test set, or else the shortest suffix of its path that no other test set on disk
+  /// has as its name, followed by the pattern that selects its files.
   private static func name(of dataset: ExternalDataset, among tests: [ExternalTest]) -> String {
     if let earlier = tests.first(where: { $0.dataset.hasSameImages(as: dataset) }) { return earlier.name }
     let location = URL(fileURLWithPath: dataset.path)
     let selection = dataset.selection.map { " \($0.text)" }.joined()
     let others = tests.filter { FileManager.default.fileExists(atPath: $0.dataset.path) }
-    // Tables of different datasets often have the same name, so the name of their folder is added.
+    // CSV files of different datasets often have the same name, so the name of their folder is added.
     let minLength = location.hasDirectoryPath ? 1 : 2
     for length in stride(from: minLength, to: max(location.pathComponents.count, 2), by: 1) {
       let name = location.pathComponents.suffix(length).joined(separator: "/") + selection

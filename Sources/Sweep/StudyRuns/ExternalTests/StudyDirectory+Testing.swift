@@ -4,7 +4,7 @@ import Models
 import TrialResults
 
 extension StudyDirectory {
-  /// Tests all models that are included in comparisons on an external test set, and stores the results.
+  /// Tests all models that reach their experiment's minimum accuracies on an external test set, and stores the results.
   /// - Parameters:
   ///   - datasets: provides the training images, which are excluded if the test set contains them.
   ///   - classifier: runs the models; `nil` to run them in this process.
@@ -61,7 +61,7 @@ extension ExternalTest {
     unusableFiles = (unusableFiles + job.external.unusableFiles.lines).uniqued()
   }
 
-  /// Adds example images for the first model of each arm that predicts regions.
+  /// Adds example images with the predicted regions, for the first model of each arm that has a localizer.
   private mutating func addRegionExamples(of job: ExternalTestJob) throws {
     let images = job.external.images
     var armsWithExamples: Set<String> = []

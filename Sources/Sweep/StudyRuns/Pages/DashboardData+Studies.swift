@@ -39,7 +39,7 @@ extension Study {
   fileprivate func dashboardMetrics(of experiment: Experiment) -> [Metric] {
     let source = experiment.source
     let planned = plannedComparisons.filter { $0.experiment == experiment.name }.map(\.metric)
-    // Metrics that need the test sets are only computed for the report.
+    // Metrics that a trial's result does not contain are only computed for the report.
     let available = planned.filter { !$0.needsTestSets(in: source) }
     let metrics = available.isEmpty ? Self.defaultMetrics(for: source).filter(experiment.evaluates) : available
     return Array((metrics + [source.accuracyMetric]).uniqued().prefix(Self.maxDashboardMetrics))
@@ -78,10 +78,10 @@ extension DashboardLeaderboard {
 }
 
 extension DashboardTrial {
-  /// A stored trial, with the metrics that the page shows for its experiment.
+  /// A stored trial, with the metrics that the dashboard shows for its experiment.
   package init(_ record: TrialRecord, _ stored: StoredTrial, in study: DashboardStudy) {
     let trial = record.trial
-    // The page lists every trial that has a `reason` as a problem. Pruned trials are not problems.
+    // The dashboard lists every trial that has a `reason` as a problem. Pruned trials are not problems.
     let problem = record.state == .pruned ? nil : record.exclusionReason
     let reason = problem ?? (stored.state == .backoff ? stored.failureReason : nil)
     self.init(

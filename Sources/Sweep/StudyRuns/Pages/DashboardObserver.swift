@@ -14,14 +14,14 @@ package final class DashboardObserver: StudyObserver {
   private let directory: URL
   private let renderer: HeatmapFeed.Renderer
 
-  /// The source of the results; `nil` until the dashboard is opened.
+  /// Publishes changed trials and their heatmaps; `nil` until `open` is called.
   private var watcher: StudyWatcher?
 
   /// The latest status that was published.
   private var status: StudyStatus?
 
   /// Starts the web server, so that a port in use is reported before any training starts.
-  /// - Parameter address: `nil` for the dashboard's previous address.
+  /// - Parameter address: `nil` for the address at which this study's dashboard was served last.
   package init(
     at address: WebAddress?, directory: URL, renderer: @escaping HeatmapFeed.Renderer = ClassHeatmap.all
   ) throws {
@@ -53,6 +53,7 @@ package final class DashboardObserver: StudyObserver {
     if case .ended = event { publish(status) }
   }
 
+  /// Publishes the status, at most once per second.
   package func refresh(_ status: StudyStatus) {
     if status.time >= (self.status?.time ?? 0) + 1 { publish(status) }
   }
@@ -64,7 +65,7 @@ package final class DashboardObserver: StudyObserver {
     if let status { page.server.publish(.status(status, state)) }
   }
 
-  /// The page says `running` until `finish` is called, since the report is written after the last trial.
+  /// Publishes a status as `running` until `finish` is called, since the report is written after the last trial.
   private func publish(_ status: StudyStatus) {
     self.status = status
     page.server.publish(.status(status, .running))

@@ -6,7 +6,7 @@ import TrialResults
 
 /// Turns the models that have finished most recently into the heatmaps of a study's dashboard.
 package struct HeatmapFeed {
-  /// Reads the example heatmaps of a trial from the directory `models`, and renders them.
+  /// Reads the example heatmaps of a trial from `models`, which is `StudyDirectory.modelsDirectory`, and renders them.
   package typealias Renderer = @Sendable (TrialRecord, _ models: URL) throws -> [ClassHeatmap]
 
   let results: StudyDirectory

@@ -6,12 +6,12 @@ import Processes
 
 /// The private files that keep the link of a web page stable across restarts: its access token and previous address.
 package struct PageFiles {
-  /// What a page shows.
+  /// The kind of web page: a dashboard or the mask editor.
   package enum Subject {
-    /// The study in an output directory.
+    /// The dashboard of the study in an output directory.
     case study(URL)
 
-    /// The masks that are written to a folder.
+    /// The editor of the masks that are written to a folder.
     case editor(URL)
 
     /// The folders that may have the files, the preferred one first.
@@ -112,7 +112,7 @@ package struct PageFiles {
     PageLink(address: address, machine: machine, token: token, tokenPath: path(Self.tokenName))
   }
 
-  /// Stores the address of a server, which counts as serving until the lock is released.
+  /// Stores the address of a server, which `servedLink` returns until the returned lock is released.
   /// - Returns: `nil` if another server holds the lock.
   func register(_ link: PageLink) throws -> FileLock? {
     guard let lock = try FileLock.acquire(path(Self.lockName)) else { return nil }

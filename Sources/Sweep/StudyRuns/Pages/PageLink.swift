@@ -1,7 +1,7 @@
 import Dashboard
 import Foundation
 
-/// The address of a page that is being served, with its token.
+/// The address of a running dashboard or mask editor, with its access token.
 package struct PageLink: Sendable {
   package let address: WebAddress
 
@@ -35,7 +35,7 @@ package struct PageLink: Sendable {
 
   private static var isOutputPrivate: Bool { isPrivate(STDOUT_FILENO, trustsPipes: true) }
 
-  /// Whether a descriptor is a terminal, or a file that only its owner can read.
+  /// Whether a descriptor is a terminal, a file that only its owner can read, or a pipe if `trustsPipes` is set.
   private static func isPrivate(_ descriptor: Int32, trustsPipes: Bool) -> Bool {
     var status = stat()
     guard fstat(descriptor, &status) == 0 else { return false }

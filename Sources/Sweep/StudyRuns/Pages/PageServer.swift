@@ -26,6 +26,7 @@ package final class PageServer {
     } else if address == nil {
       candidates.append(fallback.with(port: Self.defaultPort))
     }
+    // A preferred address that is in use is skipped. Only a failure at `fallback` is an error.
     for candidate in candidates {
       guard let server = try? DashboardServer(at: candidate) else { continue }
       self.server = server
@@ -39,7 +40,7 @@ package final class PageServer {
     let files = try files ?? PageFiles.create(for: subject)
     self.files = files
     let link = files.link(to: server.address)
-    // The page works without this record, for example in a directory that has become read-only.
+    // Errors are ignored, since serving needs no stored address, as in a directory that has become read-only.
     if lock == nil { lock = try? files.register(link) }
     return link
   }

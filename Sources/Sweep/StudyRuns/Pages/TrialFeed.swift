@@ -12,8 +12,8 @@ struct TrialFeed {
   private var records: [TrialRecord]
   private var areLeaderboardsOutdated = true
 
-  /// The running trials that wait for the sampler, by number. They are polled, since sampling does not change the
-  /// store.
+  /// The running trials whose hyperparameters are not sampled yet, by number. They are polled, since the sampler writes
+  /// to `SearchState` and not to the store.
   private var awaitingSampler: [Int: StoredTrial] = [:]
 
   init(_ results: StudyDirectory, _ study: DashboardStudy) {
