@@ -21,8 +21,8 @@ package struct GPUSlots: Sendable {
     self.directory = directory
   }
 
-  /// Takes a slot on the GPU with the fewest workers and, among those, the most free memory; `nil` if there is none,
-  /// see `reduceSharing`.
+  /// Takes a slot on the GPU with the fewest workers and, among those, the most free memory; `nil` if all GPUs
+  /// have reached their limit of workers, which `reduceSharing` lowers.
   package func acquire(_ gpus: [TorchInstallation.GPU]) throws -> Slot? {
     try directory.makeDirectory(mode: 0o700)
     try requireOwnDirectory()
@@ -43,7 +43,7 @@ package struct GPUSlots: Sendable {
   package func reduceSharing(of slot: Slot) throws -> Bool {
     try FileLock.withLock(directory.appending(path: "lock").path) {
       var workers = usedSlots(of: slot.gpu)
-      // Another worker had the same error, and is about to exit.
+      // Above the limit, another worker had the same error and is exiting. Its file lock can only be polled.
       while workers.count > maxWorkers(on: slot.gpu, usedSlots: workers) {
         usleep(10_000)
         workers = usedSlots(of: slot.gpu)
@@ -54,7 +54,7 @@ package struct GPUSlots: Sendable {
     }
   }
 
-  /// The name of the directory is predictable, so another user could have created it with links to this user's files.
+  /// Throws unless this user owns the directory. Its name is predictable, so others could plant symbolic links in it.
   private func requireOwnDirectory() throws {
     var status = stat()
     guard lstat(directory.path, &status) == 0, status.st_mode & S_IFMT == S_IFDIR, status.st_uid == geteuid() else {

@@ -28,12 +28,7 @@ package struct InterimReportWriter {
     }
   }
 
-  private init(directory: URL, notify: @escaping (String) -> Void, trials: [(Int, TrialState)]) {
-    self.directory = directory
-    self.notify = notify
-    self.trials = trials
-  }
-
+  /// The number of replicates that have a result, and no unfinished trial.
   private var finishedRounds: Int {
     let unfinished = Set(trials.filter { !$0.state.isFinal }.map(\.replicate))
     let withResults = Set(trials.filter { $0.state == .done }.map(\.replicate))

@@ -1,6 +1,6 @@
 import Training
 
-/// Passes on a trainer's progress, and reports the duration of phases that have no reports of their own.
+/// Forwards a trainer's progress, which never decreases, and sends heartbeats while the trainer reports none.
 ///
 /// Testing a large network takes minutes. Without reports, the coordinator would consider the trial stalled.
 package final class ProgressRelay {
@@ -26,7 +26,7 @@ package final class ProgressRelay {
     send(latest)
   }
 
-  /// Repeats the latest report if it is old. Call it after each batch.
+  /// Repeats the latest report with its age if none was sent for `heartbeatInterval`. Call it after each batch.
   package func didAdvance(at now: ContinuousClock.Instant = .now) {
     guard now - lastSent >= Self.heartbeatInterval else { return }
     lastSent = now

@@ -20,14 +20,13 @@ struct StoredSummary: Decodable {
     self = summary
   }
 
-  /// Returns a digest of all inputs of the analysis.
+  /// Returns a digest of all inputs of the analysis: the version, the store's revision, datasets and external tests.
   static func digest(of header: StoreHeader, in directory: URL) -> String {
     var hash = BLAKE2b()
     hash.update("\(CurrentExecutable.version) \(header.revision)")
     for name in [StudyDirectory.datasetsFileName, StudyDirectory.externalFileName] {
       let data = try? Data(contentsOf: directory.appending(path: name))
       hash.update("\n\(data?.count ?? -1)\n")
-      // The pointer does not outlive the call.
       data?.withUnsafeBytes { hash.update($0) }
     }
     return hash.hexDigest

@@ -2,11 +2,50 @@ import Cluster
 import Conclusions
 import Dashboard
 import Foundation
+import Launchers
 import Report
+import TrialResults
 
-/// The conclusions that `summary.json` stores for all commands and displays.
+/// The report of a study, and its conclusions, which `summary.json` stores for all commands and displays.
 extension StudyDirectory {
   package static let reportFileName = "report.html"
+
+  /// Writes `results.csv`, `summary.json`, the figures and the report into the directory.
+  /// - Returns: the report, its path, and warnings about missing figures or comparisons.
+  package func writeReport(
+    format: StudyReport.Format = .html
+  ) throws -> (report: StudyReport, file: URL, warnings: [String]) {
+    let examples =
+      switch format {
+      case .html: ModelExamples(records: records, study: study, models: modelsDirectory, externalTests: externalTests)
+      case .json: ModelExamples()
+      }
+    let report = report(showing: examples)
+    return (report, try report.write(to: url, format: format), report.warnings + examples.warnings)
+  }
+
+  /// Analyzes the results, without writing a file.
+  /// - Parameter examples: the example images of the figures.
+  package func report(showing examples: ModelExamples = ModelExamples()) -> StudyReport {
+    var datasets: [DatasetRecord] = []
+    // The digest is taken first, so that an external test that ends meanwhile makes the report outdated.
+    let digest = StoredSummary.digest(of: stored.header, in: url)
+    let externalTests = try? readExternalTests()
+    var caveats: [Caveat] = externalTests == nil ? [.unreadableExternalTests(file: Self.externalFileName)] : []
+    do {
+      datasets = try storedDatasets()
+    } catch {
+      caveats.append(.unreadableDatasets(error: "\(error)"))
+    }
+    let isRunning = stored.isRunning || (try? KubernetesJobs(directory: url).activeName) != nil
+    var report = StudyReport(
+      study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
+      images: examples.images, examples: examples.maps, regions: examples.regions, swaps: examples.swaps,
+      datasets: datasets, externalTests: externalTests ?? [], caveats: caveats,
+      versions: .current, expectsMoreResults: isRunning || stored.trials.contains { $0.state == .otherShard })
+    report.resultsDigest = digest
+    return report
+  }
 
   /// Writes the report if it is outdated and the study has ended, and returns its conclusions.
   /// - Returns: the conclusion of each experiment, beginning with the one that answers the study's question; `nil` if
@@ -28,15 +67,16 @@ extension StudyDirectory {
 }
 
 extension DashboardConclusion {
-  package init(_ findings: ExecutiveSummary, report: URL) throws {
-    let (title, lead) = findings.page
+  package init(_ summary: ExecutiveSummary, report: URL) throws {
+    let (headline, introduction) = summary.page
     self.init(
-      finding: title, sentences: (lead.isEmpty ? [] : [lead]) + findings.models, caveats: findings.caveats,
+      finding: headline, sentences: (introduction.isEmpty ? [] : [introduction]) + summary.models,
+      caveats: summary.caveats,
       report: try String(contentsOf: report, encoding: .utf8))
   }
 }
 
 extension StudyStatus {
-  /// Whether the study has run to its end, after which its report has a verdict.
+  /// Whether the study has run to its end, so that its report gives a final answer to the study's question.
   package var hasVerdict: Bool { [.complete, .incomplete, .failed].contains(state) && error == nil }
 }

@@ -10,7 +10,7 @@ extension StudyDirectory {
   /// The files and folders of an output directory, for the manual. A test compares them with the directory of a real
   /// study.
   package static let contents = [
-    FieldDefinition("report.html", "The verdict, figures and statistics, in a single file that works offline."),
+    FieldDefinition(reportFileName, "The conclusion, figures and statistics, in a single file that works offline."),
     FieldDefinition("results.csv", "A row per model, with its settings and metrics."),
     FieldDefinition("classes.csv", "A row per model and class, with the metrics on the test images of that class."),
     FieldDefinition("curves.csv", "A row per model and epoch, with its losses and accuracies."),
@@ -38,16 +38,16 @@ extension StudyDirectory {
       may open it only on the coordinator's machine.
       """),
     FieldDefinition(SearchState.fileName, "The decisions of the sampler `bayesian` and of the pruner."),
-    FieldDefinition("data", "Images, pretrained weights and shared features for workers on other machines."),
+    FieldDefinition("data", "Images, pretrained weights and cached backbone features for workers on other machines."),
     FieldDefinition(ExternalRun.folderName, "The progress of each external test on other hosts, until it is finished."),
     FieldDefinition("study.lock", "Locked while a coordinator uses the directory."),
     FieldDefinition(launchFileName, "How the study was last launched, for `heatsweep run DIRECTORY`."),
     FieldDefinition(
       BatchSystem.slurm.folderName,
-      "The keys of the last Slurm jobs, and the reason if the coordinator's job has failed."),
+      "The authentication keys of the last Slurm jobs, and the error message if the coordinator's job has failed."),
     FieldDefinition(
       BatchSystem.kubernetes.folderName,
-      "The keys and the failure of the last Kubernetes jobs, and the name of the volume with unfetched results."),
+      "The authentication keys and error message of the last Kubernetes jobs, and their volume's name until fetched."),
     FieldDefinition("endpoint", "The addresses of the coordinator, for workers that share the directory."),
     FieldDefinition("launch.json", "Identifies the workers of `heatsweep run --hosts`, so that they are found again."),
     FieldDefinition(

@@ -6,16 +6,17 @@ import TrialResults
 
 /// The trained models of a study.
 extension StudyDirectory {
-  /// Returns the ensemble of an arm: the trials of its best `Configuration`.
+  /// Returns the ensemble of an arm: the trials with its best combination of hyperparameters.
   /// - Parameters:
   ///   - experiment: `nil` if the study has only one, or only one with this arm.
-  ///   - arm: a name as in the results or as in the study file; `nil` for the recommended arm.
+  ///   - arm: the name of an arm or of a grid of arms; `nil` for the arm that the study's conclusion recommends.
   package func ensemble(experiment: String?, arm: String?) throws -> [TrialRecord] {
     let experiment = try findExperiment(named: experiment, withArm: arm)
     let members = try arm.map { bestModels(of: $0, in: experiment) } ?? recommendedModels(of: experiment)
-    guard members.isEmpty else { return members }
+    if !members.isEmpty { return members }
     let trained = records.filter { $0.trial.experiment.name == experiment.name && $0.state == .done }
-    guard trained.contains(where: { arm.map($0.trial.arm.names.contains) ?? true }) else {
+    let trainedArms = trained.flatMap(\.trial.arm.names)
+    guard arm.map(trainedArms.contains) ?? !trained.isEmpty else {
       let subject = arm.map { "the arm '\($0)' has" } ?? "has"
       throw HeatsweepError("\(url.path): \(subject) no trained model yet; see: heatsweep status \(url.path.shellWord)")
     }
@@ -41,6 +42,7 @@ extension StudyDirectory {
   }
 
   /// Throws `HeatsweepError` with a suggestion unless a name that the user has typed is one of the valid ones.
+  /// - Parameter noun: what the name denotes, such as "arm", for the error message.
   package func require(_ noun: String, _ name: String, among names: [String]) throws {
     guard !names.contains(name) else { return }
     let message = "\(url.path): has no \(noun) '\(name)'; it has \(Set(names).sorted().joined(separator: ", "))"
@@ -53,7 +55,7 @@ extension StudyDirectory {
   }
 
   private func recommendedModels(of experiment: Experiment) throws -> [TrialRecord] {
-    // This throws if the patients of the test images are unknown, since the analysis might then choose another arm.
+    // This only checks the datasets' metadata: without its patients, the analysis might recommend another arm.
     _ = try storedDatasets()
     let conclusions = updateReport() ?? report().conclusions
     return conclusions.first { $0.experiment == experiment.name }?.models(among: records) ?? []
@@ -81,6 +83,6 @@ extension StudyDirectory {
 }
 
 extension Arm {
-  /// The name of the arm and, if it is a point of a grid, the name that the grid has in the study file.
+  /// The name of the arm and, if it was generated from a grid, the name of that grid in the study file.
   fileprivate var names: [String] { [name, baseName].filter { !$0.isEmpty } }
 }

@@ -1,11 +1,8 @@
 import Cluster
-import Conclusions
 import Coordination
 import Documents
 import Files
 import Foundation
-import Launchers
-import Report
 import Studies
 import TrialResults
 
@@ -44,13 +41,13 @@ package struct StudyDirectory: Sendable {
   /// Returns the progress of a study, without reading its results.
   package static func status(of url: URL) throws -> StudyStatus {
     try StudyStatus(directory: url) { header in
-      // A study with custom losses or models cannot be decoded here, but its progress can be examples.
+      // A study with custom losses or models cannot be decoded here, but its progress can still be shown.
       (try? decode(Study.self, from: header.resolvedStudy, in: url))?.subset?.description
     }
   }
 
   /// Returns the study as it was stored.
-  /// - Throws: `HeatsweepError` if it names a mitigation, metric or model that only another program defines.
+  /// - Throws: `HeatsweepError` if it names a mitigation, metric or model that only a custom executable defines.
   static func study(of header: StoreHeader, in directory: URL) throws -> Study {
     let study = try decode(Study.self, from: header.resolvedStudy, in: directory)
     if let model = study.experiments.flatMap(\.alternatives).map(\.model).first(where: \.isUnknown) {
@@ -67,7 +64,7 @@ package struct StudyDirectory: Sendable {
     }
   }
 
-  /// Corruption and newer formats have been ruled out by the store, so the study must use custom extensions.
+  /// Returns the error for a study of a custom executable. The store has ruled out corruption and newer formats.
   private static func unreadableStudy(in directory: URL, reason: String) -> HeatsweepError {
     let path = directory.appending(path: StudyStore.fileName).path
     return HeatsweepError("\(path): cannot read the study (\(reason)); use the program that began it")
@@ -81,7 +78,7 @@ package struct StudyDirectory: Sendable {
     records.indices.contains(trial.number) && records[trial.number].trial.id == trial.id
   }
 
-  /// The new record of a trial that has changed since the directory was read.
+  /// Returns the new record of a trial that has changed since the directory was read.
   package func record(of changed: StoredTrial) -> TrialRecord {
     TrialRecord(records[changed.number].trial, changed, in: study)
   }
@@ -93,48 +90,9 @@ package struct StudyDirectory: Sendable {
     }
   }
 
-  /// Writes `results.csv`, `summary.json`, the figures and the report into the directory.
-  /// - Returns: the report, its path, and warnings about missing figures or comparisons.
-  package func writeReport(
-    format: StudyReport.Format = .html
-  ) throws -> (report: StudyReport, file: URL, warnings: [String]) {
-    let examples =
-      switch format {
-      case .html: ModelExamples(records: records, study: study, models: modelsDirectory, externalTests: externalTests)
-      case .json: ModelExamples()
-      }
-    let report = report(showing: examples)
-    return (report, try report.write(to: url, format: format), report.warnings + examples.warnings)
-  }
-
-  /// Analyzes the results, without writing a file.
-  /// - Parameter examples: the example images of the figures.
-  package func report(showing examples: ModelExamples = ModelExamples()) -> StudyReport {
-    var datasets: [DatasetRecord] = []
-    // The digest is taken first, so that a test that ends meanwhile makes the report outdated.
-    let digest = StoredSummary.digest(of: stored.header, in: url)
-    let externalTests = try? readExternalTests()
-    var caveats: [Caveat] = externalTests == nil ? [.unreadableExternalTests(file: Self.externalFileName)] : []
-    do {
-      datasets = try storedDatasets()
-    } catch {
-      caveats.append(.unreadableDatasets(error: "\(error)"))
-    }
-    let isRunning = stored.isRunning || (try? KubernetesJobs(directory: url).activeName) != nil
-    var report = StudyReport(
-      study: study, studyText: stored.sweep.studyText,
-      analysisPlan: analysisPlan, records: records,
-      images: examples.images, examples: examples.maps, regions: examples.regions, swaps: examples.swaps,
-      datasets: datasets,
-      externalTests: externalTests ?? [], caveats: caveats,
-      versions: .current, expectsMoreResults: isRunning || stored.trials.contains { $0.state == .otherShard })
-    report.resultsDigest = digest
-    return report
-  }
-
   static let datasetsFileName = "datasets.json"
 
-  /// The records that `StudyRun.recordDatasets` has stored; empty if the study has only demo datasets.
+  /// Returns the metadata that `StudyRun.recordDatasets` has stored; empty if all datasets are synthetic.
   /// - Throws: `HeatsweepError` if the study has other datasets, and the file is missing or damaged.
   func storedDatasets() throws -> [DatasetRecord] {
     guard study.experiments.contains(where: { $0.source.customDataset != nil }) else { return [] }
@@ -159,7 +117,7 @@ package struct StudyDirectory: Sendable {
     Self.modelDirectory(ofTrial: trial.id, in: url).appending(path: TrialResult.weightsFileName)
   }
 
-  /// - Parameter name: the trial's ID or number: the columns `trial_id` and `trial` of `results.csv`.
+  /// Returns the trial whose ID or number is `name`, as in the columns `trial_id` and `trial` of `results.csv`.
   package func trial(_ name: String) throws -> TrialRecord {
     guard let record = records.first(where: { $0.trial.id == name || "\($0.trial.number)" == name }) else {
       let hint = SpellingSuggestion.text(for: name, among: records.map(\.trial.id))

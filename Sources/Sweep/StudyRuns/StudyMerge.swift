@@ -6,54 +6,53 @@ import Foundation
 import Studies
 import TrialResults
 
-/// Combines output directories with parts of one study, such as its shards.
+/// Combines output directories that each have results for some trials of one study, such as its shards.
 package struct StudyMerge {
-  private let parts: [StudyDirectory]
+  private let inputs: [StudyDirectory]
 
   /// Throws `HeatsweepError` unless the directories have the same study, with the same images and weights.
   package init(of directories: [URL]) throws {
-    parts = try directories.map(StudyDirectory.init)
-    for part in parts {
-      guard !part.stored.isRunning else {
-        throw HeatsweepError("\(part.url.path): the study is still running; wait for it, or stop it")
+    inputs = try directories.map(StudyDirectory.init)
+    for input in inputs {
+      guard !input.stored.isRunning else {
+        throw HeatsweepError("\(input.url.path): the study is still running; wait for it, or stop it")
       }
-      if let reason = Shard.shardingError(of: part.records.map(\.trial)) {
-        throw HeatsweepError("\(part.url.path): cannot be merged: \(reason)")
+      if let reason = Shard.shardingError(of: input.records.map(\.trial)) {
+        throw HeatsweepError("\(input.url.path): cannot be merged: \(reason)")
       }
-      let changes = try Self.differences(of: part, from: parts[0])
+      let changes = try Self.differences(of: input, from: inputs[0])
       guard changes.isEmpty else {
         throw HeatsweepError(
           """
-          \(part.url.path): differs from \(parts[0].url.path) in \(changes.joined(separator: ", ")); only parts of the \
-          same study, with the same images, can be merged
+          \(input.url.path): differs from \(inputs[0].url.path) in \(changes.joined(separator: ", ")); only parts of \
+          the same study, with the same images, can be merged
           """)
       }
     }
   }
 
   /// Returns the fields of the study file that differ. Paths may differ, since files are compared by their digests.
-  private static func differences(of part: StudyDirectory, from first: StudyDirectory) throws -> [String] {
-    guard part.storedTrials.map(\.id) == first.storedTrials.map(\.id) else {
+  private static func differences(of input: StudyDirectory, from first: StudyDirectory) throws -> [String] {
+    guard input.storedTrials.map(\.id) == first.storedTrials.map(\.id) else {
       return ["its experiments, arms or trials_per_arm"]
     }
-    for (stored, reference) in zip(part.storedTrials, first.storedTrials)
+    for (stored, reference) in zip(input.storedTrials, first.storedTrials)
     where stored.plan.identity != reference.plan.identity {
       let trial = try Trial(payload: stored.plan.payload)
       return try trial.trainingChanges(since: Trial(payload: reference.plan.payload)).map(\.description)
     }
 
-    func differs<Value: Equatable>(_ setting: (Experiment) -> Value) -> Bool {
-      part.study.experiments.map(setting) != first.study.experiments.map(setting)
+    func changed<Value: Equatable>(_ field: String, _ setting: (Experiment) -> Value) -> String? {
+      input.study.experiments.map(setting) == first.study.experiments.map(setting) ? nil : field
     }
 
-    let fields = [
-      (name: "evaluation", differs: differs(\.evaluation)),
-      (name: "data.group", differs: differs(\.source.customDataset?.group?.digest)),
-      (name: "min_validation_accuracy", differs: differs(\.minValidationAccuracy)),
-      (name: "min_selection_accuracy", differs: differs(\.minSelectionAccuracy)),
-      (name: "comparisons", differs: part.study.plannedComparisons != first.study.plannedComparisons),
-    ]
-    return fields.filter(\.differs).map(\.name)
+    return [
+      changed("evaluation", \.evaluation),
+      changed("data.group", \.source.customDataset?.group?.digest),
+      changed("min_validation_accuracy", \.minValidationAccuracy),
+      changed("min_selection_accuracy", \.minSelectionAccuracy),
+      input.study.plannedComparisons == first.study.plannedComparisons ? nil : "comparisons",
+    ].compactMap(\.self)
   }
 
   /// Creates an output directory with the first result of each trial or, without any, its first failure.
@@ -67,34 +66,34 @@ package struct StudyMerge {
     let staging = URL(filePath: DurableFile.temporaryPath(for: output.path))
     try staging.makeDirectory()
     defer { try? FileManager.default.removeItem(at: staging) }
-    let outcomes = parts[0].storedTrials.indices.compactMap(outcome)
+    let outcomes = inputs[0].storedTrials.indices.compactMap(outcome)
     do {
-      for (part, trial) in outcomes {
-        try copyFiles(of: trial, from: part, to: staging)
+      for (input, trial) in outcomes {
+        try copyFiles(of: trial, from: input, to: staging)
       }
       let datasets = StudyDirectory.datasetsFileName
-      try copyIfPresent(parts[0].url.appending(path: datasets), to: staging.appending(path: datasets))
+      try copyIfPresent(inputs[0].url.appending(path: datasets), to: staging.appending(path: datasets))
     } catch {
       throw HeatsweepError(error, at: output.path)
     }
-    try StudyStore(directory: staging, sweep: parts[0].stored.sweep).adopt(outcomes.map(\.trial))
+    try StudyStore(directory: staging, sweep: inputs[0].stored.sweep).adopt(outcomes.map(\.trial))
     let externalWarnings = try writeExternalTests(to: staging)
     try DurableFile.rename(staging.path, to: output.path)
-    return warnings(missingCount: parts[0].storedTrials.count - outcomes.count, output: output) + externalWarnings
+    return warnings(missingCount: inputs[0].storedTrials.count - outcomes.count, output: output) + externalWarnings
   }
 
-  private func outcome(ofTrial number: Int) -> (part: StudyDirectory, trial: StoredTrial)? {
-    let candidates = parts.map { (part: $0, trial: $0.storedTrials[number]) }
+  private func outcome(ofTrial number: Int) -> (input: StudyDirectory, trial: StoredTrial)? {
+    let candidates = inputs.map { (input: $0, trial: $0.storedTrials[number]) }
     return candidates.first { $0.trial.state == .done }
       ?? candidates.first { $0.trial.state == .failed || $0.trial.state == .cancelled }
   }
 
-  private func copyFiles(of trial: StoredTrial, from part: StudyDirectory, to output: URL) throws {
+  private func copyFiles(of trial: StoredTrial, from input: StudyDirectory, to output: URL) throws {
     try copyIfPresent(
-      StudyDirectory.modelDirectory(ofTrial: trial.id, in: part.url),
+      StudyDirectory.modelDirectory(ofTrial: trial.id, in: input.url),
       to: StudyDirectory.modelDirectory(ofTrial: trial.id, in: output))
     try copyIfPresent(
-      URL(filePath: StudyLogs(of: part.url).path(ofTrial: trial.id)),
+      URL(filePath: StudyLogs(of: input.url).path(ofTrial: trial.id)),
       to: URL(filePath: StudyLogs(of: output).path(ofTrial: trial.id)))
   }
 
@@ -104,10 +103,10 @@ package struct StudyMerge {
     try FileManager.default.copyItem(at: source, to: target)
   }
 
-  /// Merges the external tests that all parts have run.
+  /// Merges the external tests that all inputs have results of.
   /// - Returns: warnings about those that are left out.
   private func writeExternalTests(to output: URL) throws -> [String] {
-    let all = parts.map(\.externalTests)
+    let all = inputs.map(\.externalTests)
     let merged = all[0].compactMap { first -> ExternalTest? in
       var test = first
       for tests in all.dropFirst() {
@@ -118,8 +117,8 @@ package struct StudyMerge {
       }
       return test
     }
-    var lines = parts.filter { (try? $0.readExternalTests()) == nil }.map { part in
-      "\(part.url.path): \(StudyDirectory.externalFileName) cannot be read, so that its test sets are left out"
+    var lines = inputs.filter { (try? $0.readExternalTests()) == nil }.map { input in
+      "\(input.url.path): \(StudyDirectory.externalFileName) cannot be read, so that its test sets are left out"
     }
     let omitted = Set(all.joined().map(\.name)).subtracting(merged.map(\.name))
     for name in omitted.sorted() {
@@ -132,8 +131,8 @@ package struct StudyMerge {
   }
 
   private func warnings(missingCount: Int, output: URL) -> [String] {
-    let differing = parts[0].storedTrials.filter { trial in
-      Set(parts.compactMap { $0.storedTrials[trial.number].resultDigest }).count > 1
+    let differing = inputs[0].storedTrials.filter { trial in
+      Set(inputs.compactMap { $0.storedTrials[trial.number].resultDigest }).count > 1
     }
     var lines = differing.map { "the directories have different results of \($0.id); the first one is used" }
     if missingCount > 0 {

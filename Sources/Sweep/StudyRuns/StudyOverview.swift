@@ -26,9 +26,8 @@ package struct StudyOverview: WatchedStatus {
 
     private mutating func results(at status: StudyStatus) -> LoadResult {
       guard !status.isOnKubernetes else { return .onKubernetes }
-      if let cached, status.isRunning {
-        guard cached.trials != status.trials, throttle.isReady else { return .read(cached.results) }
-      }
+      let needsReload = !status.isRunning || (cached?.trials != status.trials && throttle.isReady)
+      if let cached, !needsReload { return .read(cached.results) }
       do {
         let start = ContinuousClock.now
         let results = try Results(in: directory, at: status)
@@ -43,9 +42,11 @@ package struct StudyOverview: WatchedStatus {
 
   fileprivate enum LoadResult {
     case read(Results)
+
+    /// The results are on a Kubernetes volume, and have not been fetched.
     case onKubernetes
 
-    /// The results cannot be read, for example since the study uses custom losses or models of another program.
+    /// The results cannot be read, for example since the study uses custom losses or models of a custom executable.
     case unreadable(any Error)
   }
 
@@ -57,8 +58,8 @@ package struct StudyOverview: WatchedStatus {
       /// A report that lacks the latest trials.
       case earlierReport
 
-      /// The stored trials, of which there is no current report.
-      case trials
+      /// An analysis of the stored trials, since there is no current report.
+      case liveAnalysis
     }
 
     /// With more results, the analysis would delay the status of a running study, so its last report is shown.
@@ -66,7 +67,7 @@ package struct StudyOverview: WatchedStatus {
 
     let rankings: [RankingTable]
     let conclusions: [Conclusion]
-    let findings: ExecutiveSummary
+    let executiveSummary: ExecutiveSummary
 
     /// The report; `nil` if there is none.
     let report: URL?
@@ -88,9 +89,9 @@ package struct StudyOverview: WatchedStatus {
         rankings = directory.study.leaderboards(of: directory.records).compactMap(RankingTable.init)
         let reported = directory.updateReport()
         conclusions = reported ?? directory.report().conclusions
-        origin = reported == nil ? .trials : .currentReport
+        origin = reported == nil ? .liveAnalysis : .currentReport
       }
-      findings = ExecutiveSummary(conclusions, of: try StudyDirectory.study(of: header, in: url))
+      executiveSummary = ExecutiveSummary(conclusions, of: try StudyDirectory.study(of: header, in: url))
       let file = url.appending(path: StudyDirectory.reportFileName)
       report = FileManager.default.fileExists(atPath: file.path) ? file : nil
     }
@@ -119,13 +120,12 @@ package struct StudyOverview: WatchedStatus {
     switch results {
     case .onKubernetes:
       // `heatsweep report` needs a running coordinator. Without one, the status of the jobs already has a hint.
-      let fix =
-        status.queue?.advice == nil ? "; to fetch those so far, run: heatsweep report \(directory.shellWord)" : ""
-      lines = ["no results are shown: they are on the cluster\(fix)"]
+      let hint = "; to fetch those so far, run: heatsweep report \(directory.shellWord)"
+      lines = ["no results are shown: they are on the cluster\(status.queue?.advice == nil ? hint : "")"]
     case .unreadable(let error): lines.append("no results are shown: \(error)")
     case .read(let loaded):
       if loaded.origin == .earlierReport { lines.append("as of the last report:") }
-      lines += StudyReport.lines(loaded.findings.statusSentences(hasVerdict: status.hasVerdict))
+      lines += StudyReport.lines(loaded.executiveSummary.statusSentences(hasVerdict: status.hasVerdict))
       lines += loaded.rankings.flatMap(\.lines)
     }
     if let reportLine { lines.append(reportLine) }
@@ -142,12 +142,12 @@ package struct StudyOverview: WatchedStatus {
     return "\(problem); to write it, run: heatsweep report \(directory.shellWord)"
   }
 
-  /// Adds its fields to those of the status.
+  /// Encodes the status, and the `CodingKeys` in the same JSON object.
   package func encode(to encoder: any Encoder) throws {
     try status.encode(to: encoder)
     var container = encoder.container(keyedBy: CodingKeys.self)
     try container.encode(loaded?.conclusions ?? [], forKey: .conclusions)
-    try container.encodeIfPresent(status.hasVerdict ? loaded?.findings.text : nil, forKey: .verdict)
+    try container.encodeIfPresent(status.hasVerdict ? loaded?.executiveSummary.text : nil, forKey: .verdict)
     try container.encodeIfPresent(loaded?.report?.path, forKey: .report)
     try container.encodeIfPresent(link?.outputURL, forKey: .dashboard)
   }

@@ -36,14 +36,15 @@ extension StudyRun {
       """
   }
 
-  /// With `device: auto`, all arms train a replicate on the same kind of device, since they are compared in pairs.
+  /// The trials' affinity to CPUs or GPUs. With `device: auto`, all arms train a replicate on the same kind of device,
+  /// so that differences in rounding do not bias their paired comparison.
   private var deviceMatching: DeviceMatching {
     guard study.device == .auto else { return DeviceMatching(requiresGPU: study.device == .gpu) }
     let paired = Dictionary(grouping: trials, by: \.experiment.name).mapValues { trials in
       Dictionary(grouping: trials, by: \.replicate).mapValues { $0.map(\.number) }
     }
-    let matches = trials.map { paired[$0.experiment.name]?[$0.replicate] ?? [] }
-    var matching = DeviceMatching(matches: { matches[$0] })
+    let pairedTrials = trials.map { paired[$0.experiment.name]?[$0.replicate] ?? [] }
+    var matching = DeviceMatching(matches: { pairedTrials[$0] })
     for (number, origin) in TrialOrigin.all(in: directory) {
       guard let machine = origin.machine else { continue }
       matching.usedDevices[number] = machine.gpu == nil ? .cpu : .gpu

@@ -9,7 +9,7 @@ import Launchers
 extension StudyRun {
   private static let volumeImages = PodFiles.volume.appending(path: PodFiles.imageFolder)
 
-  /// The cache needs no build ID, since pods only read images that are already preprocessed.
+  /// The preprocessed images on the volume. The build ID is empty, since pods only read them and never preprocess.
   private static let volumeCache = DatasetCache(url: volumeImages) { "" }
 
   /// Returns the study of this pod's volume.
@@ -22,7 +22,7 @@ extension StudyRun {
   /// Returns the prepared images and the pretrained weights, by their paths relative to the volume.
   package func volumeInputs() throws -> [String: Data] {
     var inputs: [String: Data] = [:]
-    // Synthetic datasets are generated here too, since some start from downloaded files.
+    // Synthetic datasets are also generated on the user's machine, since some start from downloaded files.
     for source in trials.map(ImageSets.Source.init) {
       let cached = source.imageSource.customDataset.map { URL(filePath: Self.volumeCache.path(digest: $0.fileDigest)) }
       let path = "\(PodFiles.imageFolder)/\(cached?.lastPathComponent ?? source.fileName)"
@@ -36,6 +36,6 @@ extension StudyRun {
 }
 
 extension ImageSets.Source {
-  /// The name of the file with the generated images.
+  /// The name of the file on the volume that has the images of a synthetic dataset.
   var fileName: String { sha256(Data(name.utf8)) }
 }

@@ -12,7 +12,7 @@ package struct StudyRun: Sendable {
   package private(set) var study: Study
   package let directory: URL
 
-  /// The trials in the form in which the cluster stores and sends them.
+  /// The serialized study and trials, as the coordinator stores them and sends them to workers.
   package private(set) var sweep: Sweep
 
   package private(set) var trials: [Trial]
@@ -34,11 +34,11 @@ package struct StudyRun: Sendable {
   /// The numbers of the trials that other shards train; `nil` for the same ones as in the previous run.
   let otherShards: Set<Int>?
 
-  /// Plans the trials of a study file. If the directory has results, their floating-point type and sampled values are
-  /// reused.
+  /// Plans the trials of a study file. If the directory has results, their floating-point type and their sampled
+  /// hyperparameters are reused.
   /// - Parameters:
   ///   - text: the contents of the study file.
-  ///   - datasets: the store that the study was resolved with.
+  ///   - datasets: the store that has already loaded the study's images.
   package init(
     _ study: Study, text: String, directory: URL, shard: Shard? = nil, datasets: DatasetStore = DatasetStore()
   ) throws {
@@ -92,8 +92,8 @@ package struct StudyRun: Sendable {
     trials = try sweep.decodedTrials()
   }
 
-  /// Stores the metadata of custom datasets, which reports need, in the output directory, which must exist.
-  /// - Returns: the records that were written. If the images can no longer be read, the stored ones are kept instead.
+  /// Stores the metadata of the user's own datasets, which reports need, in the existing output directory.
+  /// - Returns: the metadata; empty if all datasets are synthetic, or if the images are unreadable and the file exists.
   @discardableResult package func recordDatasets() throws -> [DatasetRecord] {
     let file = directory.appending(path: StudyDirectory.datasetsFileName)
     let records: [DatasetRecord]
@@ -123,7 +123,8 @@ package struct StudyRun: Sendable {
     for (trial, stored) in zip(trials, storedTrials) where checked.insert(trial.experiment.name).inserted {
       guard let dataset = trial.experiment.source.customDataset else { continue }
       if let path = FileRelocation.missingPath(in: dataset.settings) {
-        guard datasets.dataset(digest: dataset.fileDigest) == nil else { continue }
+        // The cache of preprocessed images can stand in for missing files.
+        if datasets.dataset(digest: dataset.fileDigest) != nil { continue }
         throw HeatsweepError(
           """
           \(path): no longer exists; if the images were moved, run: heatsweep run \

@@ -12,12 +12,6 @@ import TrialResults
 /// Decodes and trains trials, which are opaque data to the cluster. The trials of an external test classify images
 /// instead.
 package struct StudyTrialRunner: TrialRunner {
-  private struct Inputs {
-    let images: TrialImages
-    let weights: PretrainedWeights?
-    let imageLoadingTime: Duration
-  }
-
   private let imageCache: ImageCache
   private let weightsCache = WeightsCache()
   private let features: FeatureCache
@@ -26,7 +20,7 @@ package struct StudyTrialRunner: TrialRunner {
   private let warnings: MachineWarnings
   private let chunkRunner = ChunkRunner()
 
-  /// The function that is called on the trainer's thread between all batches, for tests that interrupt a trial there.
+  /// A hook that is called on the trainer's thread after each batch, for tests that interrupt a trial there.
   package var didFinishBatch: @Sendable (TrialSession) -> Void = { _ in }
 
   /// - Parameter build: see `CurrentExecutable.buildID`.
@@ -50,27 +44,29 @@ package struct StudyTrialRunner: TrialRunner {
   }
 
   private func train(_ planned: Trial, in session: TrialSession) throws -> TrialOutcome {
+    // An adaptive sampler on the coordinator chooses the hyperparameters only when the trial begins.
     let trial: Trial = planned.hasUnsampledValues ? try session.ask(.trial) : planned
     if let reason = trial.rejectionReason { throw HeatsweepError("invalid trial: \(reason)") }
     try trial.pinInstructionSet()
     if trial.experiment.usesBFloat16, !BFloat16Product.isFast {
       session.log("this CPU has no bfloat16 instructions; the study's bfloat16 is emulated at the speed of float32")
     }
-    let inputs = try loadInputs(of: trial, in: session)
-    let trainer = try makeTrainer(for: trial, inputs, in: session)
-    // `device: cpu` also holds on a worker that has a GPU.
+    var (trainer, imageLoadingTime) = try loadTrainer(for: trial, in: session)
+    try connect(&trainer, of: trial, to: session)
+    // A study with `device: cpu` is trained on the CPU even if this worker has a GPU.
     let usedDevice = trial.requiredDevice == .cpu ? .cpu : device
     var result = try usedDevice.run(trainer.run)
     var machine = MachineInfo.current
     machine.gpu = usedDevice.gpu
     machine.build = MachineInfo.shortened(build: build)
     result.machine = machine
-    result.loadingSeconds = inputs.imageLoadingTime / .seconds(1)
+    result.loadingSeconds = imageLoadingTime / .seconds(1)
     if trial.arm.isAdaptive { result.sampledValues = trial.sampledValues }
     return try result.outcome()
   }
 
-  private func loadInputs(of trial: Trial, in session: TrialSession) throws -> Inputs {
+  /// Returns a trainer with the images and pretrained weights of a trial, and the time that the images took to load.
+  private func loadTrainer(for trial: Trial, in session: TrialSession) throws -> (TrialTrainer, Duration) {
     do {
       let weights = try weightsCache.weights(for: trial, remoteData: session.remoteData)
       let start = ContinuousClock.now
@@ -78,17 +74,16 @@ package struct StudyTrialRunner: TrialRunner {
         if session.isCancelled { throw CancellationError() }
         session.report(fraction: 0, description: line, setupFraction: 0)
       }
-      return Inputs(images: images, weights: weights, imageLoadingTime: .now - start)
+      let duration = ContinuousClock.now - start
+      return (TrialTrainer(trial: trial, images: images, pretrained: weights, directory: session.directory), duration)
     } catch let error where error is WeightsError || error is ImageError {
       // Another machine may have the files, so this is not a failure of the trial.
       throw WorkerFault("\(error)")
     }
   }
 
-  /// Returns a trainer whose progress, checkpoints and pruning go through the session.
-  private func makeTrainer(for trial: Trial, _ inputs: Inputs, in session: TrialSession) throws -> TrialTrainer {
-    var trainer = TrialTrainer(
-      trial: trial, images: inputs.images, pretrained: inputs.weights, directory: session.directory)
+  /// Routes a trainer's progress, checkpoints, cached features and pruning through the session.
+  private func connect(_ trainer: inout TrialTrainer, of trial: Trial, to session: TrialSession) throws {
     trainer.stagingDirectory = session.stagingDirectory
     trainer.pretrainingImages = try weightsCache.trainingImages(for: trial, remoteData: session.remoteData)
     trainer.featureCache = features
@@ -98,7 +93,7 @@ package struct StudyTrialRunner: TrialRunner {
       session.report(fraction: $0.fraction, description: $0.description, setupFraction: $0.setupFraction)
     }
     trainer.reportProgress = { relay.report($0) }
-    // The trainer polls for cancellation between all batches, which also shows that it has not stalled.
+    // The trainer polls for cancellation after each batch, so the poll doubles as a heartbeat.
     trainer.isCancelled = {
       relay.didAdvance()
       didFinishBatch(session)
@@ -111,7 +106,6 @@ package struct StudyTrialRunner: TrialRunner {
       let isLast = trial.arm.isComplete(after: epochs)
       return try session.ask(.shouldPrune(epoch: epochs.count, value: value, isLast: isLast))
     }
-    return trainer
   }
 }
 

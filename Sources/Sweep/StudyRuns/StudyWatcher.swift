@@ -4,20 +4,20 @@ import Foundation
 
 /// Passes the trials that change in a study's store to a handler, once per second, on a thread of its own.
 package final class StudyWatcher: Sendable {
-  /// A closure that is called with the trials that have changed, at first with all trials. The last call
-  /// follows `finish`.
+  /// A closure that is called with the trials that have changed, at first with all trials. `isLastCall` is true
+  /// for the one call that `finish` causes.
   package typealias ChangeHandler = (_ changes: [StoredTrial], _ isLastCall: Bool) -> Void
 
   private let finishRequest = DispatchSemaphore(value: 0)
-  private let running = DispatchGroup()
+  private let exitGroup = DispatchGroup()
 
   /// - Parameter makeHandler: creates the handler on the watcher's thread, where all its calls run. If it returns
   ///   `nil`, the thread ends.
   package init(_ directory: URL, _ makeHandler: @escaping @Sendable () -> ChangeHandler?) {
-    running.enter()
+    exitGroup.enter()
     let thread = Thread {
       if let handler = makeHandler() { self.watch(directory, with: handler) }
-      self.running.leave()
+      self.exitGroup.leave()
     }
     // Handlers write reports, which need as large a stack as on the main thread.
     thread.stackSize = 8 << 20
@@ -27,7 +27,7 @@ package final class StudyWatcher: Sendable {
   /// Calls the handler for the last time, and waits for it.
   package func finish(timeout: DispatchTime = .distantFuture) {
     finishRequest.signal()
-    _ = running.wait(timeout: timeout)
+    _ = exitGroup.wait(timeout: timeout)
   }
 
   private func watch(_ directory: URL, with handle: ChangeHandler) {

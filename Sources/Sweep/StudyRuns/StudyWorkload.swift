@@ -10,13 +10,12 @@ import TrialResults
 
 /// The coordinator's side of a study's trials: serves their data, answers their queries, and validates their results.
 final class StudyWorkload: Workload {
-  /// Rankings of a search that take longer than this are throttled, since they run on the coordinator's thread.
+  /// Ranking a hyperparameter search is throttled if it takes longer than this, since it blocks the coordinator.
   private static let throttleThreshold = Duration.milliseconds(250)
 
   private let run: StudyRun
   private let search: SearchService?
   private let records: StoredRecords
-  private let searches: [Experiment]
   private let rankingThrottle = Mutex(Throttle())
 
   /// The images and the pretrained weights, by the names under which workers request them.
@@ -28,7 +27,6 @@ final class StudyWorkload: Workload {
     let records = StoredRecords(of: run)
     search = try SearchService(run.study, trials: run.trials, directory: run.directory) { try records.current() }
     self.records = records
-    searches = run.study.experiments.filter(\.isSearch)
     let sources = run.trials.map { ImageSets.Source(of: $0) }
     images = Dictionary(sources.map { ($0.name, $0) }) { first, _ in first }
     let files = run.study.experiments.flatMap(\.alternatives).compactMap(\.weights)
@@ -53,7 +51,7 @@ final class StudyWorkload: Workload {
 
   /// Compares a result of a hyperparameter search with the best so far; `nil` for other trials, and while throttled.
   func describeResult(ofTrial number: Int) -> String? {
-    let experiment = searches.first { $0.name == run.trials[number].experiment.name }
+    let experiment = run.study.experiments.first { $0.name == run.trials[number].experiment.name && $0.isSearch }
     guard let experiment, rankingThrottle.withLock(\.isReady) else { return nil }
     guard let all = try? records.current(), all.indices.contains(number) else { return nil }
     let start = ContinuousClock.now
@@ -74,7 +72,7 @@ final class StudyWorkload: Workload {
   }
 
   func rejectionReason(of report: ResultReport, files: URL?) -> String? {
-    // The reason may quote names from the worker's files.
+    // The reason is sanitized, since it may quote names from the files of an untrusted worker.
     validationError(of: report, files: files)?.sanitized(maxLength: MessageLimits.longTextLength)
   }
 
@@ -94,7 +92,7 @@ final class StudyWorkload: Workload {
     }.first
   }
 
-  /// Returns a trial with the values that its sampler has assigned.
+  /// Returns a trial with the hyperparameters that its sampler has assigned.
   private func trial(_ number: Int) -> Trial {
     search?.assigned(run.trials[number]) ?? run.trials[number]
   }

@@ -4,7 +4,7 @@ import Files
 import Foundation
 import Studies
 
-/// The conversion between the trials of a study and the opaque ones of the cluster.
+/// The conversion between the trials of a study and their serialized form, which is opaque to the coordinator.
 extension Sweep {
   init(_ study: Study, text: String, trials: [Trial]) throws {
     let planned = try mapTrials(trials.count) { index in

@@ -7,7 +7,7 @@ struct Throttle {
   /// Whether the pause after the previous work is over.
   var isReady: Bool { .now >= nextStart }
 
-  /// Records work that has just ended, after which the throttle is not ready for a proportional time.
+  /// Records work that has just ended, after which `isReady` is false for `pauseFactor` times its duration.
   mutating func recordWork(lasting duration: Duration) {
     nextStart = .now + duration * Self.pauseFactor
   }

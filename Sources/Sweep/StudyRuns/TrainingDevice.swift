@@ -30,9 +30,8 @@ package enum TrainingDevice: Sendable {
     switch setting {
     case .cpu: return (.cpu, nil)
     case .torchCPU:
-      return (
-        try selfTested(TorchDevice(TorchInstallation(python: python), .cpu), name: "PyTorch's CPU", slot: nil), nil
-      )
+      let device = try TorchDevice(TorchInstallation(python: python), .cpu)
+      return (try selfTested(device, name: "PyTorch's CPU", slot: nil), nil)
     case .gpu, .auto:
       do {
         return (try acquireGPU(python: python), nil)

@@ -5,7 +5,7 @@ import TrialResults
 
 extension TrialRecord {
   /// Decodes the result of a stored trial. A trial that is retried has the state of its previous result.
-  /// - Parameter search: has the values that an adaptive sampler has chosen for trials without a result.
+  /// - Parameter search: supplies the hyperparameters that an adaptive sampler has chosen for trials without a result.
   package init(_ trial: Trial, _ stored: StoredTrial, in study: Study, search: SearchState? = nil) {
     let result = stored.result.flatMap { try? JSONDecoder().decode(TrialResult.self, from: $0) }
     let stateWithoutResult: State =
@@ -18,7 +18,6 @@ extension TrialRecord {
     let values = result?.sampledValues ?? (trial.hasUnsampledValues ? search?.trials[trial.id]?.values : nil)
     self.init(
       trial: values.flatMap { study.applying($0, to: trial) } ?? trial, state: result?.state ?? stateWithoutResult,
-      result: result,
-      failure: stored.failureReason, worker: stored.worker, attempts: stored.attempts)
+      result: result, failure: stored.failureReason, worker: stored.worker, attempts: stored.attempts)
   }
 }

@@ -8,7 +8,7 @@ extension [Trial] {
   /// early results are balanced.
   ///
   /// If the images and features of all trials exceed a worker's caches, switching between them is slow. Replicates are
-  /// then trained in blocks that double in size, and within a block, trials with the same inputs run consecutively.
+  /// then trained in blocks that double in size, and within a block, trials that share cached data are adjacent.
   package var trainingOrder: [Int] {
     let featureKeys = featureKeys
     guard Set(featureKeys.values).count > 1 || !imagesFitCache else {
@@ -16,17 +16,18 @@ extension [Trial] {
     }
     // A feature key includes the name of the experiment, which identifies the images.
     let inputs = map { featureKeys[$0.number] ?? $0.experiment.name }
+    // Trials with the same inputs form a group, and groups are ordered by their first trial.
     let firstNumbers = Dictionary(zip(inputs, map(\.number)), uniquingKeysWith: Swift.min)
     let sortKeys = zip(self, inputs).map { trial, input in
       let block = Int(log2(Double(trial.replicate + 1)))
-      return (block: block, inputs: firstNumbers[input, default: 0], replicate: trial.replicate, number: trial.number)
+      return (block: block, group: firstNumbers[input, default: 0], replicate: trial.replicate, number: trial.number)
     }
     return sortKeys.sorted(by: <).map(\.number)
   }
 
   /// The cache key of each trial that trains on cached features of a frozen backbone, by trial number.
   var featureKeys: [Int: String] {
-    // `featurePlan` builds the network, so it is evaluated once per arm, unless the arm has categorical choices.
+    // `featurePlan` builds the network, so it is cached per arm, unless categorical hyperparameters may vary it.
     var usesFeaturesByArm: [ArmID: Bool] = [:]
     var keys: [Int: String] = [:]
     for trial in self {
