@@ -74,9 +74,7 @@ package struct CacheSettings {
 
   /// - Parameter warn: called at most once, with one line, if features cannot be stored.
   package func makeFeatureCache(warn: @escaping @Sendable (String) -> Void) -> FeatureCache {
-    FeatureCache(
-      directory: directory?.perUserFolder("features"), maxBytes: maxFeatureBytes,
-      warn: warn)
+    FeatureCache(directory: directory?.perUserFolder("features"), maxBytes: maxFeatureBytes, warn: warn)
   }
 }
 

@@ -116,7 +116,8 @@ package struct MachineCheck {
 
   /// Checks that the output directory is writable, and the disk has enough space.
   private var outputCheck: CheckResult {
-    let directory = DiskSpace(directory: output).nearestExisting
+    let disk = DiskSpace(directory: output)
+    let directory = disk.nearestExisting
     let probe = directory.appending(path: ".heatsweep-doctor-\(UUID().uuidString)")
     do {
       try Data("x".utf8).write(to: probe)
@@ -126,7 +127,7 @@ package struct MachineCheck {
         "output directory", "\(directory.path) is not writable",
         fix: "choose another directory with --output, or change its owner or mode")
     }
-    guard let free = DiskSpace(directory: output).freeBytes else { return .ok("output directory", directory.path) }
+    guard let free = disk.freeBytes else { return .ok("output directory", directory.path) }
     let message = "\(directory.path), \(free.formattedBytes) free"
     guard free < Self.minFreeBytes else { return .ok("output directory", message) }
     return .error(

@@ -22,6 +22,6 @@ struct CacheOptions: ParsableArguments {
   var settings: CacheSettings { CacheSettings(path: cache, limit: limit) }
 
   func validate() throws {
-    try validating(settings.validate)
+    try withUsageErrors(settings.validate)
   }
 }

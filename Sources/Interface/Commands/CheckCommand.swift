@@ -29,6 +29,6 @@ struct CheckCommand: ParsableCommand {
 
   func run() throws {
     let studyRun = try study.load(folderOptions: folder.options, datasets: cache.settings.makeDatasetStore())
-    try StudyCheck(studyRun).run(reportDirectory: output.map { URL(filePath: $0) })
+    try StudyCheck.run(on: studyRun, reportDirectory: output.map { URL(filePath: $0) })
   }
 }

@@ -69,7 +69,7 @@ private func parserError(_ error: any Error) -> any Error {
 }
 
 /// Runs a validation of the module `Application`, so that its error is printed with the usage of the command.
-func validating(_ check: () throws -> Void) throws {
+func withUsageErrors(_ check: () throws -> Void) throws {
   do {
     try check()
   } catch {
@@ -79,7 +79,7 @@ func validating(_ check: () throws -> Void) throws {
 
 /// Throws a `ValidationError` unless the value of an option is in its range.
 func requireOption(_ option: String, _ value: Int, in range: ClosedRange<Int>) throws {
-  try validating { try UsageError.require(option, value, in: range) }
+  try withUsageErrors { try UsageError.require(option, value, in: range) }
 }
 
 extension ArgumentHelp {
@@ -89,8 +89,8 @@ extension ArgumentHelp {
   }
 }
 
-func printJSON(_ value: some Encodable, keys: JSONEncoder.KeyEncodingStrategy = .useDefaultKeys) throws {
+func printJSON(_ value: some Encodable, keyStrategy: JSONEncoder.KeyEncodingStrategy = .useDefaultKeys) throws {
   let encoder = JSONEncoder.pretty
-  encoder.keyEncodingStrategy = keys
+  encoder.keyEncodingStrategy = keyStrategy
   print(String(decoding: try encoder.encode(value), as: UTF8.self))
 }

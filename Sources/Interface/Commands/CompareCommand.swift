@@ -70,14 +70,12 @@ struct CompareCommand: ParsableCommand {
     }
     let metrics = try values.uniqued().map(metric(named:))
     let comparisons = MetricComparisons(try StudyDirectory(URL(filePath: file)).report(), by: metrics)
-    for warning in comparisons.warnings {
-      Logger.console.warning("\(warning)")
-    }
+    Logger.console.log(level: .warning, lines: comparisons.warnings)
     let compared = Set(comparisons.results.map(\.metric.name))
     if let missing = values.first(where: { !compared.contains($0) }) {
       throw HeatsweepError("\(file): no arms can be compared by \(missing)")
     }
-    guard !json else { return try printJSON(comparisons, keys: .convertToSnakeCase) }
+    guard !json else { return try printJSON(comparisons, keyStrategy: .convertToSnakeCase) }
     ComparisonTable(comparisons.results, format: format).show()
   }
 

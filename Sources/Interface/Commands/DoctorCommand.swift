@@ -31,8 +31,7 @@ struct DoctorCommand: ParsableCommand {
   func run() throws {
     let check = MachineCheck(
       output: URL(filePath: output), endpoint: try Endpoint(bind), python: python.path ?? TrainingDevice.defaultPython,
-      cache: cache.settings,
-      keys: keys.directory)
+      cache: cache.settings, keys: keys.directory)
     let results = check.run()
     let errorCount = results.count { $0.status == .error }
     if json {

@@ -5,6 +5,7 @@ import Logging
 import StudyRuns
 
 struct ExportCommand: ParsableCommand {
+  /// The cases of `ModelExport.Format`, and TensorBoard event files.
   enum Format: String, CaseIterable, ExpressibleByArgument {
     case heatsweep, onnx, safetensors, tensorboard
   }
@@ -71,13 +72,8 @@ struct ExportCommand: ParsableCommand {
 
   func run() throws {
     let results = try StudyDirectory(ofStudy: study)
-    switch selectedFormat {
-    case .tensorboard: try exportEventFiles(of: results)
-    case .heatsweep: try exportModel(of: results, as: .heatsweep)
-    case .onnx: try exportModel(of: results, as: .onnx)
-    case .safetensors: try exportModel(of: results, as: .safetensors)
-    case nil: try exportModel(of: results, as: nil)
-    }
+    guard selectedFormat != .tensorboard else { return try exportEventFiles(of: results) }
+    try exportModel(of: results, as: selectedFormat.flatMap { ModelExport.Format(rawValue: $0.rawValue) })
   }
 
   private func exportEventFiles(of results: StudyDirectory) throws {
@@ -86,15 +82,15 @@ struct ExportCommand: ParsableCommand {
     for record in results.records {
       try writer.write(record)
     }
-    results.logUse(of: "all of its trials")
+    results.logSelection(of: "all of its trials")
     print(writer.url.path)
   }
 
   private func exportModel(of results: StudyDirectory, as format: ModelExport.Format?) throws {
-    let members = try models.selection.members(in: results)
+    let members = try models.members(in: results)
     let export = try ModelExport(members, of: results)
     let file = try export.write(as: format ?? export.defaultFormat, to: output)
-    models.selection.log(members, in: results)
+    models.logSelection(members, in: results)
     print(file.path)
   }
 }

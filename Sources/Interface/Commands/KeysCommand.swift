@@ -51,7 +51,7 @@ struct KeysListCommand: ParsableCommand {
   func run() throws {
     let accepted = try keys.directory.list()
     if json {
-      try printJSON(accepted, keys: .convertToSnakeCase)
+      try printJSON(accepted, keyStrategy: .convertToSnakeCase)
     } else if accepted.isEmpty {
       Logger.console.info("no keys in \(keys.directory.url.path); create one with 'heatsweep keys make NAME'")
     } else {

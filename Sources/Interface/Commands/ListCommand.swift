@@ -27,7 +27,7 @@ struct ListCommand: ParsableCommand {
   }
 }
 
-/// `heatsweep probe`: the child process of a `StatusLookup`; not for manual use.
+/// `heatsweep probe`: the child process of a `StatusProbe`; not for manual use.
 struct ProbeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "probe", abstract: "Print the status of a study for 'heatsweep list'.", shouldDisplay: false)
@@ -35,6 +35,6 @@ struct ProbeCommand: ParsableCommand {
   @OptionGroup var results: ResultsArgument
 
   func run() throws {
-    try StatusLookup.printStatus(of: results.url)
+    try StatusProbe.printStatus(of: results.url)
   }
 }

@@ -25,9 +25,8 @@ struct MergeCommand: ParsableCommand {
 
   func run() throws {
     let directory = URL(filePath: output)
-    for warning in try StudyMerge(of: directories.map { URL(filePath: $0) }).write(to: directory) {
-      Logger.console.warning("\(warning)")
-    }
+    let warnings = try StudyMerge(of: directories.map { URL(filePath: $0) }).write(to: directory)
+    Logger.console.log(level: .warning, lines: warnings)
     StudyRegistry.add(directory)
     try StudyDirectory(directory).printReport()
   }

@@ -5,6 +5,8 @@ import Foundation
 import ModelExchange
 import Models
 import Networks
+import StudyRuns
+import TrialResults
 
 /// The options that choose trained models of a study.
 struct ModelOptions: ParsableArguments {
@@ -15,14 +17,25 @@ struct ModelOptions: ParsableArguments {
 
   @Option(help: .value("name", "The experiment, if the study has several.")) var experiment: String?
 
-  var selection: ModelSelection { ModelSelection(trial: trial, arm: arm, experiment: experiment) }
-
   var isEmpty: Bool { trial == nil && arm == nil && experiment == nil }
 
   func validate() throws {
     guard trial == nil || (arm == nil && experiment == nil) else {
       throw ValidationError("--trial names one model; remove --arm and --experiment")
     }
+  }
+
+  /// Returns the trials whose models form the selected ensemble; by default, those of the recommended arm.
+  func members(in results: StudyDirectory) throws -> [TrialRecord] {
+    try trial.map { [try results.trainedTrial($0)] } ?? results.ensemble(experiment: experiment, arm: arm)
+  }
+
+  /// Logs which study and which of its models are used.
+  func logSelection(_ members: [TrialRecord], in results: StudyDirectory) {
+    let model = members.count == 1 ? "the model \(members[0].trial.id)" : "the mean of \(members.count) models"
+    let hasOtherArms = arm == nil && trial == nil && results.study.experiments.flatMap(\.arms).count > 1
+    let hint = hasOtherArms ? "; --arm selects another" : ""
+    results.logSelection(of: "\(model) of the arm \(members[0].trial.arm.name)\(hint)")
   }
 }
 

@@ -106,19 +106,18 @@ struct PredictCommand: ParsableCommand {
     let writer = heatmaps.map {
       HeatmapWriter(directory: URL(filePath: $0), methods: method, explainedClass: explainedClass)
     }
-    let options = Predictor.Options(sensitivity: sensitivity, heatmaps: writer)
     switch try model.read() {
     case .file(let pipeline, _):
       guard !images.isEmpty else { throw ValidationError("expected image files or folders") }
       guard models.isEmpty else { throw ValidationError("--trial, --arm and --experiment apply only to studies") }
-      return try Predictor(pipeline, options).classify(input)
+      return try Predictor(pipeline, sensitivity: sensitivity, heatmaps: writer).classify(input)
     case .study(let results):
-      let members = try models.selection.members(in: results)
-      models.selection.log(members, in: results)
+      let members = try models.members(in: results)
+      models.logSelection(members, in: results)
       if images.isEmpty, mask.isEmpty {
-        return try Predictor.classifyTestImages(count: count, of: members, in: results, options)
+        return try Predictor.classifyTestImages(count: count, of: members, in: results, sensitivity: sensitivity, heatmaps: writer)
       }
-      return try Predictor(results.pipeline(of: members), options).classify(input)
+      return try Predictor(results.pipeline(of: members), sensitivity: sensitivity, heatmaps: writer).classify(input)
     }
   }
 

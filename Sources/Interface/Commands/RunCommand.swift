@@ -57,7 +57,7 @@ struct RunCommand: ParsableCommand {
     if study.source.isOutputDirectory {
       try validateResumption()
     } else {
-      try validating { try options.settings.validateCombination(in: options.mode) }
+      try withUsageErrors { try options.settings.validateCombination(in: options.mode) }
       if let option = resumption.firstSetOption {
         throw ValidationError("\(option) needs the output directory of a study, and \(study.path) is not one")
       }

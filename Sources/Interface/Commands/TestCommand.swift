@@ -75,7 +75,7 @@ struct TestCommand: ParsableCommand {
     guard swapTest == .auto else {
       throw HeatsweepError("\(model.path): --swap-test is for a model file; a study has `swap_test` in `evaluation`")
     }
-    results.logUse(of: "all models that it compares")
+    results.logSelection(of: "all models that it compares")
     let cache = try CacheSettings.lastUsed(in: results.url)
     let distributed = try hosts.path.map { path in
       try DistributedTest(

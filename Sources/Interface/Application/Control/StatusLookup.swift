@@ -9,7 +9,7 @@ import StudyRuns
 /// Reads the status of a study in a process of its own.
 ///
 /// A thread that waits for a hung network file system cannot be cancelled, and would keep its process from exiting.
-package final class StatusLookup {
+package final class StatusProbe {
   /// The time without any activity after which a process counts as unresponsive.
   private static let inactivityTimeout = Duration.seconds(3)
 
@@ -26,8 +26,8 @@ package final class StatusLookup {
   private var activity = (procStat: Data(), time: ContinuousClock.now)
 
   /// Looks up all directories, and returns when each process has exited or hangs.
-  static func all(of directories: [URL]) throws -> [StatusLookup] {
-    var lookups: [StatusLookup] = []
+  static func all(of directories: [URL]) throws -> [StatusProbe] {
+    var lookups: [StatusProbe] = []
     while true {
       for lookup in lookups {
         lookup.update()

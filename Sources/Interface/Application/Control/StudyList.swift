@@ -25,7 +25,7 @@ package struct StudyList {
     let paths = (StudyRegistry.directories.map(\.path) + submissions.map(\.directory)).uniqued()
     var active: [Entry] = []
     var inactive: [Entry] = []
-    for lookup in try StatusLookup.all(of: paths.map { URL(filePath: $0) }) {
+    for lookup in try StatusProbe.all(of: paths.map { URL(filePath: $0) }) {
       guard let status = lookup.status() else { continue }
       let name = (try? KubernetesJobs(directory: lookup.directory).submission)?.name
       let submission = submissions.first { $0.submission.name == name }

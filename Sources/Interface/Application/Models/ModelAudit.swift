@@ -41,9 +41,7 @@ package struct ModelAudit {
     let omissions =
       external.omissions.map { "\(dataset.path): \($0.text)" } + external.unusableFiles.lines.map { "left out \($0)" }
     warnings = pipeline.warnings + omissions
-    for line in warnings {
-      Logger.console.warning("\(line)")
-    }
+    Logger.console.log(level: .warning, lines: warnings)
     guard !external.includedImages.isEmpty else {
       throw HeatsweepError("\(dataset.path): \(path) was trained on all of these images; test it on new ones")
     }

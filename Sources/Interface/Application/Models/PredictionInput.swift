@@ -75,9 +75,7 @@ package struct PredictionInput {
     progress.update(nil)
     try unusable.check(skipping: skipsDamagedFiles)
     if let listing = unusable.listing { Logger.console.warning("\(listing)") }
-    for line in list.omissions + remarks.lines + Self.collapsed(warnings) {
-      Logger.console.warning("\(line)")
-    }
+    Logger.console.log(level: .warning, lines: list.omissions + remarks.lines + Self.collapsed(warnings))
   }
 
   /// Returns only the first warning, with the number of the others, since all chunks tend to have the same.

@@ -10,40 +10,31 @@ import TrialResults
 
 /// Classifies images with a trained model for `heatsweep predict`, and writes their heatmaps.
 package struct Predictor {
-  package struct Options {
-    /// The sensitivity that sets the decision threshold; `nil` for the model's own threshold.
-    let sensitivity: Double?
-
-    /// The heatmaps to write; `nil` for none.
-    let heatmaps: HeatmapWriter?
-
-    package init(sensitivity: Double?, heatmaps: HeatmapWriter?) {
-      self.sensitivity = sensitivity
-      self.heatmaps = heatmaps
-    }
-  }
-
   private let pipeline: Pipeline
   private let heatmaps: HeatmapWriter?
 
-  /// - Throws: `HeatsweepError` if the model does not support the options.
-  package init(_ pipeline: Pipeline, _ options: Options) throws {
-    guard let adjusted = options.sensitivity.map(pipeline.withSensitivity) ?? pipeline else {
+  /// - Parameters:
+  ///   - sensitivity: the true positive rate that sets the decision threshold; `nil` for the model's own threshold.
+  ///   - heatmaps: `nil` to write no heatmaps.
+  /// - Throws: `HeatsweepError` if the model does not support the sensitivity or the heatmaps.
+  package init(_ pipeline: Pipeline, sensitivity: Double?, heatmaps: HeatmapWriter?) throws {
+    guard let adjusted = sensitivity.map(pipeline.withSensitivity) ?? pipeline else {
       throw HeatsweepError("--sensitivity: needs two classes, and a study or a .\(Pipeline.fileExtension) file")
     }
-    try options.heatmaps?.validate(for: pipeline)
+    try heatmaps?.validate(for: pipeline)
     self.pipeline = adjusted
-    heatmaps = options.heatmaps
+    self.heatmaps = heatmaps
   }
 
   /// Classifies the first test images of a study's ensemble.
   /// - Parameter members: at least one trial.
   package static func classifyTestImages(
-    count: Int, of members: [TrialRecord], in results: StudyDirectory, _ options: Options
+    count: Int, of members: [TrialRecord], in results: StudyDirectory, sensitivity: Double?, heatmaps: HeatmapWriter?
   ) throws -> PredictionTable {
     let trial = members[0].trial
     // In a cross-validation, the test images of one fold are training images of the others.
-    let predictor = try Predictor(results.pipeline(of: trial.fold == nil ? members : [members[0]]), options)
+    let pipeline = try results.pipeline(of: trial.fold == nil ? members : [members[0]])
+    let predictor = try Predictor(pipeline, sensitivity: sensitivity, heatmaps: heatmaps)
     predictor.logModelNotes()
     let datasets = try CacheSettings.lastUsed(in: results.url).makeDatasetStore()
     let test = try ImageSets(ImageSets.Source(of: trial), from: datasets).test
@@ -76,9 +67,7 @@ package struct Predictor {
   }
 
   private func logModelNotes() {
-    for warning in pipeline.warnings {
-      Logger.console.warning("\(warning)")
-    }
+    Logger.console.log(level: .warning, lines: pipeline.warnings)
     if let (positive, threshold) = pipeline.threshold, threshold != 0.5 {
       Logger.console.info("\(positive) is predicted above a probability of \(String(format: "%.3g", threshold))")
     }

@@ -104,9 +104,7 @@ struct CoordinatorSession {
   /// Returns the trials when all are finished. Throws an `ExitRequest` if the study was stopped.
   private func train() throws -> [StoredTrial] {
     let trials = try coordinator.run()
-    for line in sshLauncher?.summary ?? [] {
-      Logger.console.info("\(line)")
-    }
+    Logger.console.log(level: .info, lines: sshLauncher?.summary ?? [])
     if let trials { return trials }
     dashboard?.finish(.stopped)
     if session.settings.backend == .slurm, coordinator.keepsExternalWorkers {

@@ -41,9 +41,7 @@ package struct DistributedTest {
       for: run.sweep, in: run.directory, options: options, observers: [makeDisplay()], launcher: launcher)
     StudyRegistry.add(run.directory)
     guard try coordinator.run() != nil else { throw Stopped() }
-    for line in launcher.summary {
-      Logger.console.info("\(line)")
-    }
+    Logger.console.log(level: .info, lines: launcher.summary)
     return try run.predictions()
   }
 }

@@ -15,6 +15,15 @@ struct LocalWorkers {
 
     /// `auto` has found no usable GPU.
     case cpuFallback(reason: String)
+
+    /// The value of the workers' option `--device`.
+    var setting: DeviceSetting {
+      switch self {
+      case .cpu(let setting): setting
+      case .gpus: .gpu
+      case .cpuFallback: .cpu
+      }
+    }
   }
 
   let count: Int
@@ -44,15 +53,9 @@ struct LocalWorkers {
       reservation = ResourceReservation(
         of: .cores, capacity: AvailableCores.count, unitsPerWorker: threads, isRequired: count == nil)
     }
-    let setting: DeviceSetting =
-      switch device {
-      case .cpu(let setting): setting
-      case .gpus: .gpu
-      case .cpuFallback: .cpu
-      }
     command =
-      [CurrentExecutable.path, "worker", "--threads", "\(threads)", "--device", setting.rawValue, "--python", python]
-      + settings.cache.arguments
+      [CurrentExecutable.path, "worker", "--threads", "\(threads)", "--device", device.setting.rawValue]
+      + ["--python", python] + settings.cache.arguments
   }
 
   var deviceDescription: String {

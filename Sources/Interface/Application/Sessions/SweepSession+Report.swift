@@ -12,9 +12,8 @@ extension SweepSession {
     results.runPendingExternalTests(datasets: studyRun.datasets, using: launch.distributedTest())
     let (report, file) = try results.writeReportShowingProgress()
     Logger.console.info("\(StudyOverview.dashboardAdvice(directory: directory.relativePath))")
-    for line in [""] + report.summary(directory: directory.relativePath, studyFile: studyRun.file) + [""] {
-      Logger.console.info("\(line)")
-    }
+    let summary = report.summary(directory: directory.relativePath, studyFile: studyRun.file)
+    Logger.console.log(level: .info, lines: [""] + summary + [""])
     Logger.console.info("report: \(file.path)")
     return (report, try DashboardConclusion(report.findings, report: file))
   }

@@ -107,9 +107,7 @@ package struct SweepSession {
     lines += study.foldNotes
     lines += study.modelWarnings.map { "warning: \($0)" }
     lines += study.lines(for: datasets.warnings, in: studyRun.file)
-    for line in lines {
-      Logger.console.info("\(line)")
-    }
+    Logger.console.log(level: .info, lines: lines)
   }
 
   /// Renames the output directory by appending the first free number.

@@ -73,9 +73,7 @@ struct FolderStudy {
       try StudyDraft(folder: folder, name: name, directory: directory, options: options)
     }
     draft.pseudoMasks = pseudoMasks
-    for note in draft.notes {
-      Logger.console.notice("\(note)")
-    }
+    Logger.console.log(level: .notice, lines: draft.notes)
     if draft.needsConfounderCheck {
       // This fails fast without a network, before the preprocessing takes minutes.
       try WeightsDownload.fetchMissing([draft.architecture.pretrainedWeights].compactMap(\.self))

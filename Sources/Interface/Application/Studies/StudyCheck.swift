@@ -10,20 +10,14 @@ import StudyRuns
 import Terminal
 
 /// Loads the datasets of a study as a run would, and prints what `heatsweep check` finds.
-package struct StudyCheck {
-  private let study: Study
-  private let datasets: DatasetStore
-
-  package init(_ run: StudyRun) {
-    study = run.study
-    datasets = run.datasets
-  }
-
-  /// Prints the datasets, the plan and the warnings, and writes the data report into a directory.
-  package func run(reportDirectory: URL?) throws {
+package enum StudyCheck {
+  /// Prints the datasets, the plan and the warnings, and writes the data report.
+  /// - Parameter reportDirectory: `nil` for a directory that is named after the study.
+  package static func run(on studyRun: StudyRun, reportDirectory: URL?) throws {
+    let study = studyRun.study
     let trials = study.trials()
     let items = try study.experiments.compactMap { experiment in
-      try trials.first { $0.experiment.name == experiment.name }.map(loadImages)
+      try trials.first { $0.experiment.name == experiment.name }.map { try loadImages(of: $0, from: studyRun.datasets) }
     }
     let page = try ProgressLine.showing("Writing the page of examples") {
       try DataReport(study: study.name, items: items)
@@ -39,15 +33,19 @@ package struct StudyCheck {
     // The speed is measured with one thread, which a worker has by default.
     Threads.setCount(1)
     print(StudyPlan(measuring: study).lines(cores: AvailableCores.count).joined(separator: "\n") + "\n")
+    try printWarnings(about: study, datasets: studyRun.datasets)
+    print("report: \(page.path)")
+  }
+
+  private static func printWarnings(about study: Study, datasets: DatasetStore) throws {
     var warnings = try study.datasetRecords(from: datasets).flatMap(\.weightWarnings).map(\.text).uniqued()
     if let warning = study.statisticalPowerWarning { warnings.append(warning) }
     for warning in warnings + study.modelWarnings {
       print("warning: \(warning)\n")
     }
-    print("report: \(page.path)")
   }
 
-  private func loadImages(of trial: Trial) throws -> DataReport.Item {
+  private static func loadImages(of trial: Trial, from datasets: DatasetStore) throws -> DataReport.Item {
     let source = trial.experiment.source
     let summary = try source.customDataset?.load(from: datasets).summary
     let sets = try ImageSets(ImageSets.Source(of: trial), from: datasets)
@@ -55,7 +53,7 @@ package struct StudyCheck {
   }
 
   /// Returns the number of images per class and split, for synthetic and built-in datasets.
-  private func imageCounts(of item: DataReport.Item) -> TextTable {
+  private static func imageCounts(of item: DataReport.Item) -> TextTable {
     let classes = item.source.format.classes
     let rows = DatasetSplit.allCases.map { split in
       [split.rawValue] + classes.indices.map { index in "\(item.sets[split].classIndices.count { $0 == index })" }

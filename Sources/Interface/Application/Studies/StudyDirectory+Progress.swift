@@ -15,9 +15,7 @@ extension StudyDirectory {
   package func writeReportShowingProgress(format: StudyReport.Format = .html) throws -> (report: StudyReport, file: URL)
   {
     let (report, file, warnings) = try ProgressLine.showing("Writing the report") { try writeReport(format: format) }
-    for warning in warnings {
-      Logger.console.warning("\(warning)")
-    }
+    Logger.console.log(level: .warning, lines: warnings)
     return (report, file)
   }
 

@@ -99,12 +99,9 @@ package struct StudySource {
           throw unusable
         } catch {
           // Other errors are reported when the test runs, and do not prevent the study from completing.
-          continue
         }
       }
     }
-    for listing in listings.uniqued() {
-      Logger.console.warning("\(listing)")
-    }
+    Logger.console.log(level: .warning, lines: listings.uniqued())
   }
 }

@@ -60,7 +60,7 @@ struct LaunchOptions: ParsableArguments {
   }
 
   func validate() throws {
-    try validating(settings.validateValues)
+    try withUsageErrors(settings.validateValues)
   }
 }
 
