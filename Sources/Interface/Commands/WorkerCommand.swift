@@ -42,7 +42,7 @@ struct WorkerCommand: ParsableCommand {
 
   @OptionGroup var cache: CacheOptions
 
-  // Launchers pass an identity by which they recognize the worker, and --supervised if it must exit with them.
+  // A launcher passes an ID by which it recognizes the worker, and --supervised if the worker must exit when it does.
   @Option(help: .hidden) var identity: String?
 
   @Flag(help: .hidden) var supervised = false
@@ -70,6 +70,11 @@ struct WorkerCommand: ParsableCommand {
     let podKeys = isPod ? try PodFiles.copyKeys() : nil
     defer { withExtendedLifetime(podKeys) {} }
     let worker = try makeWorker(keyFile: podKeys?.workerKeyFile ?? key.map { URL(filePath: $0) })
+    try runUntilExit(worker)
+  }
+
+  /// Runs the worker. Unless it is done, throws the exit code that tells a batch system whether to restart it.
+  private func runUntilExit(_ worker: Worker) throws {
     switch try worker.run() {
     case .drained:
       // With this exit code, Slurm and Kubernetes restart a worker that they have preempted.

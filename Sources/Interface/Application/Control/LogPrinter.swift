@@ -55,11 +55,11 @@ package struct LogPrinter {
       isFinished = try hasEnded() || remote?.hasTrialEnded == true
       Thread.sleep(forTimeInterval: remote == nil ? Self.localPollInterval : Self.remotePollInterval)
     }
-    // The last lines are written after the end is stored.
+    // The last lines are logged after the final state has been stored.
     try printCurrent()
   }
 
-  /// - Returns: the answer of the coordinator's pod; `nil` unless the study is on Kubernetes and that pod is reachable.
+  /// - Returns: the status from the coordinator's pod; `nil` unless the study is on Kubernetes and that pod is reachable.
   @discardableResult private mutating func printNewLines() -> PodProgress? {
     // This appends the new lines of the pod's log to the local file.
     let remote = try? KubernetesJobs(directory: directory).fetchStatusAndLog(trial: trial?.id)
@@ -71,8 +71,9 @@ package struct LogPrinter {
   }
 
   private func hasEnded() throws -> Bool {
-    let changed = try store.changedTrials().first { $0.number == trial?.number }
-    if changed?.state.isFinal == true { return true }
+    let followedTrial = try store.changedTrials().first { $0.number == trial?.number }
+    if followedTrial?.state.isFinal == true { return true }
+    // A running coordinator holds the lock.
     if StudyStore.isLocked(directory) { return false }
     // Without a coordinator on this machine, only the jobs of a cluster can still be running.
     guard BatchSystem.submittedJobs(of: directory) != nil else { return true }

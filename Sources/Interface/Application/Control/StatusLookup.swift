@@ -6,43 +6,45 @@ import Logging
 import Processes
 import StudyRuns
 
-/// Reads the status of a study in a process of its own.
+/// Reads the status of a study in a child process.
 ///
 /// A thread that waits for a hung network file system cannot be cancelled, and would keep its process from exiting.
 package final class StatusProbe {
-  /// The time without any activity after which a process counts as unresponsive.
+  /// The time without any activity after which a process is considered unresponsive.
   private static let inactivityTimeout = Duration.seconds(3)
 
-  private static let maxActiveCount = 8
+  private static let maxConcurrentProbes = 8
 
   let directory: URL
   private let process: pid_t
 
-  /// The file that receives the output and the errors of the lookup.
+  /// The pipe that receives the child's standard output and standard error.
   private let output: FileHandle
 
   private var received = Data()
   private var exitStatus: ExitStatus?
+
+  /// The contents of `/proc/PID/stat`, and the time at which the process was last seen to be active.
   private var activity = (procStat: Data(), time: ContinuousClock.now)
 
-  /// Looks up all directories, and returns when each process has exited or hangs.
+  /// Starts a probe for each directory, and returns when each process has exited or hangs.
   static func all(of directories: [URL]) throws -> [StatusProbe] {
-    var lookups: [StatusProbe] = []
+    var probes: [StatusProbe] = []
     while true {
-      for lookup in lookups {
-        lookup.update()
+      for probe in probes {
+        probe.update()
       }
-      // A lookup that seems to hang frees its slot early, since many studies may be on the same file system.
-      let activeCount = lookups.count { $0.isActive(within: .milliseconds(200)) }
-      let waiting = directories.dropFirst(lookups.count)
-      lookups += try waiting.prefix(max(0, maxActiveCount - activeCount)).map(Self.init)
-      guard lookups.contains(where: { $0.isActive(within: inactivityTimeout) }) else { break }
+      // A probe that seems to hang stops counting toward the limit early, since many studies may be on the same file system.
+      let activeCount = probes.count { $0.isActive(within: .milliseconds(200)) }
+      let waiting = directories.dropFirst(probes.count)
+      probes += try waiting.prefix(max(0, maxConcurrentProbes - activeCount)).map(Self.init)
+      guard probes.contains(where: { $0.isActive(within: inactivityTimeout) }) else { break }
       usleep(5000)
     }
-    for lookup in lookups where lookup.exitStatus == nil {
-      kill(lookup.process, SIGKILL)
+    for probe in probes where probe.exitStatus == nil {
+      kill(probe.process, SIGKILL)
     }
-    return lookups
+    return probes
   }
 
   /// The entry point of the child process: prints the status, or nothing if the study was moved or removed.
@@ -63,11 +65,12 @@ package final class StatusProbe {
       streams: (input: STDIN_FILENO, output: pipe.writeEnd, errors: pipe.writeEnd))
   }
 
-  /// Returns `nil` if the directory no longer contains a study, and also, with a warning, if the lookup has failed.
+  /// Returns `nil` if the directory no longer contains a study, and also, with a warning, if the probe has failed.
   func status() -> StudyStatus? {
     do {
       guard let exitStatus else { throw HeatsweepError("\(directory.path): its file system does not respond") }
       guard exitStatus == .exited(0) else {
+        // The child has printed its error with ArgumentParser's prefix.
         throw HeatsweepError(String(String(decoding: received, as: UTF8.self).firstLine.trimmingPrefix("Error: ")))
       }
       return received.isEmpty ? nil : try StudyStatus(json: received)
@@ -88,11 +91,15 @@ package final class StatusProbe {
     var bytes = [UInt8](repeating: 0, count: 65_536)
     let count = read(output.fileDescriptor, &bytes, bytes.count)
     received += bytes.prefix(max(0, count))
-    guard exitStatus == nil else {
+    if exitStatus == nil {
+      recordActivity()
+    } else {
       try? output.close()
-      return
     }
-    // A process that is only slow is runnable (state R), or its counters change.
+  }
+
+  /// Tells a slow process from a hung one: it is runnable (state R), or its counters, such as CPU time, change.
+  private func recordActivity() {
     let procStat = (try? FileHandle(forReadingAtPath: "/proc/\(process)/stat")?.readToEnd()) ?? Data()
     if procStat != activity.procStat || String(decoding: procStat, as: UTF8.self).contains(") R ") {
       activity = (procStat, .now)

@@ -12,6 +12,7 @@ package struct StudyList {
     /// `nil` if the directory is not on this machine.
     let status: StudyStatus?
 
+    /// `nil` unless the study has objects on a Kubernetes cluster.
     let kubernetes: KubernetesInventory.Entry?
   }
 
@@ -23,21 +24,21 @@ package struct StudyList {
     var submissions = KubernetesInventory().entries()
     // A study may have been submitted from another machine that shares its directory.
     let paths = (StudyRegistry.directories.map(\.path) + submissions.map(\.directory)).uniqued()
-    var active: [Entry] = []
-    var inactive: [Entry] = []
-    for lookup in try StatusProbe.all(of: paths.map { URL(filePath: $0) }) {
-      guard let status = lookup.status() else { continue }
-      let name = (try? KubernetesJobs(directory: lookup.directory).submission)?.name
+    var runningOrQueued: [Entry] = []
+    var others: [Entry] = []
+    for probe in try StatusProbe.all(of: paths.map { URL(filePath: $0) }) {
+      guard let status = probe.status() else { continue }
+      let name = (try? KubernetesJobs(directory: probe.directory).submission)?.name
       let submission = submissions.first { $0.submission.name == name }
       submissions.removeAll { $0.submission.name == name }
-      let entry = Entry(directory: lookup.directory.path, status: status, kubernetes: submission)
+      let entry = Entry(directory: probe.directory.path, status: status, kubernetes: submission)
       if status.isRunningOrQueued {
-        active.append(entry)
+        runningOrQueued.append(entry)
       } else {
-        inactive.append(entry)
+        others.append(entry)
       }
     }
-    entries = active + inactive + submissions.map { Entry(directory: $0.directory, status: nil, kubernetes: $0) }
+    entries = runningOrQueued + others + submissions.map { Entry(directory: $0.directory, status: nil, kubernetes: $0) }
   }
 
   /// A table of the directories and a table of the studies on Kubernetes, each unless it is empty.

@@ -9,8 +9,8 @@ import Terminal
 package struct StudyStopper {
   private let directory: URL
 
-  /// Whether the study was submitted to Kubernetes. A command that is still submitting it removes the record when it is
-  /// stopped, so this is read first.
+  /// Whether the study was submitted to Kubernetes. This is read before stopping, since a command that is still
+  /// submitting the study deletes the submission record when it is stopped.
   private let wasOnKubernetes: Bool
 
   /// - Throws: `HeatsweepError` if the directory contains no study.
@@ -43,7 +43,8 @@ package struct StudyStopper {
   private func stopWithoutCoordinator() throws {
     let hadJobs = try cancelJobs()
     let status = try StatusReader(directory: directory).statusAfterFetchingResults()
-    guard hadJobs || wasOnKubernetes || status.state == .died || status.mayHaveWorkers else {
+    let mayHaveOrphanedWorkers = status.state == .died || status.mayHaveWorkers
+    guard hadJobs || wasOnKubernetes || mayHaveOrphanedWorkers else {
       throw HeatsweepError(
         "\(directory.relativePath): the study is not running (\(status.state.rawValue)); see 'heatsweep list'")
     }
@@ -56,7 +57,7 @@ package struct StudyStopper {
     }
   }
 
-  /// Returns whether the study had jobs in the queue of a cluster.
+  /// Cancels the study's Slurm or Kubernetes jobs, and returns whether it had any.
   private func cancelJobs() throws -> Bool {
     // This is read first, since cancelling downloads the results.
     let hadResultsOnVolume = try KubernetesJobs(directory: directory).activeName != nil

@@ -9,6 +9,7 @@ import Terminal
 /// Downloads pretrained weights from the Hugging Face Hub, or from the mirror that the environment variable
 /// `HF_ENDPOINT` names. Files in Hugging Face's cache are copied instead.
 package enum WeightsDownload {
+  /// Downloads the weights that a study file names, except for local files and earlier downloads.
   static func fetchMissing(for file: StudyFile) throws {
     let directory = file.directory
     let names = file.unresolved.experiments.flatMap { experiment in
@@ -40,15 +41,16 @@ package enum WeightsDownload {
   ///   cache, and to download what it lacks.
   package static func fetch(_ weights: HubWeights, from folder: String? = nil) throws {
     let environment = ProcessInfo.processInfo.environment
-    // Each file comes from the named folder, else from a snapshot in a cache of Hugging Face, else from the network.
+    // The user's folder may be a Hugging Face cache, in which a snapshot is the folder of one revision's files.
     let sourceFolder = folder.map { URL(filePath: $0) }
     let cache = sourceFolder.map(HubCache.init(directory:)) ?? HubCache(environment: environment)
-    let local = cache.snapshot(of: weights) ?? sourceFolder
+    let localFolder = cache.snapshot(of: weights) ?? sourceFolder
     let isOffline = ["1", "on", "true", "yes"].contains(environment["HF_HUB_OFFLINE", default: ""].lowercased())
     let endpoint = environment["HF_ENDPOINT"].flatMap { $0.isEmpty ? nil : $0 } ?? "https://huggingface.co"
     do {
       try weights.fetch { file, target in
-        if let source = local?.appending(path: file),
+        // A file that the user's folder lacks is an error; one that this machine's cache lacks is downloaded.
+        if let source = localFolder?.appending(path: file),
           sourceFolder != nil || FileManager.default.fileExists(atPath: source.path)
         {
           try copy(source, to: target)

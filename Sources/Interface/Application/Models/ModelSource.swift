@@ -21,25 +21,18 @@ package enum ModelSource {
     let url = URL(filePath: path)
     let fileExtension = url.pathExtension.lowercased()
     if ["pth", "pt", "ckpt"].contains(fileExtension), !StudyDirectory.containsStudy(url) {
-      throw HeatsweepError(
-        """
-        \(path): this is a file of PyTorch; load the model there, run `torch.onnx.export(model.eval(), \
-        (torch.rand(1, 3, 224, 224),), "model.onnx")`, and use that file. See “Test your own model” in the manual
-        """)
+      throw Self.pyTorchFileError(path)
     }
-    // `heatsweep export` marks its ONNX files. All others are third-party networks, to which the options apply.
     do {
       let onnx = fileExtension == "onnx" ? try ImportedNetwork.contents(of: url) : nil
+      // `heatsweep export` marks its ONNX files. All others are third-party networks, to which the options apply.
       if let onnx, !Pipeline.isExport(onnx: onnx) {
         let network = try ThirdPartyNetwork(onnx, name: path, options: options, defaultClasses: defaultClasses)
         self = .file(try network.pipeline(), network)
         if let line = network.assumptionLine { Logger.console.notice("\(line)") }
-        return
-      }
-      if let option = options.kinds.first?.rawValue {
+      } else if let option = options.kinds.first?.rawValue {
         throw UsageError("--\(option): applies only to ONNX files of other programs, and not to \(path); remove it")
-      }
-      if let onnx {
+      } else if let onnx {
         self = .file(try Pipeline(onnx: onnx, name: path), nil)
       } else if fileExtension == Pipeline.fileExtension {
         self = .file(try Pipeline(contentsOf: url), nil)
@@ -49,5 +42,13 @@ package enum ModelSource {
     } catch let error as NetworkError {
       throw HeatsweepError("\(error)")
     }
+  }
+
+  private static func pyTorchFileError(_ path: String) -> HeatsweepError {
+    HeatsweepError(
+      """
+      \(path): this is a file of PyTorch; load the model there, run `torch.onnx.export(model.eval(), \
+      (torch.rand(1, 3, 224, 224),), "model.onnx")`, and use that file. See “Test your own model” in the manual
+      """)
   }
 }

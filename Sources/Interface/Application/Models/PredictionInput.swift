@@ -21,11 +21,13 @@ package struct PredictionInput {
   /// The paths of the masks of the images, in the same order.
   package let masks: [String]
 
+  /// How patient IDs are read from the paths; by default, as for the training images.
   package var patients = PatientRule.unstated
 
   /// Whether files are accepted whose orientation, colors or intensities do not match those of the training files.
   package var allowsMismatch = false
 
+  /// Whether unusable files are skipped with a warning, instead of causing an error.
   package var skipsDamagedFiles = false
 
   package init(images: [String], masks: [String]) {
@@ -45,7 +47,7 @@ package struct PredictionInput {
     return list
   }
 
-  /// Reads the files in chunks, and logs their problems afterwards.
+  /// Reads the files in chunks, and then logs the skipped files and the warnings about the others.
   /// - Parameter classify: receives the images of each chunk, and a function to which it reports the finished fraction.
   /// - Throws: `UnusableFiles` after all files have been read, unless they may be skipped.
   func forEachChunk(
@@ -60,7 +62,7 @@ package struct PredictionInput {
       progress.update("Reading images: \(doneCount) of \(list.count)")
       let read = try pipeline.preprocessing.read(chunk, allowsMismatch: allowsMismatch)
       unusable.append(read.unusableFiles)
-      // Once the command is going to fail, the remaining files are only read, so that the error names all bad ones.
+      // Once the command is going to fail, the remaining files are only read, and the error names all unusable ones.
       if !unusable.areFatal(skipping: skipsDamagedFiles) {
         remarks += read.remarks
         if let warning = pipeline.models.viewWarning(for: read.images) { warnings.append(warning) }
@@ -74,7 +76,7 @@ package struct PredictionInput {
     }
     progress.update(nil)
     try unusable.check(skipping: skipsDamagedFiles)
-    if let listing = unusable.listing { Logger.console.warning("\(listing)") }
+    if let skippedFiles = unusable.listing { Logger.console.warning("\(skippedFiles)") }
     Logger.console.log(level: .warning, lines: list.omissions + remarks.lines + Self.collapsed(warnings))
   }
 

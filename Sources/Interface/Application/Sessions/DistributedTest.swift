@@ -11,7 +11,7 @@ import ZeroMQ
 
 /// Runs the models of a study on an external test set, with the workers of a host file.
 package struct DistributedTest {
-  /// The test was stopped by Ctrl-C or `heatsweep stop`, and its finished chunks are stored.
+  /// The test was stopped by Ctrl-C or `heatsweep stop`, and the predictions made so far are stored.
   package struct Stopped: Error {}
 
   private let hostFile: HostFile
@@ -49,7 +49,7 @@ package struct DistributedTest {
 extension StudyDirectory {
   /// Tests the models on an external test set, and stores the results.
   /// - Parameter distributedTest: `nil` to test in this process.
-  /// - Throws: `DistributedTest.Stopped` if the user stops the hosts.
+  /// - Throws: `DistributedTest.Stopped` if the user stops the test.
   package func test(on dataset: ExternalDataset, datasets: DatasetStore, using distributedTest: DistributedTest?) throws
   {
     let warn = { (line: String) in Logger.console.warning("\(line)") }
@@ -62,7 +62,7 @@ extension StudyDirectory {
       run = started
       return try distributedTest.classify(started)
     }
-    // The chunks are kept until the results are stored, so that an interrupted test can be resumed.
+    // The workers' predictions are kept until the results are stored, so that an interrupted test can be resumed.
     run?.removeDirectory()
   }
 }

@@ -7,13 +7,14 @@ import Processes
 import StudyRuns
 import Terminal
 
-/// Shows the log, the queue and the progress of a study on Kubernetes, and downloads its results when it has ended.
+/// Shows the log, the states of the pods and the progress of a study on Kubernetes, and downloads its results when it has ended.
 /// Transient errors of the cluster or of `kubectl` are shown and retried.
 final class KubernetesMonitor {
   enum State {
-    /// The study is on the cluster. It `canDetach` once it is known to have started, or to wait for capacity.
+    /// The study is on the cluster. `canDetach` once a worker has joined, or all wait for free nodes.
     case active(canDetach: Bool, nextPoll: Duration)
 
+    /// The results have been downloaded, by this command or by another.
     case ended
   }
 
@@ -66,9 +67,10 @@ final class KubernetesMonitor {
     showLog()
     progress.update(isRunning ? status?.summaryLine : nil)
     if hasWorkers { awaitedWorkers = nil }
-    // Otherwise, Kubernetes would retry workers that cannot join for about twelve minutes.
+    // A new study whose workers cannot join fails now, since Kubernetes would retry them for about twelve minutes.
     if isRunning, let awaitedWorkers, let reason = queue.failure(ofWorkers: awaitedWorkers) {
       try jobs.fail(reason: "the job of the workers has failed: \(reason)")
+      // That has ended the Jobs, so the results can be fetched without waiting for the next poll.
       return try poll()
     }
     return .active(canDetach: hasWorkers || queue.areWorkersUnschedulable, nextPoll: jobs.system.queryInterval)
@@ -97,7 +99,7 @@ final class KubernetesMonitor {
     return .ended
   }
 
-  /// Prints the notices that are new since the last call.
+  /// Prints the messages about the cluster that are new since the last call.
   private func show(_ notices: [String]) {
     for notice in notices where !shownNotices.contains(notice) {
       progress.print(notice)
@@ -114,7 +116,7 @@ final class KubernetesMonitor {
 }
 
 extension BatchQueue {
-  /// Whether no worker runs or is starting, and all pending ones have a reason, such as a lack of nodes.
+  /// Whether no worker runs or is starting, and all pending ones have a reason for waiting, such as a lack of nodes.
   fileprivate var areWorkersUnschedulable: Bool {
     let workers = entries.filter { $0.role == .workers }
     let pending = workers.filter { $0.state == "pending" }

@@ -1,7 +1,7 @@
 import Coordination
 
 extension LaunchSettings {
-  /// The options of `sbatch` that break the tracking or the start of the jobs, and the fix for each.
+  /// The options of `sbatch` with which heatsweep could not start or find its jobs, and the fix for each.
   private static let unsupportedSbatchOptions: [(long: String, short: String?, fix: String)] = [
     ("--array", "-a", "give the number of workers with --slurm"),
     ("--clusters", "-M", "set SLURM_CLUSTERS instead, also for 'status' and 'stop'"),
@@ -58,7 +58,7 @@ extension LaunchSettings {
   }
 
   private static func validate(_ option: Option) throws {
-    func parsed<Value>(by parse: (String) -> Value?) throws -> [Value] {
+    @discardableResult func parseValues<Value>(by parse: (String) -> Value?) throws -> [Value] {
       try option.values.map { text in
         if let value = parse(text) { return value }
         throw UsageError("\(option.name.flag): the value '\(text.sanitized(maxLength: 100))' is invalid")
@@ -66,7 +66,7 @@ extension LaunchSettings {
     }
 
     func requireIntegers(in range: ClosedRange<Int>) throws {
-      for number in try parsed(by: Int.init) {
+      for number in try parseValues(by: Int.init) {
         try UsageError.require(option.name.flag, number, in: range)
       }
     }
@@ -76,10 +76,10 @@ extension LaunchSettings {
     case .workersPerGPU: try requireIntegers(in: 1...32)
     case .slurm: try requireIntegers(in: 1...10_000)
     case .kubernetes: try requireIntegers(in: 1...1000)
-    // The range depends on the backend.
-    case .workers: _ = try parsed(by: Int.init)
-    case .cacheLimit: _ = try parsed(by: Double.init)
-    case .device: _ = try parsed(by: DeviceSetting.init)
+    // Only the syntax of these is checked here; `validateCombination` and `CacheSettings` check the ranges.
+    case .workers: try parseValues(by: Int.init)
+    case .cacheLimit: try parseValues(by: Double.init)
+    case .device: try parseValues(by: DeviceSetting.init)
     case .image:
       guard let image = option.values.first(where: { $0.wholeMatch(of: /\w[\w.\/:@-]*/) == nil }) else { break }
       throw UsageError("--image: expected a name such as REGISTRY/heatsweep:TAG, found '\(image)'")

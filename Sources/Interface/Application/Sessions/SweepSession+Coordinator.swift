@@ -7,10 +7,11 @@ import ZeroMQ
 
 extension SweepSession {
   /// Runs the trials of a study on a Kubernetes volume. The user's machine writes its report.
-  /// - Throws: the `ExitRequest` that asks for a restart after SIGTERM.
+  /// - Throws: after SIGTERM, the `ExitRequest` whose code makes Kubernetes restart the pod.
   package func runInPod() throws {
     let coordinator = try makeCoordinator(with: LocalWorkers(count: 0, on: .cpu, settings), observers: [makeDisplay()])
-    if try coordinator.run() == nil, coordinator.keepsExternalWorkers { throw ExitRequest(EX_TEMPFAIL) }
+    let wasStopped = try coordinator.run() == nil
+    if wasStopped, coordinator.keepsExternalWorkers { throw ExitRequest(EX_TEMPFAIL) }
   }
 
   func makeCoordinator(
@@ -55,7 +56,8 @@ extension Coordinator {
         launchers: launcher.map { [$0] } ?? [], monitor: monitor)
     }
 
-    guard launcher != nil || monitor != nil, options.endpoint == nil else { return try listen(at: options.endpoint) }
+    let hasRemoteWorkers = launcher != nil || monitor != nil
+    guard hasRemoteWorkers, options.endpoint == nil else { return try listen(at: options.endpoint) }
     do {
       return try listen(at: Endpoint(.tcp(host: "0.0.0.0", port: previousPort(in: directory) ?? 0)))
     } catch let error as ZeroMQError where error.kind == .portInUse {

@@ -15,7 +15,7 @@ package struct TensorBoardWriter {
   private let results: StudyDirectory
   private let warn: (String) -> Void
 
-  /// The settings that vary in the study.
+  /// The settings that differ between trials, which are logged as additional hyperparameters.
   private let settings: [SettingColumn]
 
   /// The checkpoint whose epochs were written last, by the ID of each running trial.
@@ -38,6 +38,7 @@ package struct TensorBoardWriter {
     }
   }
 
+  /// Writes the names and values of all hyperparameters, which TensorBoard needs for its table.
   /// - Parameter url: the subdirectory `tensorboard` of the output directory by default.
   package init(of results: StudyDirectory, at url: URL? = nil, warn: @escaping (String) -> Void) throws {
     self.warn = warn
@@ -68,6 +69,7 @@ package struct TensorBoardWriter {
     }
   }
 
+  /// Writes the trials whose state has changed, and the new epochs of the running ones.
   private mutating func update(_ changes: [StoredTrial]) {
     let trials = runningTrials.merging(changes.map { ($0.number, $0) }) { _, changed in changed }
     for (number, stored) in trials.sorted(by: { $0.key < $1.key }) {
