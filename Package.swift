@@ -229,8 +229,8 @@ let interface = group(
       dependencies: [
         "Application", "Attribution", "CProcessor", "Cluster", "Conclusions", "Coordination", "Dashboard",
         "DatasetSources", "Datasets", "Documents", "Files", "Images", "Kernels", "Launchers", "Mitigations",
-        "ModelExchange", "Models", "Networks", "Processes", "Report", "Studies", "StudyRuns", "Terminal", "ZeroMQ",
-        logging, .product(name: "ArgumentParser", package: "swift-argument-parser"),
+        "ModelExchange", "Models", "Networks", "Processes", "Report", "Studies", "StudyRuns", "Terminal",
+        "TrialResults", "ZeroMQ", logging, .product(name: "ArgumentParser", package: "swift-argument-parser"),
       ]),
     .target(
       name: "HeatsweepKit",

@@ -14,12 +14,12 @@ package struct CacheSettings {
   package let explicitLimit: Double?
 
   package init(path: String?, limit: Double?) {
-    // An empty path usually comes from a variable that is not set.
+    // An empty path usually comes from a shell variable that is not set.
     self.path = path == "" ? nil : path
     explicitLimit = limit
   }
 
-  /// The maximum size of the features in GB.
+  /// The maximum size of the cached features in GB.
   private var limit: Double { explicitLimit ?? Double(FeatureCache.defaultMaxBytes) / 1e9 }
 
   var maxFeatureBytes: Int { Int(limit * 1e9) }
@@ -47,7 +47,7 @@ package struct CacheSettings {
   }
 
   /// Returns the settings with which the study of an output directory was last run, so that other commands keep its
-  /// images in the same place. If the stored path is untrusted, the cache is disabled.
+  /// images in the same place. If another user may have stored the cache path, the cache is disabled.
   package static func lastUsed(in directory: URL) throws -> CacheSettings {
     guard let stored = try StoredLaunch.read(in: directory) else { return CacheSettings(path: nil, limit: nil) }
     if stored.settings.contains(.cache), try !stored.isTrusted(in: directory) {

@@ -8,6 +8,7 @@ package struct CheckResult: Encodable {
     /// Studies run, but slower or less securely.
     case warning
 
+    /// Studies, or workers on other machines, cannot run.
     case error
   }
 

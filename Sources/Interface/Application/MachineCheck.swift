@@ -22,6 +22,7 @@ package struct MachineCheck {
   private let cache: CacheSettings
   private let keys: KeyDirectory
 
+  /// - Parameter endpoint: the address on which a coordinator would listen.
   package init(output: URL, endpoint: Endpoint, python: String, cache: CacheSettings, keys: KeyDirectory) {
     self.output = output
     self.endpoint = endpoint
@@ -37,14 +38,14 @@ package struct MachineCheck {
 
   private var processorChecks: [CheckResult] {
     // `main` has already checked for AVX2.
-    let widest = InstructionSet.widest.name
+    let widestInstructionSet = InstructionSet.widest.name
     let cpu: CheckResult
     if heatsweep_cpu_has_avx512() != 0, InstructionSet.widest != .avx512 {
       cpu = .warning(
-        "CPU", "\(Processor.model), limited to \(widest) by HEATSWEEP_MAX_CPU_ISA",
+        "CPU", "\(Processor.model), limited to \(widestInstructionSet) by HEATSWEEP_MAX_CPU_ISA",
         fix: "unset HEATSWEEP_MAX_CPU_ISA to use AVX-512")
     } else {
-      cpu = .ok("CPU", "\(Processor.model), \(widest)")
+      cpu = .ok("CPU", "\(Processor.model), \(widestInstructionSet)")
     }
     let available = AvailableCores.count
     let all = ProcessInfo.processInfo.processorCount
@@ -83,7 +84,7 @@ package struct MachineCheck {
       return .warning("memory", "/proc/meminfo cannot be read", fix: "mount /proc")
     }
     // The memory of a worker that trains the architecture `compact`, or VGG16 with batch size 8, images included
-    // (`scripts/bench` prints the peak).
+    // (`scripts/bench` prints the peak memory use).
     let compactWorkerBytes = 200_000_000.0
     let vgg16WorkerBytes = 1_000_000_000.0
     let message = "\(available.formattedBytes) available"
@@ -100,6 +101,7 @@ package struct MachineCheck {
 
   private var libraryChecks: [CheckResult] {
     let versions = SoftwareVersions.current
+    // CURVE is ZeroMQ's protocol for authentication and encryption.
     let curve: CheckResult
     do {
       try Curve.require()
@@ -118,10 +120,10 @@ package struct MachineCheck {
   private var outputCheck: CheckResult {
     let disk = DiskSpace(directory: output)
     let directory = disk.nearestExisting
-    let probe = directory.appending(path: ".heatsweep-doctor-\(UUID().uuidString)")
+    let testFile = directory.appending(path: ".heatsweep-doctor-\(UUID().uuidString)")
     do {
-      try Data("x".utf8).write(to: probe)
-      try FileManager.default.removeItem(at: probe)
+      try Data("x".utf8).write(to: testFile)
+      try FileManager.default.removeItem(at: testFile)
     } catch {
       return .error(
         "output directory", "\(directory.path) is not writable",

@@ -18,7 +18,7 @@ package struct TableComparison {
   /// - Parameters:
   ///   - group: the column with the group of each row.
   ///   - pair: the column that identifies matched pairs; `nil` for `match_id`, if the table has it.
-  ///   - conditions: select the rows.
+  ///   - conditions: the conditions of `--where`, which select the rows.
   package init(file: String, group: String, pair: String?, conditions: [RowCondition]) {
     self.file = file
     self.group = group
@@ -32,7 +32,7 @@ package struct TableComparison {
     if group == Self.armColumn, !table.columns.contains(group) {
       throw HeatsweepError("\(file): has no column `arm`; name the column that contains the groups with --group")
     }
-    // All folds of a cross-validation have the same pooled value, which would make any difference significant.
+    // This metric is computed over all folds together, so their equal values would make any difference significant.
     let pooled = Metric(.worstGroupAccuracy).name
     if metrics.contains(pooled), Set(["trial_id", "fold"]).isSubset(of: table.columns) {
       throw HeatsweepError(
@@ -46,8 +46,8 @@ package struct TableComparison {
     }
   }
 
-  /// In the `results.csv` of a study, compares only included models, and only within each experiment, since arms of
-  /// different experiments are not comparable. An option that names one of these columns overrides its rule.
+  /// In the `results.csv` of a study, compares only rows whose `included` is true, and only within each experiment,
+  /// since experiments are not comparable. A restriction is lifted if `--group` or `--where` names its column.
   private func compareExperiments(in table: CSVTable, by metric: String) throws -> [Comparison] {
     let isStudy = Set(["experiment", "included"]).isSubset(of: table.columns)
     let namedColumns = [group] + conditions.map(\.column)
@@ -110,7 +110,7 @@ package struct TableComparison {
   }
 }
 
-/// A comparison with the additional field `p_holm`.
+/// A comparison with its p-value after Holm's correction, which is encoded as `p_holm`.
 package struct CorrectedComparison: Encodable {
   package let comparison: Comparison
   package let adjustedP: Double?

@@ -9,8 +9,7 @@ struct CacheOptions: ParsableArguments {
       """
       Cache directory for preprocessed images and features of frozen layers (default: $HEATSWEEP_CACHE, or \
       ~/.cache/heatsweep).
-      """
-    ))
+      """))
   var cache: String?
 
   @Option(

@@ -40,7 +40,7 @@ struct CoordinatorCommand: ParsableCommand {
 
   func run() throws {
     try unattended.detachIfRequested()
-    // The launch is stored as `run --external-workers`, so that `run DIRECTORY` resumes it.
+    // The options are stored as those of `run --external-workers`, so that `run DIRECTORY` resumes it.
     var values = options.values
     values[.externalWorkers] = []
     values[.bind] = [bind]

@@ -13,9 +13,9 @@ struct MasksCommand: ParsableCommand {
     discussion: """
       Writes a mask for each image, as PNG and COCO. `heatsweep run` for the same folder then uses them.
 
-      The masks show what the dataset's own masks or boxes mark or, without any, the salient objects. If you \
-      mean something else, or if masks are wrong, correct some of them in the web editor (--web). Each click teaches \
-      heatsweep to distinguish the object from its background in all images.
+      The masks show what the dataset's own masks or boxes mark or, without any, the salient objects. To mark \
+      other objects, or if masks are wrong, correct some of them in the web editor (--web). Each click updates the \
+      model that separates the object from its background, and so the masks of all images.
 
       Examples: heatsweep masks photos
                 heatsweep masks photos --web 8080
@@ -32,8 +32,7 @@ struct MasksCommand: ParsableCommand {
       """
       Size of the images in pixels, as the side of a square. Masks of small objects need 448, which takes five times \
       as long.
-      """
-    ))
+      """))
   var size = Self.defaultSize
 
   @Option(help: .value("address", "Serve the editor for corrections: PORT or ADDRESS:PORT, such as 8080."))

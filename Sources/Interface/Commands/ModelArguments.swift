@@ -39,7 +39,7 @@ struct ModelOptions: ParsableArguments {
   }
 }
 
-/// The argument of `predict` and `test` that names a model, with the options for the ONNX files of other programs.
+/// The argument of `predict` and `test` that names a model, with the options for third-party ONNX files.
 struct ModelArgument: ParsableArguments {
   @Argument(
     help: .value(

@@ -115,7 +115,8 @@ struct PredictCommand: ParsableCommand {
       let members = try models.members(in: results)
       models.logSelection(members, in: results)
       if images.isEmpty, mask.isEmpty {
-        return try Predictor.classifyTestImages(count: count, of: members, in: results, sensitivity: sensitivity, heatmaps: writer)
+        return try Predictor.classifyTestImages(
+          count: count, of: members, in: results, sensitivity: sensitivity, heatmaps: writer)
       }
       return try Predictor(results.pipeline(of: members), sensitivity: sensitivity, heatmaps: writer).classify(input)
     }

@@ -16,7 +16,7 @@ struct RunCommand: ParsableCommand {
       class, or a table that lists the images.
 
       For an output directory, heatsweep resumes the study that is stored there, with the options of its last \
-      launch; those that you give replace them. Hosts, clusters and commands are reused only if the same \
+      run; those that you give replace them. Hosts, clusters and shell commands are reused only if the same \
       user has stored them. Images and weights that were moved together with the directory are found, and compared \
       with their digests.
 

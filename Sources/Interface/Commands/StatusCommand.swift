@@ -12,9 +12,9 @@ struct StatusCommand: ParsableCommand {
     commandName: "status", abstract: "Show the progress of a study, and its conclusion.",
     discussion: """
       Shows trials by state, workers, remaining time, retries, failures and the jobs of a cluster; the model that \
-      predict uses; the ranking of a search; the address of the dashboard; and at the end the verdict, its caveats \
-      and the report. If the study has ended on Kubernetes, its results are fetched first; if they cannot be, it \
-      prints the reason.
+      predict uses; the ranking of a hyperparameter search; the address of the dashboard; and at the end the \
+      report's verdict, its caveats and its path. If the study has ended on Kubernetes, its results are fetched \
+      first; if they cannot be, it prints the reason.
 
       Examples: heatsweep status results --watch
                 heatsweep status results --web

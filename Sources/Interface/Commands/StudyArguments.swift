@@ -50,8 +50,7 @@ struct FolderOptions: ParsableArguments {
       The network, with pretrained weights if there are any (default: 'best', an alias of \
       dinov2_small). 'small' is resnet18, which takes a third of the time; 'compact' trains a small network from \
       random weights.
-      """
-    ))
+      """))
   var model: String?
 
   @Option(help: .value("n", "The number of epochs.")) var epochs: Int?

@@ -4,7 +4,7 @@ import Coordination
 
 /// The options of all commands that run a study.
 struct SweepOptions: ParsableArguments {
-  // Single-threaded workers give a sweep the highest throughput; more threads speed up a single model.
+  // Single-threaded workers give a study the highest throughput; more threads speed up a single model.
   @Option(help: .value("n", "Threads per worker (default: 1).")) var threads: Int?
 
   @OptionGroup var device: DeviceOptions
@@ -37,7 +37,7 @@ struct SweepOptions: ParsableArguments {
     help: "Let each host compute all features of frozen layers itself. Faster on slow connections.")
   var computesFeaturesPerHost = false
 
-  /// The values of the options that are set; an empty array for a flag.
+  /// The values of the options that are set; an empty array for an option that takes no value.
   var values: [LaunchSettings.Name: [String]] {
     var values: [LaunchSettings.Name: [String]] = [:]
     values[.threads] = threads.map { ["\($0)"] }

@@ -1,7 +1,7 @@
 import ArgumentParser
 
-/// The option to resume a study that was started by a version of heatsweep that trains differently. Unlike a launch
-/// option, it is not stored, since the consent would then also apply to later upgrades.
+/// The option to resume a study that was started by a version of heatsweep that trains differently. Unlike most
+/// options, it is not stored, since the consent would then also apply to later upgrades.
 struct TrainingVersionOption: ParsableArguments {
   @Flag(
     help: "Continue the study although an upgrade of heatsweep has changed how models are trained. The report says so.")

@@ -5,16 +5,16 @@ import Processes
 /// Options for unattended studies. They are not fields of study files or host files, since running a shared
 /// file must not execute commands.
 struct UnattendedOptions: ParsableArguments {
-  @Flag(help: "Return after the checks, once all hosts have connected or failed, and run the study in the background.")
+  @Flag(help: "Run in the background once the study and images are validated, and all hosts have connected or failed.")
   var detach = false
 
   @Option(
     help: .value(
       "command",
       """
-      Shell command to run when the study has ended or failed. It gets the verdict or the error on standard input, \
-      and the variables HEATSWEEP_OUTCOME (complete, incomplete or failed), HEATSWEEP_TRIALS, HEATSWEEP_VERDICT, \
-      HEATSWEEP_STUDY and HEATSWEEP_OUTPUT.
+      Shell command to run when the study has ended or failed. It gets the report's verdict or the error on standard \
+      input, and the variables HEATSWEEP_OUTCOME (complete, incomplete or failed), HEATSWEEP_TRIALS, \
+      HEATSWEEP_VERDICT, HEATSWEEP_STUDY and HEATSWEEP_OUTPUT.
       """))
   var onFinish: String?
 

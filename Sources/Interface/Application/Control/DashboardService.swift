@@ -47,7 +47,7 @@ package struct DashboardService {
   }
 
   /// Publishes the status every second. Throws only if the study can no longer be read, as when it was deleted.
-  /// - Parameter firstGeneration: the number of coordinators that the study had when the dashboard was opened.
+  /// - Parameter firstGeneration: the number of coordinators that had run the study when the dashboard was opened.
   private func publishStatus(on dashboard: DashboardObserver, from firstGeneration: Int) throws -> Never {
     var generation = firstGeneration
     var shown: Snapshot?
@@ -63,12 +63,13 @@ package struct DashboardService {
         dashboard.page.server.publish(.status(status, status.state))
       }
       shown = snapshot
-      // The link is registered again, in case another server of this dashboard has held the registration and exited.
+      // Only one server can record its URL for `heatsweep status`. This takes over if another one did, and has exited.
       _ = try dashboard.page.registerLink()
       sleep(1)
     }
   }
 
+  /// Returns once no other process serves this dashboard at the address.
   private func waitForOtherServer(at address: WebAddress?) throws {
     guard let files = try PageFiles.existing(for: .study(directory)), let link = files.servedLink(at: address)
     else { return }

@@ -37,7 +37,7 @@ package struct KubernetesResults {
     }
   }
 
-  /// Runs work on the downloaded results, during which other commands see the study as running.
+  /// Runs `work` with the submission and the directory locked, so that other commands see the study as running.
   func withLocks<Value>(_ work: () throws -> Value) throws -> Value {
     try jobs.withLock { _ in try withExtendedLifetime(StudyStore.lock(directory), work) }
   }

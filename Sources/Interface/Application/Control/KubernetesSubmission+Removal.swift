@@ -3,9 +3,9 @@ import Foundation
 import Launchers
 
 extension KubernetesSubmission {
-  /// Deletes a study on Kubernetes without fetching its results, and discards its records on this machine.
+  /// Deletes a study on Kubernetes without fetching its results, and discards its submission records on this machine.
   /// - Parameters:
-  ///   - study: the name of the submission, or its output directory.
+  ///   - study: the name of the study on Kubernetes, or its output directory.
   ///   - confirm: asks the user a question, and returns whether they agree.
   package static func remove(_ study: String, confirm: (String) throws -> Bool) throws -> KubernetesSubmission {
     // The directory that the user names differs from the one that the cluster knows if it was moved or copied.
@@ -29,7 +29,7 @@ extension KubernetesSubmission {
     return submission
   }
 
-  /// - Parameter submittedPath: the output directory according to the cluster; `nil` if that has no such study.
+  /// - Parameter submittedPath: the output directory according to the cluster; `nil` if the study is not there.
   private func removalQuestion(submittedPath: String?) -> String {
     guard let submittedPath else { return "\(name) is not in \(kubectl). Give up all results that were not fetched?" }
     return "Delete \(name) (\(submittedPath)) in \(kubectl), with all results that were not fetched?"

@@ -59,7 +59,7 @@ package struct LogPrinter {
     try printCurrent()
   }
 
-  /// - Returns: the status from the coordinator's pod; `nil` unless the study is on Kubernetes and that pod is reachable.
+  /// - Returns: the status from the coordinator's pod; `nil` unless the study has a reachable one on Kubernetes.
   @discardableResult private mutating func printNewLines() -> PodProgress? {
     // This appends the new lines of the pod's log to the local file.
     let remote = try? KubernetesJobs(directory: directory).fetchStatusAndLog(trial: trial?.id)

@@ -7,6 +7,7 @@ import StudyRuns
 
 /// Finished trials that a user wants to train again.
 package enum TrialRetry {
+  /// All failed trials.
   case failed
 
   /// The trials with these IDs or numbers.

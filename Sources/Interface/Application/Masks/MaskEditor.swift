@@ -13,7 +13,7 @@ import Terminal
 
 /// The web page on which a user corrects masks. Each click changes the masks of all images, and is stored at once.
 final class MaskEditor: Sendable {
-  /// The number of sample images that the page shows at a time.
+  /// The number of samples, the example images with their mask outlines, that the page shows at a time.
   private static let samplesPerPage = 24
 
   /// The distance between the indices of the sample images. As a large prime, it mixes classes and splits, and rarely
@@ -21,7 +21,7 @@ final class MaskEditor: Sendable {
   private static let sampleStride = 7919
 
   private enum Request {
-    /// A position in a sample of the page, as fractions of its height and width, at which the mask is wrong.
+    /// A point at which the mask of the page's `sample`-th image is wrong, as fractions of its height and width.
     case click(sample: Int, row: Double, column: Double)
 
     case undo, nextPage, finish
@@ -61,6 +61,7 @@ final class MaskEditor: Sendable {
     /// Whether a server accepts clicks, as opposed to the saved copy of the page.
     let isServed: Bool
 
+    /// Whether the masks mark objects, as opposed to regions that models must ignore.
     let marksObjects: Bool
     let clickCount: Int
     let samples: [Sample]
@@ -72,12 +73,13 @@ final class MaskEditor: Sendable {
   private let command: String
   private let state: Mutex<State>
 
+  /// - Parameter command: the command line that starts the editor, which the saved copy of the page shows.
   init(_ features: PatchFeatures, subject: MaskSubject, directory: URL, command: String) throws {
     sets = features.sets
     self.subject = subject
     self.directory = directory
     self.command = command
-    // Generated images have no names, but always the same positions.
+    // Synthetic images have no file names, so they are identified by their indices, which never change.
     let names = DatasetSplit.allCases.flatMap { features.sets[$0].names }
     let clickFile = try ClickFile(
       at: directory.appending(path: subject == .object ? "clicks.json" : "irrelevant-clicks.json"),
@@ -118,7 +120,7 @@ final class MaskEditor: Sendable {
     try DurableFile.write(Data(try html(isServed: false).utf8), to: directory.appending(path: "masks.html").path)
   }
 
-  /// Returns the body of the response: the new outlines of the samples as JSON, or a last message.
+  /// Returns the body of the response: the new outlines of the samples as JSON, or the message after finishing.
   private func handle(_ request: Request, finish: () -> Void) throws -> String {
     try state.withLock { state in
       switch request {
@@ -139,14 +141,14 @@ final class MaskEditor: Sendable {
     }
   }
 
-  /// The masks change last, so that they match the file if a step fails.
+  /// Stores the clicks, and updates the masks last, so that they still match the file if an error is thrown.
   private static func apply(_ clicks: [ObjectMasks.Click], to state: inout State) throws {
     let masks = try state.masks.corrected(by: clicks)
     try state.clickFile.write(clicks)
     state.masks = masks
   }
 
-  /// Returns the positions of the images of a page among the images of all splits.
+  /// Returns the indices of the images of a page among the images of all splits.
   private func samples(onPage page: Int) -> [Int] {
     (0..<sampleCount).map { (page * Self.samplesPerPage + $0) * Self.sampleStride % sets.imageCount }
   }
@@ -165,8 +167,8 @@ final class MaskEditor: Sendable {
   private func html(isServed: Bool) throws -> String {
     let state = state.withLock(\.self)
     let format = sets.training.format
-    let samples = try zip(samples(onPage: state.page), outlines(in: state)).map { position, outline in
-      let image = sets.image(at: position)
+    let samples = try zip(samples(onPage: state.page), outlines(in: state)).map { index, outline in
+      let image = sets.image(at: index)
       return PageData.Sample(
         label: ([image.className(of: 0)] + image.names).joined(separator: ": "),
         source: try ImageRenderer.imageDataURI(image.bytes(of: 0), format), outline: outline)

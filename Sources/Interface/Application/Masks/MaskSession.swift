@@ -44,7 +44,7 @@ package struct MaskSession {
   /// Writes the masks, and returns lines that say how to continue.
   /// - Parameters:
   ///   - output: the directory of the masks; `nil` for the default one.
-  ///   - editorAddress: the address of the page for corrections; `nil` to apply only the stored ones.
+  ///   - editorAddress: the address of the page for corrections; `nil` to apply only the stored corrections.
   package func run(output: String?, editorAddress: WebAddress?) throws -> String {
     let datasets = cache.makeDatasetStore()
     let current = try study.file(usesPseudoMasks: false, datasets: datasets)
@@ -73,14 +73,14 @@ package struct MaskSession {
       """
   }
 
-  /// Returns the study file as it was before it used the masks of an earlier session. Otherwise, the localizer would
-  /// learn from its own output instead of the dataset's masks.
+  /// Returns the study file as it was before it used the masks of an earlier session. Otherwise, the mask predictor
+  /// would learn from its own output instead of the dataset's masks.
   private func withoutEarlierMasks(_ file: StudyFile, from directory: URL) throws -> StudyFile {
     guard let earlier = try PseudoMasks.read(in: directory), earlier.areUsed(by: file) else { return file }
     return try StudyFile(text: earlier.studyText, name: file.name, directory: file.directory)
   }
 
-  /// Writes a file per mask, and returns their description and the number of masks that are not empty.
+  /// Writes a file per mask, and returns the record of the files and the number of masks that are not empty.
   private func write(
     _ masks: ObjectMasks, of sets: ImageSets, in experiment: Experiment, _ file: StudyFile, to directory: URL
   ) throws -> (record: PseudoMasks, markedCount: Int) {
@@ -129,7 +129,7 @@ package struct MaskSession {
 
   private func trainingHint(for file: StudyFile, using masks: PseudoMasks) throws -> String {
     let run = "run: heatsweep run \(study.path.shellWord)"
-    // The study of a folder uses the latest masks in the current directory automatically.
+    // The study that is generated for a folder of images uses the latest masks in the current directory automatically.
     let latest = try PseudoMasks.latest(for: URL(filePath: study.path), in: .currentDirectory())
     if study.isFolderOfImages, latest == masks { return "To train with them, \(run)" }
     return "To train with them, set \(masks.fieldList(from: file.directory)) in `data` of \(file.name), and \(run)"

@@ -15,9 +15,9 @@ package struct HeatmapWriter {
   private let explainedClass: String?
 
   /// - Parameters:
-  ///   - methods: empty for HiResCAM.
-  ///   - explainedClass: `nil` for the predicted class, or for the true one if it is known and the method explains
-  ///     that.
+  ///   - methods: the attribution methods; an empty array selects HiResCAM.
+  ///   - explainedClass: the class whose logit the heatmaps explain; `nil` for the predicted class or, for methods
+  ///     that explain the true class, for that if it is known.
   package init(directory: URL, methods: [AttributionMethodKind], explainedClass: String?) {
     self.directory = directory
     self.methods = methods.isEmpty ? [.hirescam] : methods.uniqued()
@@ -86,7 +86,7 @@ package struct HeatmapWriter {
 }
 
 extension Pipeline {
-  /// Returns the reason why one of the networks does not support one of some methods; `nil` if all do.
+  /// Returns the reason why a network cannot compute one of the methods; `nil` if all are supported.
   func unsupportedMethod(among methods: [AttributionMethodKind]) -> String? {
     let plan = EvaluationPlan(methods: methods, slowMethodImages: 0)
     return models.flatMap(\.branches).compactMap { plan.unsupportedMethod(of: $0.network.network) }.first

@@ -48,7 +48,7 @@ package struct ModelAudit {
     images = external.images.subset(external.includedImages)
   }
 
-  /// The directory of the report, which is named after the model and the test set.
+  /// The directory of the report, which is named after the model file and the test set.
   package var directory: URL {
     let names = [path, dataset.path].map {
       URL(filePath: $0).standardizedFileURL.deletingPathExtension().lastPathComponent
@@ -56,7 +56,7 @@ package struct ModelAudit {
     return URL(filePath: "heatsweep-audit-\(names.joined(separator: "-"))")
   }
 
-  /// Runs all tests, and returns the report and its lines for a terminal.
+  /// Classifies the images, runs the background swap test, and returns the report and its summary for a terminal.
   /// - Parameter command: the command line that repeats the tests, for the report.
   package func run(
     swapPolicy: EvaluationPlan.SwapPolicy, command: String
@@ -118,7 +118,7 @@ package struct ModelAudit {
     }
   }
 
-  /// Checks whether another input size or normalization than the assumed ones makes a third-party network better.
+  /// Checks whether a third-party network is more accurate with another input size or normalization than assumed.
   private func checkInferenceSettings() throws -> InferenceSettingsCheck.Finding? {
     guard let thirdParty, !thirdParty.assumptions.isEmpty else { return nil }
     let list = try ImageList(dataset, for: pipeline.preprocessing).sample(by: InferenceSettingsCheck.sample)
@@ -137,6 +137,7 @@ package struct ModelAudit {
     }
   }
 
+  /// Measures the accuracy with swapped backgrounds. By default, it skips medical scans, whose background is anatomy.
   private func testBackground(
     _ policy: EvaluationPlan.SwapPolicy, into result: inout TrialResult, _ examples: inout TrialExamples,
     progress: ProgressLine

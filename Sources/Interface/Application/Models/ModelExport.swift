@@ -17,17 +17,17 @@ package struct ModelExport {
   private let members: [TrialRecord]
   private let pipeline: Pipeline
 
-  /// - Parameter members: at least one trial.
+  /// - Parameter members: the trials whose models form the ensemble; at least one.
   package init(_ members: [TrialRecord], of results: StudyDirectory) throws {
     study = results.study.name
     self.members = members
     pipeline = try results.pipeline(of: members)
   }
 
-  /// ONNX if it can represent the whole model.
+  /// ONNX, unless the model has two stages or aggregates a patient's images, which ONNX files do not represent.
   package var defaultFormat: Format { isSingleStage && !classifiesPatients ? .onnx : .heatsweep }
 
-  /// Whether each model is one network from the image to the logits, without a localizer that crops for a second pass.
+  /// Whether each model is one network from the image to the logits, rather than a localizer and then a classifier.
   private var isSingleStage: Bool { pipeline.models.allSatisfy { $0.singleStageNetwork != nil } }
 
   /// Whether the models have a learned aggregation of a patient's images.
@@ -43,6 +43,7 @@ package struct ModelExport {
       "study": study, "trial": members.map(\.trial.id).joined(separator: ", "),
       "size": pipeline.preprocessing.sizeDescription,
     ]
+    // The fingerprint is not a hash, but statistics of the training files, with which new files are compared.
     metadata["fingerprint"] = pipeline.preprocessing.fingerprint?.line
     return metadata
   }
@@ -68,7 +69,7 @@ package struct ModelExport {
     return file
   }
 
-  /// PyTorch loads the weights into the architecture of one model. Calibration and ensembling are therefore included
+  /// Returns the weights for the PyTorch architecture of one model. Calibration and ensembling are therefore included
   /// only if they can be folded into the last dense layer.
   private func safetensors() throws -> Safetensors {
     let first = pipeline.models[0].branches[0].network

@@ -28,11 +28,11 @@ package struct PredictionTable {
 
     var patient: String?
 
-    /// The fraction of the image that the predicted region covers, 0 if none was found; `nil` unless the model predicts
-    /// regions.
+    /// The fraction of the image that the model's localizer has selected, 0 if it has found nothing; `nil` for a model
+    /// without a localizer.
     var regionArea: Double?
 
-    /// The path of the image of the predicted region.
+    /// The path of the PNG file that shows the predicted region over the image.
     var regionImage: String?
 
     /// The prediction for the patient, from all of their images.
@@ -81,7 +81,7 @@ package struct PredictionTable {
     /// The path of the NumPy file; `nil` if the heatmap has no positive value.
     var map: String?
 
-    /// The metrics of the heatmap, such as `inside`, if the image has a mask.
+    /// The metrics of the heatmap, such as `inside` (its fraction within the mask), if the image has a mask.
     var metrics: [String: Double] = [:]
   }
 
@@ -162,7 +162,7 @@ package struct PredictionTable {
   }
 }
 
-/// A column of a table, whose cells are `nil` where it does not apply.
+/// A column of a table, whose cells are `nil` in rows to which it does not apply.
 private struct Column<Row> {
   let name: String
   let text: (Row) -> String?

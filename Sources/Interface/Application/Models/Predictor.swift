@@ -26,8 +26,8 @@ package struct Predictor {
     self.heatmaps = heatmaps
   }
 
-  /// Classifies the first test images of a study's ensemble.
-  /// - Parameter members: at least one trial.
+  /// Classifies the first `count` test images of a study with an ensemble of its models.
+  /// - Parameter members: the trials whose models form the ensemble; at least one.
   package static func classifyTestImages(
     count: Int, of members: [TrialRecord], in results: StudyDirectory, sensitivity: Double?, heatmaps: HeatmapWriter?
   ) throws -> PredictionTable {
@@ -80,19 +80,19 @@ package struct Predictor {
     _ images: ImageDataset, trueClasses: [Int]?, progress: (Double) -> Void = { _ in }
   ) throws -> (rows: [PredictionTable.Row], oodLevels: [OODLevel]) {
     var rows: [PredictionTable.Row] = []
-    let all = try pipeline.decisions(for: images) { batch, range, decisions in
+    let predictions = try pipeline.decisions(for: images) { batch, range, decisions in
       let names = range.map { images.names.isEmpty ? "test-\($0)" : images.names[$0] }
       rows += try self.rows(for: batch, named: names, decisions, trueClasses: trueClasses.map { Array($0[range]) })
       progress(Double(range.upperBound) / Double(images.count))
     }
-    // These are known only after all images of a patient have been classified.
+    // The predictions for patients are known only after all images of a patient have been classified.
     for (image, name) in images.patientNames.enumerated() where !name.isEmpty {
-      rows[image].setPatient(name, all.patients[image], classes: pipeline.classes)
+      rows[image].setPatient(name, predictions.patients[image], classes: pipeline.classes)
     }
-    for (image, level) in all.oodLevels.enumerated() {
+    for (image, level) in predictions.oodLevels.enumerated() {
       rows[image].isOutOfDistribution = level == .outOfDistribution
     }
-    return (rows, all.oodLevels)
+    return (rows, predictions.oodLevels)
   }
 
   private func rows(

@@ -50,7 +50,7 @@ struct CoordinatorSession {
   }
 
   /// Runs the trials, and writes the report.
-  /// - Throws: `ExitRequest` if the study is stopped, and errors before the first trial. Later errors are returned.
+  /// - Throws: `ExitRequest` if the study is stopped, and errors before the first trial. Later ones are in the result.
   func run() throws -> StudyEnding {
     defer { dashboard?.page.close() }
     try begin()
@@ -62,9 +62,9 @@ struct CoordinatorSession {
     }
   }
 
-  /// Stores the launch, opens the dashboard, and logs what the user should know before the training.
+  /// Stores the launch options, opens the dashboard, and logs what the user should know before the training.
   private func begin() throws {
-    // The launch of a Slurm job was stored when it was submitted.
+    // The launch options of a Slurm job were stored when it was submitted.
     if session.settings.backend != .slurm {
       try session.launch.store(in: directory)
       try BatchSystem.submittedJobs(of: directory)?.removeSubmissionFolder()

@@ -6,8 +6,8 @@ import Logging
 import Processes
 import Terminal
 
-/// Shows the beginning of a study with `--detach`, and detaches once each host has connected or failed. So the
-/// user sees which hosts cannot be used, and the next command finds the workers running.
+/// Shows the events of a study with `--detach`, and leaves the terminal once each host has connected or failed. So
+/// the user sees which hosts cannot be used, and the next command finds the workers running.
 final class DetachingDisplay: StudyObserver {
   /// The longest wait for the hosts, in seconds. A slow connection or a hung disk must not block the terminal.
   private static let maxDelay = 120.0

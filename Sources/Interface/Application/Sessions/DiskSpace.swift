@@ -30,7 +30,7 @@ package struct DiskSpace {
     }
   }
 
-  /// Returns a warning if the output directory of a study cannot grow to a size.
+  /// Returns a warning if the output directory of a study cannot grow to `bytes`, counting the space that it uses.
   package func warning(forStudyOf bytes: Double) -> String? {
     guard let free = freeBytes, bytes > free, bytes > free + usedBytes else { return nil }
     return """

@@ -7,8 +7,8 @@ import Processes
 import StudyRuns
 import Terminal
 
-/// Shows the log, the states of the pods and the progress of a study on Kubernetes, and downloads its results when it has ended.
-/// Transient errors of the cluster or of `kubectl` are shown and retried.
+/// Shows the log, the states of the pods and the progress of a study on Kubernetes, and downloads its results when it
+/// has ended. Transient errors of the cluster or of `kubectl` are shown and retried.
 final class KubernetesMonitor {
   enum State {
     /// The study is on the cluster. `canDetach` once a worker has joined, or all wait for free nodes.
@@ -70,7 +70,7 @@ final class KubernetesMonitor {
     // A new study whose workers cannot join fails now, since Kubernetes would retry them for about twelve minutes.
     if isRunning, let awaitedWorkers, let reason = queue.failure(ofWorkers: awaitedWorkers) {
       try jobs.fail(reason: "the job of the workers has failed: \(reason)")
-      // That has ended the Jobs, so the results can be fetched without waiting for the next poll.
+      // The study has been ended, so its new state is read at once instead of after the interval.
       return try poll()
     }
     return .active(canDetach: hasWorkers || queue.areWorkersUnschedulable, nextPoll: jobs.system.queryInterval)

@@ -22,7 +22,7 @@ final class KubernetesSession {
       pipe = try SignalPipe([SIGINT, SIGTERM])
     }
 
-    /// Throws on every call after a signal, since some steps ignore errors.
+    /// Throws on every call after a signal, since some callers ignore errors and continue.
     func check() throws {
       received.formUnion(pipe.receiveSignals())
       if received.contains(SIGTERM) { throw Terminated() }
@@ -59,7 +59,7 @@ final class KubernetesSession {
   /// Returns whether the cluster has the same study, with the same options except for the number of workers. The
   /// results of a study that has ended are downloaded first.
   private func isSubmittedUnchanged() throws -> Bool {
-    func immutableOptions(_ settings: LaunchSettings?) -> [String]? {
+    func optionsExceptWorkerCount(_ settings: LaunchSettings?) -> [String]? {
       settings?.filter { $0.name != .kubernetes }.arguments
     }
 
@@ -70,10 +70,10 @@ final class KubernetesSession {
       // The monitor tries again.
     }
     return try jobs.activeName != nil && session.studyRun.isStored
-      && immutableOptions(StoredLaunch.read(in: directory)?.settings) == immutableOptions(settings)
+      && optionsExceptWorkerCount(StoredLaunch.read(in: directory)?.settings) == optionsExceptWorkerCount(settings)
   }
 
-  /// Returns the ending if the monitoring has failed, and `nil` if the results have been downloaded.
+  /// Returns the failed outcome if monitoring has thrown an error, and `nil` if the results have been downloaded.
   private func runUntilEnded() throws -> StudyEnding? {
     do {
       return try submitAndMonitor(Signals())
@@ -81,7 +81,7 @@ final class KubernetesSession {
       if try KubernetesJobs(directory: directory).activeName != nil {
         Logger.console.info("the study stays on Kubernetes\n\(Launch.usageHints(for: directory))")
       }
-      // The signal has its default action again.
+      // `Signals` has been released, so the signal now terminates this process.
       raise(SIGTERM)
       throw ExitRequest(128 + SIGTERM)
     } catch is KubernetesJobs.Interrupted {
@@ -105,7 +105,7 @@ final class KubernetesSession {
     do {
       try jobs.startWorkers(count: settings.workerJobCount)
     } catch let error as HeatsweepError where isNew {
-      // The error fails only a new study, since a running one may still have workers.
+      // The error is fatal only for a new study, since a running one may still have workers.
       try jobs.fail(reason: error.description)
     }
     let lastKnownStatus = try StudyDirectory.status(of: directory)
@@ -113,7 +113,7 @@ final class KubernetesSession {
       try poll(KubernetesMonitor(jobs, in: directory, awaitedWorkers: isNew ? settings.workerJobCount : nil), signals)
       return nil
     } catch let error where !(error is ExitRequest) {
-      // After a signal, this throws its error instead, which is no failure of the study.
+      // If a signal has caused the error, this throws, so that the study is not reported as failed.
       try signals.check()
       let status = (try? StudyDirectory.status(of: directory)) ?? lastKnownStatus
       return StudyEnding(directory: directory, status: status, result: .failure(error))

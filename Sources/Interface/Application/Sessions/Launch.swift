@@ -11,6 +11,7 @@ import ZeroMQ
 package struct Launch {
   /// What the command does with its terminal. Unlike the settings, this is not stored.
   package enum Mode {
+    /// The study runs in the foreground.
     case attached
 
     /// The study runs in the background once its files, images and hosts have been validated.
@@ -24,9 +25,10 @@ package struct Launch {
   package let settings: LaunchSettings
   package let hostFile: HostFile?
 
-  /// The address to listen on; `nil` to leave it to the launcher.
+  /// The address to listen on; `nil` to choose one automatically.
   package let endpoint: Endpoint?
 
+  /// The addresses of `--advertise`, which workers try first to reach the coordinator.
   let advertisedAddresses: [AdvertisedAddress]
 
   /// The address of the dashboard; `nil` for none.
@@ -37,18 +39,18 @@ package struct Launch {
     settings.backend == .local ? settings.number(.workers) : (settings.number(.workers) ?? 0)
   }
 
-  /// Creates the launch that a command line describes.
+  /// Creates the configuration that a command line describes.
   package init(_ settings: LaunchSettings, mode: Mode) throws {
     try settings.validateValues()
     try self.init(settings, mode: mode, readHostFile: HostFile.init(path:))
   }
 
-  /// Creates the launch that resumes an output directory: its stored options, overridden by a command line.
+  /// Creates the configuration that resumes an output directory: its stored options, overridden by a command line.
   /// - Parameter removed: the stored options that the command line unsets.
   package init(
     resuming directory: URL, with new: LaunchSettings, without removed: [LaunchSettings.Name], mode: Mode
   ) throws {
-    // This throws for a directory of a newer version, whose unknown options would otherwise look like corruption.
+    // This throws for a directory that a newer heatsweep wrote, whose unknown options would look like corruption.
     _ = try StoreHeader(directory: directory)
     guard let stored = try StoredLaunch.read(in: directory) else {
       try self.init(new, mode: mode)
@@ -103,7 +105,7 @@ package struct Launch {
     return "resuming\(place)" + (settings.options.isEmpty ? "" : " with \(settings.text)")
   }
 
-  /// Stores the launch in an output directory, which must be locked and contain the study.
+  /// Stores the options in an output directory, which must be locked and contain the study.
   func store(in directory: URL) throws {
     try StoredLaunch.write(settings, hostFileText: hostFile?.text, to: directory)
   }

@@ -4,7 +4,7 @@ import Files
 import Foundation
 import Studies
 
-/// The values of the options. A number is `nil` if its option is not given; `validateValues()` rejects other text.
+/// The values of the options. Parsing them cannot fail once `validateValues()` has accepted them.
 extension LaunchSettings {
   /// Returns the value of an option that takes one; `nil` if it is not given.
   package func value(_ name: Name) -> String? {

@@ -1,10 +1,10 @@
 import Files
 import Foundation
 
-/// The options of a launch in the form in which they are stored, merged and shown. Their paths are absolute, and they
+/// The options that say where and how a study runs, as they are stored, merged and shown. Paths are absolute. Values
 /// are validated before use, whether they come from a command line or from a file.
 package struct LaunchSettings: Codable, Equatable {
-  /// Where the workers run.
+  /// Where the workers run: on this machine, on SSH hosts, on a cluster, or wherever the user starts them.
   package enum Backend: CaseIterable {
     case local, hosts, slurm, kubernetes, externalWorkers
 
@@ -34,7 +34,7 @@ package struct LaunchSettings: Codable, Equatable {
     case prologue
     case coordinatorOption = "coordinator-option"
 
-    /// What follows `--`.
+    /// The arguments after `--`, which are passed to `sbatch` for the workers' jobs.
     case sbatch
 
     /// The options that select a backend.
@@ -64,10 +64,10 @@ package struct LaunchSettings: Codable, Equatable {
   struct Option: Codable, Equatable {
     let name: Name
 
-    /// A value for each time that the option is given; an empty array for a flag.
+    /// A value for each time that the option is given; empty if it takes no value, such as `--tensorboard`.
     let values: [String]
 
-    /// The working directory in which the option was given, where its commands run.
+    /// The working directory in which the option was given, where a shell command in its value runs.
     let directory: String
 
     /// Whether the option may come from an untrusted file: it runs no program, names no file, and listens on no
@@ -102,8 +102,8 @@ package struct LaunchSettings: Codable, Equatable {
   }
 
   /// - Parameters:
-  ///   - values: the values of each option that is set; an empty array for a flag.
-  ///   - directory: the working directory for the commands among them.
+  ///   - values: the values of each option that is set; an empty array for an option that takes no value.
+  ///   - directory: the working directory for the shell commands of `--on-finish` and `--prologue`.
   package init(_ values: [Name: [String]], in directory: String = FileManager.default.currentDirectoryPath) {
     options = Name.allCases.compactMap { name in
       values[name].map { Option(name: name, values: $0, directory: directory) }

@@ -35,7 +35,7 @@ package struct SlurmSession {
     try ending.requireComplete()
   }
 
-  /// Submits the study, and returns.
+  /// Submits the study's jobs, without waiting for them.
   func submit(retrying retry: TrialRetry?) throws {
     guard SlurmCommand.isInstalled else {
       throw HeatsweepError("--slurm: sbatch is not on the PATH; run this command on a login node of the cluster")
@@ -57,7 +57,7 @@ package struct SlurmSession {
     SlurmJob.Prologue(commands: settings.values(.prologue), directory: settings[.prologue]?.directory ?? "/")
   }
 
-  /// The options are part of the script, which Slurm keeps, so that they cannot change while the job is queued.
+  /// Returns the job with the launch options in its batch script, so that they cannot change while it is queued.
   private func coordinatorJob(of jobs: SlurmJobs) -> SlurmJob {
     var command = [CurrentExecutable.path, "slurm-coordinator", jobs.directory.path]
     if let hook = settings[.onFinish] { command += ["--hook-directory", hook.directory] }

@@ -6,12 +6,13 @@ import Logging
 import StudyRuns
 import Terminal
 
-/// The file of an output directory that says how its study was last launched.
+/// The file of an output directory with the options with which its study was last run.
 ///
 /// The file is untrusted, since the directory may have been copied from someone else. Options that can run commands are
 /// only used if a record in the user's home, named by the file's digest, proves that this user has stored them for this
 /// study and directory.
 struct StoredLaunch: Codable {
+  /// The proof, in the user's home, that this user has stored the options.
   private struct TrustRecord: Codable {
     let studyDigest: String
 
@@ -19,7 +20,7 @@ struct StoredLaunch: Codable {
     let inode: UInt64
   }
 
-  /// The path of the directory at the launch.
+  /// The path of the directory when the options were stored.
   private let path: String
 
   let settings: LaunchSettings
@@ -39,7 +40,7 @@ struct StoredLaunch: Codable {
       Self.self, at: file(in: directory), fix: "remove it, and give the options of the launch again")
   }
 
-  /// Replaces the stored launch and its record. The directory must be locked, and contain the study.
+  /// Replaces the stored options and their trust record. The directory must be locked, and contain the study.
   static func write(_ settings: LaunchSettings, hostFileText: String?, to directory: URL) throws {
     let previous = try? read(in: directory)
     let launch = StoredLaunch(path: canonicalPath(of: directory), settings: settings, hostFileText: hostFileText)
@@ -122,7 +123,7 @@ struct StoredLaunch: Codable {
     directory.absoluteURL.resolvingSymlinksInPath().path
   }
 
-  /// Trust is bound to the study, since a modified one could send other files of the user to the hosts.
+  /// Returns the digest that ties trust to the study, since a modified one could send other files to the hosts.
   private static func studyDigest(in directory: URL) throws -> String {
     let header = try StoreHeader(directory: directory)
     return sha256(Data(header.fingerprint.utf8) + header.resolvedStudy)

@@ -20,6 +20,7 @@ struct StudyEnding {
     if case .failure = result { .failed } else { StudyState(endedWith: status.trials) }
   }
 
+  /// The report's main finding or the error, as text.
   private var verdict: String {
     switch result {
     case .success(let finding): finding
@@ -32,7 +33,7 @@ struct StudyEnding {
     status.trials.failuresText.isEmpty ? nil : "\(state.rawValue): \(status.trials.summary)"
   }
 
-  /// Writes the ending to the study's log, and runs the command of `--on-finish`. The directory must not be locked, so
+  /// Writes the outcome to the study's log, and runs the command of `--on-finish`. The directory must not be locked, so
   /// that this command can run the study again.
   func logAndRunHook(of settings: LaunchSettings) {
     StudyLogs(of: directory).appendToStudy("\(state.rawValue): \(verdict)")
@@ -46,7 +47,7 @@ struct StudyEnding {
     }
   }
 
-  /// Logs the trials without a result, and throws the error or the `ExitRequest` of a study that is not complete.
+  /// Logs the failed and cancelled trials, and throws the error or the `ExitRequest` of a study that is not complete.
   func requireComplete() throws {
     if case .failure(let error) = result { throw error }
     if let incompleteSummary { Logger.console.info("\(incompleteSummary)") }

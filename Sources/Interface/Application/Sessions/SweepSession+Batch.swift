@@ -14,17 +14,17 @@ extension SweepSession {
     try directory.makeDirectory()
   }
 
-  /// Stores the study and its launch, and submits the jobs that run it.
+  /// Stores the study and its launch options, and submits the jobs that run it.
   /// - Parameter makeRequest: called once the study is stored; returns `nil` if no jobs are needed.
   func submit<Jobs: BatchJobs>(to jobs: Jobs, makeRequest: () throws -> Jobs.Request?) throws {
     var lock: FileLock? = try StudyStore.lock(directory)
     try jobs.prepareSubmission()
     try storeStudy()
     guard let request = try makeRequest() else { return }
-    // The study is registered first, since a submission may take long, or be interrupted.
+    // The study is registered for `heatsweep list` first, since a submission may take long, or be interrupted.
     StudyRegistry.add(directory)
     let (message, startJobs) = try jobs.submit(request)
-    // The jobs are held until now, since their coordinator needs the lock.
+    // The jobs were submitted on hold, and start only after the lock is released, since their coordinator needs it.
     withExtendedLifetime(lock) {}
     lock = nil
     Logger.console.info("\(message)")

@@ -20,7 +20,8 @@ extension SweepSession {
 }
 
 extension StudyDirectory {
-  /// Errors are only warnings, since the study is complete without these tests, and they can be repeated.
+  /// Tests the models on the external test sets that have no results yet. Errors are logged as warnings, since the
+  /// study is complete without these tests, and they can be repeated.
   /// - Parameter distributedTest: `nil` to test in this process.
   func runPendingExternalTests(datasets: DatasetStore, using distributedTest: @autoclosure () -> DistributedTest? = nil)
   {
@@ -43,13 +44,13 @@ extension Launch {
   fileprivate func distributedTest() -> DistributedTest? {
     guard var hostFile else { return nil }
     do {
-      // It may have been edited during the study.
+      // The host file may have been edited during the study.
       try hostFile.reload()
     } catch {
       Logger.console.warning("\(error); testing on the hosts that the study began with")
     }
-    // A port that the user has chosen is still in use, and a firewall may block all others. Workers reach a loopback
-    // address through ssh.
+    // The study's coordinator still uses the port of `--bind`, and a firewall may block all others. So the test listens
+    // on a loopback address, which workers reach through an SSH tunnel.
     let loopback = endpoint.map { _ in Endpoint(.tcp(host: "127.0.0.1", port: 0)) }
     return DistributedTest(hostFile: hostFile, endpoint: loopback, keys: settings.keys, cache: settings.cache)
   }

@@ -10,7 +10,7 @@ import Terminal
 import Training
 import TrialResults
 
-/// A run of a study: prepares its output directory, and starts it on the backend that the launch selects.
+/// A run of a study: prepares its output directory, and starts it on the backend that the options select.
 package struct SweepSession {
   let studyRun: StudyRun
   let launch: Launch
@@ -19,10 +19,10 @@ package struct SweepSession {
   let device: DeviceSetting
 
   /// Whether results of other images or settings are moved to another directory instead of causing an error. This
-  /// suits the study of a folder, to which users add images.
+  /// suits the study that is generated for a folder, to which users add images.
   private let archivesOldResults: Bool
 
-  /// Whether the user accepts a `TrainingChange`.
+  /// Whether the user accepts that an upgrade of heatsweep trains the remaining trials differently.
   let mixesTrainingVersions: Bool
 
   package init(
@@ -65,8 +65,8 @@ package struct SweepSession {
     if studyRun.isResumed { Logger.console.info("\(launch.resumptionMessage)") }
   }
 
-  /// Throws `HeatsweepError` for a `TrainingChange` that the user has not accepted. Call it before anything is written,
-  /// so that the version that started the study can still finish it.
+  /// Throws `HeatsweepError` if this version trains differently, unless the user accepts that. Call it before anything
+  /// is written, so that the version that started the study can still finish it.
   func checkTrainingVersion(retrying retry: TrialRetry? = nil) throws {
     let retried = try retry?.selectedTrials(of: StudyDirectory(directory)).map(\.number) ?? []
     guard let change = TrainingChange(in: studyRun, retried: Set(retried)) else { return }

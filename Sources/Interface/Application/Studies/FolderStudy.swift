@@ -12,10 +12,10 @@ import Training
 /// The study file of a folder of images, in the current directory.
 ///
 /// The first command for a folder scans it, preprocesses the images if the choice of arms depends on them, and writes
-/// the file. The same command later finds that file by its `StudyFileChecksum`.
+/// the file. The same command later finds that file by the checksum in its header comment.
 struct FolderStudy {
-  /// The minimum R² of the class, predicted from the background, at which the background counts as a shortcut. In
-  /// public medical datasets, anatomy alone explains up to 22 %, and background exchange did not help there.
+  /// The minimum R² of the class, predicted from the background, at which the background is considered a shortcut.
+  /// In public medical datasets, anatomy alone explains up to 22 %, and training on exchanged backgrounds did not help.
   private static let minExplainedVariance = 0.5
 
   let folder: URL
@@ -38,7 +38,7 @@ struct FolderStudy {
   }
 
   /// Returns `nil` for an unedited file that is out of date: it was written before the images could be read, or it
-  /// lacks the pseudo-masks.
+  /// lacks the masks of `heatsweep masks`.
   private func reusableFile(at path: String, _ checksum: StudyFileChecksum) throws -> StudyFile? {
     guard checksum.isEdited || !checksum.isProvisional else { return nil }
     let file = try StudyFile(path: path)
@@ -91,14 +91,14 @@ struct FolderStudy {
     Logger.console.info("study file: \(path), written for \(subject); it explains how to continue")
   }
 
-  /// Preprocesses and caches the images, and checks whether their background or a column predicts the class.
+  /// Preprocesses and caches the images, and checks whether their background or a table column predicts the class.
   private func screening(for draft: StudyDraft, datasets: DatasetStore) throws -> StudyDraft.Screening {
     var settings = draft.dataset
     settings.skipsDamagedFiles = skipsDamagedFiles
     let images = try datasets.dataset(settings, seed: StudyDraft.seed, progress: datasets.report)
     return .done(
       backgroundPredictsClass: draft.needsBackgroundCheck && backgroundPredictsClass(in: images.sets),
-      group: draft.needsColumnCheck ? group(in: images) : nil)
+      group: draft.needsColumnCheck ? confounder(in: images) : nil)
   }
 
   private func backgroundPredictsClass(in sets: ImageSets) -> Bool {
@@ -112,7 +112,8 @@ struct FolderStudy {
     return explained > Self.minExplainedVariance
   }
 
-  private func group(in images: PreparedDataset) -> StudyDraft.Group? {
+  /// Returns the column of the image table that is associated with the class; `nil` if there is none.
+  private func confounder(in images: PreparedDataset) -> StudyDraft.Group? {
     guard let column = images.summary.screening.proposedGroup else { return nil }
     let consequence =
       column.canBeAdjustedFor

@@ -26,7 +26,7 @@ extension StudyDirectory {
       guard let latest else { throw Self.missingStudyError(path, in: "the current directory") }
       self = latest
     } else {
-      // The study is not resolved, since the files that it names may be missing.
+      // Only the name is read from the study file, since its images and weights may be missing.
       let output = Self.defaultURL(study: try StudyFile(path: path).unresolved.name)
       guard Self.containsStudy(output) else { throw Self.missingStudyError(path, in: output.relativePath) }
       try self.init(output)

@@ -66,7 +66,7 @@ struct StudyPlan {
 
   /// A warning if the estimate assumes cached features that exceed the default limit of the cache.
   private var cacheWarning: String? {
-    // All trials of an arm have the same network, unless the arm has categorical choices.
+    // All trials of an arm have the same network, unless its search space has categorical hyperparameters.
     let representatives = rows.flatMap { $0.arm.searchSpace.subspaces.count > 1 ? $0.trials[...] : $0.trials.prefix(1) }
     let sizes = representatives.filter { $0.featurePlan != .recomputed && $0.arm.isPretrained }.map { trial in
       let counts = trial.experiment.images

@@ -14,7 +14,7 @@ import TrialResults
 package struct StudySource {
   package let path: String
 
-  /// Whether `UnusableFiles` are left out.
+  /// Whether damaged and otherwise unusable image files are skipped, instead of causing an error.
   package let skipsDamagedFiles: Bool
 
   package init(path: String, skipsDamagedFiles: Bool) {
@@ -31,7 +31,7 @@ package struct StudySource {
   /// Returns the study file, which is written first if the path is a folder of images.
   /// - Parameters:
   ///   - usesPseudoMasks: whether the study of a folder uses the masks that `heatsweep masks` has predicted.
-  ///   - datasets: the store for the images of a folder, if its arms depend on them.
+  ///   - datasets: the store for the images of a folder, which are loaded to check them for shortcuts.
   package func file(
     draft options: StudyDraft.Options = StudyDraft.Options(), usesPseudoMasks: Bool = true, datasets: DatasetStore
   ) throws -> StudyFile {
@@ -68,7 +68,7 @@ package struct StudySource {
     }
   }
 
-  /// Resolves the study of a file, after downloading the pretrained weights that it names.
+  /// Downloads the pretrained weights that a study file names, loads its datasets, and plans its trials.
   /// - Parameter output: the output directory; `nil` for the default one.
   package func load(_ file: StudyFile, shard: Shard?, output: String?, datasets: DatasetStore) throws -> StudyRun {
     try WeightsDownload.fetchMissing(for: file)
@@ -87,14 +87,14 @@ package struct StudySource {
 
   /// Reads the external test sets, so that their unusable files are found before the training, and not after it.
   private func checkExternalFiles(of study: Study, datasets: DatasetStore) throws {
-    var listings: [String] = []
+    var skippedFileLists: [String] = []
     for dataset in study.external {
       defer { datasets.report(nil) }
       for experiment in study.experiments {
         do {
           let images = try ExternalImages(
             dataset, preprocessing: experiment.source.preprocessing, progress: datasets.report, warn: { _ in })
-          if let listing = images.unusableFiles.listing { listings.append("\(dataset.path): \(listing)") }
+          if let listing = images.unusableFiles.listing { skippedFileLists.append("\(dataset.path): \(listing)") }
         } catch let unusable as UnusableFiles {
           throw unusable
         } catch {
@@ -102,6 +102,6 @@ package struct StudySource {
         }
       }
     }
-    Logger.console.log(level: .warning, lines: listings.uniqued())
+    Logger.console.log(level: .warning, lines: skippedFileLists.uniqued())
   }
 }

@@ -48,7 +48,7 @@ extension Study {
 }
 
 extension Trial {
-  /// Returns the hyperparameters that are always logged, and some further settings.
+  /// Returns the hyperparameters that are always logged, followed by those of `settings` that are not among them.
   func tensorBoardHyperparameters(
     adding settings: [SettingColumn]
   ) -> [(name: String, value: HyperparameterValue)] {
@@ -56,7 +56,7 @@ extension Trial {
     let otherSettings = settings.filter { setting in !common.contains { $0.name == setting.name } }
     return common
       + otherSettings.map { setting in
-        // All values of a hyperparameter have the same type, also if the setting does not apply to a trial.
+        // All values of a hyperparameter have the same type, even if the setting does not apply to a trial.
         switch setting.valueInArm(arm) {
         case .number(let number): (setting.name, .number(number))
         case .text(let text): (setting.name, .text(text))
@@ -82,7 +82,7 @@ extension Trial {
 }
 
 extension Arm {
-  /// A setting of each mitigation, joined by `+`, or `none`.
+  /// Returns one setting of each mitigation, joined by `+`; the text `none` for an arm without mitigations.
   fileprivate func mitigationText(_ setting: (MitigationSettings) -> String) -> String {
     mitigations.isEmpty ? "none" : mitigations.map(setting).joined(separator: "+")
   }

@@ -2,7 +2,7 @@ import Application
 import ArgumentParser
 import Foundation
 
-/// The options of `heatsweep run` that say how a study is launched. They have no defaults here, since those that are
+/// The options of `heatsweep run` that say where and how a study runs. They have no defaults here, since those that are
 /// not set are taken from the stored `LaunchSettings` when a study is resumed.
 struct LaunchOptions: ParsableArguments {
   @OptionGroup var unattended: UnattendedOptions
@@ -31,7 +31,7 @@ struct LaunchOptions: ParsableArguments {
 
   @OptionGroup(title: "Options for Kubernetes") var kubernetes: KubernetesOptions
 
-  /// The values of the options that are set; an empty array for a flag.
+  /// The values of the options that are set; an empty array for an option that takes no value.
   var values: [LaunchSettings.Name: [String]] {
     var values = sweep.values
     values[.onFinish] = unattended.onFinish.map { [$0] }
@@ -92,7 +92,7 @@ struct SlurmOptions: ParsableArguments {
   var workerOptions: [String] = []
 }
 
-/// Returns a path in the form in which launches store it.
+/// Returns the absolute path, so that a study can be resumed from any directory. An empty path stays empty.
 func storedPath(_ path: String) -> String {
   path.isEmpty ? path : URL(filePath: path).absoluteURL.path
 }

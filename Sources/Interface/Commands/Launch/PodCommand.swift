@@ -56,7 +56,7 @@ struct PodCommand: ParsableCommand {
   }
 
   struct Wait: ParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Exit when nothing was copied for two minutes.")
+    static let configuration = CommandConfiguration(abstract: "Exit when no files were transferred for two minutes.")
 
     func run() {
       var lastTransfer = ContinuousClock.now
@@ -68,13 +68,13 @@ struct PodCommand: ParsableCommand {
   }
 
   struct Receive: ParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Store the study, its images and its weights.")
+    static let configuration = CommandConfiguration(abstract: "Store the uploaded study, images and weights.")
 
     func run() throws {
       try FileLock.withLock(transferLock) {
         try StudyCopy(of: PodFiles.study).receive(from: FileStream())
-        // A killed coordinator cannot record anything, so this reason is written in advance. Its exit replaces or
-        // deletes it.
+        // A killed coordinator cannot record anything, so this reason is written in advance. A coordinator that
+        // exits by itself replaces or deletes it.
         try recordFailure(
           "the jobs have ended before the study: they were deleted, or their pods have failed; a new run shows why")
         try FileStream().receive(into: PodFiles.volume, roots: [PodFiles.imageFolder, PodFiles.dataFolder])
@@ -83,7 +83,7 @@ struct PodCommand: ParsableCommand {
   }
 
   struct Send: ParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Send the study with its results.")
+    static let configuration = CommandConfiguration(abstract: "Write the study and its results for a download.")
 
     func run() throws {
       // This does not wait for the lock, which an interrupted transfer may still hold.

@@ -102,9 +102,10 @@ enum ReferencePage: String, CaseIterable {
     page.addList(Quantity.mapQuantities.map(definition))
     page.addParagraph(
       """
-      Each further region that the field [`regions`](reference-data.md) names has a fraction of its own, such as \
-      `on_hair`, over the images that have the region. What `irrelevant` and `irrelevant_boxes` mark is the region \
-      `marker`, with the metric `on_marker`. The synthetic hearts have the regions `fat` and `marker`.
+      Each additional region that the field [`regions`](reference-data.md) names has a metric for the fraction of \
+      the heatmap in it, such as `on_hair`, over the images that have the region. What `irrelevant` and \
+      `irrelevant_boxes` mark is the region `marker`, with the metric `on_marker`. The synthetic hearts have the \
+      regions `fat` and `marker`.
       """)
     page.addHeading("Attribution methods")
     page.addList(

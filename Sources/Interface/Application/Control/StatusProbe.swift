@@ -34,7 +34,7 @@ package final class StatusProbe {
       for probe in probes {
         probe.update()
       }
-      // A probe that seems to hang stops counting toward the limit early, since many studies may be on the same file system.
+      // A probe that seems to hang soon stops counting toward the limit, since many studies may share its file system.
       let activeCount = probes.count { $0.isActive(within: .milliseconds(200)) }
       let waiting = directories.dropFirst(probes.count)
       probes += try waiting.prefix(max(0, maxConcurrentProbes - activeCount)).map(Self.init)

@@ -5,7 +5,7 @@ import StudyRuns
 import Terminal
 
 extension StudyDirectory {
-  /// Logs that this study is used, since a folder of images may have several.
+  /// Logs which study and models a command uses, since a folder of images may have several studies.
   /// - Parameter models: a description of the selected models.
   package func logSelection(of models: String) {
     Logger.console.info("using the study \(study.name) in \(url.relativePath): \(models)")
