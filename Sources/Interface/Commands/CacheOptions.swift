@@ -9,8 +9,7 @@ struct CacheOptions: ParsableArguments {
       """
       Cache directory for preprocessed images and features of frozen layers (default: $HEATSWEEP_CACHE, or \
       ~/.cache/heatsweep).
-      """
-    ))
+      """))
   var cache: String?
 
   @Option(
@@ -22,6 +21,6 @@ struct CacheOptions: ParsableArguments {
   var settings: CacheSettings { CacheSettings(path: cache, limit: limit) }
 
   func validate() throws {
-    try validating(settings.validate)
+    try withUsageErrors(settings.validate)
   }
 }

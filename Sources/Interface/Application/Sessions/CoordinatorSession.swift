@@ -50,7 +50,7 @@ struct CoordinatorSession {
   }
 
   /// Runs the trials, and writes the report.
-  /// - Throws: `ExitRequest` if the study is stopped, and errors before the first trial. Later errors are returned.
+  /// - Throws: `ExitRequest` if the study is stopped, and errors before the first trial. Later ones are in the result.
   func run() throws -> StudyEnding {
     defer { dashboard?.page.close() }
     try begin()
@@ -62,9 +62,9 @@ struct CoordinatorSession {
     }
   }
 
-  /// Stores the launch, opens the dashboard, and logs what the user should know before the training.
+  /// Stores the launch options, opens the dashboard, and logs what the user should know before the training.
   private func begin() throws {
-    // The launch of a Slurm job was stored when it was submitted.
+    // The launch options of a Slurm job were stored when it was submitted.
     if session.settings.backend != .slurm {
       try session.launch.store(in: directory)
       try BatchSystem.submittedJobs(of: directory)?.removeSubmissionFolder()
@@ -104,9 +104,7 @@ struct CoordinatorSession {
   /// Returns the trials when all are finished. Throws an `ExitRequest` if the study was stopped.
   private func train() throws -> [StoredTrial] {
     let trials = try coordinator.run()
-    for line in sshLauncher?.summary ?? [] {
-      Logger.console.info("\(line)")
-    }
+    Logger.console.log(level: .info, lines: sshLauncher?.summary ?? [])
     if let trials { return trials }
     dashboard?.finish(.stopped)
     if session.settings.backend == .slurm, coordinator.keepsExternalWorkers {
