@@ -7,7 +7,7 @@ extension DatasetManifest {
     let outside = entries.filter { $0.split == nil }
     guard outside.count < entries.count else { return }
     entries.removeAll { $0.split == nil }
-    notes.add("Left out images outside the splits", outside.map(\.name))
+    notes.add(.omission, "Left out images outside the splits", files: outside.map(\.name))
   }
 
   /// Randomly assigns images to the splits that the files do not define. Missing test images are taken from the

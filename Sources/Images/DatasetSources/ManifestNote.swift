@@ -14,7 +14,7 @@ package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolatio
     /// Files are treated as masks, and therefore get no prediction.
     case recognizedMasks
 
-    /// Different spellings of a name are merged into one patient.
+    /// Different spellings of a patient ID are merged into one patient.
     case mergedPatients
   }
 
@@ -33,13 +33,13 @@ package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolatio
 
 extension [ManifestNote] {
   /// Appends a note with the number of files and the first name, unless there are no files.
-  package mutating func add(_ text: String, _ names: [String], kind: ManifestNote.Kind = .omission) {
+  package mutating func add(_ kind: ManifestNote.Kind, _ text: String, files names: [String]) {
     guard let first = names.first else { return }
     append(ManifestNote("\(text): \(names.count), such as \(quoted(first)).", kind: kind))
   }
 
   /// Appends a remark such as "2 files without annotations, such as `a.txt`.", unless there are no files.
-  mutating func add(_ names: [String], noun: String, _ text: String) {
+  mutating func addRemark(counting names: [String], noun: String, _ text: String) {
     guard let first = names.first else { return }
     append("\(names.count.counted(noun)) \(text), such as \(quoted(first)).")
   }

@@ -5,7 +5,7 @@ package enum Patient: Hashable {
   /// An inferred patient: duplicates of an image, or DICOM files with the same patient ID (see `RelatedImages`).
   case related(String)
 
-  /// The unknown patient of a file, or of an entry of an array. All slices of a file belong to one patient.
+  /// The unknown patient of a file, or of an image of a NumPy array. All slices of a file belong to one patient.
   case unknown(file: String)
 
   package var isNamed: Bool { name != nil }

@@ -68,7 +68,7 @@ package struct Scans {
     let others = groups.filter { $0[0].header?.isLocalizer != true }
     guard !others.isEmpty else { return groups }
     let scouts = groups.joined().filter { $0.header?.isLocalizer == true }.sorted { $0.index < $1.index }
-    notes.add("Left out scout images (DICOM type `LOCALIZER`)", scouts.map(\.image.path))
+    notes.add(.omission, "Left out scout images (DICOM type `LOCALIZER`)", files: scouts.map(\.image.path))
     return others
   }
 
@@ -92,7 +92,7 @@ package struct Scans {
         images[image].segmentations.append(file.image)
       }
     }
-    notes.add("DICOM segmentations that refer to none of the images", unpairedSegmentations.map(\.path), kind: .remark)
+    notes.add(.remark, "DICOM segmentations that refer to none of the images", files: unpairedSegmentations.map(\.path))
   }
 
   private mutating func recordNonImages(among files: [File]) {

@@ -8,10 +8,11 @@ extension DatasetSettings {
     guard Set(categories.filter { $0.count == 1 }.joined()).count > 1 else { return nil }
     var manifest = unlabeled
     let images = zip(manifest.entries.map(\.name), categories)
-    manifest.notes.add("Ignored images without annotated objects", images.filter { $1.isEmpty }.map(\.0))
     manifest.notes.add(
-      "Ignored images with objects of several categories, since an image has one class",
-      images.filter { $1.count > 1 }.map(\.0))
+      .omission, "Ignored images without annotated objects", files: images.filter { $1.isEmpty }.map(\.0))
+    manifest.notes.add(
+      .omission, "Ignored images with objects of several categories, since an image has one class",
+      files: images.filter { $1.count > 1 }.map(\.0))
     manifest.entries = []
     for (var entry, categories) in zip(unlabeled.entries, categories) {
       guard categories.count == 1, let category = categories.first else { continue }

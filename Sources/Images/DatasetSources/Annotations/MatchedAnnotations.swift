@@ -55,7 +55,7 @@ struct MatchedAnnotations {
       manifest.notes.append("Objects are annotated in \(count) of \(total): \(objectCounts).")
     }
     let unmatched = pairs.filter { $0.image == nil }.map(\.annotated.paths[0])
-    manifest.notes.add(unmatched, noun: "annotated image", "not in the dataset")
-    manifest.notes.add(files.otherFiles, noun: "file", "in \(location) without annotations")
+    manifest.notes.addRemark(counting: unmatched, noun: "annotated image", "not in the dataset")
+    manifest.notes.addRemark(counting: files.otherFiles, noun: "file", "in \(location) without annotations")
   }
 }

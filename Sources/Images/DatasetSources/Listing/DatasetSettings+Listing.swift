@@ -53,7 +53,7 @@ extension DatasetSettings {
   private func reportMissingPatients(in manifest: inout DatasetManifest) throws {
     let unnamed = manifest.entries.filter { !$0.patient.isNamed }
     if unnamed.count < manifest.entries.count {
-      manifest.notes.add("Images without a patient count as separate patients", unnamed.map(\.name), kind: .remark)
+      manifest.notes.add(.remark, "Images without a patient count as separate patients", files: unnamed.map(\.name))
     } else if let first = unnamed.first, let pattern = patients.patterns.first {
       throw DatasetError(
         source.path,

@@ -13,11 +13,11 @@ extension ImageLister {
       let files = records.map(\.scan) + Scan.files(among: unmatched, in: finder.folder.url)
       masks = MaskFinder.masks(among: files, classes: classes)
       recognizedMasks = masks
-      diagnostics.notes.add(Self.unpairedMasksText, masks.unpairedPaths.sorted(), kind: .recognizedMasks)
+      diagnostics.notes.add(.recognizedMasks, Self.unpairedMasksText, files: masks.unpairedPaths.sorted())
     } else if records.contains(where: { PathWords($0.scan.name).mentionsMask }) {
       masks = MaskFinder.masks(among: records.map(\.scan), classes: classes)
       let text = "Ignored files that seem to be masks, which `masks` does not match"
-      diagnostics.notes.add(text, masks.paths.sorted(), kind: .remark)
+      diagnostics.notes.add(.remark, text, files: masks.paths.sorted())
     }
     records.removeAll { masks.paths.contains($0.scan.name) }
     return masks.paths
@@ -44,7 +44,7 @@ extension ImageLister {
     try requirePair(masks: masks, sharedFields: shared)
     if let text = FoundMasks.mergeNote(for: records.map(\.masks)) { diagnostics.notes.append(ManifestNote(text)) }
     let names = conflicting.sorted().map { records[$0].scan.name }
-    diagnostics.notes.add("Left out images whose masks differ in the class or another field", names)
+    diagnostics.notes.add(.omission, "Left out images whose masks differ in the class or another field", files: names)
     records = records.indices.filter { !conflicting.contains($0) }.map { records[$0] }
     noteUnpaired(masks.filter { imagesByKey[key($0)] == nil })
   }
@@ -87,7 +87,7 @@ extension ImageLister {
       throw DatasetError(table.csv.file, "`mask_columns` specifies no column for a field of `images`")
     }
     let unlisted = masks.filter { table.rows(for: $0.values).isEmpty }
-    diagnostics.notes.add("Ignored masks that have no row in their table", unlisted.map(\.scan.name), kind: .remark)
+    diagnostics.notes.add(.remark, "Ignored masks that have no row in their table", files: unlisted.map(\.scan.name))
     return (joined, (fields + table.columns.keys.sorted()).uniqued())
   }
 }

@@ -32,7 +32,7 @@ extension ImageLister {
       try pair(masks: masks)
     }
     let reason = layout.isFolder ? "outside the folders of classes" : "that match no pattern"
-    diagnostics.notes.add("Ignored images \(reason)", unmatched)
+    diagnostics.notes.add(.omission, "Ignored images \(reason)", files: unmatched)
     // Changing the patterns would not help with DICOM files that have no pixels, so the user is told about those.
     let sample = Scans(unmatched.evenSample(of: Self.unmatchedSampleSize), in: finder.folder.url)
     if let file = sample.nonImageFiles.first { diagnostics.notes.append("\(quoted(file.path)): \(file.problem).") }
@@ -96,8 +96,8 @@ extension ImageLister {
         nonImages.append(path)
       }
     }
-    diagnostics.notes.add("Ignored files that are not images", nonImages, kind: .remark)
-    if layout.hasClassFolders { diagnostics.notes.add("Ignored empty folders", trees[0].emptyFolders, kind: .remark) }
+    diagnostics.notes.add(.remark, "Ignored files that are not images", files: nonImages)
+    if layout.hasClassFolders { diagnostics.notes.add(.remark, "Ignored empty folders", files: trees[0].emptyFolders) }
     try requireMatches(found, examplePath: found.unmatched.first ?? paths.first)
     return found
   }

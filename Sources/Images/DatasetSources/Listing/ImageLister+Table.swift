@@ -14,17 +14,18 @@ extension ImageLister {
     let matchedLines = matches.unusableLines.union(matches.rowsByRecord.joined().map(\.line))
     guard !matchedLines.isEmpty else { throw noMatchError(for: table) }
     let pairs = zip(records, matches.rowsByRecord)
-    records = try pairs.flatMap { record, rows in try records(of: record, rows: rows, in: table) }
-    noteSharedRows()
     let unlisted = pairs.filter { record, rows in rows.isEmpty && needsRow(record, in: table) }
-    diagnostics.notes.add("Left out images that have no row in the table", unlisted.map(\.0.scan.name))
+    records = try pairs.flatMap { record, rows in try joining(rows, of: table, to: record) }
+    noteSharedRows()
+    diagnostics.notes.add(
+      .omission, "Left out images that have no row in the table", files: unlisted.map(\.0.scan.name))
     try recordMissingImages(of: table.csv.rows.filter { !matchedLines.contains($0.line) }, in: table)
     if table.csv.encoding == .windows1252 {
       diagnostics.notes.append("The table is not in UTF-8. It was read as \(table.csv.encoding.rawValue).")
     }
   }
 
-  /// Whether an image without a row is left out. It is kept if the table lists files and adds no field to its path's.
+  /// Whether an image needs a row: if rows are joined by IDs, or have a field that the image's path does not give.
   private func needsRow(_ record: Record, in table: MetadataTable) -> Bool {
     table.join != .imageColumn || table.columns.keys.contains { $0 != "image" && record.values[$0] == nil }
   }
@@ -64,7 +65,7 @@ extension ImageLister {
   }
 
   /// Returns the record with the fields of its rows. A volume can have a row, and so a record, per slice.
-  private func records(of record: Record, rows: [CSVTable.Row], in table: MetadataTable) throws -> [Record] {
+  private func joining(_ rows: [CSVTable.Row], of table: MetadataTable, to record: Record) throws -> [Record] {
     guard !rows.isEmpty else { return needsRow(record, in: table) ? [] : [record] }
     let bySlice = Dictionary(grouping: rows) { table.values(of: $0)["slice"] ?? "" }
     // Rows with and without a slice must not be mixed, or a slice could be read twice.

@@ -33,7 +33,7 @@ package struct MaskClassReader {
       ("images whose masks have several values, since an image has one class", entries.filter(\.label.isEmpty)),
     ]
     for (reason, omitted) in omissions where !omitted.isEmpty {
-      labeled.notes.add("Left out \(reason)", omitted.map(\.name))
+      labeled.notes.add(.omission, "Left out \(reason)", files: omitted.map(\.name))
     }
     return labeled
   }

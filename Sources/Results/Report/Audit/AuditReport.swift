@@ -145,7 +145,7 @@ package struct AuditReport {
     let table = Table(
       caption: """
         Accuracy on \(testSet.inQuotes), and on \(gap.objectCount.counted("object")) of it that are pasted into \
-        the backgrounds of other images. On real images from other places, it may be far lower or higher.
+        the backgrounds of other images. On real images from other sources, it may be far lower or higher.
         """,
       columns: [.text("model")] + (SwapTable.titles + ["background gap (95\u{A0}% CI)"]).map { .number($0) },
       rows: [([model] + accuracies.map(NumberText.percent) + [gap.lossText]).map { RichText($0) }])

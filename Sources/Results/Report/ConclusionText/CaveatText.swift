@@ -77,7 +77,7 @@ extension ConclusionText {
         "The results have no value for each image, or do not say which images belong together.")
     case .swapIsNoEstimate:
       return CaveatText(
-        "Accuracy on real images from other places may be far lower or higher than in the swap test.",
+        "Accuracy on real images from other sources may be far lower or higher than in the swap test.",
         """
         Objects carry a part of a shortcut with them, such as their light or their pose, and their masks can cut off \
         parts that define the class.

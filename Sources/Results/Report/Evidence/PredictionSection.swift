@@ -22,7 +22,7 @@ extension ExperimentAnalysis {
     let trained = arms.filter { !$0.included.isEmpty }
     guard let first = trained.first else { return [] }
     let folded = ([predictionsByClass(of: trained)] + trained.map(confusionTable)).compactMap(\.self).map(Block.table)
-    let summary = "Experiment \(name), \(first.testSetTitle): confusion matrices and single classes"
+    let summary = "Experiment \(name), \(first.testSetTitle): confusion matrices and metrics per class"
     return [.table(confidentErrors(of: first)), .details(summary: summary, folded)]
   }
 

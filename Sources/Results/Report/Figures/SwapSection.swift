@@ -45,7 +45,7 @@ extension Figure {
     self.init(
       name: "swap", title: "Swapped backgrounds",
       caption: """
-        objects of the swap test, with the predictions of \(model). They are the first on which the background \
+        objects of the swap test, with the predictions of \(model). They are the first objects on which the background \
         misleads it, if there are any.
         """,
       panels: panels, data: DataTable(columns: ["image", "class", "background", "predicted"], rows: rows))

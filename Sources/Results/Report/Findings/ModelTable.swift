@@ -79,7 +79,7 @@ struct ModelTable {
         """
     }
     if members.count > 1, rows.contains(where: { $0.testSet == nil }) {
-      text += " The study’s own images were classified by the single models, which had not seen them."
+      text += " The internal test images were classified by individual models that had not seen them."
     }
     return text + " With 95\u{A0}% confidence intervals."
   }

@@ -25,7 +25,7 @@ struct SwapTable {
       caption: """
         Swap test: accuracy on the internal test set, and on \(objects) that are pasted into the backgrounds of other \
         images. The background gap is the paired difference between the two kinds of backgrounds. None of these \
-        numbers estimates the accuracy on real images from other places.
+        numbers estimates the accuracy on real images from other sources.
         """,
       columns: [.text("arm")] + Self.titles.map { .number($0) } + [
         .number("background gap (95\u{A0}% CI)", isHiddenOnPhones: true), .text("finding", isHiddenOnPhones: true),

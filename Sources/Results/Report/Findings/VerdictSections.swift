@@ -132,7 +132,8 @@ extension Evidence {
     if choice?.mitigation != nil, !verdict.isExternal {
       blocks.append(
         .note(
-          "The arm is chosen by its accuracy where the shortcut misleads, since it also helps on the original images."))
+          "Arms are ranked by accuracy where the shortcut misleads, since the shortcut inflates it on original images.")
+      )
     }
     if let shortfall = choice?.shortfall, !verdict.isExternal {
       blocks.append(.note("The choice follows from the exploratory finding that \(shortfall.arm.inQuotes) fails."))

@@ -23,7 +23,7 @@ extension StudyReport {
   private var models: String {
     let experiments = study.experiments.map { "experiment \($0.name) (\($0.descriptions.joined(separator: "; ")))" }
     return
-      "Models were trained in \(experiments.joined(separator: ", ")). Trials with the same number had the same random "
+      "Models were trained in \(experiments.joined(separator: ", ")). Trials of the same replicate had the same random "
       + "initial weights and order of images in all arms. If they also had the same learning rates and sampled "
       + "settings, arms were compared as matched pairs."
   }

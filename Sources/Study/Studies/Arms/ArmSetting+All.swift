@@ -190,7 +190,7 @@ extension ArmSetting {
       "batch_size", \.batchSize, in: StudyLimits.batchSize,
       "Images per optimizer step. The default depends on the weights and on the number of images."),
     ArmSetting(
-      "refit", \.refit, title: "learns from validation images",
+      "refit", \.refit, title: "refitted with validation images",
       """
       Whether the head is trained again before the test, on the training and validation images together. This needs a \
       linear probe (`optimizer: lbfgs`), and a cross-validation. It is the default if all arms meet \

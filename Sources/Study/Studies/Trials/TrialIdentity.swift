@@ -9,8 +9,8 @@ extension Trial {
   /// The SHA-256 digest of everything that determines the trained model, in hexadecimal digits.
   ///
   /// If a study file is edited, a trial keeps the result of a stored trial with the same identity. Names, paths, the
-  /// number of trials and the evaluation are therefore not part of it. Neither is the device, on which only the
-  /// rounding depends.
+  /// number of trials and the evaluation are therefore not part of it. Neither is the device, which only affects the
+  /// rounding, unless the user asks for identical rounding with `instruction_set`.
   package var identity: String {
     sha256((trainingInputs.map { "\($0.field) \($0.json)\n" }.joined() + (alternativesDigest ?? "")).utf8)
   }
@@ -27,7 +27,8 @@ extension Trial {
 
   /// Everything that determines the trained model. All trials have the same inputs, in the same order.
   ///
-  /// Identities are saved with results and checkpoints, so a new setting must leave those of earlier trials unchanged.
+  /// Identities are saved with results, so these inputs and their order are frozen, which `CompatibilityTests` checks.
+  /// A setting that is added after 1.0 must be left out of `identity` while it has its default value.
   private var trainingInputs: [TrainingInput] {
     let images = experiment.images
     let counts = [("training", images.training), ("validation", images.validation), ("test", images.test)]
@@ -54,11 +55,11 @@ extension Trial {
     return TrainingInput("sampler", space) { space.dimensions.map { ($0.name, "\($0)") } }
   }
 
-  /// The digest of the groups; `nil` unless the model depends on them.
+  /// The digest of the images' subgroup labels; `nil` unless the model depends on them.
   private var groupDigest: String? {
     // A Bayesian sampler may still choose a mitigation with group logit adjustment.
     let mayAdjust = arm.adjustsForGroups || alternativesDigest != nil
-    // Bias-conflicting samples are excluded from ordinary training, so that these groups affect every arm.
+    // Counterexamples are excluded from ordinary training, so that these groups affect every arm.
     let hasCounterexamples = experiment.source.format.groups == CounterexampleGroup.names
     return mayAdjust || hasCounterexamples ? experiment.source.customDataset?.group?.digest : nil
   }

@@ -1,7 +1,8 @@
 import Dashboard
 import Processes
 
-/// The web server of the dashboard or the mask editor. It reuses the previous token and, if possible, the port.
+/// The web server of the dashboard or the mask editor. It reuses the access token and, if free, the port of its last
+/// run.
 package final class PageServer {
   private static let defaultPort = 8080
 
