@@ -38,7 +38,7 @@ import Testing
 
   @Test func `example images are sorted by class and have their masks`() {
     let dataset = ImageDataset(synthetic: .size, count: 24, seed: 3)
-    let samples = ExampleImage.samples(of: dataset, experiment: "size", perClass: 2)
+    let samples = ExampleMap.samples(of: dataset, experiment: "size", perClass: 2)
     #expect(samples.map(\.className) == ["NOR", "NOR", "DCM", "DCM", "HCM", "HCM", "ARV", "ARV"])
     for sample in samples {
       #expect(sample.pixels.count == ImageFormat.cardiac.pixelsPerImage)

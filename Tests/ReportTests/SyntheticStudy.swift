@@ -12,7 +12,7 @@ import TrialResults
 struct SyntheticStudy {
   var study: Study
   var records: [TrialRecord] = []
-  var images: [ExampleImage] = []
+  var images: [ExampleMap] = []
   var examples: [ExampleMap] = []
   private var random: Noise
 
@@ -240,7 +240,7 @@ struct SyntheticStudy {
 
   private mutating func addImages(_ experiment: Experiment) {
     let dataset = ImageDataset(synthetic: experiment.source.syntheticDataset ?? .size, count: 40, seed: 1)
-    let samples = ExampleImage.samples(of: dataset, experiment: experiment.name, perClass: 4)
+    let samples = ExampleMap.samples(of: dataset, experiment: experiment.name, perClass: 4)
     images += samples
     for diagnosis in Diagnosis.allCases {
       guard let image = samples.first(where: { $0.className == diagnosis.name }) else { continue }
@@ -294,4 +294,17 @@ extension MitigationKind {
   static let mask = Self(MaskLoss.self)
   static let dice = Self(DiceLoss.self)
   static let rightReasons = Self(RightReasonsLoss.self)
+}
+
+extension ExampleMap {
+  /// Returns the first images of each class, without heatmaps.
+  static func samples(of dataset: ImageDataset, experiment: String, perClass: Int) -> [ExampleMap] {
+    dataset.format.classes.indices.flatMap { classIndex in
+      (0..<dataset.count).filter { dataset.classIndices[$0] == classIndex }.prefix(perClass).map { index in
+        ExampleMap(
+          experiment: experiment, arm: "", trialID: "", className: dataset.className(of: index), format: dataset.format,
+          pixels: dataset.bytes(of: index), mask: dataset.mask(of: index), map: [])
+      }
+    }
+  }
 }

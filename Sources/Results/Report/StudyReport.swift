@@ -34,8 +34,8 @@ package struct StudyReport: Sendable {
 
   package let findings: ExecutiveSummary
 
-  /// Example images of each class and experiment.
-  let images: [ExampleImage]
+  /// Example images of each class and experiment, which are shown without their heatmaps.
+  let images: [ExampleMap]
 
   /// Heatmaps of a model of each arm.
   let examples: [ExampleMap]
@@ -80,7 +80,7 @@ package struct StudyReport: Sendable {
   ///   - caveats: those about results that could not be read.
   package init(
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
-    images: [ExampleImage], examples: [ExampleMap], regions: [SavedExample] = [], swaps: [SavedExample] = [],
+    images: [ExampleMap], examples: [ExampleMap], regions: [SavedExample] = [], swaps: [SavedExample] = [],
     datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], caveats: [Caveat] = [],
     versions: SoftwareVersions, expectsMoreResults: Bool = false
   ) {

@@ -1,16 +1,3 @@
-/// An image of a study with its mask, shown as an example of its class.
-package struct ExampleImage: Sendable, Equatable {
-  package var experiment: String
-  package var className: String
-  package var format: ImageFormat
-
-  /// The image in 8 bits, height x width x channels.
-  package var pixels: [UInt8]
-
-  /// The mask values, height x width.
-  package var mask: [UInt8]
-}
-
 /// A model's heatmap for one image.
 package struct ExampleMap: Sendable, Equatable {
   /// The rank among all test images by the fraction of the heatmap in the region `inside`.
@@ -60,24 +47,6 @@ package struct ExampleMap: Sendable, Equatable {
     self.mask = mask
     self.map = map
     self.rank = rank
-  }
-}
-
-extension ExampleImage {
-  package init(_ example: ExampleMap) {
-    self.init(
-      experiment: example.experiment, className: example.className, format: example.format, pixels: example.pixels,
-      mask: example.mask)
-  }
-
-  package static func samples(of dataset: ImageDataset, experiment: String, perClass: Int) -> [ExampleImage] {
-    dataset.format.classes.indices.flatMap { classIndex in
-      (0..<dataset.count).filter { dataset.classIndices[$0] == classIndex }.prefix(perClass).map { index in
-        ExampleImage(
-          experiment: experiment, className: dataset.className(of: index), format: dataset.format,
-          pixels: dataset.bytes(of: index), mask: dataset.mask(of: index))
-      }
-    }
   }
 }
 

@@ -8,7 +8,7 @@ import TrialResults
 /// that heatsweep implements (see `README.md`).
 struct HeatmapFigures {
   let experiment: ExperimentAnalysis
-  private let images: [ExampleImage]
+  private let images: [ExampleMap]
 
   /// The examples: one image per class, the same in all arms.
   private let examples: [ExampleMap]
@@ -22,7 +22,7 @@ struct HeatmapFigures {
   /// The regions that the network's attention has found in the images of `examples`; empty if the images have masks.
   private let regions: [TrialExamples.Example]
 
-  init(_ experiment: ExperimentAnalysis, images: [ExampleImage], examples: [ExampleMap], regions: [SavedExample]) {
+  init(_ experiment: ExperimentAnalysis, images: [ExampleMap], examples: [ExampleMap], regions: [SavedExample]) {
     let own = regions.filter { $0.experiment == experiment.name && $0.testSet == nil && !experiment.source.hasMasks }
     self.regions = own.filter { $0.trialID == own[0].trialID }.map(\.example)
     self.experiment = experiment

@@ -6,7 +6,7 @@ import TrialResults
 /// The example heatmaps that a report shows, from the files that workers have saved. They come from each arm's
 /// `medianModel`. If an experiment has only one arm, they include that model's errors.
 package struct ModelExamples: Sendable {
-  package private(set) var images: [ExampleImage] = []
+  package private(set) var images: [ExampleMap] = []
   package private(set) var maps: [ExampleMap] = []
 
   /// The regions that a model of each arm predicts, for the arms that do.
@@ -36,7 +36,7 @@ package struct ModelExamples: Sendable {
           """)
       }
       let shown = chosen.map { read($0, in: models).filter { $0.error == nil } }
-      images += (shown.first ?? []).filter { $0.rank == nil }.map(ExampleImage.init)
+      images += (shown.first ?? []).filter { $0.rank == nil }
       maps += shown.joined()
       for record in chosen {
         // `read` has reported a file that cannot be read.
