@@ -93,7 +93,7 @@ package struct SolarCellImages: DatasetGenerator {
     func generate(_ split: DatasetSplit, _ range: Range<Int>) throws -> ImageDataset {
       let files = cells.files[range]
       let unmarked = try files.flatMap { try Self.pixels(of: $0.url) }
-      let classIndices = files.map(\.isDefective).map { $0 ? 1 : 0 }
+      let classIndices = files.map { $0.isDefective ? 1 : 0 }
       return addingTimestamps(.uint8(unmarked), classIndices: classIndices, split: split, seed: seed)
     }
 

@@ -4,12 +4,12 @@ import Images
 
 /// The format in which the pixels of all images are stored.
 package struct StoredFormat {
-  package var size = PixelSize(rows: 0, columns: 0)
-  package var channels = 1
-  package var bits = 8
+  package var size: PixelSize
+  package var channels: Int
+  package var bits: Int
 
   /// The location of the image that determined the format, for errors.
-  package var location = ""
+  package var location: String
 
   package init(
     size: PixelSize = PixelSize(rows: 0, columns: 0), channels: Int = 1, bits: Int = 8, location: String = ""

@@ -90,16 +90,15 @@ package struct MaskFiles {
 
   private func writeMask(of index: Int, in split: DatasetSplit, region: [Bool]) throws -> Entry {
     let images = sets[split]
-    let preparedSize = PixelSize(rows: images.format.height, columns: images.format.width)
+    var size = PixelSize(rows: images.format.height, columns: images.format.width)
     var mask = keptValues.isEmpty ? [UInt8](repeating: 0, count: region.count) : images.mask(of: index)
     for pixel in region.indices where region[pixel] {
       mask[pixel] = Self.markedValue
     }
-    var size = preparedSize
     var fileName = "\(split.rawValue)-\(index).png"
     if let name = images.names.dropFirst(index).first, let file = imageFiles?[name] {
       fileName = "\((name as NSString).deletingPathExtension).png"
-      (mask, size) = try fitting(mask, preparedSize, to: file)
+      (mask, size) = try fitting(mask, size, to: file)
     } else {
       let colorType: PNGWriter.ColorType = images.format.channels == 1 ? .gray : .rgb
       try writePNG(images.bytes(of: index), size, colorType, to: "images/\(fileName)")

@@ -17,7 +17,6 @@ struct CAMVariance: Mitigation {
   private static let maxCellCount = 16_000
 
   let pooling: RegionPooling
-  let weight: Double
 
   var input: MitigationInput { .nothing }
 
@@ -33,6 +32,7 @@ struct CAMVariance: Mitigation {
 
   func willBeginTraining(_ model: inout some UntrainedModel) throws {
     try pooling.willBeginTraining(&model)
+    let weight = pooling.settings.weight
     guard weight > 0 else { return }
     let localizer = try pooling.localizer(of: model)
     guard let covariance = try backgroundCovariance(in: model.trainingImages, by: localizer, seed: model.imageSeed)
@@ -80,5 +80,5 @@ extension MitigationKind {
       loss is the variance of its class activation map (CAM) over the feature-map positions outside the masks of the \
       training images, averaged over the classes; it is quadratic in the weights, so that L-BFGS fits the head
       """
-  ) { CAMVariance(pooling: RegionPooling(settings: $0), weight: $0.weight) }
+  ) { CAMVariance(pooling: RegionPooling(settings: $0)) }
 }

@@ -25,10 +25,8 @@ package struct CropWindow: Equatable {
     if row == 0, column == 0, size == from { return values }
     var result = [Value](repeating: 0, count: size.rows * size.columns * channels)
     // The columns of the image that are in the window.
-    let firstColumn = max(column, 0)
-    let endColumn = min(column + size.columns, from.columns)
-    guard firstColumn < endColumn else { return result }
-    let columns = firstColumn..<endColumn
+    let columns = (column..<column + size.columns).clamped(to: 0..<from.columns)
+    guard !columns.isEmpty else { return result }
     for y in 0..<size.rows where (0..<from.rows).contains(row + y) {
       let source = ((row + y) * from.columns + columns.lowerBound) * channels
       let target = (y * size.columns + columns.lowerBound - column) * channels

@@ -33,9 +33,7 @@ package struct FileRemark: Sendable, Equatable {
     remark.file = file
     return remark
   }
-}
 
-extension FileRemark {
   /// Fails if there are no contradictions.
   package init?(contradictions: [String], ofMask: Bool) {
     guard !contradictions.isEmpty else { return nil }

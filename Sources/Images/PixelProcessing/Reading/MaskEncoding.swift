@@ -34,9 +34,7 @@ package enum MaskEncoding {
       return masks.map { mask in mask.map { UInt8((Int($0) * 255 + maximum / 2) / maximum) } }
     }
   }
-}
 
-extension MaskEncoding {
   /// Replaces each value of a mask by its entry in a table of 256. A mask with more than `maxValues` different values
   /// is taken for a blurred binary mask, and is thresholded first.
   package static func translated(_ mask: [UInt8], by table: [UInt8], maxValues: Int) -> [UInt8] {
