@@ -157,7 +157,7 @@ import TrialResults
       String(repeating: "A long name ", count: 3), values: ["Never marked", "Marked by a pen"], value: PatientStudy.mark
     )
     let lines = study.report().summary()
-    #expect(lines[0].contains("follows") && lines.dropFirst().prefix { $0.hasPrefix("  ") }.count <= 1, "\(lines)")
+    #expect(lines[0].contains("relies on") && lines.dropFirst().prefix { $0.hasPrefix("  ") }.count <= 1, "\(lines)")
   }
 
   @Test func `sensitivity is that of the positive class, wherever it stands`() throws {
