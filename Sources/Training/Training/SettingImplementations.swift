@@ -6,8 +6,8 @@ import Studies
 extension ClassificationLossKind {
   /// - Parameters:
   ///   - classWeights: one per class; `nil` to weight all images equally.
-  ///   - offsets: the `Mitigation.logitOffsets` of one batch; empty for none. `Arm.combinationError` refuses them for
-  ///     the mean squared error.
+  ///   - offsets: the `Mitigation.logitOffsets` of one batch; empty for none. `Arm.conflictingSettingsError` refuses
+  ///     them for the mean squared error.
   func loss(classWeights: [Double]? = nil, labelSmoothing: Double = 0, offsets: [Float] = []) -> any ClassificationLoss
   {
     let weights = classWeights?.map { Float($0) }

@@ -49,7 +49,7 @@ package struct Preprocessing: Codable, Sendable {
   }
 
   /// Creates the preprocessing for a network of another program, about whose training images nothing is known.
-  package init(ofForeignNetwork format: ImageFormat) {
+  package init(ofThirdPartyNetwork format: ImageFormat) {
     self.init(nil, format: format)
     knowsTrainingImages = false
   }
