@@ -47,7 +47,7 @@ struct StoredLaunch: Codable {
     if !settings.options.allSatisfy(\.isSafe) { try launch.writeRecord(for: directory) }
     try DurableFile.write(JSONEncoder.pretty.encode(launch), to: file(in: directory).path)
     guard let previous else { return }
-    // The old record is revoked, so that nobody can restore options that the user has removed. If the directory is a
+    // The old record is revoked, so that options that the user has removed cannot be restored. If the directory is a
     // copy, that record belongs to the original, and stays.
     let oldRecord = try previous.recordFile()
     if previous.record(for: directory) != nil, try oldRecord != launch.recordFile() { unlink(oldRecord.path) }
