@@ -29,7 +29,7 @@ import Testing
     expected.classes = ["NOR", "DCM"]
     expected.maskValues.relevant = [2]
     expected.maskValues.valuesByRegionName = ["fat": [3]]
-    expected.maskValues.marker = [1]
+    expected.maskValues.irrelevant = [1]
     expected.spacing = 1.5
     expected.crop = Crop(size: PixelSize(rows: 128, columns: 120), center: .mask)
     expected.size = PixelSize(rows: 64, columns: 60)

@@ -216,7 +216,7 @@ extension EndToEndTests {
       settings.intensities = .percentiles(low: 0.5, high: 99.5)
       settings.irrelevantBoxes = [PixelBox(left: 1, top: 2, right: 10, bottom: 12)]
       settings.maskValues.relevant = [255]
-      settings.maskValues.ignoredValue = 254
+      settings.maskValues.irrelevantBoxValue = 254
       var format = trained.format
       format.ctWindow = .linear(black: -160.5, white: 240.5)
       format.patients.patterns = [#"{patient,patient\d+}{view}.*"#]

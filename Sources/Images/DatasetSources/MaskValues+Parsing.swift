@@ -6,6 +6,7 @@ extension MaskValues {
     self = defaults
     areSoft = try fields["soft_masks"]?.bool()
     if areSoft == true {
+      // The masks of the ACDC dataset always denote regions.
       let regionFields = ["relevant", "irrelevant", "regions", "annotations", "acdc"]
       try fields.reject(regionFields, "the values of `soft_masks` are weights, and do not denote regions")
     }
@@ -14,17 +15,17 @@ extension MaskValues {
       try fields.reject(
         ["relevant", "regions"], "`irrelevant` already defines the irrelevant region, and everything else is relevant")
       relevant = nil
-      marker = try parser.values(field)
+      irrelevant = try parser.parseList(field)
       marksIrrelevantRegion = true
     }
-    if let field = fields["relevant"] { relevant = try parser.values(field) }
+    if let field = fields["relevant"] { relevant = try parser.parseList(field) }
     if let field = fields["regions"] { try readRegions(field, with: &parser) }
     labels = parser.labels
-    guard let field = fields["regions"] ?? fields["relevant"],
-      let duplicate = assignedValues.first(where: { value in assignedValues.count { $0 == value } > 1 })
-    else { return }
-    let subject = name(of: duplicate).map(quoted) ?? "mask value \(duplicate)"
-    throw field.error("\(subject) is in two regions")
+    let duplicate = assignedValues.first { value in assignedValues.count { $0 == value } > 1 }
+    if let duplicate, let field = fields["regions"] ?? fields["relevant"] {
+      let subject = name(of: duplicate).map(quoted) ?? "mask value \(duplicate)"
+      throw field.error("\(subject) is in two regions")
+    }
   }
 
   private mutating func readRegions(_ field: DocumentField, with parser: inout MaskValueParser) throws {
@@ -33,11 +34,11 @@ extension MaskValues {
         $0.wholeMatch(of: /[a-z][a-z0-9]{0,29}/) != nil
       }
       if name == Region.marker.name {
-        marker = try parser.values(list)
+        irrelevant = try parser.parseList(list)
       } else if [Region.inside.name, "relevant", "irrelevant"].contains(name) {
         throw list.error("this name is reserved; use the field `relevant` or `irrelevant`, or the region `marker`")
       } else {
-        valuesByRegionName[name] = try parser.values(list)
+        valuesByRegionName[name] = try parser.parseList(list)
       }
     }
   }
@@ -45,7 +46,7 @@ extension MaskValues {
 
 /// Parses the lists of mask values in a study file. They can contain names, each of which gets an unused value.
 private struct MaskValueParser {
-  /// Whether masks are drawn from annotations. Every item of a list is then a category name, even a number such as `1`.
+  /// Whether masks are rasterized from annotations. Every item is then a category name, even a number such as `1`.
   private let hasAnnotations: Bool
 
   /// Whether the masks are files in a folder, whose colors can have names.
@@ -63,12 +64,12 @@ private struct MaskValueParser {
     hasMaskFolder = fields["masks"]?.isMaskFolder == true
   }
 
-  mutating func values(_ field: DocumentField) throws -> [UInt8] {
+  mutating func parseList(_ field: DocumentField) throws -> [UInt8] {
     var values: [UInt8] = []
     let expected = hasAnnotations ? "categories of the annotations" : "mask values from 1 to 255"
     let items = field.node.text?.isEmpty == false ? [field] : try field.items(expected: expected)
     for item in items {
-      let value = try value(item)
+      let value = try parseItem(item)
       guard !values.contains(value) else {
         throw item.error(labels.contains { $0.value == value } ? "duplicate name" : "duplicate mask value \(value)")
       }
@@ -77,9 +78,9 @@ private struct MaskValueParser {
     return values
   }
 
-  private mutating func value(_ item: DocumentField) throws -> UInt8 {
+  private mutating func parseItem(_ item: DocumentField) throws -> UInt8 {
     if hasAnnotations {
-      return try value(of: item.text(expected: "a category of the annotations") { !$0.isEmpty }, item)
+      return try allocateValue(for: item.text(expected: "a category of the annotations") { !$0.isEmpty }, in: item)
     }
     guard let text = item.node.text, Int(text) == nil else { return UInt8(try item.integer(in: 1...255)) }
     let isColor = text.wholeMatch(of: /#[0-9a-fA-F]{6}/) != nil
@@ -87,10 +88,10 @@ private struct MaskValueParser {
       throw item.error(
         expected: "a mask value from 1 to 255, a color such as \"#ff0000\" or, with `annotations`, a category")
     }
-    return try value(of: isColor ? text.lowercased() : text, item)
+    return try allocateValue(for: isColor ? text.lowercased() : text, in: item)
   }
 
-  private mutating func value(of name: String, _ item: DocumentField) throws -> UInt8 {
+  private mutating func allocateValue(for name: String, in item: DocumentField) throws -> UInt8 {
     if let label = labels.first(where: { $0.name == name }) { return label.value }
     guard let value = unusedValues.popFirst() else { throw item.error("more than 255 mask values") }
     labels.append(MaskLabel(name: name, value: value))

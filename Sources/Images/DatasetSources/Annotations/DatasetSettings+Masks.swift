@@ -2,7 +2,7 @@ import Documents
 import Images
 
 extension DatasetSettings {
-  /// Gives the images their masks from `maskFolder` or `annotations`, and adds the values in use to `maskValues`.
+  /// Gives the images their masks from `maskFolder` or `annotations`, and adds their pixel values to `maskValues`.
   package mutating func assignMasks(in manifest: inout DatasetManifest) throws {
     if maskSearch == .disabled { manifest.entries.set(\.mask, to: nil) }
     if maskSearch == .automatic, !manifest.entries.hasMasks {
@@ -13,16 +13,17 @@ extension DatasetSettings {
     if let folder = maskFolder {
       removeListedMasks(from: &manifest, replacedBy: "masks")
       try manifest.addMasks(in: folder)
-      try maskValues.readLabelMap(ofMasksIn: folder)
+      try maskValues.applyLabelMap(ofMasksIn: folder)
     } else if let path = annotations {
       removeListedMasks(from: &manifest, replacedBy: "annotations")
       try addObjects(of: path, to: &manifest)
     }
-    if !irrelevantBoxes.isEmpty { maskValues.addIrrelevantBoxes(hasMasks: manifest.entries.hasMasks) }
+    if !irrelevantBoxes.isEmpty { maskValues.reserveValueForIrrelevantBoxes(hasMasks: manifest.entries.hasMasks) }
   }
 
   private func removeListedMasks(from manifest: inout DatasetManifest, replacedBy field: String) {
     let count = manifest.entries.count { $0.mask != nil }
+    // Masks that were found automatically are replaced silently, since the user has not listed them.
     if count > 0, source.layout?.recognizesMasks != true {
       manifest.notes.append("`\(field)` replaces the masks that the dataset lists for \(count.counted("image")).")
     }
@@ -39,11 +40,11 @@ extension DatasetSettings {
       let names = maskValues.labels.map { quoted($0.name) }.joined(separator: " or ")
       throw DatasetError(path, "no image of the dataset has an object of \(names); found \(matched.objectCounts)")
     }
-    // Objects can overlap. Irrelevant objects are drawn last, over relevant objects.
+    // Objects can overlap. Those of the irrelevant region (`marker`) are drawn last, over relevant ones (`inside`).
     let regions = maskValues.regions
     let drawingOrder = [.inside] + maskValues.namedRegions.map { Region.named($0.name) } + [.marker]
     for (image, shapes) in shapesByImage {
-      guard !manifest.entries[image.entryIndices[0]].pixels.isVolume else {
+      guard !image.pixels.isVolume else {
         throw DatasetError(
           path, expected: "annotations of images", found: "annotations of the volume \(quoted(image.name))")
       }

@@ -3,30 +3,31 @@ import Foundation
 
 /// Assigns mask values to the categories that annotations and mask folders contain.
 extension MaskValues {
-  /// The highest mask value that a category gets. Higher ones are left for the irrelevant boxes (`ignoredValue`).
+  /// The highest mask value that a category gets. Higher ones are left for `irrelevantBoxValue`.
   private static let maxCategoryValue: UInt8 = 200
 
-  /// Reads the names of colors from `labelmap.txt`, which CVAT writes next to the folder of masks.
-  mutating func readLabelMap(ofMasksIn folder: String) throws {
+  /// Gives a color and a mask value to each category in `labelmap.txt`, which CVAT writes next to the folder of masks.
+  /// - Throws: `DatasetError` if the study file names a category that no such file defines.
+  mutating func applyLabelMap(ofMasksIn folder: String) throws {
     let url = URL(filePath: folder)
     let files = [url, url.deletingLastPathComponent()].map { $0.appending(path: "labelmap.txt").path }
-    let listed = labels.map(\.name)
-    guard let file = files.first(where: { PathKind(of: $0) != nil }) else {
-      guard let name = listed.first(where: { !$0.hasPrefix("#") }) else { return }
+    if let file = files.first(where: { PathKind(of: $0) != nil }) {
+      let colors = try Self.colors(inLabelMap: file)
+      let categories = colors.keys.sorted()
+      try requireLabels(among: categories + labels.filter(\.isColor).map(\.name), location: file)
+      // A background that is not black also has the value 0, unless the study file puts it in a region.
+      for name in categories where name.lowercased() == "background" && !labels.contains(where: { $0.name == name }) {
+        labels.append(MaskLabel(name: name, value: 0))
+      }
+      assignValues(to: categories)
+      self.colors = colors
+    } else if let label = labels.first(where: { !$0.isColor }) {
       let advice = ##"List colors such as "#ff0000", or mask values"##
-      throw DatasetError(folder, "no `labelmap.txt` defines the color of \(quoted(name)). \(advice)")
+      throw DatasetError(folder, "no `labelmap.txt` defines the color of \(quoted(label.name)). \(advice)")
     }
-    let colors = try Self.colors(inLabelMap: file)
-    let categories = colors.keys.sorted()
-    try requireLabels(among: categories + listed.filter { $0.hasPrefix("#") }, location: file)
-    for name in categories where name.lowercased() == "background" && !listed.contains(name) {
-      labels.append(MaskLabel(name: name, value: 0))
-    }
-    assignValues(to: categories)
-    self.colors = colors
   }
 
-  /// Returns the color of each name, except for black.
+  /// Returns the color of each category, except for black, which always has the mask value 0.
   private static func colors(inLabelMap file: String) throws -> [String: String] {
     let text = try withErrorLocation(file) {
       try DocumentFile.text(path: file, expected: "names of colors", maxBytes: 1_000_000)
@@ -65,11 +66,11 @@ extension MaskValues {
     return values
   }
 
-  /// Chooses the value with which `DatasetSettings.irrelevantBoxes` are drawn.
-  mutating func addIrrelevantBoxes(hasMasks: Bool) {
-    // If the dataset has no masks of its own, everything outside the boxes is relevant.
+  /// Sets `irrelevantBoxValue` to an unused value. If the dataset has neither masks nor regions of its own, also sets
+  /// `marksIrrelevantRegion`, so that everything outside the boxes is relevant.
+  mutating func reserveValueForIrrelevantBoxes(hasMasks: Bool) {
     if assignedValues.isEmpty, !hasMasks { marksIrrelevantRegion = true }
     // The value 255 is avoided, since it is the most common one in mask files.
-    ignoredValue = (1...254).last { !assignedValues.contains($0) && name(of: $0) == nil }
+    irrelevantBoxValue = (1...254).last { !assignedValues.contains($0) && name(of: $0) == nil }
   }
 }

@@ -118,7 +118,7 @@ extension TargetFormat {
     var values = MaskValues()
     values.marksIrrelevantRegion = marksIrrelevantRegion
     if marksIrrelevantRegion {
-      values.marker = [marked]
+      values.irrelevant = [marked]
     } else {
       values.relevant = [marked]
     }

@@ -40,7 +40,7 @@ package struct ImagePreparation {
     isInside = regions.map { $0 == .inside }
     isMarked = regions.enumerated().map { value, region in
       guard settings.maskValues.marksIrrelevantRegion else { return region == .inside }
-      return region != .inside && UInt8(value) != settings.maskValues.ignoredValue
+      return region != .inside && UInt8(value) != settings.maskValues.irrelevantBoxValue
     }
     let resampled = try Self.resampledSize(stack, settings.spacing, location)
     resampledSize = resampled

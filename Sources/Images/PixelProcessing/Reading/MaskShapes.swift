@@ -90,22 +90,22 @@ private struct Canvas {
 package func markingIgnoredBoxes(
   of settings: DatasetSettings, in masks: [[UInt8]], _ size: PixelSize, imageSize: PixelSize
 ) -> [[UInt8]] {
-  guard !settings.irrelevantBoxes.isEmpty, let ignoredValue = settings.maskValues.ignoredValue else { return masks }
+  guard !settings.irrelevantBoxes.isEmpty, let irrelevantBoxValue = settings.maskValues.irrelevantBoxValue else { return masks }
   let shapes = settings.irrelevantBoxes.map { box in
     MaskShape(
-      value: ignoredValue,
+      value: irrelevantBoxValue,
       outline: .box(
         left: Double(box.left), top: Double(box.top), right: Double(box.right), bottom: Double(box.bottom)))
   }
-  // A mask file may use `ignoredValue` for another region. These pixels get the nearest other value of the same
+  // A mask file may use `irrelevantBoxValue` for another region. These pixels get the nearest other value of the same
   // region, which is also the most similar weight.
   var valuesInFiles = settings.maskValues
-  valuesInFiles.ignoredValue = nil
+  valuesInFiles.irrelevantBoxValue = nil
   let regions = valuesInFiles.regions
-  let candidates = (0...255).filter { $0 != ignoredValue && regions[$0] == regions[Int(ignoredValue)] }
-  let equivalent = UInt8(candidates.min { abs($0 - Int(ignoredValue)) < abs($1 - Int(ignoredValue)) } ?? 0)
+  let candidates = (0...255).filter { $0 != irrelevantBoxValue && regions[$0] == regions[Int(irrelevantBoxValue)] }
+  let equivalent = UInt8(candidates.min { abs($0 - Int(irrelevantBoxValue)) < abs($1 - Int(irrelevantBoxValue)) } ?? 0)
   return masks.map { mask in
-    var mask = mask.map { $0 == ignoredValue ? equivalent : $0 }
+    var mask = mask.map { $0 == irrelevantBoxValue ? equivalent : $0 }
     draw(shapes, on: &mask, size, imageSize: imageSize)
     return mask
   }

@@ -107,7 +107,7 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
     settings.maskSearch = nil
     // Annotations are kept if the images are given by path patterns, since they may then define the classes.
     if layout.images.isEmpty { settings.annotations = nil }
-    settings.maskValues.marker = irrelevantValues
+    settings.maskValues.irrelevant = irrelevantValues
     settings.maskValues.marksIrrelevantRegion = !irrelevantValues.isEmpty
     return settings
   }
