@@ -4,7 +4,7 @@ import Foundation
 package struct Scan {
   package var pixels: PixelSource
 
-  /// The path of a single file, or those of a DICOM series in the order of its slices.
+  /// The path of a single file, or those of a DICOM series in the order of its slices. It is never empty.
   var paths: [String]
 
   /// The path of the file or, for the only series in a folder, of that folder.
@@ -29,7 +29,7 @@ extension Scan {
     }
   }
 
-  /// The path of a file or, for a series, the common prefix of its paths followed by `*`.
+  /// The path of a file or, for a series, the common prefix of its paths up to its last separator, followed by `*`.
   var globPath: String {
     guard paths.count > 1 else { return path }
     let common = paths.reduce(path) { $0.commonPrefix(with: $1) }
@@ -37,14 +37,14 @@ extension Scan {
   }
 
   /// The possible paths of the file's image if the file is a mask, the most likely first.
-  var imagePathsAsMask: [ImagePath] {
+  var candidateImagePaths: [ImagePath] {
     let path = ImagePath(path)
     // This matches names such as `a_mask`, `a-seg` or, if an image has several masks, `a_mask_1`.
     let nameWithSuffix =
       /(.+?)[ _.-]+(?:masks?|seg|segmentation|gt|ground_?truth|labels?|annotation|lesion)(?:[ _-]*[0-9]+)?/
     guard let match = path.name.wholeMatch(of: nameWithSuffix) else { return [path] }
     var withoutSuffix = path
-    withoutSuffix.reversedComponents[0] = String(match.1)
+    withoutSuffix.name = String(match.1)
     return [withoutSuffix, path]
   }
 }

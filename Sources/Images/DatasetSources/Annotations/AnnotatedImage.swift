@@ -8,11 +8,12 @@ struct AnnotatedImage {
 
   var objects: [AnnotatedObject]
 
-  /// The paths, also without the prefix that Label Studio gives to uploaded files, such as `3f2a1b9c-cat.jpg`.
+  /// `paths` as keys for matching, then their variants without the prefix of Label Studio's uploads, as in
+  /// `3f2a1b9c-cat.jpg`.
   var imagePaths: [ImagePath] {
-    let imagePaths = paths.map(ImagePath.init)
-    let uploads = imagePaths.compactMap { $0.name.wholeMatch(of: /[0-9a-f]{8}-(?<name>.+)/) }
-    return imagePaths + uploads.map { ImagePath(String($0.name)) }
+    let keys = paths.map(ImagePath.init)
+    let uploads = keys.compactMap { $0.name.wholeMatch(of: /[0-9a-f]{8}-(?<name>.+)/) }
+    return keys + uploads.map { ImagePath(String($0.name)) }
   }
 }
 

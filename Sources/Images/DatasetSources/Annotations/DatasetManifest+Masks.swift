@@ -2,14 +2,15 @@ import Foundation
 
 extension DatasetManifest {
   /// Gives each image the mask in `folder` with the same path, apart from the extension and a suffix such as `_mask`.
+  /// If none matches, `findMasks(in:)` searches for them. Entries that turn out to be masks are removed.
   /// - Precondition: no image has a mask yet.
   mutating func addMasks(in folder: String) throws {
     let masks = try Self.maskFiles(in: folder)
     let matcher = ImageMatcher(entries)
-    let pairs = zip(masks, try matcher.images(for: masks.map(\.imagePathsAsMask), location: folder))
+    let pairs = zip(masks, try matcher.images(for: masks.map(\.candidateImagePaths), location: folder))
     var masksByImage: [ImageMatcher.Image: [PixelSource]] = [:]
     // If masks are next to the images, the folder also contains the images themselves.
-    for case (let mask, let image?) in pairs where entries[image.entryIndices[0]].pixels != mask.pixels {
+    for case (let mask, let image?) in pairs where image.pixels != mask.pixels {
       masksByImage[image, default: []].append(mask.pixels)
     }
     let unmatched = pairs.filter { $1 == nil }.map(\.0.path)
@@ -22,9 +23,8 @@ extension DatasetManifest {
       let containsImages = unmatched.count < masks.count
       throw DatasetError(folder, containsImages ? onlyImages : "no mask has the name of an image: \(examples)")
     }
-    for (image, masks) in masksByImage {
-      let entry = entries[image.entryIndices[0]]
-      setMask(MaskSource(masks, of: entry.pixels, location: entry.location), of: image)
+    for (image, files) in masksByImage {
+      setMask(MaskSource(files, of: image.pixels, location: entries[image.entryIndices[0]].location), of: image)
     }
     // If masks are next to the images, the manifest also lists the masks as images.
     let sources = Set(masksByImage.values.joined())
@@ -50,7 +50,7 @@ extension DatasetManifest {
     let url = URL(fileURLWithPath: folder)
     var sources: Set<PixelSource> = []
     let images = entries.filter { sources.insert($0.pixels).inserted }.map { Scan(path: $0.name, pixels: $0.pixels) }
-    // The folder of a table may contain many unrelated files, which are not read.
+    // The folder that contains a CSV file may contain many unrelated files, which are not read.
     let keys = Set(images.map { PathWords($0.path).key })
     let paths = try FileTree(below: url, skipsUnreadable: true).files.filter { path in
       ImageFileName.isVisibleImage(path) && PathWords(path).candidateImageKeys.contains(where: keys.contains)

@@ -1,9 +1,10 @@
 /// Finds the images of a dataset to which masks or annotations belong.
 struct ImageMatcher {
-  /// An image file, a volume or an entry of an array.
+  /// An image file, a volume or a sample in a NumPy array.
   struct Image: Hashable {
     var path: ImagePath
     var name: String
+    var pixels: PixelSource
 
     /// Indices in the manifest's entries. A volume can have an entry per slice.
     var entryIndices: [Int]
@@ -16,9 +17,9 @@ struct ImageMatcher {
     let groups = Dictionary(grouping: entries.indices) { entries[$0].pixels }.values.sorted { $0[0] < $1[0] }
     images = groups.map { indices in
       let entry = entries[indices[0]]
-      // Entries of arrays have numbers instead of names.
+      // Samples in arrays have indices instead of names.
       let path = if case .arrayEntry(_, let number) = entry.pixels { "\(number)" } else { entry.name }
-      return Image(path: ImagePath(path), name: entry.name, entryIndices: indices)
+      return Image(path: ImagePath(path), name: entry.name, pixels: entry.pixels, entryIndices: indices)
     }
     imagesByName = Dictionary(grouping: images, by: \.path.name)
   }
@@ -27,44 +28,45 @@ struct ImageMatcher {
   var exampleName: String { quoted(images.first?.name ?? "no images") }
 
   /// Returns the image of each mask or annotation, or `nil` if it is not in the dataset. Errors begin with `location`.
-  /// - Parameter candidates: the possible paths of each image, the most likely first.
-  func images(for candidates: [[ImagePath]], location: String) throws -> [Image?] {
-    // The path by which each image has been found.
-    var usedPaths: [Image: ImagePath] = [:]
-    let matches = try candidates.map { paths -> Image? in
-      for path in paths {
-        guard let image = try findImage(at: path, location: location) else { continue }
-        // An image can have several masks, such as `1_mask_1` and `1_mask_2`, but not from different folders.
-        if let other = usedPaths.updateValue(path, forKey: image), other.commonSuffixLength(with: path) == nil {
-          throw DatasetError(
-            location,
-            "several files match the image \(quoted(image.name)). Select the folder that belongs to this dataset")
-        }
-        return image
+  /// - Parameter candidatePaths: for each mask or annotation, the possible paths of its image, the most likely first.
+  func images(for candidatePaths: [[ImagePath]], location: String) throws -> [Image?] {
+    var matchedPaths: [Image: ImagePath] = [:]
+    var matches = [Image?](repeating: nil, count: candidatePaths.count)
+    for (index, paths) in candidatePaths.enumerated() {
+      guard let (image, path) = try firstMatch(among: paths, location: location) else { continue }
+      // An image can have several masks, such as `1_mask_1` and `1_mask_2`, but not from different folders.
+      if let other = matchedPaths.updateValue(path, forKey: image), other.suffixMatchLength(with: path) == nil {
+        let advice = "Select the folder that belongs to this dataset"
+        throw DatasetError(location, "several files match the image \(quoted(image.name)). \(advice)")
       }
-      return nil
+      matches[index] = image
     }
     // Annotations often have paths of another computer. A file name suffices if no other annotation or image has it.
-    let pathsByName = Dictionary(grouping: Set(candidates.compactMap(\.first)), by: \.name)
-    return zip(matches, candidates).map { match, paths in
-      guard match == nil, let name = paths.first?.name, pathsByName[name]?.count == 1, let images = imagesByName[name],
-        images.count == 1, usedPaths[images[0]] == nil
-      else { return match }
-      return images[0]
+    let pathsByName = Dictionary(grouping: Set(candidatePaths.compactMap(\.first)), by: \.name)
+    for (index, paths) in candidatePaths.enumerated() where matches[index] == nil {
+      guard let name = paths.first?.name, pathsByName[name]?.count == 1 else { continue }
+      if let image = uniqueImage(named: name), matchedPaths[image] == nil { matches[index] = image }
     }
+    return matches
   }
 
-  /// Returns the image whose path ends with `path`, or the other way round; `nil` if there is none.
-  private func findImage(at path: ImagePath, location: String) throws -> Image? {
-    let candidates = (imagesByName[path.name] ?? []).filter { $0.path.commonSuffixLength(with: path) != nil }
-    guard let maxLength = candidates.compactMap({ $0.path.commonSuffixLength(with: path) }).max() else { return nil }
-    var best = candidates.filter { $0.path.commonSuffixLength(with: path) == maxLength }
-    // `1.jpg` belongs to the image `1.jpg`, even if there is also `a/1.jpg`.
-    if best.count > 1 { best = best.filter { $0.path.reversedComponents.count == path.reversedComponents.count } }
-    guard best.count == 1 else {
-      let names = candidates.prefix(2).map { quoted($0.name) }.joined(separator: " or ")
+  private func uniqueImage(named name: String) -> Image? {
+    imagesByName[name]?.count == 1 ? imagesByName[name]?.first : nil
+  }
+
+  /// Returns the first path that ends with the path of an image, or the other way round, and the best such image.
+  private func firstMatch(among paths: [ImagePath], location: String) throws -> (image: Image, path: ImagePath)? {
+    for path in paths {
+      let imagesByLength = Dictionary(grouping: imagesByName[path.name] ?? []) { $0.path.suffixMatchLength(with: path) }
+      guard let maxLength = imagesByLength.keys.compactMap(\.self).max() else { continue }
+      let tied = imagesByLength[maxLength, default: []]
+      // `1.jpg` belongs to the image `1.jpg`, even if there is also `a/1.jpg`.
+      let best = tied.count == 1 ? tied : tied.filter { $0.path == path }
+      if best.count == 1 { return (best[0], path) }
+      let matching = imagesByName[path.name, default: []].filter { $0.path.suffixMatchLength(with: path) != nil }
+      let names = matching.prefix(2).map { quoted($0.name) }.joined(separator: " or ")
       throw DatasetError(location, "\(quoted(path.name)) can be \(names). Add the folder to its path")
     }
-    return best[0]
+    return nil
   }
 }

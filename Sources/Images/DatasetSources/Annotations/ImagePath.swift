@@ -1,4 +1,4 @@
-/// A path by which masks and annotations are matched: lowercase, without extension and folders such as `images`.
+/// The key by which masks and annotations are matched: a lowercase path without extension and folders like `images`.
 package struct ImagePath: Hashable {
   static let imageFolders: Set = ["images", "imgs", "jpegimages"]
 
@@ -9,8 +9,10 @@ package struct ImagePath: Hashable {
   /// The folder names that matching ignores, so that `train/images/1.png` matches `train/labels/1.txt`.
   private static let ignoredFolders = imageFolders.union(annotationFolders).union([".", ".."])
 
-  /// The file's name, then its folders, innermost first.
-  var reversedComponents: [String]
+  var name: String
+
+  /// The folders that contain the file, innermost first.
+  let folders: [String]
 
   /// - Parameter path: absolute or relative, with slashes or backslashes.
   package init(_ path: String) {
@@ -21,14 +23,13 @@ package struct ImagePath: Hashable {
     for _ in 0..<2 {
       name = String(ImageFileName(name).stem)
     }
-    reversedComponents = [name] + components.reversed().filter { !Self.ignoredFolders.contains($0) }
+    self.name = name
+    folders = components.reversed().filter { !Self.ignoredFolders.contains($0) }
   }
 
-  var name: String { reversedComponents[0] }
-
   /// Returns the number of components of the shorter path if it is a suffix of the longer one; `nil` otherwise.
-  func commonSuffixLength(with other: ImagePath) -> Int? {
-    let count = min(reversedComponents.count, other.reversedComponents.count)
-    return reversedComponents.prefix(count) == other.reversedComponents.prefix(count) ? count : nil
+  func suffixMatchLength(with other: ImagePath) -> Int? {
+    let count = min(folders.count, other.folders.count)
+    return name == other.name && folders.prefix(count) == other.folders.prefix(count) ? count + 1 : nil
   }
 }

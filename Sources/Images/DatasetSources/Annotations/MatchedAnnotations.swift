@@ -15,9 +15,10 @@ struct MatchedAnnotations {
     self.location = location
     matcher = ImageMatcher(entries)
     pairs = Array(zip(files.images, try matcher.images(for: files.images.map(\.imagePaths), location: location)))
-    guard pairs.allSatisfy({ $0.image == nil }) else { return }
-    let examples = "the annotations name \(quoted(files.images[0].paths[0])), the dataset \(matcher.exampleName)"
-    throw DatasetError(location, "no annotated image is in the dataset: \(examples)")
+    guard pairs.contains(where: { $0.image != nil }) else {
+      let examples = "the annotations name \(quoted(files.images[0].paths[0])), the dataset \(matcher.exampleName)"
+      throw DatasetError(location, "no annotated image is in the dataset: \(examples)")
+    }
   }
 
   /// The numbers of objects in the most frequent categories, for messages.
@@ -40,10 +41,10 @@ struct MatchedAnnotations {
     return matcher.images.compactMap { image in shapes[image].map { (image, $0) } }
   }
 
-  /// Marks the masks whose files are damaged, and adds notes about formats and about unmatched images and files.
+  /// Marks the masks whose files are damaged, adds the formats to the layout's description, and notes unmatched files.
+  /// - Throws: the error of a damaged file that is not named after an image, since it may have objects of all images.
   func reportProblems(in manifest: inout DatasetManifest) throws {
     for (file, error) in files.damagedFiles {
-      // A file with the name of an image affects only that image. Any other file may have objects of all images.
       guard let image = try matcher.images(for: [[ImagePath(file)]], location: location)[0] else { throw error }
       manifest.setMask(.unusable(error.caused(by: .damagedMask)), of: image)
     }
