@@ -202,7 +202,7 @@ import Testing
     ),
     (
       "a.json", #"{"images": [], "annotations": [{"image_id": "7", "bbox": [1, 1, 5, 5]}]}"#,
-      "a.json: no image in `images` has an `image_id` of `annotations`, such as `7`"
+      "a.json: no `image_id` in `annotations`, such as `7`, is an `id` in `images`"
     ),
     (
       "a.json", #"{"images": [{"id": 1, "file_name": "a"}, {"id": 1, "file_name": "b"}], "annotations": []}"#,

@@ -18,14 +18,14 @@ package struct AnnotationFiles {
   /// JSON, XML and text files without annotations.
   private(set) var otherFiles: [String] = []
 
-  /// The files of a folder that cannot be read, by their paths in it.
+  /// The unreadable files, with paths relative to the folder.
   private(set) var damagedFiles: [(path: String, error: DatasetError)] = []
 
   /// The maximum size of a file. The annotations of COCO's 118,000 training images take 470 MB.
   private static let maxBytes = 2_000_000_000
 
   /// The names of the formats, grouped by their file extension, for errors.
-  private static let formatsByExtension = fileExtensions.map { fileExtension in
+  private static let formatDescriptions = fileExtensions.map { fileExtension in
     let names = annotationFormats.filter { $0.fileExtension == fileExtension }.map { $0.name }
     return "\(names.list("or")) (\(fileExtension))"
   }
@@ -42,7 +42,7 @@ package struct AnnotationFiles {
     guard !images.isEmpty else {
       if let first = damagedFiles.first { throw first.error }
       throw DatasetError(
-        path, expected: "annotated objects: \(Self.formatsByExtension.list("and"))",
+        path, expected: "annotated objects: \(Self.formatDescriptions.list("and"))",
         found: otherFiles.first.map { "an unrecognized format in \(quoted($0))" } ?? "none")
     }
     categories = (categories + images.flatMap(\.objects).map(\.category)).uniqued()

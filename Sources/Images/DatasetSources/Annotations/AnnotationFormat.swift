@@ -26,7 +26,7 @@ struct AnnotationFile {
   let yoloClasses: Result<YOLOClasses, any Error>
 }
 
-/// All formats of annotations, in the order in which they are listed.
+/// All formats of annotations, in the order in which they are tried, and shown in messages.
 let annotationFormats: [any AnnotationFormat.Type] = [
   COCOFile.self, PascalVOCFile.self, YOLOFile.self, LabelMeFile.self, CVATFile.self, LabelStudioFile.self,
 ]
@@ -38,6 +38,7 @@ enum AnnotationContents {
   case xml(XMLTree)
   case text(String)
 
+  /// Returns the annotations in the first format that recognizes the contents; `nil` if none does.
   func parsed() throws -> (any AnnotationFormat)? {
     for format in annotationFormats {
       if let annotations = try format.init(self) { return annotations }

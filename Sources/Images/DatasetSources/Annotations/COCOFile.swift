@@ -78,7 +78,7 @@ struct COCOFile: AnnotationFormat, Decodable {
 
     init(from decoder: any Decoder) throws {
       // Some tools write a single polygon without the outer list.
-      if let polygons = (try? [[Double]](from: decoder)) ?? (try? [[Double](from: decoder)]) {
+      if let polygons = (try? [[Double]](from: decoder)) ?? (try? [Double](from: decoder)).map({ [$0] }) {
         self = .polygons(polygons)
         return
       }
@@ -145,7 +145,7 @@ struct COCOFile: AnnotationFormat, Decodable {
     }
     if !objects.isEmpty, images.allSatisfy({ objects[$0.id] == nil }) {
       let example = quoted(annotations[0].imageID.text)
-      throw DatasetError(location, "no image in `images` has an `image_id` of `annotations`, such as \(example)")
+      throw DatasetError(location, "no `image_id` in `annotations`, such as \(example), is an `id` in `images`")
     }
     if objects.isEmpty, let index = annotations.firstIndex(where: { $0.box?.isEmpty == false }) {
       throw DatasetError(

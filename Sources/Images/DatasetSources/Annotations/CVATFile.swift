@@ -19,7 +19,7 @@ struct CVATFile: AnnotationFormat {
       let location = "\(file.location): image \(quoted(path))"
       let size = try image.size(errorLocation: location)
       let objects = try image.children.compactMap { shape in
-        try Self.outline(shape, size, location: "\(location): \(shape.name)").map { outline in
+        try Self.outline(shape, imageSize: size, location: "\(location): \(shape.name)").map { outline in
           AnnotatedObject(category: shape.text("label") ?? "object", outline: outline)
         }
       }
@@ -28,7 +28,7 @@ struct CVATFile: AnnotationFormat {
   }
 
   /// - Returns: `nil` for tags, lines, points and other elements without an area.
-  private static func outline(_ shape: XMLTree, _ size: PixelSize?, location: String) throws -> Outline? {
+  private static func outline(_ shape: XMLTree, imageSize: PixelSize?, location: String) throws -> Outline? {
     let rotation = try shape.text("rotation") == nil ? 0 : shape.number("rotation", errorLocation: location)
     let point = { (x: String, y: String) in try shape.point(x, y, errorLocation: location) }
     switch shape.name {
@@ -45,11 +45,11 @@ struct CVATFile: AnnotationFormat {
     case "mask":
       // CVAT's runs go row by row. `RunLengths`, whose order is column by column, checks their sum.
       let lengths = (shape.text("rle") ?? "").split { ", ".contains($0) }.compactMap { Int($0) }
-      guard let box = try shape.size(errorLocation: location), let size,
-        RunLengths(size: box.transposed, lengths: lengths) != nil
+      guard let boxSize = try shape.size(errorLocation: location), let imageSize,
+        RunLengths(size: boxSize.transposed, lengths: lengths) != nil
       else { throw DatasetError("\(location): `rle`", "expected run lengths with a sum of `width` x `height`") }
       let pixels = lengths.enumerated().flatMap { [Bool](repeating: !$0.isMultiple(of: 2), count: $1) }
-      return .runs(RunLengths(size: size, pixels: pixels, width: box.columns, corner: try point("left", "top")))
+      return .runs(RunLengths(size: imageSize, pixels: pixels, width: boxSize.columns, corner: try point("left", "top")))
     default: return nil
     }
   }

@@ -32,7 +32,7 @@ extension DatasetError {
     return "expected \(expected)" + (match.map { ", found \($0.kind)" } ?? "")
   }
 
-  /// Returns the position of a syntax error, which `JSONDecoder` does not report; `nil` for valid JSON.
+  /// Returns a message with the position of a syntax error, which `JSONDecoder` omits; `nil` for valid JSON.
   private static func syntaxProblem(in data: Data) -> String? {
     do {
       _ = try JSONSerialization.jsonObject(with: data)

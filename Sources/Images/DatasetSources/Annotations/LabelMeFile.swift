@@ -13,7 +13,7 @@ struct LabelMeFile: AnnotationFormat, Decodable {
     /// The x and y coordinates of each point.
     var points: [[Double]]
 
-    /// The kind of shape; `nil` for a polygon.
+    /// The kind of shape; `nil` for a polygon. A `rotation` is a rotated box, given by its corners.
     var type: String?
 
     /// The pixels of a shape of type `mask`: a PNG file in base64, which covers the box between the two `points`.
@@ -41,7 +41,7 @@ struct LabelMeFile: AnnotationFormat, Decodable {
   func images(in file: AnnotationFile) throws -> [AnnotatedImage] {
     let size = PixelSize(declaredHeight: imageHeight, width: imageWidth)
     let objects = try shapes.enumerated().compactMap { index, shape in
-      try Self.outline(shape, size, location: "\(file.location): shapes[\(index)]").map {
+      try Self.outline(shape, imageSize: size, location: "\(file.location): shapes[\(index)]").map {
         AnnotatedObject(category: shape.label, outline: $0)
       }
     }
@@ -49,7 +49,7 @@ struct LabelMeFile: AnnotationFormat, Decodable {
   }
 
   /// - Returns: `nil` for lines and points.
-  private static func outline(_ shape: Shape, _ size: PixelSize?, location: String) throws -> Outline? {
+  private static func outline(_ shape: Shape, imageSize: PixelSize?, location: String) throws -> Outline? {
     let points = try Outline.points(pairs: shape.points, location: "\(location).points")
     let type = shape.type ?? "polygon"
     let minCounts = ["polygon": 3, "rotation": 3, "rectangle": 2, "circle": 2, "mask": 2]
@@ -66,7 +66,7 @@ struct LabelMeFile: AnnotationFormat, Decodable {
     case "circle":
       let radius = hypot(points[1].x - points[0].x, points[1].y - points[0].y)
       return .ellipse(around: points[0], radii: Outline.Point(x: radius, y: radius))
-    case "mask": return .runs(try runs(shape.mask, at: points[0], size, location: location))
+    case "mask": return .runs(try runs(shape.mask, at: points[0], imageSize: imageSize, location: location))
     case "line", "linestrip", "point", "points": return nil
     default:
       throw DatasetError("\(location).shape_type", expected: "polygon, rectangle, circle or mask", found: quoted(type))
@@ -75,13 +75,13 @@ struct LabelMeFile: AnnotationFormat, Decodable {
 
   /// Decodes the mask of an object, whose upper left corner is at `corner`.
   private static func runs(
-    _ mask: String?, at corner: Outline.Point, _ size: PixelSize?, location: String
+    _ mask: String?, at corner: Outline.Point, imageSize: PixelSize?, location: String
   ) throws -> RunLengths {
-    guard let size, let png = mask.flatMap({ Data(base64Encoded: $0) }) else {
+    guard let imageSize, let png = mask.flatMap({ Data(base64Encoded: $0) }) else {
       throw DatasetError(location, "the shape `mask` needs the fields `mask`, `imageHeight` and `imageWidth`")
     }
     let image = try withErrorLocation("\(location).mask") { try ImageDecoder.read(png, file: "\(location).mask") }
     let pixels = stride(from: 0, to: image.values.count, by: image.channels).map { image.values[$0] > 0 }
-    return RunLengths(size: size, pixels: pixels, width: image.width, corner: corner)
+    return RunLengths(size: imageSize, pixels: pixels, width: image.width, corner: corner)
   }
 }

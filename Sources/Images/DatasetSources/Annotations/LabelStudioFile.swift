@@ -6,7 +6,7 @@ struct LabelStudioFile: AnnotationFormat {
   static let coordinateDescription = "coordinates are percentages"
   static let fileExtension = ".json"
 
-  fileprivate struct Task: Decodable {
+  fileprivate struct LabelingTask: Decodable {
     struct Annotation: Decodable {
       var result: [Region]
     }
@@ -14,10 +14,11 @@ struct LabelStudioFile: AnnotationFormat {
     /// The image, and other columns of the imported table.
     var data: [String: Lenient<String>]
 
+    /// The work of each annotator. The regions of all are merged.
     var annotations: [Annotation]
 
     var paths: [String] {
-      let texts = data.sorted { $0.key < $1.key }.compactMap(\.value.value)
+      let texts = data.sorted { $0.key < $1.key }.compactMap { _, cell in cell.value }
       let candidates = texts.map { text -> String in
         // Files on the server's disk are in a query: `/data/local-files/?d=cat/1.jpg`.
         let path = String(text.replacing("?d=", with: "/").prefix { $0 != "?" })
@@ -65,13 +66,13 @@ struct LabelStudioFile: AnnotationFormat {
     }
   }
 
-  private let tasks: [Task]
+  private let tasks: [LabelingTask]
 
   init?(_ contents: AnnotationContents) throws {
     guard case .json(let decoder, let fields) = contents, fields.isSuperset(of: ["data", "annotations"]) else {
       return nil
     }
-    tasks = try [Task](from: decoder)
+    tasks = try [LabelingTask](from: decoder)
   }
 
   func images(in file: AnnotationFile) throws -> [AnnotatedImage] {
@@ -128,6 +129,7 @@ extension LabelStudioFile.Region.Value {
       return number
     }
 
+    // The header has the number of values (32 bits), their size (5 bits) and four sizes of lengths (4 bits each).
     guard read(32) == 4 * count else { return nil }
     let valueSize = read(5) + 1
     let lengthSizes = (0..<4).map { _ in read(4) + 1 }

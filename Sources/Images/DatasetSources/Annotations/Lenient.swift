@@ -1,5 +1,5 @@
-/// A decoded value that is `nil` if the JSON has another type, instead of an error.
-struct Lenient<Value: Decodable & Sendable>: Decodable {
+/// A decoded value that is `nil` instead of an error if it cannot be decoded, for example because of its type.
+struct Lenient<Value: Decodable & Sendable>: Decodable, Sendable {
   let value: Value?
 
   init(from decoder: any Decoder) {

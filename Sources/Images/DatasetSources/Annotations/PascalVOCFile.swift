@@ -17,6 +17,7 @@ struct PascalVOCFile: AnnotationFormat {
         outline: try Self.outline(object, location: "\(file.location): object \(index + 1)"))
     }
     let paths = [file.path, root.text("filename")].compactMap(\.self)
+    // The size is optional, so an invalid one is ignored.
     return [AnnotatedImage(paths: paths, size: try? root["size"]?.size(errorLocation: file.location), objects: objects)]
   }
 
@@ -35,7 +36,7 @@ struct PascalVOCFile: AnnotationFormat {
   /// Returns the corners of a polygon: `<x1>`, `<y1>`, `<x2>`, ..., or elements `<pt>` with `<x>` and `<y>`.
   private static func points(_ polygon: XMLTree, location: String) throws -> [Outline.Point] {
     let corners = polygon.children.filter { $0.name == "pt" }
-    guard corners.isEmpty else { return try corners.map { try $0.point("x", "y", errorLocation: location) } }
+    if !corners.isEmpty { return try corners.map { try $0.point("x", "y", errorLocation: location) } }
     let count = polygon.children.count { $0.name.hasPrefix("x") }
     return try (1..<count + 1).map { try polygon.point("x\($0)", "y\($0)", errorLocation: location) }
   }

@@ -21,11 +21,11 @@ extension XMLTree {
     XML_SetElementHandler(
       parser, { XMLTreeBuilder.from($0).begin($1, attributes: $2) }, { data, _ in XMLTreeBuilder.from(data).end() })
     XML_SetCharacterDataHandler(parser) { XMLTreeBuilder.from($0).append($1, count: Int($2)) }
-    let isParsed = data.withUnsafeBytes { bytes in
-      // The status is 1 if the document is valid. `AnnotationFiles` limits the size to less than `Int32.max`.
-      XML_Parse(parser, bytes.bindMemory(to: CChar.self).baseAddress, Int32(clamping: bytes.count), 1).rawValue == 1
+    let status = data.withUnsafeBytes { bytes in
+      // `AnnotationFiles` limits the size to less than `Int32.max`, so this chunk is the final one (`isFinal` is 1).
+      XML_Parse(parser, bytes.bindMemory(to: CChar.self).baseAddress, Int32(clamping: bytes.count), 1)
     }
-    guard isParsed, let root = withExtendedLifetime(builder, { builder.root }) else {
+    guard status == XML_STATUS_OK, let root = withExtendedLifetime(builder, { builder.root }) else {
       let reason = XML_ErrorString(XML_GetErrorCode(parser)).map { String(cString: $0) } ?? "it is invalid"
       throw DatasetError("\(file) line \(XML_GetCurrentLineNumber(parser))", "the XML cannot be read: \(reason)")
     }
@@ -40,7 +40,7 @@ extension XMLTree {
     return text?.isEmpty == false ? text : nil
   }
 
-  /// Returns the number in a child. Here and below, `errorLocation` is the file and element with which errors begin.
+  /// Returns the number in a child. Errors begin with `errorLocation`, which names the file and the element.
   func number(_ name: String, errorLocation: String) throws -> Double {
     let value = text(name)
     guard let number = value.flatMap({ Double($0) }), number.isFinite else {

@@ -3,11 +3,8 @@ import Foundation
 
 /// The class names of YOLO files, which themselves contain only class numbers.
 struct YOLOClasses {
-  /// Names by class number; `nil` if there is no file with names. The numbers then serve as names.
-  private let names: [Int: String]?
-
-  /// The path of the file with the names, for errors; empty if there is none.
-  private let file: String
+  /// The file with the names by class number; `nil` if there is none. The numbers then serve as names.
+  private let file: (path: String, names: [Int: String])?
 
   private static let fileNames = ["classes.txt", "obj.names", "data.yaml", "data.yml"]
 
@@ -22,20 +19,19 @@ struct YOLOClasses {
     let parent = folder.deletingLastPathComponent()
     // `folder` is included, since `paths` is empty if the user gave a single file.
     let folders = [folder, parent, parent.deletingLastPathComponent()]
-    let filesAbove = folders.flatMap { folder in Self.fileNames.map { folder.appending(path: $0) } }
+    let nearbyFiles = folders.flatMap { folder in Self.fileNames.map { folder.appending(path: $0) } }
       .filter { FileManager.default.fileExists(atPath: $0.path) }
-    let files = pathsInFolder.isEmpty ? Array(filesAbove.prefix(1)) : pathsInFolder.map { folder.appending(path: $0) }
-    let all = try files.map { (file: $0.path, names: try Self.names(in: $0.path)) }
-    names = all.first?.names
-    file = all.first?.file ?? ""
-    if let other = all.first(where: { $0.names != all[0].names }) {
-      throw DatasetError(other.file, "the class names differ from those in \(file)")
+    let files = pathsInFolder.isEmpty ? Array(nearbyFiles.prefix(1)) : pathsInFolder.map { folder.appending(path: $0) }
+    let classFiles = try files.map { (path: $0.path, names: try Self.names(in: $0.path)) }
+    if let other = classFiles.first(where: { $0.names != classFiles[0].names }) {
+      throw DatasetError(other.path, "the class names differ from those in \(classFiles[0].path)")
     }
+    file = classFiles.first
   }
 
   func name(of number: Int, location: String) throws -> String {
-    guard let names else { return "\(number)" }
-    guard let name = names[number] else { throw DatasetError(location, "\(file) has no name for class \(number)") }
+    guard let (path, names) = file else { return "\(number)" }
+    guard let name = names[number] else { throw DatasetError(location, "\(path) has no name for class \(number)") }
     return name
   }
 

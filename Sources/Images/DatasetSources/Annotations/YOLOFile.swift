@@ -1,4 +1,4 @@
-/// A text file in the format of YOLO: an object per line, as a class number and fractions of the image's sides.
+/// A text file in the format of YOLO: an object per line, as a class number and normalized coordinates.
 struct YOLOFile: AnnotationFormat {
   static let name = "YOLO"
   static let coordinateDescription = "a box is center, width and height as fractions"
@@ -40,7 +40,7 @@ struct YOLOFile: AnnotationFormat {
   }
 
   private static func outline(_ numbers: [Double], location: String) throws -> Outline {
-    // A sixth number on the line is the confidence of a prediction.
+    // A fifth number after the class number is the confidence of a prediction.
     if numbers.count == 4 || numbers.count == 5 {
       let (x, y, width, height) = (numbers[0], numbers[1], numbers[2], numbers[3])
       return .box(left: x - width / 2, top: y - height / 2, right: x + width / 2, bottom: y + height / 2)
