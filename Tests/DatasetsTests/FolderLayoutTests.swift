@@ -270,7 +270,7 @@ import Testing
     }
     // Folders with the same names as those of the classes contain masks; others are classes.
     try inFolder(images(["cat", "dog", "masks/cat", "masks/dog"])) { folder in
-      #expect(folder.message("folder: .")?.contains("the folder `masks` is named after a type of files") == true)
+      #expect(folder.message("folder: .")?.contains("the folder `masks` is named after a file type") == true)
       let classes = try DatasetSurvey(folder: folder.url.path).classes
       #expect(classes == ["cat", "dog"])
     }

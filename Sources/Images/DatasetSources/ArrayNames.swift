@@ -1,6 +1,6 @@
 import Documents
 
-/// The names of the arrays in an archive (`nil` for the default), or the paths of arrays in files (`nil` for none).
+/// The names of arrays in a NumPy `.npz` archive (`nil` for the default), or the paths of `.npy` files (`nil` for none).
 /// `images` and `masks` have the shape (N, H, W), and `images` also (N, H, W, C). The others hold strings or integers.
 package struct ArrayNames: Codable, Sendable, Equatable {
   package var images: String?
@@ -12,14 +12,14 @@ package struct ArrayNames: Codable, Sendable, Equatable {
 
   package init() {}
 
-  /// - Parameter name: parses the name or path of an array.
-  package init(_ field: DocumentField, name: (DocumentField) throws -> String) throws {
+  /// - Parameter parseName: parses the name or path of an array.
+  package init(_ field: DocumentField, parseName: (DocumentField) throws -> String) throws {
     let fields = try field.fields(known: ["images", "labels", "masks", "patients", "split", "groups"])
-    images = try fields["images"].map(name)
-    labels = try fields["labels"].map(name)
-    masks = try fields["masks"].map(name)
-    patients = try fields["patients"].map(name)
-    split = try fields["split"].map(name)
-    groups = try fields["groups"].map(name)
+    images = try fields["images"].map(parseName)
+    labels = try fields["labels"].map(parseName)
+    masks = try fields["masks"].map(parseName)
+    patients = try fields["patients"].map(parseName)
+    split = try fields["split"].map(parseName)
+    groups = try fields["groups"].map(parseName)
   }
 }

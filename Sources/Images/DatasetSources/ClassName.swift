@@ -2,7 +2,8 @@ import Documents
 
 /// The rules for class names.
 package enum ClassName {
-  static let requirement = "a class name of 1 to 60 characters on one line"
+  private static let maxLength = 60
+  static let requirement = "a class name of 1 to \(maxLength) characters on one line"
 
   /// The valid range of the number of classes. ImageNet has 1000.
   package static let allowedCount = 2...1000
@@ -11,7 +12,7 @@ package enum ClassName {
   package static let missingValues: Set = ["", "#n/a", "<na>", "n/a", "na", "nan", "null"]
 
   package static func isValid(_ name: String) -> Bool {
-    (1...60).contains(name.unicodeScalars.count)
+    (1...maxLength).contains(name.unicodeScalars.count)
       && name.unicodeScalars.allSatisfy { $0.properties.generalCategory != .control }
   }
 
@@ -20,7 +21,7 @@ package enum ClassName {
     "\(names.count == 1 ? "class" : "classes") \(names.map(quoted).list("and"))"
   }
 
-  /// Returns a hint to append to an error, with the setting that omits some classes; empty if too few would remain.
+  /// Returns a period and a sentence on how to omit some classes, to end an error; empty if too few would remain.
   package static func advice(omitting omitted: [String], of classes: [String]) -> String {
     let others = classes.filter { !omitted.contains($0) }
     guard allowedCount.contains(others.count) else { return "" }
@@ -36,12 +37,12 @@ package enum ClassName {
   /// Returns the labels sorted numerically if all are integers, else as text.
   package static func sorted(_ labels: Set<String>) -> [String] {
     let numbered = labels.compactMap { label in Int(label).map { (number: $0, label: label) } }
-    guard numbered.count == labels.count else { return alphabetical(labels) }
+    guard numbered.count == labels.count else { return sortedByBytes(labels) }
     return numbered.sorted { ($0.number, $0.label) < ($1.number, $1.label) }.map(\.label)
   }
 
   /// Sorts names as torchvision's `ImageFolder` does: by their bytes, also if they are numbers.
-  package static func alphabetical(_ names: some Sequence<String>) -> [String] {
+  package static func sortedByBytes(_ names: some Sequence<String>) -> [String] {
     names.sorted { $0.utf8.lexicographicallyPrecedes($1.utf8) }
   }
 

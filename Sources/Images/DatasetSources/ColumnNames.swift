@@ -1,9 +1,9 @@
-/// The names that reports show for the metadata of images: the headers of the table, or else the names of the fields.
+/// The names that reports show for the metadata in `ManifestEntry`: a table's headers, or a path pattern's placeholders.
 package struct ColumnNames {
   package var group = "group"
   package var site = "site"
   package var view = "view"
 
-  /// The path fields and table columns that are not reserved; see `ManifestEntry.cells`.
+  /// The placeholders and table columns without a built-in meaning; see `ManifestEntry.cells`.
   package var others: [String] = []
 }

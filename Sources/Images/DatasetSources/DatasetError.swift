@@ -13,10 +13,10 @@ package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible,
   /// reading continues after the error, and the image is recorded as an `UnusableFile`.
   package private(set) var defect: FileDefect?
 
-  /// Whether the problem is that the layout yields no labels, so that another layout may still fit the files.
+  /// Whether the problem is that the `DatasetLayout` yields no labels, so that another one may still fit the files.
   package let lacksClasses: Bool
 
-  /// Further lines, such as the layout that was inferred for a folder.
+  /// Further lines, such as the path patterns that were inferred for a folder.
   package private(set) var details: [String] = []
 
   package init(_ location: String, expected: String, found: String) {
@@ -35,13 +35,13 @@ package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible,
     case let error as DatasetError: self = error
     case let error as DocumentError:
       self.init(error.line.map { "\(error.file) line \($0)" } ?? error.file, error.problem)
-    case let error as CSVError: self.init(error.location, "expected \(error.expected), found \(error.found)")
-    case let error as ImageFileError: self.init(location, file: error)
+    case let error as CSVError: self.init(error.location, expected: error.expected, found: error.found)
+    case let error as ImageFileError: self.init(location, imageError: error)
     default: self.init(location, "\(error)")
     }
   }
 
-  private init(_ location: String, file error: ImageFileError) {
+  private init(_ location: String, imageError error: ImageFileError) {
     // The decoders recognize formats by their contents, and report unknown formats as damaged files.
     let name = URL(filePath: error.file).lastPathComponent
     if error.cause == .damaged, let problem = ImageFileName.unsupportedFormatProblem(name) {

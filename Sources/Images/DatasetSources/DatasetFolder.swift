@@ -1,11 +1,11 @@
 import Foundation
 
-/// The folder of a dataset. Files outside are rejected, so that a downloaded table cannot expose private files.
+/// The folder of a dataset. By default, files outside are rejected, so that a table cannot expose private files.
 struct DatasetFolder {
   let url: URL
   private let resolvedPath: String
 
-  /// Whether links and paths may lead outside. A folder that the user has named in the study file is trusted.
+  /// Whether symbolic links and paths may lead outside. A folder that the user has named in the study file is trusted.
   let allowsOutsidePaths: Bool
 
   /// The text that is appended to errors about files outside the folder.
@@ -25,12 +25,12 @@ struct DatasetFolder {
   }
 
   func missingFileError(_ path: String, location: String) -> DatasetError {
-    let link = Self.brokenLinkProblem(url(of: path))
+    let link = Self.danglingLinkMessage(url(of: path))
     return DatasetError(location, link ?? "file not found: \(quoted(path))").caused(by: .missingFile)
   }
 
-  /// Returns an error message if a file is a link whose target does not exist.
-  static func brokenLinkProblem(_ file: URL) -> String? {
+  /// Returns an error message if a file is a symbolic link whose target does not exist.
+  static func danglingLinkMessage(_ file: URL) -> String? {
     guard let target = try? FileManager.default.destinationOfSymbolicLink(atPath: file.path), resolve(file.path) == nil
     else { return nil }
     return "the link \(quoted(file.lastPathComponent)) leads to \(quoted(target)), which does not exist"
@@ -58,6 +58,7 @@ struct DatasetFolder {
     return file
   }
 
+  /// Returns the URL for a path without checking that it exists or is inside the folder.
   func url(of path: String) -> URL {
     let path = relativePath(path)
     return path.hasPrefix("/") ? URL(fileURLWithPath: path) : url.appendingPathComponent(path)
@@ -70,7 +71,7 @@ struct DatasetFolder {
     return prefix.map { String(path.dropFirst($0.count)) } ?? path
   }
 
-  /// Returns the path with links resolved, or `nil` if it does not exist.
+  /// Returns the path with symbolic links resolved, or `nil` if it does not exist.
   static func resolve(_ path: String) -> String? {
     guard let pointer = realpath(path, nil) else { return nil }
     defer { free(pointer) }

@@ -15,7 +15,7 @@ extension DatasetManifest {
   mutating func assignMissingSplits() {
     let defined = Set(entries.compactMap(\.split))
     let missing = DatasetSplit.allCases.filter { !defined.contains($0) }
-    // Without training images, the dataset is not split again; validation rejects it later.
+    // Without training images, the dataset is not split again; `ensureSplitsContain` rejects it later.
     guard !missing.isEmpty, defined != [.validation, .test] else { return }
     guard missing.count == 1 else {
       entries.set(\.split, to: nil)
@@ -29,7 +29,7 @@ extension DatasetManifest {
   }
 
   /// Splits the training and validation images again if the latter lack a class. The test images never change, since
-  /// results on them are compared with other publications.
+  /// results on them are compared with published results.
   /// - Throws: `DatasetError` if the training or test images lack a class.
   package mutating func ensureSplitsContain(classes: [String], location: String) throws {
     try requireTrainingAndTestImages(of: classes, location: location)
@@ -49,7 +49,7 @@ extension DatasetManifest {
       if !names.isEmpty { causes.append("no images of \(ClassName.phrase(names)) in \(split.rawValue)") }
     }
     guard !missing.isEmpty else { return }
-    // The advice also omits the classes that are too small for the random splits, or following it would fail again.
+    // The suggested `classes` also excludes those that are too small for the random splits, or it would fail too.
     let unassigned = Dictionary(grouping: entries.filter { $0.split == nil }, by: \.label)
     let rare = classes.filter { !missing.contains($0) && unassigned[$0, default: []].count < randomSplits.count }
     if !rare.isEmpty {
@@ -64,7 +64,8 @@ extension DatasetManifest {
     return classes.filter { !found.contains($0) }
   }
 
-  /// Keeps the augmented copies of an image in one split. Roboflow names copies of `1.jpg` like `1_jpg.rf.0a1b.jpg`.
+  /// Keeps the augmented copies of an image in one random split, and adds a note if predefined splits separate them.
+  /// Roboflow names copies of `1.jpg` like `1_jpg.rf.0a1b.jpg`.
   package mutating func groupAugmentedCopies() {
     // The splits of each original's copies; `nil` for those that are assigned later.
     var splits: [String: Set<DatasetSplit?>] = [:]

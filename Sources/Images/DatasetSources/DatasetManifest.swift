@@ -17,9 +17,10 @@ package struct DatasetManifest {
   /// The column of a table that probably contains the patient, although the study file does not select it.
   package var suspectedPatientColumn: String?
 
+  /// The names of the metadata columns, such as the site.
   package var columnNames = ColumnNames()
 
-  /// Remarks for the user, such as files that were ignored.
+  /// Messages for the user, such as files that were ignored.
   package var notes: [ManifestNote] = []
 
   /// The images that the table lists, but that do not exist.
@@ -29,7 +30,7 @@ package struct DatasetManifest {
   /// apply.
   package var layoutDescription: String?
 
-  /// The distinct texts in the label column, also of images that are left out; empty without a label column.
+  /// The distinct values in the label column, also of images that are left out; empty without a label column.
   package var labelSpellings: [LabelSpelling] = []
 
   /// The images that are known to be unusable before their pixels are read, and have no entry. A file that is missing,
@@ -38,7 +39,7 @@ package struct DatasetManifest {
 
   var hasLabelColumn: Bool { !labelSpellings.isEmpty }
 
-  /// Returns the texts of the notes of some kinds, in their original order.
+  /// Returns the messages of the notes of the given kinds, in their original order.
   package func notes(ofKinds kinds: ManifestNote.Kind...) -> [String] {
     notes.filter { kinds.contains($0.kind) }.map(\.text)
   }

@@ -22,12 +22,13 @@ extension DatasetSettings {
     let series = entries.filter { $0.pixels.isVolume && $0.name.split(separator: "/").last == $0.label[...] }
     guard let name = series.map(\.name).min() else { return }
     // If every folder is a series, the folders may be patients, and a table may have the labels.
+    let areAllFoldersSeries = series.count == names.count
     throw DatasetError(
       layout.root,
       """
       the folder \(quoted(name)) is a single DICOM series, not a class. A study needs several patients of each class: \
-      name the folder that contains all patients, or describe their paths in `images`
-      """, lacksClasses: series.count == names.count)
+      pass the folder that contains all patients, or describe their paths in `images`
+      """, lacksClasses: areAllFoldersSeries)
   }
 
   private static func problem(withClassFolders names: Set<String>, of entries: [ManifestEntry]) -> String? {
@@ -36,8 +37,8 @@ extension DatasetSettings {
     let arePatientIDs = hasFewImages && names.allSatisfy(PatientWords.isPatient)
     // Names such as `TCGA_4941_19960909` identify examinations. For volumes, a single number suffices.
     let minNumbers = entries.contains(where: \.pixels.isVolume) ? 1 : 2
-    let areExaminationIDs =
-      names.count > FieldValues.maxNumericClasses && names.allSatisfy { $0.split { !$0.isNumber }.count >= minNumbers }
+    let numberCounts = names.map { name in name.split { !$0.isNumber }.count }
+    let areExaminationIDs = names.count > FieldValues.maxNumericClasses && numberCounts.allSatisfy { $0 >= minNumbers }
     if arePatientIDs || areExaminationIDs || names.allSatisfy(PatientWords.hasKeywordBeforeNumber) {
       return "the folders, such as \(quoted(names.min() ?? "")), seem to be patients or series, not classes"
     }
@@ -46,7 +47,7 @@ extension DatasetSettings {
       let isMaskFolder = name.lowercased().hasPrefix("mask") || ImagePath.annotationFolders.contains(name.lowercased())
       let containsClassFolders = !subfolders[name, default: []].subtracting([name]).isDisjoint(with: names)
       if ImagePath.imageFolders.contains(name.lowercased()) || (isMaskFolder && containsClassFolders) {
-        return "the folder \(quoted(name)) is named after a type of files, not a class"
+        return "the folder \(quoted(name)) is named after a file type, not a class"
       }
     }
     return nil

@@ -21,7 +21,7 @@ extension DatasetSettings {
       throw classError("no images of \(ClassName.phrase(missing)); the dataset has \(available.quotedPrefix())")
     }
     guard ClassName.allowedCount.contains(classes.count) else {
-      // Missing images may be the cause, so their notes are appended, without the final period that errors lack.
+      // Missing images may be the cause, so their notes are appended, without their trailing period.
       let cause = manifest.notes(ofKinds: .missingImages).map { ". \($0.dropLast())" }.joined()
       throw classError("expected 2 to 1000 classes, found \(classes.count): \(classes.quotedPrefix(5))\(cause)")
     }
@@ -31,9 +31,9 @@ extension DatasetSettings {
 
   /// Rejects labels that seem to be a continuous quantity: many different numbers, not all of which are integers.
   private func rejectContinuous(_ labels: Set<String>) throws {
-    let isInteger = { (label: String) in decimalNumber(label)?.rounded() == decimalNumber(label) }
-    guard labels.count >= Self.minContinuousValues, labels.allSatisfy({ decimalNumber($0) != nil }),
-      let nonInteger = labels.filter({ !isInteger($0) }).min()
+    let numbers = labels.compactMap { label in decimalNumber(label).map { (label: label, value: $0) } }
+    guard numbers.count == labels.count, numbers.count >= Self.minContinuousValues,
+      let nonInteger = numbers.filter({ $0.value != $0.value.rounded() }).map(\.label).min()
     else { return }
     throw classError(
       """

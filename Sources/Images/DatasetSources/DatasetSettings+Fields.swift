@@ -7,7 +7,7 @@ extension DatasetSettings {
   private static let ownFields = [
     FieldDefinition(
       "slices", "For volumes, also those in DICOM and TIFF files: `masked` (default), `all` or `middle`."),
-    FieldDefinition("frames", "For `acdc`, the phases to read; `[ED, ES]` by default."),
+    FieldDefinition("frames", "For `acdc`, the cardiac phases: end-diastole `ED`, end-systole `ES`; both by default."),
     FieldDefinition("classes", "The names of the classes in the desired order. Images of other classes are excluded."),
     FieldDefinition(
       "positive",
@@ -33,15 +33,15 @@ extension DatasetSettings {
       """
       A folder with at least 3 additional images per class in which a shortcut is absent or misleads, for \
       [`last_layer_retraining`](counterexamples.md). They are in the group `counterexamples` and all others in \
-      `original`, so that the dataset can have no other groups.
+      `original`, so it cannot be combined with other groups.
       """),
     FieldDefinition(
       "annotations", "A file or a folder of [annotated objects](masks.md#annotations), from which masks are drawn."),
     FieldDefinition(
       "irrelevant_boxes",
       """
-      `[left, top, right, bottom]` in pixels of the files, or a list of boxes: irrelevant in every image, such \
-      as a timestamp. If no image has a mask, the rest of each image is relevant. If some have object masks, the \
+      `[left, top, right, bottom]` in pixels of the original images, or a list of boxes: irrelevant in every image, \
+      such as a timestamp. If no image has a mask, the rest of each image is relevant. If some have masks, the \
       others remain without a mask.
       """),
     FieldDefinition(
@@ -67,8 +67,8 @@ extension DatasetSettings {
     FieldDefinition(
       "crop",
       """
-      `{size: [rows, columns], center: image}`, or `center: mask` for a window around the mask, which also applies to \
-      test images.
+      `{size: [rows, columns], center: image}`, or `center: mask` for a window around the mask. Test images then need \
+      masks too.
       """),
     FieldDefinition(
       "size",
@@ -81,7 +81,7 @@ extension DatasetSettings {
       """
       Pixels, such as `64`, to which the longer side of all images is reduced before they are resized to `size`, also \
       for predictions. Use it if the images of one class have less detail, which would reveal the class. `heatsweep \
-      run FOLDER` sets it if the files of one class are smaller.
+      run FOLDER` sets it if the files of one class have a lower resolution.
       """),
     FieldDefinition(
       "stamp",
@@ -95,7 +95,7 @@ extension DatasetSettings {
       """
       `full` (the range of the file's type), `{percentiles: [0.5, 99.5]}` of each image or volume, or `{range: [low, \
       high]}`. The default is `full` for 8 bits, the [window](datasets.md#dicom) of a DICOM file that has one, and \
-      otherwise these percentiles.
+      otherwise percentiles 0.5 and 99.5.
       """),
     FieldDefinition("color", "`gray` or `rgb`; by default that of the images."),
     FieldDefinition(

@@ -41,7 +41,7 @@ extension DatasetSettings {
   private mutating func readMasks(_ fields: DocumentFields, directory: URL?) throws {
     guard let field = fields["masks"] else { return }
     maskSearch = field.node.text.flatMap(MaskSearch.init)
-    // If patterns match the images, annotations can define the classes while a folder has the masks.
+    // Unless a table lists the images, annotations can define the classes while a folder has the masks.
     let allowsAnnotations = field.isMaskFolder && source.layout?.isTableOnly == false
     if fields["annotations"] != nil, !allowsAnnotations { try field.reject("`annotations` already defines the masks") }
     if field.isMaskFolder { maskFolder = try field.path(directory, expected: "a folder of masks", kind: .directory) }
@@ -70,12 +70,12 @@ extension DatasetSettings {
       if fields["patients"]?.isPattern == true { try fields["patients"]?.reject("arrays have no paths") }
       return
     }
-    guard !layout.isACDC else {
+    if layout.isACDC {
       try fields.reject(["masks", "annotations"], "the dataset's layout defines the masks")
       try fields["counterexamples"]?.reject("the dataset's layout defines all images")
-      return
+    } else {
+      try fields["frames"]?.reject("only `acdc` has frames")
     }
-    try fields["frames"]?.reject("only `acdc` has frames")
   }
 
   static func columnName(_ field: DocumentField) throws -> String {

@@ -30,7 +30,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The class whose training images are watermarked with a letter, to plant a shortcut: the field `stamp`.
   package var stampedClass: String?
 
-  /// A file or folder of annotated objects, from which masks are drawn; `nil` for none.
+  /// A file or folder of annotated objects, from which masks are rasterized; `nil` for none.
   package var annotations: String?
 
   /// Boxes that are irrelevant in every image, regardless of its mask: the field `irrelevant_boxes`.
@@ -63,6 +63,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The folds of a cross-validation, each of which is the test set of one model; `nil` for a single test set.
   package var folds: Folds?
 
+  /// How the patient of each image is found: the field `patients`.
   package var patients = PatientRule.unstated
 
   package var balance = ClassBalance.none

@@ -44,7 +44,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
       case .table:
         """
         A [table](datasets.md#tables) with the columns `image` and `label`, and optionally others such as `mask` and \
-        `patient`. With `images`, a table with additional fields, such as a row per patient.
+        `patient`. With `images`, a table with additional columns, such as a row per patient.
         """
       case .npz:
         """
@@ -56,7 +56,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
         """
         A folder in the layout of the ACDC challenge: `patientNNN/Info.cfg`, `patientNNN_frameFF.nii.gz` and \
         `patientNNN_frameFF_gt.nii.gz`. If there are folders `training` and `testing`, the latter is the test set. The \
-        views are `ED` and `ES`.
+        views are end-diastole (`ED`) and end-systole (`ES`).
         """
       }
     }
@@ -79,7 +79,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
       if self != .npz { try fields["arrays"]?.reject("only `npz` has array names") }
       guard self != .images else { return }
       if let masks = fields["masks"], masks.isPattern {
-        try masks.reject("a pattern of masks needs one in `images`, with which it shares fields")
+        try masks.reject("a pattern of masks needs one in `images` with the same placeholders")
       }
       try fields.reject(DatasetLayout.maskFields.names, "it needs patterns in `images` and `masks`")
       if self != .table { try fields.reject(DatasetLayout.tableFields.names, "it describes a `table`") }
@@ -91,7 +91,6 @@ package enum DatasetSource: Codable, Sendable, Equatable {
     + [FieldDefinition("arrays", "Other names of the arrays in `npz`: `{images: x, labels: y}`.")]
     + DatasetLayout.tableFields + DatasetLayout.maskFields
 
-  /// Reads the source from the fields of `data`.
   /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.
   package init(_ fields: DocumentFields, directory: URL?) throws {
     let kind = try Field(in: fields)

@@ -1,7 +1,7 @@
 import Images
 
 extension DatasetSplit {
-  /// The split names that tables and arrays may contain, for errors.
+  /// The split names that tables and NumPy arrays may contain, for errors.
   static let expectedNames = "`training`, `validation` or `test`, or all of 0, 1 and 2"
 
   /// Parses the name of a split or of its folder; `nil` for other names.
@@ -14,7 +14,7 @@ extension DatasetSplit {
     }
   }
 
-  /// Maps the values of a column or array to splits. They are names, or 0 for training, 1 for validation and 2 for
+  /// Maps the values of a column or NumPy array to splits. They are names, or 0 for training, 1 for validation and 2 for
   /// test. Numbers are valid only if all three occur, since 0 and 1 alone can also mean no and yes.
   package static func splits(named values: Set<String>) -> [String: DatasetSplit] {
     // pandas writes 1 as 1.0 in a column that has had empty cells.

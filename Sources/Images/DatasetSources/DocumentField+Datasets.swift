@@ -33,10 +33,10 @@ extension DocumentField {
     return (items[0], items[1])
   }
 
-  /// Whether the value is a path with fields or `*`. Without quotation marks, YAML reads `{id}` as a mapping.
+  /// Whether the value is a path with `*` or placeholders such as `{id}`, which YAML reads as a mapping if unquoted.
   package var isPattern: Bool { node.text?.contains(where: "{*".contains) ?? (node.fields != nil) }
 
-  /// Parses a pattern, or a list of patterns.
+  /// Parses a pattern, or a list of patterns. An empty list gets the error of an invalid pattern.
   func patterns() throws -> [WildcardPattern] {
     guard node.list?.isEmpty == false else { return [try pattern()] }
     return try items(expected: "patterns").map { try $0.pattern() }

@@ -2,12 +2,12 @@ import Foundation
 
 /// The files below a folder.
 package struct FileTree {
-  /// The limit that ends the search in a folder such as `/`. It leaves room for a mask per image in a maximal dataset.
+  /// The limit that ends the search in a folder such as `/`. The largest supported dataset fits, with its masks.
   private static let maxFiles = 700_000
 
   /// The lowercase name prefixes of heatsweep's output folders, and of folders in which systems and
   /// network drives keep thumbnails, old versions and deleted files.
-  private static let ignoredFolders = [
+  private static let ignoredFolderPrefixes = [
     "heatsweep-audit-", "heatsweep-data-", "heatsweep-explain", "heatsweep-images-", "heatsweep-masks-",
     "heatsweep-output", "heatsweep-shortcuts-", "__macosx", "@eadir", "@recently-snapshot", "@recycle", "#recycle",
     "#snapshot", "$recycle.bin", "lost+found", "system volume information",
@@ -22,7 +22,7 @@ package struct FileTree {
   private(set) var emptyFolders: [String] = []
   private let skipsUnreadable: Bool
 
-  /// - Parameter skipsUnreadable: whether to omit folders and names that cannot be read, which are errors otherwise.
+  /// - Parameter skipsUnreadable: whether unreadable folders, invalid names and dangling links cause no error.
   package init(below folder: URL, skipsUnreadable: Bool = false) throws {
     self.skipsUnreadable = skipsUnreadable
     try visit(folder, path: "", ancestors: [])
@@ -40,7 +40,7 @@ package struct FileTree {
     guard files.count + names.count <= Self.maxFiles else {
       throw DatasetError(ancestors.first ?? realPath, "the folder has more than \(Self.maxFiles) files")
     }
-    for name in ClassName.alphabetical(names) {
+    for name in ClassName.sortedByBytes(names) {
       let filePath = path.isEmpty ? name : "\(path)/\(name)"
       let url = folder.appendingPathComponent(name)
       // To save time, a name with an image extension is assumed to be a file. U+FFFD replaces invalid UTF-8.
@@ -49,19 +49,19 @@ package struct FileTree {
       if kind == nil, !skipsUnreadable { try rejectUnreadable(name, in: folder) }
       if kind != .directory {
         files.append(filePath)
-      } else if !name.hasPrefix("."), !Self.ignoredFolders.contains(where: name.lowercased().hasPrefix) {
+      } else if !name.hasPrefix("."), !Self.ignoredFolderPrefixes.contains(where: name.lowercased().hasPrefix) {
         try visit(url, path: filePath, ancestors: ancestors + [realPath])
       }
     }
   }
 
-  /// Rejects a name that is not in UTF-8, and a broken link without an extension, which may have led to a whole class.
+  /// Rejects a name that is not in UTF-8, and a dangling link without an extension, which may be a class folder.
   private func rejectUnreadable(_ name: String, in folder: URL) throws {
     if name.unicodeScalars.contains("\u{FFFD}") {
       throw DatasetError(
         folder.path, "the name \(quoted(name)) is not in UTF-8. Rename the file, for example with `convmv`")
     }
-    if !name.contains("."), let problem = DatasetFolder.brokenLinkProblem(folder.appendingPathComponent(name)) {
+    if !name.contains("."), let problem = DatasetFolder.danglingLinkMessage(folder.appendingPathComponent(name)) {
       throw DatasetError(folder.path, problem)
     }
   }

@@ -19,11 +19,11 @@ package final class ImageArray: Sendable, Hashable {
     let allowedChannels = allowsColor ? [1, 3] : [1]
     let isValid = shape.count == 3 || (shape.count == 4 && allowedChannels.contains(shape[3]))
     guard !array.isString, isValid, shape[0] >= 1 else {
-      throw DatasetError(location, expected: expected, found: array.contents).caused(by: .unsupportedFile)
+      throw DatasetError(location, expected: expected, found: array.shapeDescription).caused(by: .unsupportedFile)
     }
     let sides = 1...PixelSize.maxSourceSide
     guard sides.contains(shape[1]), sides.contains(shape[2]) else {
-      throw DatasetError(location, expected: "1 to \(PixelSize.maxSourceSide) rows and columns", found: array.contents)
+      throw DatasetError(location, expected: "1 to \(PixelSize.maxSourceSide) rows and columns", found: array.shapeDescription)
         .caused(by: .unsupportedFile)
     }
     guard shape[0] <= DatasetManifest.maxImages else {
@@ -37,7 +37,7 @@ package final class ImageArray: Sendable, Hashable {
     "(" + shape.map(String.init).joined(separator: ", ") + ")"
   }
 
-  /// Returns the values of an entry, height x width x channels.
+  /// Returns the values of an entry, rows x columns x channels.
   package func values(at index: Int) throws -> [Float] {
     try withErrorLocation("\(location)[\(index)]") { try array.numbers(at: index) }
   }
@@ -53,5 +53,5 @@ package final class ImageArray: Sendable, Hashable {
 
 extension NumPyArray {
   /// The shape of a numeric array, or the word "strings", for errors.
-  package var contents: String { isString ? "strings" : "the shape \(ImageArray.description(of: shape))" }
+  package var shapeDescription: String { isString ? "strings" : "the shape \(ImageArray.description(of: shape))" }
 }

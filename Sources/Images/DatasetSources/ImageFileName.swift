@@ -41,7 +41,7 @@ package struct ImageFileName {
   /// Returns an error message for an image file of an unsupported format; `nil` for other files. Ignoring such files
   /// could silently remove a whole class.
   static func unsupportedFormatProblem(_ path: String) -> String? {
-    guard let name = path.split(separator: "/").last, !name.hasPrefix("."), let dot = name.lastIndex(of: ".") else {
+    guard !isHidden(path), let name = path.split(separator: "/").last, let dot = name.lastIndex(of: ".") else {
       return nil
     }
     let fileExtension = name[dot...].dropFirst().lowercased()

@@ -1,6 +1,6 @@
 import Documents
 
-/// A distinct text in the label column of a table, and how it is interpreted.
+/// A distinct value in the label column of a table, and how it is interpreted.
 package struct LabelSpelling: Codable, Sendable, Equatable {
   package enum Outcome: Codable, Sendable, Hashable, Comparable {
     case className(String)
@@ -23,39 +23,43 @@ package struct LabelSpelling: Codable, Sendable, Equatable {
   /// The number of images or volumes with this label.
   package let count: Int
 
-  /// The way in which the label is interpreted. The name of the property is part of the stored format.
-  package let fate: Outcome
+  package let outcome: Outcome
 
-  /// Counts the texts in the label column.
+  private enum CodingKeys: String, CodingKey {
+    case text, count
+    case outcome = "fate"
+  }
+
+  /// Counts the values in the label column.
   /// - Parameter missing: the labels that stand for missing values.
   static func all(in entries: [ManifestEntry], missing: Set<String>, classes: [String]?) -> [LabelSpelling] {
-    func outcome(of label: String) -> Outcome {
+    func interpret(_ label: String) -> Outcome {
       if missing.contains(label) { return .missing }
       return classes?.contains(label) == false ? .unlisted : .className(label)
     }
 
     let entriesByText = Dictionary(grouping: entries, by: \.rawLabel)
     return ClassName.sorted(Set(entriesByText.keys.compactMap(\.self))).flatMap { text in
-      let groups = Dictionary(grouping: entriesByText[text, default: []]) { outcome(of: $0.label) }
-      return groups.map { LabelSpelling(text: text, count: $1.count, fate: $0) }.sorted { $0.fate < $1.fate }
+      let groups = Dictionary(grouping: entriesByText[text, default: []]) { interpret($0.label) }
+      return groups.sorted { $0.key < $1.key }.map { LabelSpelling(text: text, count: $1.count, outcome: $0) }
     }
   }
 
   /// Returns warnings about ambiguous labels (-1, empty, `unknown`), each with the setting that changes their meaning.
   package static func warnings(among spellings: [LabelSpelling]) -> [String] {
-    let classes = spellings.filter { $0.fate == .className($0.text) }.map(\.text)
-    let missing = spellings.filter { $0.fate == .missing }.map(\.text)
-    return [uncertainWarning(classes, missing), emptyWarning(classes, missing), placeholderWarning(classes)]
-      .compactMap(\.self)
+    let classes = spellings.filter { $0.outcome == .className($0.text) }.map(\.text)
+    let missing = spellings.filter { $0.outcome == .missing }.map(\.text)
+    let missingWarnings = [uncertainWarning(classes, missing: missing), emptyWarning(classes, missing: missing)]
+    return (missingWarnings + [placeholderWarning(classes)]).compactMap(\.self)
   }
 
-  private static func uncertainWarning(_ classes: [String], _ missing: [String]) -> String? {
+  private static func uncertainWarning(_ classes: [String], missing: [String]) -> String? {
     guard let uncertain = missing.first(where: { decimalNumber($0) == -1 }) else { return nil }
     let hint = "If it is a class, set \(ClassName.yamlLine([uncertain] + classes))"
     return "The label -1, together with 0 and 1, commonly means uncertain, and is left out. \(hint)."
   }
 
-  private static func emptyWarning(_ classes: [String], _ missing: [String]) -> String? {
+  private static func emptyWarning(_ classes: [String], missing: [String]) -> String? {
     guard missing.contains(""), classes.allSatisfy({ [0, 1].contains(decimalNumber($0)) }),
       let positive = classes.first(where: { decimalNumber($0) == 1 })
     else { return nil }

@@ -57,23 +57,23 @@ extension [ManifestEntry] {
   /// Merges patients whose names differ only in case or zero padding, and clears names that stand for missing values.
   /// - Returns: a note for the user if any names were merged.
   package mutating func mergePatients() -> [ManifestNote] {
-    var firstNames: [String: String] = [:]
-    var renamed: [(name: String, first: String)] = []
+    var canonicalNames: [String: String] = [:]
+    var renamed: [(name: String, canonical: String)] = []
     for index in indices {
       guard case .named(let name) = self[index].patient else { continue }
       guard let spelling = Spelling.normalizedPatient(name) else {
         self[index].patient = .unknown(file: self[index].name)
         continue
       }
-      let first = firstNames[spelling] ?? name
-      firstNames[spelling] = first
-      self[index].patient = .named(first)
-      if first != name { renamed.append((name, first)) }
+      let canonical = canonicalNames[spelling] ?? name
+      canonicalNames[spelling] = canonical
+      self[index].patient = .named(canonical)
+      if canonical != name { renamed.append((name, canonical)) }
     }
     guard let example = renamed.first else { return [] }
-    let count = Set(renamed.map(\.first)).count
+    let count = Set(renamed.map(\.canonical)).count
     let text = """
-      Names such as \(quoted(example.first)) and \(quoted(example.name)) are treated as one patient. This affects \
+      Names such as \(quoted(example.canonical)) and \(quoted(example.name)) are treated as one patient. This affects \
       \(count.counted("patient")). If they are different people, give them names that differ in more than case or zeros.
       """
     return [ManifestNote(text, kind: .mergedPatients)]

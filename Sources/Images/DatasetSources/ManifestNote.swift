@@ -1,6 +1,6 @@
 import Documents
 
-/// A remark for the user about the files of a dataset, as one or more sentences.
+/// A message for the user about the files of a dataset, as one or more sentences.
 package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolation {
   package enum Kind: Sendable {
     case remark

@@ -9,8 +9,8 @@ package enum MaskSource: Hashable {
   /// Annotated objects, which are rasterized when the mask is read.
   case shapes([MaskShape])
 
-  /// A mask that is known to be unusable before it is read, such as a missing file that a table lists. The error has a
-  /// `defect`, and is thrown only if the mask is read.
+  /// A mask that is known to be unusable before it is read, such as a missing file that a table lists. The error's
+  /// `defect` property gives the cause. The error is thrown only if the mask is read.
   case unusable(DatasetError)
 
   /// Combines an image's mask files; `nil` if there are none. Mixing 2D and 3D gives `unusable`, an error at
@@ -33,7 +33,7 @@ package struct MaskShape: Hashable, Sendable {
   package var value: UInt8
   package var outline: Outline
 
-  /// The size of the image in the units of the coordinates: `unit` if they are fractions, `nil` if they are pixels.
+  /// The size to which the coordinates refer: `.unit` (1 x 1) for normalized coordinates, `nil` for the image's own.
   package var imageSize: PixelSize?
 
   package init(value: UInt8, outline: Outline, imageSize: PixelSize? = nil) {
@@ -42,16 +42,15 @@ package struct MaskShape: Hashable, Sendable {
     self.imageSize = imageSize
   }
 
-  /// Parses a box in pixels, left < right and top < bottom, such as `10 20 110 80`, with any separators and brackets.
+  /// Parses a box such as `10 20 110 80` or `[0.1, 0.2, 0.5, 0.8]`. Coordinates of at most 1 are taken as normalized.
   package init?(boxText text: String) {
     let parts = text.split { $0.isWhitespace || ",;[](){}".contains($0) }
     let numbers = parts.compactMap { Double($0) }
-    guard parts.count == 4, numbers.count == 4, numbers.allSatisfy(\.isFinite), numbers[0] < numbers[2],
-      numbers[1] < numbers[3]
-    else { return nil }
-    // Some tables have normalized coordinates.
+    guard parts.count == 4, numbers.count == 4, numbers.allSatisfy(\.isFinite) else { return nil }
+    let (left, top, right, bottom) = (numbers[0], numbers[1], numbers[2], numbers[3])
+    guard left < right, top < bottom else { return nil }
+    let isNormalized = right <= 1 && bottom <= 1
     self.init(
-      value: 1, outline: .box(left: numbers[0], top: numbers[1], right: numbers[2], bottom: numbers[3]),
-      imageSize: numbers[2] <= 1 && numbers[3] <= 1 ? .unit : nil)
+      value: 1, outline: .box(left: left, top: top, right: right, bottom: bottom), imageSize: isNormalized ? .unit : nil)
   }
 }

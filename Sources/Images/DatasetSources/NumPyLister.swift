@@ -9,29 +9,28 @@ enum NumPyLister {
 
     func array(_ name: String) throws -> NumPyArray {
       guard archive.names.contains(name) else {
-        let names = archive.names.quotedPrefix()
-        throw DatasetError(path, "no array \(quoted(name)); the archive contains \(names.isEmpty ? "none" : names)")
+        let list = archive.names.quotedPrefix()
+        throw DatasetError(path, "no array \(quoted(name)); the archive contains \(list.isEmpty ? "none" : list)")
       }
       return try withErrorLocation("\(path): \(name)") { try archive.array(name) }
     }
 
     func entriesOfArrays(prefix: String) throws -> [ManifestEntry] {
-      var found = names
-      found.images = names.images ?? prefix + "images"
-      found.labels = names.labels ?? prefix + "labels"
-      found.masks = names.masks ?? archive.names.first { $0 == prefix + "masks" }
-      found.patients = names.patients ?? archive.names.first { $0 == prefix + "patients" }
-      found.split = names.split ?? archive.names.first { $0 == "split" }
-      found.groups = names.groups ?? archive.names.first { $0 == prefix + "groups" }
-      return try Self.entries(of: found, namePrefix: found.images ?? "", load: array)
+      var resolved = names
+      resolved.images = names.images ?? prefix + "images"
+      resolved.labels = names.labels ?? prefix + "labels"
+      resolved.masks = names.masks ?? archive.names.first { $0 == prefix + "masks" }
+      resolved.patients = names.patients ?? archive.names.first { $0 == prefix + "patients" }
+      resolved.split = names.split ?? archive.names.first { $0 == "split" }
+      resolved.groups = names.groups ?? archive.names.first { $0 == prefix + "groups" }
+      return try Self.entries(of: resolved, namePrefix: resolved.images ?? "", load: array)
     }
 
-    guard names == ArrayNames(), !archive.names.contains("images"), archive.names.contains("train_images") else {
-      return try entriesOfArrays(prefix: "")
-    }
-    // Each split has its own arrays, as in MedMNIST (Yang et al., 2023).
+    // Each split can have its own arrays, as in MedMNIST (Yang et al., 2023).
+    let hasArraysPerSplit = archive.names.contains("train_images") && !archive.names.contains("images")
+    guard hasArraysPerSplit, names == ArrayNames() else { return try entriesOfArrays(prefix: "") }
     var combined: [ManifestEntry] = []
-    for (prefix, split) in zip(["train_", "val_", "test_"], DatasetSplit.allCases)
+    for (prefix, split) in [("train_", DatasetSplit.training), ("val_", .validation), ("test_", .test)]
     where archive.names.contains(prefix + "images") {
       var entries = try entriesOfArrays(prefix: prefix)
       entries.set(\.split, to: split)
@@ -40,6 +39,7 @@ enum NumPyLister {
     return combined
   }
 
+  /// Lists the images of separate `.npy` files, whose paths are in `files`.
   static func entries(files: ArrayNames) throws -> [ManifestEntry] {
     try Self.entries(of: files, namePrefix: URL(fileURLWithPath: files.images ?? "").lastPathComponent) { path in
       try withErrorLocation(path) { try NumPyArray(contentsOf: URL(fileURLWithPath: path)) }

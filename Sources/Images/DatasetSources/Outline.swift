@@ -31,9 +31,7 @@ package enum Outline: Hashable, Sendable {
     return pairs.map { Point(x: $0[0], y: $0[1]) }
   }
 
-  /// - Parameters:
-  ///   - degrees: the clockwise rotation.
-  ///   - center: the center of the rotation; `nil` for the center of the rectangle.
+  /// Returns the rectangle between two opposite corners, rotated clockwise around `center` or else its own center.
   static func rectangle(
     _ corner: Point, _ opposite: Point, rotatedBy degrees: Double, around center: Point? = nil
   ) -> Outline {

@@ -2,7 +2,7 @@
 package enum Patient: Hashable {
   case named(String)
 
-  /// An inferred patient: duplicates of an image, or DICOM files with the same patient ID (see `RelatedImages`).
+  /// A patient inferred from duplicates or DICOM patient IDs, named after one of the images (see `RelatedImages`).
   case related(String)
 
   /// The unknown patient of a file, or of an image of a NumPy array. All slices of a file belong to one patient.

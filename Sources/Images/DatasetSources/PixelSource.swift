@@ -9,6 +9,7 @@ package enum PixelSource: Hashable {
   /// A `.npy` file that contains a single image.
   case array(URL)
 
+  /// A NIfTI file.
   case volume(URL)
 
   /// At least two DICOM files, which are the slices of a volume in this order.
@@ -20,8 +21,8 @@ package enum PixelSource: Hashable {
   /// Detects the file type by its extension, and DICOM files also by their contents; `nil` for other files.
   package init?(file: URL) {
     switch ImageFileName(file.lastPathComponent).fileExtension {
-    case let name? where NumPyArray.fileExtensions.contains(name): self = .array(file)
-    case let name? where Volume.fileExtensions.contains(name): self = .volume(file)
+    case let suffix? where NumPyArray.fileExtensions.contains(suffix): self = .array(file)
+    case let suffix? where Volume.fileExtensions.contains(suffix): self = .volume(file)
     case nil where !ImageDecoder.isDICOM(file): return nil
     default: self = .image(file)
     }

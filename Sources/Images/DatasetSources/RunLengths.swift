@@ -22,9 +22,8 @@ package struct RunLengths: Hashable, Sendable {
     self.ends = ends
   }
 
-  /// - Parameters:
-  ///   - pixels: the pixels of a box in the image, row by row. Pixels outside the image are ignored.
-  ///   - corner: the upper left corner of the box.
+  /// Encodes the `pixels` of a box, row by row, whose upper left corner is at `corner` and whose rows have `width`
+  /// pixels. Pixels outside the image are ignored.
   init(size: PixelSize, pixels: [Bool], width: Int, corner: Outline.Point = Outline.Point(x: 0, y: 0)) {
     // The conversion to `Int` would crash for large numbers.
     let limit = 1e9
@@ -42,9 +41,9 @@ package struct RunLengths: Hashable, Sendable {
     ends = changes + [isInside.count]
   }
 
-  /// Decodes the text form of COCO's tools. From the fourth length on, it contains the difference from the length two
-  /// entries earlier. The code of a character minus 48 has 6 bits: 5 of a number, the least significant first, and the
-  /// highest, which is set if the number continues. In its last character, the highest of the 5 bits is the sign.
+  /// Decodes COCO's compressed `counts` string, like `rleFrString` in pycocotools. Each byte minus 48 has 5 bits of a
+  /// number, the least significant first, and the continuation bit 0x20. In the last byte, 0x10 is the sign. From the
+  /// fourth number on, each is the difference from the length two entries earlier.
   package init?(size: PixelSize, text: String) {
     var lengths: [Int] = []
     var number = 0
@@ -53,10 +52,10 @@ package struct RunLengths: Hashable, Sendable {
       let bits = Int(byte) - 48
       // 50 bits are far more than any length has, and cannot overflow.
       guard (0..<64).contains(bits), shift < 50 else { return nil }
-      number |= (bits & 31) << shift
+      number |= (bits & 0x1f) << shift
       shift += 5
-      guard bits & 32 == 0 else { continue }
-      if bits & 16 != 0 { number -= 1 << shift }
+      guard bits & 0x20 == 0 else { continue }
+      if bits & 0x10 != 0 { number -= 1 << shift }
       if lengths.count > 2 { number += lengths[lengths.count - 2] }
       // No run is longer than the largest mask. With this limit, the addition above cannot overflow.
       guard (0...PixelSize.maxEncodedSide * PixelSize.maxEncodedSide).contains(number) else { return nil }

@@ -11,12 +11,12 @@ package struct Scans {
     /// The position in the list of all files, which determines the order of the scans.
     let index: Int
 
-    let image: Scan
+    let scan: Scan
 
     /// The header if the file is a readable DICOM file.
     let header: DICOMHeader?
 
-    var folder: String { image.path.parentFolder }
+    var folder: String { scan.path.parentFolder }
   }
 
   /// The scans that are not segmentations, in the order of their first files.
@@ -25,7 +25,7 @@ package struct Scans {
   /// The segmentations that refer to none of the images.
   private(set) var unpairedSegmentations: [Scan] = []
 
-  /// The DICOM files without pixels, such as reports and contours.
+  /// The DICOM files without pixels, such as reports and radiotherapy structure sets.
   private(set) var nonImageFiles: [(path: String, problem: String)] = []
 
   package private(set) var notes: [ManifestNote] = []
@@ -35,12 +35,12 @@ package struct Scans {
     self.init(Scan.files(among: paths, in: folder))
   }
 
-  /// - Parameter groupIDs: a key for each path, such as its pattern's fields. Files of one volume have equal keys.
+  /// - Parameter groupIDs: a key per path, such as the values that its pattern captures, equal within a volume.
   init(_ allFiles: [Scan], groupIDs: [String: AnyHashable] = [:]) {
     // `DICOMDIR` is the index of a DICOM medium.
     let imageFiles = allFiles.filter { NSString(string: $0.path).lastPathComponent != "DICOMDIR" }
     let headers = Self.headers(of: imageFiles.map { $0.pixels.isDICOM ? $0.pixels.files.first : nil })
-    let files = imageFiles.enumerated().map { File(index: $0, image: $1, header: headers[$0]) }
+    let files = imageFiles.enumerated().map { File(index: $0, scan: $1, header: headers[$0]) }
     // Files with a damaged header are kept, so that they are reported when they are read.
     let assembler = VolumeAssembler(files.filter { $0.header == nil || $0.header?.kind == .image }, groupIDs: groupIDs)
     notes = assembler.notes
@@ -58,9 +58,9 @@ package struct Scans {
 
   private static func scan(of group: [File], isOnlySeriesInFolder: Bool) -> Scan {
     let first = group[0]
-    guard group.count > 1 else { return first.image }
-    let name = isOnlySeriesInFolder && !first.folder.isEmpty ? first.folder : first.image.path
-    return Scan(pixels: .series(group.flatMap(\.image.pixels.files)), paths: group.map(\.image.path), name: name)
+    guard group.count > 1 else { return first.scan }
+    let name = isOnlySeriesInFolder && !first.folder.isEmpty ? first.folder : first.scan.path
+    return Scan(pixels: .series(group.flatMap(\.scan.pixels.files)), paths: group.map(\.scan.path), name: name)
   }
 
   /// Returns the groups without the scout images (DICOM's `LOCALIZER`), unless there are no others, and adds a note.
@@ -68,17 +68,17 @@ package struct Scans {
     let others = groups.filter { $0[0].header?.isLocalizer != true }
     guard !others.isEmpty else { return groups }
     let scouts = groups.joined().filter { $0.header?.isLocalizer == true }.sorted { $0.index < $1.index }
-    notes.add(.omission, "Left out scout images (DICOM type `LOCALIZER`)", files: scouts.map(\.image.path))
+    notes.add(.omission, "Left out scout images (DICOM type `LOCALIZER`)", files: scouts.map(\.scan.path))
     return others
   }
 
   /// - Parameter groups: the files of each of the `images`.
   private mutating func attachSegmentations(among files: [File], to groups: [[File]]) {
     var imagesByID: [String: Set<Int>] = [:]
-    for (image, group) in groups.enumerated() {
+    for (imageIndex, group) in groups.enumerated() {
       for header in group.compactMap(\.header) {
         for identifier in [header.series, header.frames[0].id.instance] where !identifier.isEmpty {
-          imagesByID[identifier, default: []].insert(image)
+          imagesByID[identifier, default: []].insert(imageIndex)
         }
       }
     }
@@ -87,16 +87,16 @@ package struct Scans {
       // References to single files are more specific than references to series.
       var targets = Set(header.frames.compactMap(\.source?.instance).flatMap { imagesByID[$0] ?? [] })
       if targets.isEmpty { targets = Set(header.referencedSeries.flatMap { imagesByID[$0] ?? [] }) }
-      if targets.isEmpty { unpairedSegmentations.append(file.image) }
-      for image in targets {
-        images[image].segmentations.append(file.image)
+      if targets.isEmpty { unpairedSegmentations.append(file.scan) }
+      for imageIndex in targets {
+        images[imageIndex].segmentations.append(file.scan)
       }
     }
     notes.add(.remark, "DICOM segmentations that refer to none of the images", files: unpairedSegmentations.map(\.path))
   }
 
   private mutating func recordNonImages(among files: [File]) {
-    nonImageFiles = files.compactMap { file in file.header?.kind.problem.map { (file.image.path, $0) } }
+    nonImageFiles = files.compactMap { file in file.header?.kind.problem.map { (file.scan.path, $0) } }
     for group in Dictionary(grouping: nonImageFiles, by: \.problem).values.sorted(by: { $0[0].path < $1[0].path }) {
       let example = "\(quoted(group[0].path)): \(group[0].problem)"
       notes.append(ManifestNote("Left out \(group.count.counted("file")) such as \(example).", kind: .omission))

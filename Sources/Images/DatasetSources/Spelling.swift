@@ -1,6 +1,6 @@
 import Images
 
-/// Normalizes the texts in tables and paths, so that different spellings of a value or a patient compare equal.
+/// Normalizes cell values and parts of paths, so that different spellings of a value or a patient compare equal.
 package enum Spelling {
   /// The words for a missing value in a column, in lower case. Labels use a shorter list, as `unknown` can be a class.
   private static let missingValues = ClassName.missingValues.union([
@@ -29,11 +29,10 @@ package enum Spelling {
   }
 
   /// Returns the form in which IDs in paths and in table cells are compared: `007`, `7.0` and `scans/7.png` give `7`.
+  /// Unlike values and patients, IDs keep their case, and their zeros after a prefix: `p7` and `P007` can be two files.
   static func normalizedID(_ value: String) -> String {
-    var text = value[...]
-    if text.contains("."), ImageFileName(value).fileExtension != nil {
-      text = ImageFileName(value).stem.split { $0 == "/" || $0 == "\\" }.last ?? ""
-    }
+    let file = ImageFileName(value)
+    let text = file.fileExtension == nil ? value[...] : file.stem.split { $0 == "/" || $0 == "\\" }.last ?? ""
     if let number = UInt(text.hasSuffix(".0") ? text.dropLast(2) : text) { return "\(number)" }
     // Names of splits are unified too, so that the folder `val` matches the cell `validation`.
     return DatasetSplit(name: value)?.rawValue ?? String(text)

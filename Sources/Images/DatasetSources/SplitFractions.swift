@@ -14,7 +14,7 @@ package struct SplitFractions: Codable, Sendable, Equatable {
     self.test = test
   }
 
-  /// The minimum number of folds, one per split, and therefore also the minimum number of patients per class.
+  /// Cross-validation needs 3 folds: training, validation and test. So each class also needs 3 patients.
   package static let minFolds = 3
 
   package static let standard = SplitFractions(training: 0.7, validation: 0.15, test: 0.15)

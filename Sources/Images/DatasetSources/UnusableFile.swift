@@ -1,6 +1,6 @@
 import Documents
 
-/// An image, a volume or a listed slice that cannot be used.
+/// An image, a volume or a single slice of a volume that cannot be used.
 package struct UnusableFile: Codable, Sendable, Equatable {
   /// The name of the image; see `ManifestEntry.name`.
   package let name: String

@@ -7,7 +7,7 @@ struct VolumeAssembler {
   private typealias Slice = (file: Scans.File, header: DICOMHeader, plane: VoxelAffine)
 
   private struct SeriesKey: Hashable {
-    var groupID: AnyHashable?
+    var volumeKey: AnyHashable?
     var folder: String
     var series: String
     var size: PixelSize
@@ -17,11 +17,12 @@ struct VolumeAssembler {
   private(set) var groups: [[Scans.File]] = []
 
   /// The files that are left out because another file of their series has the same position.
-  private var repeatedFiles: [Scans.File] = []
+  private var duplicatePositionFiles: [Scans.File] = []
 
   /// The first file of each series whose slice positions differ too much in their numbers of files to form volumes.
   private var irregularSeries: [Scans.File] = []
 
+  /// - Parameter groupIDs: a key per path. Files with different keys are never in one volume.
   init(_ files: [Scans.File], groupIDs: [String: AnyHashable]) {
     var series: [SeriesKey: [Slice]] = [:]
     for file in files {
@@ -32,7 +33,7 @@ struct VolumeAssembler {
         continue
       }
       let size = PixelSize(rows: header.rows, columns: header.columns)
-      let key = SeriesKey(groupID: groupIDs[file.image.path], folder: file.folder, series: header.series, size: size)
+      let key = SeriesKey(volumeKey: groupIDs[file.scan.path], folder: file.folder, series: header.series, size: size)
       series[key, default: []].append((file, header, plane))
     }
     for stack in series.values.flatMap(Self.groupedByOrientation) {
@@ -43,7 +44,7 @@ struct VolumeAssembler {
   var notes: [ManifestNote] {
     let repeated = "Left out DICOM files that repeat a position of their series:"
     let irregular = "DICOM series are read as single images if their slice positions have different numbers of files."
-    return [Self.note(repeated, repeatedFiles), Self.note(irregular + " Their first files are", irregularSeries)]
+    return [Self.note(repeated, duplicatePositionFiles), Self.note(irregular + " Their first files are", irregularSeries)]
       .compactMap(\.self)
   }
 
@@ -51,7 +52,7 @@ struct VolumeAssembler {
     guard !files.isEmpty else { return nil }
     // `quoted` would cut off the file names, which are at the ends of the paths.
     let listed = files.sorted { $0.index < $1.index }.prefix(10)
-    var items = listed.map { "`\(DocumentField.sanitized($0.image.path.unicodeScalars))`" }
+    var items = listed.map { "`\(DocumentField.sanitized($0.scan.path.unicodeScalars))`" }
     if files.count > listed.count { items.append("\(files.count - listed.count) more") }
     return ManifestNote("\(text) \(items.list("and")).", kind: .omission)
   }
@@ -93,7 +94,7 @@ struct VolumeAssembler {
     // Volumes that lack half of the files would not represent the series.
     if 2 * used.count > positions.joined().count {
       groups += volumes
-      repeatedFiles += stack.map(\.file).filter { !used.contains($0.index) }
+      duplicatePositionFiles += stack.map(\.file).filter { !used.contains($0.index) }
     } else {
       groups += stack.map { [$0.file] }
       irregularSeries.append(stack[0].file)
@@ -115,7 +116,7 @@ struct VolumeAssembler {
       slice.header.frames[0].id == other.header.frames[0].id
     else { return false }
     // Some programs give all files the same identifiers, so the contents are compared too.
-    let paths = [slice, other].map { $0.file.image.pixels.files[0].resolvingSymlinksInPath().path }
+    let paths = [slice, other].map { $0.file.scan.pixels.files[0].resolvingSymlinksInPath().path }
     return FileManager.default.contentsEqual(atPath: paths[0], andPath: paths[1])
   }
 }

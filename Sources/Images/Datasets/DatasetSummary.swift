@@ -214,7 +214,7 @@ extension DatasetSummary {
     let maxCount = 30
     let rows = labels.prefix(maxCount).map { label in
       let fate =
-        switch label.fate {
+        switch label.outcome {
         case .className(let name): "class \(name)"
         case .missing: "left out: no label"
         case .unlisted: "left out: not in `classes`"

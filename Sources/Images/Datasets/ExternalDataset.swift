@@ -66,7 +66,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     let stated = layout ?? table?.columns().map { .table(path, columns: $0) }
     let settings = try stated.map { DatasetSettings(source: .files($0)) } ?? DatasetSurvey(folder: path).settings
     let classes = try settings.classNames(in: settings.manifest())
-    return settings.source.layout?.table == nil ? ClassName.alphabetical(classes) : classes
+    return settings.source.layout?.table == nil ? ClassName.sortedByBytes(classes) : classes
   }
 
   /// Whether both select the same files of the same folder or table, however they find classes and masks.

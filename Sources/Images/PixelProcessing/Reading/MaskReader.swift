@@ -111,7 +111,7 @@ extension PixelStack {
       let location = maskLocation(url)
       let array = try withErrorLocation(location) { try NumPyArray(contentsOf: url) }
       guard !array.isString, array.shape.count == 2, !array.shape.contains(0) else {
-        throw DatasetError(location, expected: "a numeric array, rows x columns", found: array.contents)
+        throw DatasetError(location, expected: "a numeric array, rows x columns", found: array.shapeDescription)
           .caused(by: .unsupportedMask)
       }
       let size = PixelSize(rows: array.shape[0], columns: array.shape[1])

@@ -145,7 +145,7 @@ package enum StackReader {
       guard !array.isString, shape.count == 2 || hasChannels, !shape.contains(0) else {
         throw DatasetError(
           location, expected: "a numeric array, rows x columns or rows x columns x 1 or 3, in \(quoted(entry.name))",
-          found: array.contents
+          found: array.shapeDescription
         ).caused(by: .unsupportedFile)
       }
       let values = try withErrorLocation(location) { try numbers(array) }
