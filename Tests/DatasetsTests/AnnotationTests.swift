@@ -175,7 +175,7 @@ import Testing
           == "coco.json: no image of the dataset has an object of `hair`; found 1 of `ruler`")
       #expect(try message([("image1.jpg", "ruler", box), ("x.jpg", "hair", box)], "irrelevant: [hair, ruler]") == nil)
       let warnings = try folder.prepare("annotations: coco.json\nirrelevant: [hair, ruler]")
-      #expect(warnings.hasWarning("1 annotated image not in the dataset, such as `x.jpg`."))
+      #expect(warnings.hasWarning("Annotated images that are not in the dataset: 1, such as `x.jpg`."))
       #expect(warnings.hasWarning("No mask has `hair` of `irrelevant`."))
     }
   }

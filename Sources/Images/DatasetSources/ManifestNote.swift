@@ -37,10 +37,4 @@ extension [ManifestNote] {
     guard let first = names.first else { return }
     append(ManifestNote("\(text): \(names.count), such as \(quoted(first)).", kind: kind))
   }
-
-  /// Appends a remark such as "2 files without annotations, such as `a.txt`.", unless there are no files.
-  mutating func addRemark(counting names: [String], noun: String, _ text: String) {
-    guard let first = names.first else { return }
-    append("\(names.count.counted(noun)) \(text), such as \(quoted(first)).")
-  }
 }

@@ -30,7 +30,7 @@ package struct PixelBox: Codable, Sendable, Equatable {
 
   /// Parses the field `irrelevant_boxes`: a box such as `[0, 0, 60, 20]`, or a list of boxes.
   package static func list(_ field: DocumentField) throws -> [PixelBox] {
-    let items = try field.items(expected: "four edges in pixels, such as [0, 0, 60, 20], or a list of such boxes")
+    let items = try field.items(expected: "boxes, or one box such as [0, 0, 60, 20]")
     // A list of numbers is a single box.
     return items[0].node.text == nil ? try items.map { try PixelBox($0) } : [try PixelBox(field)]
   }

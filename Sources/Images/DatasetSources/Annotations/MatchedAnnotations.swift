@@ -56,7 +56,7 @@ struct MatchedAnnotations {
       manifest.notes.append("Objects are annotated in \(count) of \(total): \(objectCounts).")
     }
     let unmatched = pairs.filter { $0.image == nil }.map(\.annotated.paths[0])
-    manifest.notes.addRemark(counting: unmatched, noun: "annotated image", "not in the dataset")
-    manifest.notes.addRemark(counting: files.otherFiles, noun: "file", "in \(location) without annotations")
+    manifest.notes.add(.remark, "Annotated images that are not in the dataset", files: unmatched)
+    manifest.notes.add(.remark, "Files in \(location) without annotations", files: files.otherFiles)
   }
 }
