@@ -139,8 +139,8 @@ import Testing
         folder.message("masks: masks")
           == "masks: no mask has the name of an image: the folder has `x_mask.npy`, the dataset `image0.npy`")
       try folder.writeMask(box, to: "masks/image1.npy")
-      #expect(
-        try folder.prepare("masks: masks").hasWarning("masks without an image in the dataset: 1, such as `x_mask.npy`."))
+      let prepared = try folder.prepare("masks: masks")
+      #expect(prepared.hasWarning("masks without an image in the dataset: 1, such as `x_mask.npy`."))
       try folder.write("", to: "empty/notes.txt")
       #expect(folder.message("masks: empty") == "empty: the folder contains no images")
     }

@@ -1,4 +1,4 @@
-/// The names that reports show for the metadata in `ManifestEntry`: a table's headers, or a path pattern's placeholders.
+/// The names that reports show for the metadata in `ManifestEntry`: table headers or placeholders of a path pattern.
 package struct ColumnNames {
   package var group = "group"
   package var site = "site"

@@ -57,8 +57,7 @@ extension DatasetSettings {
   static func notes(onClassFoldersOf entries: [ManifestEntry]) -> [ManifestNote] {
     let subfolders = subfolders(of: entries)
     let names = Set(entries.map(\.label)).sorted()
-    let subfoldersByClass = names.map { subfolders[$0] ?? [] }
-    let shared = subfoldersByClass.reduce(subfoldersByClass.first ?? []) { $0.intersection($1) }
+    let shared = names.reduce(Set(subfolders.values.joined())) { $0.intersection(subfolders[$1] ?? []) }
     let common = shared.filter { DatasetSplit(name: $0) == nil }
     guard names.count > 1, common.count > 1 else { return [] }
     let outer = names.prefix(2).map(quoted).list("and")

@@ -68,10 +68,8 @@ extension DatasetSettings {
 
     guard let entry = manifest.entries.first(where: { isList($0.label) }) else { return }
     let classes = ClassName.sorted(labels.filter { !isList($0) }).prefix(2)
-    var advice = ""
-    if manifest.hasLabelColumn, let label = MultiLabel.labels(in: entry.label).first {
-      advice = "\(MultiLabel.advice(label: label)). "
-    }
+    let singleLabel = manifest.hasLabelColumn ? MultiLabel.labels(in: entry.label).first : nil
+    let advice = singleLabel.map { "\(MultiLabel.advice(label: $0)). " } ?? ""
     throw DatasetError(
       entry.location,
       """

@@ -33,7 +33,7 @@ extension DatasetSettings {
       """
       A folder with at least 3 additional images per class in which a shortcut is absent or misleads, for \
       [`last_layer_retraining`](counterexamples.md). They are in the group `counterexamples` and all others in \
-      `original`, so it cannot be combined with other groups.
+      `original`, so the dataset cannot define groups of its own.
       """),
     FieldDefinition(
       "annotations", "A file or a folder of [annotated objects](masks.md#annotations), from which masks are drawn."),

@@ -101,7 +101,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     var errors = [
       spacing.flatMap { Self.allowedSpacings.error(for: $0, of: "spacing") },
       maxResolution.flatMap { sides.error(for: $0, of: "max_resolution") },
-      intensities?.rejectionReason, ctWindow?.rejectionReason,
+      intensities.flatMap { $0.isValid ? nil : "intensities: invalid bounds \($0)" }, ctWindow?.rejectionReason,
     ]
     for (field, size) in [("size", size), ("crop", crop?.size)] {
       guard let size else { continue }

@@ -14,17 +14,16 @@ extension DatasetSplit {
     }
   }
 
-  /// Maps the values of a column or NumPy array to splits. They are names, or 0 for training, 1 for validation and 2 for
-  /// test. Numbers are valid only if all three occur, since 0 and 1 alone can also mean no and yes.
+  /// Maps the values of a column or NumPy array to splits. They are names, or 0 for training, 1 for validation and 2
+  /// for test. Numbers are valid only if all three occur, since 0 and 1 alone can also mean no and yes.
   package static func splits(named values: Set<String>) -> [String: DatasetSplit] {
     // pandas writes 1 as 1.0 in a column that has had empty cells.
-    let splitsByNumber: [Double?: DatasetSplit] = [0: .training, 1: .validation, 2: .test]
-    let areNumbered = Set(values.map(decimalNumber)).isSuperset(of: splitsByNumber.keys)
-    var splits: [String: DatasetSplit] = [:]
-    for value in values {
-      splits[value] = DatasetSplit(name: value) ?? (areNumbered ? splitsByNumber[decimalNumber(value)] : nil)
+    let splitsByNumber: [Double: DatasetSplit] = [0: .training, 1: .validation, 2: .test]
+    let areNumbered = Set(values.compactMap(decimalNumber)).isSuperset(of: splitsByNumber.keys)
+    return values.reduce(into: [:]) { splits, value in
+      let numbered = areNumbered ? decimalNumber(value).flatMap { splitsByNumber[$0] } : nil
+      splits[value] = DatasetSplit(name: value) ?? numbered
     }
-    return splits
   }
 
   package var index: Int { Self.allCases.firstIndex(of: self) ?? 0 }

@@ -23,8 +23,8 @@ package final class ImageArray: Sendable, Hashable {
     }
     let sides = 1...PixelSize.maxSourceSide
     guard sides.contains(shape[1]), sides.contains(shape[2]) else {
-      throw DatasetError(location, expected: "1 to \(PixelSize.maxSourceSide) rows and columns", found: array.shapeDescription)
-        .caused(by: .unsupportedFile)
+      let expected = "1 to \(sides.upperBound) rows and columns"
+      throw DatasetError(location, expected: expected, found: array.shapeDescription).caused(by: .unsupportedFile)
     }
     guard shape[0] <= DatasetManifest.maxImages else {
       throw DatasetError(location, expected: "at most \(DatasetManifest.maxImages) images", found: "\(shape[0])")

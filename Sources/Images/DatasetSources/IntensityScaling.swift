@@ -1,5 +1,4 @@
 import Documents
-import Files
 
 /// The intensities that are mapped to black and to white. Values between them are scaled linearly, others are clipped.
 package enum IntensityScaling: Codable, Sendable, Equatable {
@@ -23,37 +22,24 @@ package enum IntensityScaling: Codable, Sendable, Equatable {
       throw field.error(expected: "`full`, `{percentiles: [low, high]}` or `{range: [low, high]}`")
     }
     let fields = try field.fields(known: ["percentiles", "range"])
-    switch (fields["percentiles"], fields["range"]) {
-    case (let percentiles?, nil):
-      let (low, high) = try Self.bounds(percentiles, in: Self.allowedPercentiles)
-      self = .percentiles(low: low, high: high)
-    case (nil, let range?):
-      let (low, high) = try Self.bounds(range, in: Self.allowedIntensities)
-      self = .range(low: low, high: high)
-    default:
-      throw field.error(expected: "either `percentiles` or `range`", found: fields["range"] == nil ? "neither" : "both")
+    let isRange = fields["range"] != nil
+    guard let bounds = fields["percentiles"] ?? fields["range"], !isRange || fields["percentiles"] == nil else {
+      throw field.error(expected: "either `percentiles` or `range`", found: isRange ? "both" : "neither")
     }
+    let expected = "two numbers in ascending order"
+    let (lowField, highField) = try bounds.pair(expected: expected)
+    let allowed = isRange ? Self.allowedIntensities : Self.allowedPercentiles
+    let (low, high) = (try lowField.number(in: allowed), try highField.number(in: allowed))
+    self = isRange ? .range(low: low, high: high) : .percentiles(low: low, high: high)
+    guard low < high else { throw bounds.error(expected: expected, found: "\(low) and \(high)") }
   }
 
-  private static func bounds(_ field: DocumentField, in range: ClosedRange<Double>) throws -> (Double, Double) {
-    let (low, high) = try field.pair(expected: "two numbers in ascending order")
-    let bounds = (try low.number(in: range), try high.number(in: range))
-    guard bounds.0 < bounds.1 else {
-      throw field.error(expected: "two numbers in ascending order", found: "\(bounds.0) and \(bounds.1)")
-    }
-    return bounds
-  }
-
-  /// The reason why decoded bounds are invalid; `nil` if they are valid.
-  var rejectionReason: String? {
-    func error(_ low: Double, _ high: Double, in range: ClosedRange<Double>) -> String? {
-      range.error(for: low, of: "intensities") ?? (low...range.upperBound).error(for: high, of: "intensities")
-    }
-
-    return switch self {
-    case .full: nil
-    case .percentiles(let low, let high): error(low, high, in: Self.allowedPercentiles)
-    case .range(let low, let high): error(low, high, in: Self.allowedIntensities)
+  /// Whether decoded bounds are in their range, and in ascending order.
+  var isValid: Bool {
+    switch self {
+    case .full: true
+    case .percentiles(let low, let high): [low, high].allSatisfy(Self.allowedPercentiles.contains) && low <= high
+    case .range(let low, let high): [low, high].allSatisfy(Self.allowedIntensities.contains) && low <= high
     }
   }
 }

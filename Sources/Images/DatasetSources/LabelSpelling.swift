@@ -33,14 +33,12 @@ package struct LabelSpelling: Codable, Sendable, Equatable {
   /// Counts the values in the label column.
   /// - Parameter missing: the labels that stand for missing values.
   static func all(in entries: [ManifestEntry], missing: Set<String>, classes: [String]?) -> [LabelSpelling] {
-    func interpret(_ label: String) -> Outcome {
-      if missing.contains(label) { return .missing }
-      return classes?.contains(label) == false ? .unlisted : .className(label)
-    }
-
     let entriesByText = Dictionary(grouping: entries, by: \.rawLabel)
     return ClassName.sorted(Set(entriesByText.keys.compactMap(\.self))).flatMap { text in
-      let groups = Dictionary(grouping: entriesByText[text, default: []]) { interpret($0.label) }
+      let groups = Dictionary(grouping: entriesByText[text, default: []]) { entry -> Outcome in
+        if missing.contains(entry.label) { return .missing }
+        return classes?.contains(entry.label) == false ? .unlisted : .className(entry.label)
+      }
       return groups.sorted { $0.key < $1.key }.map { LabelSpelling(text: text, count: $1.count, outcome: $0) }
     }
   }

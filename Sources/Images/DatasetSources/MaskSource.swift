@@ -49,8 +49,7 @@ package struct MaskShape: Hashable, Sendable {
     guard parts.count == 4, numbers.count == 4, numbers.allSatisfy(\.isFinite) else { return nil }
     let (left, top, right, bottom) = (numbers[0], numbers[1], numbers[2], numbers[3])
     guard left < right, top < bottom else { return nil }
-    let isNormalized = right <= 1 && bottom <= 1
-    self.init(
-      value: 1, outline: .box(left: left, top: top, right: right, bottom: bottom), imageSize: isNormalized ? .unit : nil)
+    let imageSize: PixelSize? = right <= 1 && bottom <= 1 ? .unit : nil
+    self.init(value: 1, outline: .box(left: left, top: top, right: right, bottom: bottom), imageSize: imageSize)
   }
 }

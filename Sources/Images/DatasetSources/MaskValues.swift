@@ -7,8 +7,7 @@ extension Region {
 }
 
 /// The meaning of the pixel values in masks: the region that each value belongs to, and its name and color.
-///
-/// The relevant region is defined by the first that applies of `marksIrrelevantRegion`, `areSoft` and `relevant`.
+/// For the relevant region, `marksIrrelevantRegion` overrides `areSoft`, which overrides `relevant`.
 package struct MaskValues: Codable, Sendable, Equatable {
   /// The relevant region, where a model should look; `nil` for all values except 0 and the values of other regions.
   package var relevant: [UInt8]?

@@ -29,14 +29,13 @@ enum NumPyLister {
     // Each split can have its own arrays, as in MedMNIST (Yang et al., 2023).
     let hasArraysPerSplit = archive.names.contains("train_images") && !archive.names.contains("images")
     guard hasArraysPerSplit, names == ArrayNames() else { return try entriesOfArrays(prefix: "") }
-    var combined: [ManifestEntry] = []
-    for (prefix, split) in [("train_", DatasetSplit.training), ("val_", .validation), ("test_", .test)]
-    where archive.names.contains(prefix + "images") {
+    let splitsByPrefix = [("train_", DatasetSplit.training), ("val_", .validation), ("test_", .test)]
+    return try splitsByPrefix.flatMap { prefix, split -> [ManifestEntry] in
+      guard archive.names.contains(prefix + "images") else { return [] }
       var entries = try entriesOfArrays(prefix: prefix)
       entries.set(\.split, to: split)
-      combined += entries
+      return entries
     }
-    return combined
   }
 
   /// Lists the images of separate `.npy` files, whose paths are in `files`.

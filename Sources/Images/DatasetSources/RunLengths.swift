@@ -11,13 +11,12 @@ package struct RunLengths: Hashable, Sendable {
     guard sides.contains(size.rows), sides.contains(size.columns) else { return nil }
     let count = size.rows * size.columns
     var ends: [Int] = []
-    var end = 0
     for length in lengths {
-      guard length >= 0, length <= count - end else { return nil }
-      end += length
-      ends.append(end)
+      let start = ends.last ?? 0
+      guard length >= 0, length <= count - start else { return nil }
+      ends.append(start + length)
     }
-    guard end == count else { return nil }
+    guard ends.last == count else { return nil }
     self.size = size
     self.ends = ends
   }

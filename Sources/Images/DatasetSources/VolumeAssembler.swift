@@ -44,8 +44,10 @@ struct VolumeAssembler {
   var notes: [ManifestNote] {
     let repeated = "Left out DICOM files that repeat a position of their series:"
     let irregular = "DICOM series are read as single images if their slice positions have different numbers of files."
-    return [Self.note(repeated, duplicatePositionFiles), Self.note(irregular + " Their first files are", irregularSeries)]
-      .compactMap(\.self)
+    return [
+      Self.note(repeated, duplicatePositionFiles), Self.note(irregular + " Their first files are", irregularSeries),
+    ]
+    .compactMap(\.self)
   }
 
   private static func note(_ text: String, _ files: [Scans.File]) -> ManifestNote? {

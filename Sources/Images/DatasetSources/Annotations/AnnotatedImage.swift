@@ -8,8 +8,7 @@ struct AnnotatedImage {
 
   var objects: [AnnotatedObject]
 
-  /// `paths` as keys for matching, then their variants without the prefix of Label Studio's uploads, as in
-  /// `3f2a1b9c-cat.jpg`.
+  /// The keys of `paths`, then their variants without Label Studio's upload prefix, as in `3f2a1b9c-cat.jpg`.
   var imagePaths: [ImagePath] {
     let keys = paths.map(ImagePath.init)
     let uploads = keys.compactMap { $0.name.wholeMatch(of: /[0-9a-f]{8}-(?<name>.+)/) }

@@ -49,7 +49,8 @@ struct CVATFile: AnnotationFormat {
         RunLengths(size: boxSize.transposed, lengths: lengths) != nil
       else { throw DatasetError("\(location): `rle`", "expected run lengths with a sum of `width` x `height`") }
       let pixels = lengths.enumerated().flatMap { [Bool](repeating: !$0.isMultiple(of: 2), count: $1) }
-      return .runs(RunLengths(size: imageSize, pixels: pixels, width: boxSize.columns, corner: try point("left", "top")))
+      return .runs(
+        RunLengths(size: imageSize, pixels: pixels, width: boxSize.columns, corner: try point("left", "top")))
     default: return nil
     }
   }

@@ -20,10 +20,8 @@ package struct ImagePath: Hashable {
     var name = components.popLast() ?? ""
     if let suffix = AnnotationFiles.fileExtensions.first(where: name.hasSuffix) { name.removeLast(suffix.count) }
     // Some tools keep an extension before their own, as in `1.jpg.json` and `1.webp.jpg`.
-    for _ in 0..<2 {
-      name = String(ImageFileName(name).stem)
-    }
-    self.name = name
+    let stem = String(ImageFileName(name).stem)
+    self.name = String(ImageFileName(stem).stem)
     folders = components.reversed().filter { !Self.ignoredFolders.contains($0) }
   }
 

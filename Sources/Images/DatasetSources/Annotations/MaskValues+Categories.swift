@@ -51,7 +51,7 @@ extension MaskValues {
   }
 
   /// Unless the study file defines the relevant region, gives each unlisted category its own value, so that the report
-  /// can name it. If there are too many categories, they share the last value.
+  /// can name it. Categories beyond `maxCategoryValue` get no label, and share that value in the result.
   /// - Returns: the value of each category that has one.
   @discardableResult
   mutating func assignValues(to categories: [String]) -> [String: UInt8] {

@@ -7,10 +7,8 @@ struct YOLOFile: AnnotationFormat {
 
   /// Fails unless the first line that is not empty consists of at least five numbers.
   init?(_ contents: AnnotationContents) {
-    guard case .text(let text) = contents,
-      let line = text.split(whereSeparator: \.isNewline).first(where: { $0.contains { !$0.isWhitespace } })
-    else { return nil }
-    let words = line.split(whereSeparator: \.isWhitespace)
+    guard case .text(let text) = contents else { return nil }
+    let words = text.drop(while: \.isWhitespace).prefix { !$0.isNewline }.split(whereSeparator: \.isWhitespace)
     guard words.count >= 5, words.allSatisfy({ Double($0) != nil }) else { return nil }
     self.text = text
   }

@@ -8,7 +8,8 @@ struct MaskValidator {
 
   /// Rejects masks that mark nothing: a heatmap loss would have no target. Datasets without masks are valid.
   func validate(_ images: StoredImages) throws {
-    let hasOnlyIgnoredBoxes = settings.maskValues.irrelevantBoxValue != nil && settings.maskValues.assignedValues.isEmpty
+    let hasOnlyIgnoredBoxes =
+      settings.maskValues.irrelevantBoxValue != nil && settings.maskValues.assignedValues.isEmpty
     guard hasOnlyIgnoredBoxes || images.entries.contains(where: { $0.mask != nil }) else {
       // Without masks, it is an error if the study file assigns mask values to regions, as this has no effect.
       let defaults = MaskValues.defaults(for: settings.source)

@@ -90,7 +90,9 @@ private struct Canvas {
 package func markingIgnoredBoxes(
   of settings: DatasetSettings, in masks: [[UInt8]], _ size: PixelSize, imageSize: PixelSize
 ) -> [[UInt8]] {
-  guard !settings.irrelevantBoxes.isEmpty, let irrelevantBoxValue = settings.maskValues.irrelevantBoxValue else { return masks }
+  guard !settings.irrelevantBoxes.isEmpty, let irrelevantBoxValue = settings.maskValues.irrelevantBoxValue else {
+    return masks
+  }
   let shapes = settings.irrelevantBoxes.map { box in
     MaskShape(
       value: irrelevantBoxValue,
