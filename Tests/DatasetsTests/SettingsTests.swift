@@ -5,6 +5,13 @@ import Foundation
 import Testing
 
 @Suite struct SettingsTests {
+  @Test func `decoded settings with an empty range of intensities are invalid`() throws {
+    var decoded = try settings("table: table/images.csv\nintensities: {range: [5, 6]}")
+    #expect(decoded.preparationError == nil)
+    decoded.intensities = .range(low: 5, high: 5)
+    #expect(decoded.preparationError?.hasPrefix("intensities: invalid bounds") == true)
+  }
+
   @Test func `all fields are parsed`() throws {
     let read = try settings(
       """

@@ -31,15 +31,15 @@ package enum IntensityScaling: Codable, Sendable, Equatable {
     let allowed = isRange ? Self.allowedIntensities : Self.allowedPercentiles
     let (low, high) = (try lowField.number(in: allowed), try highField.number(in: allowed))
     self = isRange ? .range(low: low, high: high) : .percentiles(low: low, high: high)
-    guard low < high else { throw bounds.error(expected: expected, found: "\(low) and \(high)") }
+    guard isValid else { throw bounds.error(expected: expected, found: "\(low) and \(high)") }
   }
 
-  /// Whether decoded bounds are in their range, and in ascending order.
+  /// Whether the bounds are in their allowed range, and `low` is less than `high`.
   var isValid: Bool {
     switch self {
     case .full: true
-    case .percentiles(let low, let high): [low, high].allSatisfy(Self.allowedPercentiles.contains) && low <= high
-    case .range(let low, let high): [low, high].allSatisfy(Self.allowedIntensities.contains) && low <= high
+    case .percentiles(let low, let high): [low, high].allSatisfy(Self.allowedPercentiles.contains) && low < high
+    case .range(let low, let high): [low, high].allSatisfy(Self.allowedIntensities.contains) && low < high
     }
   }
 }
