@@ -149,6 +149,9 @@ import Testing
 
     #expect(try classes(["abnormal", "normal"]) == ["+abnormal", "normal"])
     #expect(try classes(["Covid-19", "No_findings"]) == ["+Covid-19", "No_findings"])
+    #expect(try classes(["covid-19", "covid-19_negative"]) == ["+covid-19", "covid-19_negative"])
+    #expect(try classes(["defect", "defect-free"]) == ["+defect", "defect-free"])
+    #expect(try classes(["cancer_triple_negative", "normal"]) == ["+cancer_triple_negative", "normal"])
     #expect(try classes(["healthy", "ill"]) == ["healthy", "+ill"])
     #expect(try classes(["cat", "dog"]) == ["cat", "+dog"])
     #expect(try classes(["cat", "dog"], "positive: cat") == ["+cat", "dog"])

@@ -54,14 +54,22 @@ package enum ClassName {
     return isPositive(names[0]) && !isPositive(names[1]) ? 0 : 1
   }
 
-  /// Whether a name denotes a positive result, such as a disease.
+  /// Whether a name denotes a positive result, such as a disease: it has a word that begins with one of
+  /// `positiveStems`, and is not negated, as in `no_tumor` or `tumor_free`.
   private static func isPositive(_ name: String) -> Bool {
-    let words = name.lowercased().split { !$0.isLetter && !$0.isNumber }
-    let isNegated = words.contains { ["no", "non", "not", "without"].contains($0) }
-    return !isNegated && words.contains { word in positiveWords.contains { word.hasPrefix($0) } }
+    // Numbers are skipped, as in `covid_19_negative`.
+    let words = name.lowercased().split { !$0.isLetter && !$0.isNumber }.filter { !$0.allSatisfy(\.isNumber) }
+    guard let index = words.lastIndex(where: { positiveStems.contains(where: $0.hasPrefix) }) else { return false }
+    // A trailing negation must be the very next word: `cancer_triple_negative` is a cancer.
+    let nextWord = words.dropFirst(index + 1).first ?? ""
+    return negations.isDisjoint(with: words) && !trailingNegations.contains(nextWord)
   }
 
-  private static let positiveWords = [
+  private static let negations: Set<Substring> = ["no", "non", "not", "without"]
+  private static let trailingNegations: Set<Substring> = ["absent", "free", "neg", "negative"]
+
+  /// The beginnings of English words for a positive result. `fractur` matches `fracture` and `fractured`.
+  private static let positiveStems = [
     "abnormal", "affected", "bad", "broken", "cancer", "carcinoma", "case", "covid", "crack", "damage", "defect",
     "disease", "fail", "fake", "fault", "fractur", "ill", "infect", "lesion", "malignan", "melanoma", "patholog",
     "pneumonia", "positive", "sick", "tumor", "tumour", "yes",
