@@ -16,6 +16,11 @@ import Testing
     #expect((Spelling.normalizedPatient(first) == Spelling.normalizedPatient(second)) == isOne)
   }
 
+  @Test(arguments: ["not available", "not_available", "Not_Known", "N/A", " "])
+  func `words for a missing value are recognized with any separator`(text: String) {
+    #expect(Spelling.normalizedValue(text) == nil)
+  }
+
   /// Runs `body` with a table of 24 images, of which the odd ones are of the class `b`.
   private func withTable(
     columns: String = "patient", _ cells: (Int) -> String, _ body: (ImageFolder) throws -> Void

@@ -7,18 +7,20 @@ package enum Spelling {
     "?", "missing", "n.a", "n.a.", "not available", "not known", "undefined", "unk", "unknown",
   ])
 
+  private static let missingValuesWithoutSpaces = Set(missingValues.map { $0.replacing(" ", with: "") })
+
   /// Additional words for a missing patient. In other columns, `none` and `-` are ordinary values.
   private static let missingPatients: Set = ["-", "--", "-1", ".", "anonymized", "anonymous", "nil", "none"]
 
   /// Returns the same text for `Yes`, `yes` and `Y`, or for `1` and `1.0`; `nil` if the value is missing.
   package static func normalizedValue(_ text: String) -> String? {
     let content = trimmed(text).lowercased()
-    guard !missingValues.contains(content) else { return nil }
     // Spaces and underscores are dropped, except between digits, so that the codes `1_12` and `11_2` stay distinct.
     let words = withoutZeroPadding(content).split { $0 == " " || $0 == "_" }
     let joined = words.reduce("") { text, word in
       text + (text.last?.isNumber == true && word.first?.isNumber == true ? " " : "") + word
     }
+    guard !missingValuesWithoutSpaces.contains(joined) else { return nil }
     return ["y": "yes", "n": "no"][joined] ?? joined
   }
 
