@@ -123,6 +123,14 @@ import Testing
     }
   }
 
+  @Test func `the error for an ambiguous path names only the best matches`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try AnnotatedFolder(url, names: ["x", "a/p/x", "b/p/x"] + (3..<12).map { "image\($0)" })
+      try folder.write(coco([("p/x.jpg", "x", [4, 4, 20, 20])]), to: "coco.json")
+      #expect(folder.message("annotations: coco.json")?.contains("can be `a/p/x.npy` or `b/p/x.npy`") == true)
+    }
+  }
+
   @Test func `annotations replace masks of the table`() throws {
     try inTemporaryDirectory { url in
       let folder = try AnnotatedFolder(url)

@@ -63,8 +63,7 @@ struct ImageMatcher {
       // `1.jpg` belongs to the image `1.jpg`, even if there is also `a/1.jpg`.
       let best = tied.count == 1 ? tied : tied.filter { $0.path == path }
       if best.count == 1 { return (best[0], path) }
-      let matching = imagesByName[path.name, default: []].filter { $0.path.suffixMatchLength(with: path) != nil }
-      let names = matching.prefix(2).map { quoted($0.name) }.joined(separator: " or ")
+      let names = (best.isEmpty ? tied : best).prefix(2).map { quoted($0.name) }.joined(separator: " or ")
       throw DatasetError(location, "\(quoted(path.name)) can be \(names). Add the folder to its path")
     }
     return nil
