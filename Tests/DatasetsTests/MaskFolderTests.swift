@@ -36,6 +36,16 @@ import Testing
     }
   }
 
+  @Test func `masks of an image in two folders are rejected even if a third is listed between them`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try AnnotatedFolder(url)
+      for path in ["a/image3.npy", "image3.npy", "z/image3.npy"] {
+        try folder.writeMask(box, to: "masks/\(path)")
+      }
+      #expect(folder.message("masks: masks")?.contains("several files match the image `image3.npy`") == true)
+    }
+  }
+
   @Test func `several masks of an image are combined`() throws {
     try inTemporaryDirectory { url in
       let folder = try AnnotatedFolder(url)

@@ -30,22 +30,25 @@ struct ImageMatcher {
   /// Returns the image of each mask or annotation, or `nil` if it is not in the dataset. Errors begin with `location`.
   /// - Parameter candidatePaths: for each mask or annotation, the possible paths of its image, the most likely first.
   func images(for candidatePaths: [[ImagePath]], location: String) throws -> [Image?] {
-    var matchedPaths: [Image: ImagePath] = [:]
+    // The longest path by which each image has been found. Its other paths are suffixes of it.
+    var longestPaths: [Image: ImagePath] = [:]
     var matches = [Image?](repeating: nil, count: candidatePaths.count)
     for (index, paths) in candidatePaths.enumerated() {
       guard let (image, path) = try firstMatch(among: paths, location: location) else { continue }
       // An image can have several masks, such as `1_mask_1` and `1_mask_2`, but not from different folders.
-      if let other = matchedPaths.updateValue(path, forKey: image), other.suffixMatchLength(with: path) == nil {
+      let other = longestPaths[image, default: path]
+      guard other.suffixMatchLength(with: path) != nil else {
         let advice = "Select the folder that belongs to this dataset"
         throw DatasetError(location, "several files match the image \(quoted(image.name)). \(advice)")
       }
+      longestPaths[image] = other.folders.count > path.folders.count ? other : path
       matches[index] = image
     }
     // Annotations often have paths of another computer. A file name suffices if no other annotation or image has it.
     let pathsByName = Dictionary(grouping: Set(candidatePaths.compactMap(\.first)), by: \.name)
     for (index, paths) in candidatePaths.enumerated() where matches[index] == nil {
       guard let name = paths.first?.name, pathsByName[name]?.count == 1 else { continue }
-      if let image = uniqueImage(named: name), matchedPaths[image] == nil { matches[index] = image }
+      if let image = uniqueImage(named: name), longestPaths[image] == nil { matches[index] = image }
     }
     return matches
   }
