@@ -123,6 +123,14 @@ import Testing
     }
   }
 
+  @Test func `the error for an ambiguous path names only the best matches`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try AnnotatedFolder(url, names: ["x", "a/p/x", "b/p/x"] + (3..<12).map { "image\($0)" })
+      try folder.write(coco([("p/x.jpg", "x", [4, 4, 20, 20])]), to: "coco.json")
+      #expect(folder.message("annotations: coco.json")?.contains("can be `a/p/x.npy` or `b/p/x.npy`") == true)
+    }
+  }
+
   @Test func `annotations replace masks of the table`() throws {
     try inTemporaryDirectory { url in
       let folder = try AnnotatedFolder(url)
@@ -175,7 +183,7 @@ import Testing
           == "coco.json: no image of the dataset has an object of `hair`; found 1 of `ruler`")
       #expect(try message([("image1.jpg", "ruler", box), ("x.jpg", "hair", box)], "irrelevant: [hair, ruler]") == nil)
       let warnings = try folder.prepare("annotations: coco.json\nirrelevant: [hair, ruler]")
-      #expect(warnings.hasWarning("1 annotated image not in the dataset, such as `x.jpg`."))
+      #expect(warnings.hasWarning("Annotated images that are not in the dataset: 1, such as `x.jpg`."))
       #expect(warnings.hasWarning("No mask has `hair` of `irrelevant`."))
     }
   }
@@ -202,7 +210,7 @@ import Testing
     ),
     (
       "a.json", #"{"images": [], "annotations": [{"image_id": "7", "bbox": [1, 1, 5, 5]}]}"#,
-      "a.json: no image in `images` has an `image_id` of `annotations`, such as `7`"
+      "a.json: no `image_id` in `annotations`, such as `7`, is an `id` in `images`"
     ),
     (
       "a.json", #"{"images": [{"id": 1, "file_name": "a"}, {"id": 1, "file_name": "b"}], "annotations": []}"#,

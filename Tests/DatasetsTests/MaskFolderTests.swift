@@ -36,6 +36,16 @@ import Testing
     }
   }
 
+  @Test func `masks of an image in two folders are rejected even if a third is listed between them`() throws {
+    try inTemporaryDirectory { url in
+      let folder = try AnnotatedFolder(url)
+      for path in ["a/image3.npy", "image3.npy", "z/image3.npy"] {
+        try folder.writeMask(box, to: "masks/\(path)")
+      }
+      #expect(folder.message("masks: masks")?.contains("several files match the image `image3.npy`") == true)
+    }
+  }
+
   @Test func `several masks of an image are combined`() throws {
     try inTemporaryDirectory { url in
       let folder = try AnnotatedFolder(url)
@@ -139,8 +149,8 @@ import Testing
         folder.message("masks: masks")
           == "masks: no mask has the name of an image: the folder has `x_mask.npy`, the dataset `image0.npy`")
       try folder.writeMask(box, to: "masks/image1.npy")
-      #expect(
-        try folder.prepare("masks: masks").hasWarning("masks without an image in the dataset, such as `x_mask.npy`."))
+      let prepared = try folder.prepare("masks: masks")
+      #expect(prepared.hasWarning("masks without an image in the dataset: 1, such as `x_mask.npy`."))
       try folder.write("", to: "empty/notes.txt")
       #expect(folder.message("masks: empty") == "empty: the folder contains no images")
     }

@@ -5,6 +5,13 @@ import Foundation
 import Testing
 
 @Suite struct SettingsTests {
+  @Test func `decoded settings with an empty range of intensities are invalid`() throws {
+    var decoded = try settings("table: table/images.csv\nintensities: {range: [5, 6]}")
+    #expect(decoded.preparationError == nil)
+    decoded.intensities = .range(low: 5, high: 5)
+    #expect(decoded.preparationError?.hasPrefix("intensities: invalid bounds") == true)
+  }
+
   @Test func `all fields are parsed`() throws {
     let read = try settings(
       """
@@ -29,7 +36,7 @@ import Testing
     expected.classes = ["NOR", "DCM"]
     expected.maskValues.relevant = [2]
     expected.maskValues.valuesByRegionName = ["fat": [3]]
-    expected.maskValues.marker = [1]
+    expected.maskValues.irrelevant = [1]
     expected.spacing = 1.5
     expected.crop = Crop(size: PixelSize(rows: 128, columns: 120), center: .mask)
     expected.size = PixelSize(rows: 64, columns: 60)

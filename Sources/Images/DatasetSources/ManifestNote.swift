@@ -1,6 +1,6 @@
 import Documents
 
-/// A remark for the user about the files of a dataset, as one or more sentences.
+/// A message for the user about the files of a dataset, as one or more sentences.
 package struct ManifestNote: Sendable, Hashable, ExpressibleByStringInterpolation {
   package enum Kind: Sendable {
     case remark
@@ -36,11 +36,5 @@ extension [ManifestNote] {
   package mutating func add(_ kind: ManifestNote.Kind, _ text: String, files names: [String]) {
     guard let first = names.first else { return }
     append(ManifestNote("\(text): \(names.count), such as \(quoted(first)).", kind: kind))
-  }
-
-  /// Appends a remark such as "2 files without annotations, such as `a.txt`.", unless there are no files.
-  mutating func addRemark(counting names: [String], noun: String, _ text: String) {
-    guard let first = names.first else { return }
-    append("\(names.count.counted(noun)) \(text), such as \(quoted(first)).")
   }
 }

@@ -1,11 +1,13 @@
 import Images
 
-/// Normalizes the texts in tables and paths, so that different spellings of a value or a patient compare equal.
+/// Normalizes cell values and parts of paths, so that different spellings of a value or a patient compare equal.
 package enum Spelling {
   /// The words for a missing value in a column, in lower case. Labels use a shorter list, as `unknown` can be a class.
   private static let missingValues = ClassName.missingValues.union([
     "?", "missing", "n.a", "n.a.", "not available", "not known", "undefined", "unk", "unknown",
   ])
+
+  private static let missingValuesWithoutSpaces = Set(missingValues.map { $0.replacing(" ", with: "") })
 
   /// Additional words for a missing patient. In other columns, `none` and `-` are ordinary values.
   private static let missingPatients: Set = ["-", "--", "-1", ".", "anonymized", "anonymous", "nil", "none"]
@@ -13,12 +15,12 @@ package enum Spelling {
   /// Returns the same text for `Yes`, `yes` and `Y`, or for `1` and `1.0`; `nil` if the value is missing.
   package static func normalizedValue(_ text: String) -> String? {
     let content = trimmed(text).lowercased()
-    guard !missingValues.contains(content) else { return nil }
     // Spaces and underscores are dropped, except between digits, so that the codes `1_12` and `11_2` stay distinct.
     let words = withoutZeroPadding(content).split { $0 == " " || $0 == "_" }
     let joined = words.reduce("") { text, word in
       text + (text.last?.isNumber == true && word.first?.isNumber == true ? " " : "") + word
     }
+    guard !missingValuesWithoutSpaces.contains(joined) else { return nil }
     return ["y": "yes", "n": "no"][joined] ?? joined
   }
 
@@ -29,11 +31,10 @@ package enum Spelling {
   }
 
   /// Returns the form in which IDs in paths and in table cells are compared: `007`, `7.0` and `scans/7.png` give `7`.
+  /// Unlike values and patients, IDs keep their case, and their zeros after a prefix: `p7` and `P007` can be two files.
   static func normalizedID(_ value: String) -> String {
-    var text = value[...]
-    if text.contains("."), ImageFileName(value).fileExtension != nil {
-      text = ImageFileName(value).stem.split { $0 == "/" || $0 == "\\" }.last ?? ""
-    }
+    let file = ImageFileName(value)
+    let text = file.fileExtension == nil ? value[...] : file.stem.split { $0 == "/" || $0 == "\\" }.last ?? ""
     if let number = UInt(text.hasSuffix(".0") ? text.dropLast(2) : text) { return "\(number)" }
     // Names of splits are unified too, so that the folder `val` matches the cell `validation`.
     return DatasetSplit(name: value)?.rawValue ?? String(text)
