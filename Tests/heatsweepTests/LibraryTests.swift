@@ -77,7 +77,7 @@ extension EndToEndTests {
       #expect(try text(of: sandbox.file("report.html")).contains("squared contrastive loss: the fraction of the"))
       // heatsweep itself does not know the loss.
       try expectSingleLineError(
-        sandbox.run("report", "output"), ["unknown mitigation squared", "use the program that began it"])
+        sandbox.run("report", "output"), ["unknown mitigation squared", "use the executable that created it"])
     }
 
     @Test func `page of the library has the example`() throws {

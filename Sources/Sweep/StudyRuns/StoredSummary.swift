@@ -16,7 +16,7 @@ struct StoredSummary: Decodable {
     let decoder = JSONDecoder()
     decoder.keyDecodingStrategy = .convertFromSnakeCase
     let file = directory.appending(path: "summary.json")
-    guard let summary = try? decoder.decodeIfPresent(Self.self, at: file, fix: "") else { return nil }
+    guard let summary = try? decoder.decode(Self.self, from: Data(contentsOf: file)) else { return nil }
     self = summary
   }
 
@@ -24,8 +24,8 @@ struct StoredSummary: Decodable {
   static func digest(of header: StoreHeader, in directory: URL) -> String {
     var hash = BLAKE2b()
     hash.update("\(CurrentExecutable.version) \(header.revision)")
-    for name in [StudyDirectory.datasetsFileName, StudyDirectory.externalFileName] {
-      let data = try? Data(contentsOf: directory.appending(path: name))
+    for entry in [OutputEntry.datasets, .externalTests] {
+      let data = try? Data(contentsOf: entry.url(in: directory))
       hash.update("\n\(data?.count ?? -1)\n")
       data?.withUnsafeBytes { hash.update($0) }
     }

@@ -8,8 +8,6 @@ import TrialResults
 
 /// The report of a study, and its conclusions, which `summary.json` stores for all commands and displays.
 extension StudyDirectory {
-  package static let reportFileName = "report.html"
-
   /// Writes `results.csv`, `summary.json`, the figures and the report into the directory.
   /// - Returns: the report, its path, and warnings about missing figures or comparisons.
   package func writeReport(
@@ -30,8 +28,8 @@ extension StudyDirectory {
     var datasets: [DatasetRecord] = []
     // The digest is taken first, so that an external test that ends meanwhile makes the report outdated.
     let digest = StoredSummary.digest(of: stored.header, in: url)
-    let externalTests = try? readExternalTests()
-    var caveats: [Caveat] = externalTests == nil ? [.unreadableExternalTests(file: Self.externalFileName)] : []
+    let tests = try? readExternalTests()
+    var caveats: [Caveat] = tests == nil ? [.unreadableExternalTests(file: OutputEntry.externalTests.rawValue)] : []
     do {
       datasets = try storedDatasets()
     } catch {
@@ -41,7 +39,7 @@ extension StudyDirectory {
     var report = StudyReport(
       study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
       images: examples.images, examples: examples.maps, regions: examples.regions, swaps: examples.swaps,
-      datasets: datasets, externalTests: externalTests ?? [], caveats: caveats,
+      datasets: datasets, externalTests: tests ?? [], caveats: caveats,
       versions: .current, expectsMoreResults: isRunning || stored.trials.contains { $0.state == .otherShard })
     report.resultsDigest = digest
     return report
@@ -49,7 +47,7 @@ extension StudyDirectory {
 
   /// Writes the report if it is outdated and the study has ended, and returns its conclusions.
   /// - Returns: the conclusion of each experiment, beginning with the one that answers the study's question; `nil` if
-  ///   the report stays outdated, since the study is unfinished or its directory is read-only.
+  ///   the report stays outdated, since the study is unfinished or writing fails, as in a read-only directory.
   func updateReport() -> [Conclusion]? {
     if let summary = StoredSummary(in: url), summary.isCurrent(for: stored.header, in: url) {
       return summary.conclusions
@@ -61,8 +59,7 @@ extension StudyDirectory {
   /// Updates the report, and returns it for the dashboard; `nil` if it stays outdated.
   package func updateDashboardConclusion() -> DashboardConclusion? {
     guard let conclusions = updateReport() else { return nil }
-    let file = url.appending(path: Self.reportFileName)
-    return try? DashboardConclusion(ExecutiveSummary(conclusions, of: study), report: file)
+    return try? DashboardConclusion(ExecutiveSummary(conclusions, of: study), report: OutputEntry.report.url(in: url))
   }
 }
 
@@ -71,8 +68,7 @@ extension DashboardConclusion {
     let (headline, introduction) = summary.page
     self.init(
       finding: headline, sentences: (introduction.isEmpty ? [] : [introduction]) + summary.models,
-      caveats: summary.caveats,
-      report: try String(contentsOf: report, encoding: .utf8))
+      caveats: summary.caveats, report: try String(contentsOf: report, encoding: .utf8))
   }
 }
 

@@ -5,51 +5,47 @@ import Foundation
 import TrialResults
 
 extension StudyDirectory {
-  package static let launchFileName = "launch-options.json"
-
   /// The files and folders of an output directory, for the manual. A test compares them with the directory of a real
   /// study.
   package static let contents = [
-    FieldDefinition(reportFileName, "The conclusion, figures and statistics, in a single file that works offline."),
+    FieldDefinition(.report, "The conclusion, figures and statistics, in a single file that works offline."),
     FieldDefinition("results.csv", "A row per model, with its settings and metrics."),
     FieldDefinition("classes.csv", "A row per model and class, with the metrics on the test images of that class."),
     FieldDefinition("curves.csv", "A row per model and epoch, with its losses and accuracies."),
     FieldDefinition(
       "images.csv",
       "A row per model and test image, internal or external, with its prediction and the metrics of its heatmaps."),
-    FieldDefinition("summary.json", "The conclusions, the verdicts and all statistics."),
+    FieldDefinition("summary.json", "The conclusions and all statistics."),
     FieldDefinition("figures", "The figures of the report as SVG, each with its data as CSV."),
     FieldDefinition(
-      "models",
+      .models,
       """
       A folder per trial, with its weights (safetensors, without frozen layers), its example heatmaps and, until it \
       has finished, its checkpoints.
       """),
-    FieldDefinition(
-      "logs", "The messages of the study, of each worker and of each trial. `heatsweep logs` prints them."),
-    FieldDefinition("tensorboard", "Learning curves, hyperparameters and heatmaps, with `--tensorboard`."),
-    FieldDefinition(
-      datasetsFileName, "The names, patients and columns of your own test images, and the warnings about them."),
-    FieldDefinition(externalFileName, "The predictions for external test sets."),
+    FieldDefinition(.logs, "The messages of the study, of each worker and of each trial. `heatsweep logs` prints them."),
+    FieldDefinition(.tensorboard, "Learning curves, hyperparameters and heatmaps, with `--tensorboard`."),
+    FieldDefinition(.datasets, "The names, patients and columns of your own test images, and the warnings about them."),
+    FieldDefinition(.externalTests, "The predictions for external test sets."),
     FieldDefinition(
       StudyStore.fileName,
       """
-      The study file, and the state and result of each trial. While the study runs, other programs than heatsweep \
+      The study file, and the state and result of each trial. While the study runs, programs other than heatsweep \
       may open it only on the coordinator's machine.
       """),
     FieldDefinition(SearchState.fileName, "The decisions of the sampler `bayesian` and of the pruner."),
     FieldDefinition("data", "Images, pretrained weights and cached backbone features for workers on other machines."),
     FieldDefinition(ExternalRun.folderName, "The progress of each external test on other hosts, until it is finished."),
-    FieldDefinition("study.lock", "Locked while a coordinator uses the directory."),
-    FieldDefinition(launchFileName, "How the study was last launched, for `heatsweep run DIRECTORY`."),
+    FieldDefinition(.lock, "Locked while a coordinator uses the directory."),
+    FieldDefinition(.launchOptions, "How the study was last launched, for `heatsweep run DIRECTORY`."),
     FieldDefinition(
       BatchSystem.slurm.folderName,
       "The authentication keys of the last Slurm jobs, and the error message if the coordinator's job has failed."),
     FieldDefinition(
       BatchSystem.kubernetes.folderName,
-      "The authentication keys and error message of the last Kubernetes jobs, and their volume's name until fetched."),
-    FieldDefinition("endpoint", "The addresses of the coordinator, for workers that share the directory."),
-    FieldDefinition("launch.json", "Identifies the workers of `heatsweep run --hosts`, so that they are found again."),
+      "The keys and error message of the last Kubernetes jobs and, until the results are fetched, the volume's name."),
+    FieldDefinition(.endpoint, "The addresses of the coordinator, for workers that share the directory."),
+    FieldDefinition(.hostLaunchRecord, "Identifies the workers of `heatsweep run --hosts`, so that they are found again."),
     FieldDefinition(
       StudyStore.launchedHostsFileName, "The hosts on which workers may be running, for `heatsweep stop`."),
     FieldDefinition(PageFiles.tokenName, "The token of the dashboard. Only its owner can read it."),
@@ -57,10 +53,10 @@ extension StudyDirectory {
     FieldDefinition(PageFiles.lockName, "Locked while the dashboard is served."),
   ]
 
-  /// The files that may exist before the store of a study is created.
-  private static let filesAllowedWithoutStore =
-    ["study.lock", "logs", "endpoint", "launch.json", StudyStore.launchedHostsFileName, PageFiles.tokenName, "keys"]
-    + BatchSystem.allCases.map(\.folderName)
+  /// The files that may exist before the study's database is created. `keys` is for `--keys OUTPUT/keys`.
+  private static let filesAllowedWithoutStore: [String] =
+    [OutputEntry.lock, .logs, .endpoint, .hostLaunchRecord].map(\.rawValue) + BatchSystem.allCases.map(\.folderName)
+    + [StudyStore.launchedHostsFileName, PageFiles.tokenName, "keys"]
 
   /// Throws `HeatsweepError` if a directory contains unrelated files but no study.
   package static func checkForUnrelatedFiles(in directory: URL) throws {
@@ -73,5 +69,11 @@ extension StudyDirectory {
       \(directory.path): the output directory contains unrelated files, such as '\(example)'; choose another one with \
       --output
       """)
+  }
+}
+
+extension FieldDefinition {
+  fileprivate init(_ entry: OutputEntry, _ definition: String) {
+    self.init(entry.rawValue, definition)
   }
 }

@@ -19,18 +19,17 @@ package struct StudyDirectory: Sendable {
   package init(_ url: URL) throws {
     self.url = url
     stored = try StoredStudy(directory: url)
-    let storedStudy = try Self.study(of: stored.header, in: url)
+    let unrelocated = try Self.study(of: stored.header, in: url)
     let relocation = FileRelocation(near: url)
-    study = relocation.relocated(storedStudy)
+    study = relocation.relocated(unrelocated)
     analysisPlan = try Self.decode(AnalysisPlan.self, from: stored.sweep.analysisPlan, in: url)
     // The trials are not derived from the study, since the sampler may have changed after they were planned.
     let planned = try stored.sweep.decodedTrials()
-    let trials = study == storedStudy ? planned : mapTrials(planned.count) { relocation.relocated(planned[$0]) }
-    let storedTrials = stored.trials
+    let trials = study == unrelocated ? planned : mapTrials(planned.count) { relocation.relocated(planned[$0]) }
     // Results contain their sampled hyperparameters, so a damaged search state only affects unfinished trials.
     let search = try? SearchState(in: url)
-    records = mapTrials(trials.count) { [study] number in
-      TrialRecord(trials[number], storedTrials[number], in: study, search: search)
+    records = mapTrials(trials.count) { [study, stored] number in
+      TrialRecord(trials[number], stored.trials[number], in: study, search: search)
     }
   }
 
@@ -47,7 +46,7 @@ package struct StudyDirectory: Sendable {
   }
 
   /// Returns the study as it was stored.
-  /// - Throws: `HeatsweepError` if it names a mitigation, metric or model that only a custom executable defines.
+  /// - Throws: `HeatsweepError` if it names a mitigation, metric or model that this executable does not define.
   static func study(of header: StoreHeader, in directory: URL) throws -> Study {
     let study = try decode(Study.self, from: header.resolvedStudy, in: directory)
     if let model = study.experiments.flatMap(\.alternatives).map(\.model).first(where: \.isUnknown) {
@@ -64,10 +63,10 @@ package struct StudyDirectory: Sendable {
     }
   }
 
-  /// Returns the error for a study of a custom executable. The store has ruled out corruption and newer formats.
+  /// Returns the error for a study with another executable's plug-ins. The store rules out damage and newer formats.
   private static func unreadableStudy(in directory: URL, reason: String) -> HeatsweepError {
     let path = directory.appending(path: StudyStore.fileName).path
-    return HeatsweepError("\(path): cannot read the study (\(reason)); use the program that began it")
+    return HeatsweepError("\(path): cannot read the study (\(reason)); use the executable that created it")
   }
 
   /// The states of the trials, in the order of `records`.
@@ -78,25 +77,16 @@ package struct StudyDirectory: Sendable {
     records.indices.contains(trial.number) && records[trial.number].trial.id == trial.id
   }
 
-  /// Returns the new record of a trial that has changed since the directory was read.
+  /// Returns the new record of a trial that has changed since the directory was read. Requires `contains(changed)`.
   package func record(of changed: StoredTrial) -> TrialRecord {
     TrialRecord(records[changed.number].trial, changed, in: study)
   }
-
-  /// Removes the TensorBoard files of trials that are trained again, since TensorBoard cannot reopen a finished run.
-  package static func removeTensorBoardFiles(ofTrials ids: some Sequence<String>, in directory: URL) {
-    for id in ids {
-      try? FileManager.default.removeItem(at: directory.appending(path: "tensorboard/\(id)"))
-    }
-  }
-
-  static let datasetsFileName = "datasets.json"
 
   /// Returns the metadata that `StudyRun.recordDatasets` has stored; empty if all datasets are synthetic.
   /// - Throws: `HeatsweepError` if the study has other datasets, and the file is missing or damaged.
   func storedDatasets() throws -> [DatasetRecord] {
     guard study.experiments.contains(where: { $0.source.customDataset != nil }) else { return [] }
-    let file = url.appending(path: Self.datasetsFileName)
+    let file = OutputEntry.datasets.url(in: url)
     let fix = "to write it again, run: heatsweep run \(url.relativePath.shellWord)"
     guard let datasets = try JSONDecoder().decodeIfPresent([DatasetRecord].self, at: file, fix: fix) else {
       throw HeatsweepError("\(file.path): the file is missing; \(fix)")
@@ -105,16 +95,11 @@ package struct StudyDirectory: Sendable {
   }
 
   /// The directory of the models, which contains a directory per trial.
-  package var modelsDirectory: URL { url.appending(path: "models") }
-
-  /// Returns the directory with the weights, example heatmaps and checkpoints of a trial.
-  package static func modelDirectory(ofTrial id: String, in directory: URL) -> URL {
-    directory.appending(path: "models/\(id)")
-  }
+  package var modelsDirectory: URL { OutputEntry.models.url(in: url) }
 
   /// Returns the path of a trial's weights. The file exists once the trial is trained.
   package func weightsFile(of trial: Trial) -> URL {
-    Self.modelDirectory(ofTrial: trial.id, in: url).appending(path: TrialResult.weightsFileName)
+    OutputEntry.modelDirectory(ofTrial: trial.id, in: url).appending(path: TrialResult.weightsFileName)
   }
 
   /// Returns the trial whose ID or number is `name`, as in the columns `trial_id` and `trial` of `results.csv`.

@@ -71,8 +71,7 @@ package struct StudyMerge {
       for (input, trial) in outcomes {
         try copyFiles(of: trial, from: input, to: staging)
       }
-      let datasets = StudyDirectory.datasetsFileName
-      try copyIfPresent(inputs[0].url.appending(path: datasets), to: staging.appending(path: datasets))
+      try copyIfPresent(OutputEntry.datasets.url(in: inputs[0].url), to: OutputEntry.datasets.url(in: staging))
     } catch {
       throw HeatsweepError(error, at: output.path)
     }
@@ -90,8 +89,8 @@ package struct StudyMerge {
 
   private func copyFiles(of trial: StoredTrial, from input: StudyDirectory, to output: URL) throws {
     try copyIfPresent(
-      StudyDirectory.modelDirectory(ofTrial: trial.id, in: input.url),
-      to: StudyDirectory.modelDirectory(ofTrial: trial.id, in: output))
+      OutputEntry.modelDirectory(ofTrial: trial.id, in: input.url),
+      to: OutputEntry.modelDirectory(ofTrial: trial.id, in: output))
     try copyIfPresent(
       URL(filePath: StudyLogs(of: input.url).path(ofTrial: trial.id)),
       to: URL(filePath: StudyLogs(of: output).path(ofTrial: trial.id)))
@@ -118,15 +117,14 @@ package struct StudyMerge {
       return test
     }
     var lines = inputs.filter { (try? $0.readExternalTests()) == nil }.map { input in
-      "\(input.url.path): \(StudyDirectory.externalFileName) cannot be read, so that its test sets are left out"
+      "\(input.url.path): \(OutputEntry.externalTests.rawValue) cannot be read, so its test sets are left out"
     }
     let omitted = Set(all.joined().map(\.name)).subtracting(merged.map(\.name))
     for name in omitted.sorted() {
       lines.append("the test set '\(name)' is left out, since not all directories have it; run `heatsweep test` again")
     }
     guard !merged.isEmpty else { return lines }
-    let file = output.appending(path: StudyDirectory.externalFileName)
-    try DurableFile.write(try JSONEncoder.stable.encode(merged), to: file.path)
+    try DurableFile.write(try JSONEncoder.stable.encode(merged), to: OutputEntry.externalTests.url(in: output).path)
     return lines
   }
 

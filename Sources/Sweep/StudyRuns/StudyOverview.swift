@@ -92,7 +92,7 @@ package struct StudyOverview: WatchedStatus {
         origin = reported == nil ? .liveAnalysis : .currentReport
       }
       executiveSummary = ExecutiveSummary(conclusions, of: try StudyDirectory.study(of: header, in: url))
-      let file = url.appending(path: StudyDirectory.reportFileName)
+      let file = OutputEntry.report.url(in: url)
       report = FileManager.default.fileExists(atPath: file.path) ? file : nil
     }
   }

@@ -95,7 +95,7 @@ package struct StudyRun: Sendable {
   /// Stores the metadata of the user's own datasets, which reports need, in the existing output directory.
   /// - Returns: the metadata; empty if all datasets are synthetic, or if the images are unreadable and the file exists.
   @discardableResult package func recordDatasets() throws -> [DatasetRecord] {
-    let file = directory.appending(path: StudyDirectory.datasetsFileName)
+    let file = OutputEntry.datasets.url(in: directory)
     let records: [DatasetRecord]
     do {
       records = try study.datasetRecords(from: datasets)
@@ -111,7 +111,7 @@ package struct StudyRun: Sendable {
   /// Removes the checkpoints of finished trials, which remain if a process is killed just after a result is stored.
   package func removeLeftoverCheckpoints(of trials: [StoredTrial]) {
     for trial in trials where trial.state == .done {
-      for checkpoint in Checkpoints(directory: StudyDirectory.modelDirectory(ofTrial: trial.id, in: directory)).all {
+      for checkpoint in Checkpoints(directory: OutputEntry.modelDirectory(ofTrial: trial.id, in: directory)).all {
         try? FileManager.default.removeItem(at: checkpoint.url)
       }
     }

@@ -28,7 +28,7 @@ package enum TrialRetry {
     let study = try StudyDirectory(directory)
     let trials = try selectedTrials(of: study)
     try StudyStore(directory: directory, sweep: study.stored.sweep).retry(trials.map(\.number))
-    StudyDirectory.removeTensorBoardFiles(ofTrials: trials.map(\.id), in: directory)
+    OutputEntry.removeTensorBoardFiles(ofTrials: trials.map(\.id), in: directory)
   }
 
   func selectedTrials(of study: StudyDirectory) throws -> [StoredTrial] {

@@ -116,7 +116,7 @@ struct StoredLaunch: Codable {
   }
 
   private static func file(in directory: URL) -> URL {
-    directory.appending(path: StudyDirectory.launchFileName)
+    OutputEntry.launchOptions.url(in: directory)
   }
 
   private static func canonicalPath(of directory: URL) -> String {

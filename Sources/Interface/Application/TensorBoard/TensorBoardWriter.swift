@@ -1,3 +1,4 @@
+import Cluster
 import Coordination
 import Documents
 import Foundation
@@ -42,7 +43,7 @@ package struct TensorBoardWriter {
   /// - Parameter url: the subdirectory `tensorboard` of the output directory by default.
   package init(of results: StudyDirectory, at url: URL? = nil, warn: @escaping (String) -> Void) throws {
     self.warn = warn
-    self.url = url ?? results.url.appending(path: "tensorboard")
+    self.url = url ?? OutputEntry.tensorboard.url(in: results.url)
     self.results = results
     // All trials have hyperparameters with the same names, in the same order.
     let settings = SettingColumn.varying(among: results.records.map(\.trial))
@@ -86,7 +87,7 @@ package struct TensorBoardWriter {
   }
 
   private mutating func writeEpochs(of trial: Trial, at time: Date) throws {
-    let checkpoints = Checkpoints(directory: StudyDirectory.modelDirectory(ofTrial: trial.id, in: results.url))
+    let checkpoints = Checkpoints(directory: OutputEntry.modelDirectory(ofTrial: trial.id, in: results.url))
     guard let latest = checkpoints.all.first, latestCheckpoints[trial.id] != latest.url else { return }
     latestCheckpoints[trial.id] = latest.url
     // The checkpoint may be damaged, or deleted in the meantime.

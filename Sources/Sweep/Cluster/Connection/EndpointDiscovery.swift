@@ -16,7 +16,7 @@ package struct EndpointFile {
   private let path: String
 
   package init(directory: URL) {
-    path = directory.appending(path: "endpoint").path
+    path = OutputEntry.endpoint.url(in: directory).path
   }
 
   package func write(_ state: State) throws {

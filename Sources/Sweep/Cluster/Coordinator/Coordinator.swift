@@ -103,7 +103,7 @@ package final class Coordinator {
     localLauncher = try LocalLauncher(
       command: options.workerCommand + (workerKeyFile.map { ["--key", $0.path] } ?? []),
       count: min(options.localWorkers, stateMachine.trials.count { !$0.state.isFinal }),
-      logs: directory.appending(path: "logs"), share: options.reservation)
+      logs: OutputEntry.logs.url(in: directory), share: options.reservation)
     self.launchers = [localLauncher] + launchers
     for launcher in self.launchers {
       try launcher.start(endpoint: socket.lastEndpoint)

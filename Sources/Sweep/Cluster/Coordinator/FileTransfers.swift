@@ -42,7 +42,7 @@ final class FileTransfers: Sendable {
   private let checkedPeers = Mutex<Set<PeerIdentity>>([])
 
   init(directory: URL, workload: any Workload) throws {
-    modelsDirectory = directory.appending(path: "models")
+    modelsDirectory = OutputEntry.models.url(in: directory)
     dataDirectory = directory.appending(path: "data")
     self.workload = workload
     events = try Mailbox()

@@ -10,7 +10,7 @@ package struct StudyLogs: Sendable {
   private let directory: URL
 
   package init(of outputDirectory: URL) {
-    directory = outputDirectory.appending(path: "logs")
+    directory = OutputEntry.logs.url(in: outputDirectory)
   }
 
   /// The path of the study's log, which contains the lines that a terminal shows.
@@ -47,7 +47,7 @@ package struct StudyLogs: Sendable {
   package static func append(_ bytes: Data, to path: String, maxBytes: UInt64 = 256 << 20) {
     // The output directory itself is not created, since the coordinator has to notice its removal.
     let folder = URL(filePath: path).deletingLastPathComponent()
-    if folder.lastPathComponent != "logs" { mkdir(folder.deletingLastPathComponent().path, 0o755) }
+    if folder.lastPathComponent != OutputEntry.logs.rawValue { mkdir(folder.deletingLastPathComponent().path, 0o755) }
     mkdir(folder.path, 0o755)
     let descriptor = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
     guard descriptor >= 0 else { return }

@@ -72,7 +72,7 @@ package final class StudyStore {
   }
 
   private static func lockFile(_ directory: URL) -> String {
-    directory.appending(path: "study.lock").path
+    OutputEntry.lock.url(in: directory).path
   }
 
   /// Throws `HeatsweepError` with the process ID of another coordinator that is using the directory.

@@ -53,7 +53,7 @@ extension StudyStore {
     ("result", true), ("result_mismatch", true), ("file", true), ("incident", false),
   ]
 
-  private var modelsDirectory: URL { URL(filePath: path).deletingLastPathComponent().appending(path: "models") }
+  private var modelsDirectory: URL { OutputEntry.models.url(in: URL(filePath: path).deletingLastPathComponent()) }
 
   /// Matching trials keep their results, and trials that are left out are kept. No coordinator may be running.
   package func update(to sweep: Sweep, _ matching: TrialMatching) throws {

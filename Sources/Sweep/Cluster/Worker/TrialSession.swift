@@ -55,7 +55,7 @@ package final class TrialSession: Sendable {
       options.directory == nil && SharedDirectory.isShared(path: study.directory, nonce: study.nonce)
     let modelsDirectory: URL
     if usesSharedDirectory {
-      modelsDirectory = URL(filePath: study.directory).appending(path: "models")
+      modelsDirectory = OutputEntry.models.url(in: URL(filePath: study.directory))
     } else {
       // A worker may serve several studies, whose trials can have the same IDs.
       modelsDirectory = options.stateDirectory.appending(path: String(fingerprint.prefix(16)))

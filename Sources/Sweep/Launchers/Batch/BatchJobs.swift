@@ -73,7 +73,7 @@ extension BatchJobs {
       try cancel()
     }
     try folder.makeDirectory()
-    try directory.appending(path: "logs").makeDirectory()
+    try OutputEntry.logs.url(in: directory).makeDirectory()
     // Workers would exit at once if the endpoint file still marked a previous run as complete.
     EndpointFile(directory: directory).remove()
     _ = try keys.makeWorkerKey(name: system.rawValue)

@@ -29,7 +29,7 @@ struct HostContext {
 
   /// Reads or creates `launch.json`. The output directory must be locked.
   static func loadOrCreate(in directory: URL, bundle: ProgramBundle, workerSetup: WorkerSetup?) throws -> HostContext {
-    let file = directory.appending(path: "launch.json")
+    let file = OutputEntry.hostLaunchRecord.url(in: directory)
     let bytes = FileManager.default.contents(atPath: file.path)
     let stored = bytes.flatMap { try? JSONDecoder().decode(Record.self, from: $0) }
     let record = stored ?? Record()

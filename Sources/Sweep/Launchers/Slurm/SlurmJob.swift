@@ -42,7 +42,7 @@ package struct SlurmJob {
   private func header(_ jobs: SlurmJobs) -> String {
     #"""
     #!/bin/bash
-    heatsweep_logs=\#(jobs.directory.appending(path: "logs").path.shellWord)
+    heatsweep_logs=\#(OutputEntry.logs.url(in: jobs.directory).path.shellWord)
     heatsweep_failure=\#(jobs.failurePath.shellWord)
     heatsweep_study_log=\#(StudyLogs(of: jobs.directory).studyPath.shellWord)
     heatsweep_coordinator=\#(jobs.name(of: .coordinator))

@@ -80,7 +80,7 @@ struct StudyEdit {
     var checkpoints: [Int: TrialFile] = [:]
     for (match, result) in reevaluated where result.trainingVersion == TrainingVersion.current {
       let trial = result.sampledValues.flatMap { edited.study.applying($0, to: match.new) } ?? match.new
-      let directory = StudyDirectory.modelDirectory(ofTrial: match.stored.id, in: edited.directory)
+      let directory = OutputEntry.modelDirectory(ofTrial: match.stored.id, in: edited.directory)
       do {
         let name = try Checkpoints(directory: directory).save(result, of: trial)
         let bytes = try Data(contentsOf: directory.appending(path: name), options: .mappedIfSafe)
@@ -98,7 +98,7 @@ struct StudyEdit {
   private func removeStaleTrialState() throws {
     let renamedIDs = matches.filter { $0.old.id != $0.new.id }.flatMap { [$0.old.id, $0.new.id] }
     let changedIDs = Set(matching.replacements.map(\.stored.id) + renamedIDs)
-    StudyDirectory.removeTensorBoardFiles(
+    OutputEntry.removeTensorBoardFiles(
       ofTrials: changedIDs.union(reevaluated.map(\.match.new.id)), in: edited.directory)
     var search = try SearchState(in: edited.directory)
     guard search.trials.keys.contains(where: changedIDs.contains) else { return }

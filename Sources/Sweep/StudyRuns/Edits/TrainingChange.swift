@@ -62,7 +62,7 @@ package struct TrainingChange: CustomStringConvertible {
     let isInOtherShard = run.otherShards?.contains(trial.number) ?? (stored?.state == .otherShard)
     if isInOtherShard || stored?.isCancelledByUser == true { return .skip }
     guard let stored, stored.attempts > 0 else { return .train }
-    let checkpoints = Checkpoints(directory: StudyDirectory.modelDirectory(ofTrial: stored.id, in: run.directory))
+    let checkpoints = Checkpoints(directory: OutputEntry.modelDirectory(ofTrial: stored.id, in: run.directory))
     guard let version = try? checkpoints.all.first?.trainingVersion() else { return .train }
     return version == TrainingVersion.current ? .train : .restart
   }

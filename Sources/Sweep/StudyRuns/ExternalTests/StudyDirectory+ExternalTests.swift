@@ -1,3 +1,4 @@
+import Cluster
 import Datasets
 import Files
 import Foundation
@@ -7,9 +8,7 @@ import TrialResults
 
 /// The results of a study's models on external test sets.
 extension StudyDirectory {
-  static let externalFileName = "external.json"
-
-  private var externalFile: URL { url.appending(path: Self.externalFileName) }
+  private var externalFile: URL { OutputEntry.externalTests.url(in: url) }
 
   /// The results of `readExternalTests()`; empty if they cannot be read. The report then has a caveat.
   package var externalTests: [ExternalTest] { (try? readExternalTests()) ?? [] }

@@ -1,0 +1,28 @@
+import Foundation
+
+/// A file or folder at the top level of a study's output directory. The raw value is its name.
+package enum OutputEntry: String {
+  case models, logs, tensorboard, endpoint
+  case lock = "study.lock"
+  case hostLaunchRecord = "launch.json"
+  case launchOptions = "launch-options.json"
+  case datasets = "datasets.json"
+  case externalTests = "external.json"
+  case report = "report.html"
+
+  package func url(in directory: URL) -> URL {
+    directory.appending(path: rawValue)
+  }
+
+  /// Returns the directory with the weights, example heatmaps and checkpoints of a trial.
+  package static func modelDirectory(ofTrial id: String, in directory: URL) -> URL {
+    models.url(in: directory).appending(path: id)
+  }
+
+  /// Removes the TensorBoard files of trials that are trained again, since TensorBoard cannot reopen a finished run.
+  package static func removeTensorBoardFiles(ofTrials ids: some Sequence<String>, in directory: URL) {
+    for id in ids {
+      try? FileManager.default.removeItem(at: tensorboard.url(in: directory).appending(path: id))
+    }
+  }
+}
