@@ -175,7 +175,7 @@ package struct SweepRun {
     let heatsweep = CurrentExecutable.siblingPath("heatsweep")
     var records: [TrialRecord] = []
     let elapsed = try ContinuousClock().measure {
-      let studyRun = try StudyRun(study, text: file.text, directory: directory.url, datasets: datasets)
+      let studyRun = try StudyRun(study, file: file, directory: directory.url, datasets: datasets)
       var options = CoordinatorOptions(
         localWorkers: workers, workerCommand: [heatsweep, "worker"], build: try CurrentExecutable.buildID(of: heatsweep)
       )

@@ -38,7 +38,7 @@ import Testing
 
   @Test func `GPU gets fewer workers after its memory was exhausted, until it has none`() throws {
     var workers = try (0..<3).map { _ in try #require(try slots.acquire([gpu("a")])) }
-    #expect(try slots.reduceSharing(of: workers[1]))
+    #expect(try slots.lowerWorkerLimit(for: workers[1]))
     workers.remove(at: 1)
     #expect(try slots.acquire([gpu("a")]) == nil)
     #expect(try slots.acquire([gpu("a"), gpu("b", free: 2)])?.gpu.id == "b")
@@ -49,10 +49,10 @@ import Testing
 
   @Test func `only one of two workers exits if both had not enough memory`() async throws {
     var workers = try (0..<2).map { _ in try #require(try slots.acquire([gpu("a")])) }
-    #expect(try slots.reduceSharing(of: workers[0]))
+    #expect(try slots.lowerWorkerLimit(for: workers[0]))
     let shared = slots
     let remaining = workers.removeLast()
-    async let mustExit = shared.reduceSharing(of: remaining)
+    async let mustExit = shared.lowerWorkerLimit(for: remaining)
     usleep(50_000)
     // The first one exits.
     workers = []
@@ -61,6 +61,6 @@ import Testing
 
   @Test func `memory that one worker alone exhausts is not a matter of sharing`() throws {
     let slot = try #require(try slots.acquire([gpu("a")]))
-    #expect(try !slots.reduceSharing(of: slot))
+    #expect(try !slots.lowerWorkerLimit(for: slot))
   }
 }

@@ -242,7 +242,7 @@ extension EndToEndTests {
       }
       let run = try sandbox.succeed(
         "predict", "output", "scans/images.csv", "--arm", "guided", "--heatmaps", "maps", "--output", "p.csv")
-      #expect(run.errors.contains("trained with a letter planted on the images of malignant"), "\(run.errors)")
+      #expect(run.errors.contains("trained with a letter stamped on the images of malignant"), "\(run.errors)")
       for row in try sandbox.rows("p.csv") {
         #expect(FileManager.default.fileExists(atPath: url(row["region"] ?? "?").path))
       }

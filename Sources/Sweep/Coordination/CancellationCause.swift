@@ -4,7 +4,7 @@ package enum CancellationCause: Sendable, Equatable, CustomStringConvertible {
   case trialTimeLimit(Duration)
   case studyTimeLimit(Duration)
 
-  /// The cause as text, which is stored with the trial, and compared when the study is resumed.
+  /// The cause as it is stored, and compared when the study is resumed. Rewording it changes the store's format.
   package var description: String {
     switch self {
     case .request: "cancelled by the user"
@@ -18,5 +18,12 @@ package enum CancellationCause: Sendable, Equatable, CustomStringConvertible {
     let seconds = limit.components.seconds
     if seconds.isMultiple(of: 3600) { return "\(seconds / 3600) h" }
     return seconds.isMultiple(of: 60) ? "\(seconds / 60) min" : "\(seconds) s"
+  }
+}
+
+extension StoredTrial {
+  /// Whether the user has cancelled the trial. One that a time limit has cancelled may be trained by the next run.
+  package var isCancelledByUser: Bool {
+    state == .cancelled && failureReason == CancellationCause.request.description
   }
 }

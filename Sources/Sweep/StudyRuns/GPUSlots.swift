@@ -15,6 +15,7 @@ package struct GPUSlots: Sendable {
   private static let maxSlots = 32
 
   private let directory: URL
+  private var lockPath: String { directory.appending(path: "lock").path }
 
   /// - Parameter directory: a directory that this machine's workers share, and no other machine.
   package init(directory: URL = .temporaryDirectory.appending(path: "heatsweep-gpus-\(getuid())")) {
@@ -22,13 +23,17 @@ package struct GPUSlots: Sendable {
   }
 
   /// Takes a slot on the GPU with the fewest workers and, among those, the most free memory; `nil` if all GPUs
-  /// have reached their limit of workers, which `reduceSharing` lowers.
+  /// have reached their limit of workers, which `lowerWorkerLimit` lowers.
   package func acquire(_ gpus: [TorchInstallation.GPU]) throws -> Slot? {
     try directory.makeDirectory(mode: 0o700)
     try requireOwnDirectory()
-    return try FileLock.withLock(directory.appending(path: "lock").path) {
-      let candidates = gpus.map { gpu in (gpu: gpu, usedSlots: usedSlots(of: gpu)) }
-        .filter { $0.usedSlots.count < maxWorkers(on: $0.gpu, usedSlots: $0.usedSlots) }
+    return try FileLock.withLock(lockPath) {
+      let usage = gpus.map { gpu in (gpu: gpu, usedSlots: usedSlots(of: gpu)) }
+      // A limit ends with the last worker, since later ones may train smaller models.
+      for (gpu, usedSlots) in usage where usedSlots.isEmpty {
+        unlink(path(gpu, "limit"))
+      }
+      let candidates = usage.filter { $0.usedSlots.count < maxWorkers(on: $0.gpu) }
         .sorted { ($0.usedSlots.count, -$0.gpu.freeMemory) < ($1.usedSlots.count, -$1.gpu.freeMemory) }
       guard let (gpu, usedSlots) = candidates.first,
         let number = (0..<Self.maxSlots).first(where: { !usedSlots.contains($0) }),
@@ -40,11 +45,11 @@ package struct GPUSlots: Sendable {
 
   /// Handles an out-of-memory error. If the worker is not alone on its GPU, limits the GPU to one worker less
   /// than now, and returns `true`: this worker has to exit.
-  package func reduceSharing(of slot: Slot) throws -> Bool {
-    try FileLock.withLock(directory.appending(path: "lock").path) {
+  package func lowerWorkerLimit(for slot: Slot) throws -> Bool {
+    try FileLock.withLock(lockPath) {
       var workers = usedSlots(of: slot.gpu)
       // Above the limit, another worker had the same error and is exiting. Its file lock can only be polled.
-      while workers.count > maxWorkers(on: slot.gpu, usedSlots: workers) {
+      while workers.count > maxWorkers(on: slot.gpu) {
         usleep(10_000)
         workers = usedSlots(of: slot.gpu)
       }
@@ -62,10 +67,8 @@ package struct GPUSlots: Sendable {
     }
   }
 
-  /// Returns the limit that `reduceSharing` has set, and removes it if the GPU has no workers.
-  private func maxWorkers(on gpu: TorchInstallation.GPU, usedSlots: [Int]) -> Int {
-    // The limit ends with the last worker, since later ones may train smaller models.
-    if usedSlots.isEmpty { unlink(path(gpu, "limit")) }
+  /// Returns the limit that `lowerWorkerLimit` has set, or else `maxSlots`.
+  private func maxWorkers(on gpu: TorchInstallation.GPU) -> Int {
     guard let limit = try? String(contentsOfFile: path(gpu, "limit"), encoding: .utf8) else { return Self.maxSlots }
     return Int(limit) ?? Self.maxSlots
   }

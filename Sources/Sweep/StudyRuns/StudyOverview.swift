@@ -8,128 +8,42 @@ import Terminal
 
 /// What `heatsweep status` shows: the progress of a study, its conclusions, its report and its dashboard.
 package struct StudyOverview: WatchedStatus {
-  /// Adds the results of a study to each of its statuses. They take long to read, so that they are cached.
-  package struct Reader {
-    private let directory: URL
-    private var cached: (trials: StudyStatus.TrialCounts, results: Results)?
-    private var throttle = Throttle()
-
-    package init(directory: URL) {
-      self.directory = directory
-    }
-
-    package mutating func overview(of status: StudyStatus) -> StudyOverview {
-      // `status` must work even if the dashboard's access token is damaged; its server reports that.
-      let link = (try? PageFiles.existing(for: .study(directory)))?.servedLink
-      return StudyOverview(status: status, directory: directory.relativePath, results: results(at: status), link: link)
-    }
-
-    private mutating func results(at status: StudyStatus) -> LoadResult {
-      guard !status.isOnKubernetes else { return .onKubernetes }
-      let needsReload = !status.isRunning || (cached?.trials != status.trials && throttle.isReady)
-      if let cached, !needsReload { return .read(cached.results) }
-      do {
-        let start = ContinuousClock.now
-        let results = try Results(in: directory, at: status)
-        throttle.recordWork(lasting: .now - start)
-        cached = (status.trials, results)
-        return .read(results)
-      } catch {
-        return .unreadable(error)
-      }
-    }
-  }
-
-  fileprivate enum LoadResult {
-    case read(Results)
-
-    /// The results are on a Kubernetes volume, and have not been fetched.
-    case onKubernetes
-
-    /// The results cannot be read, for example since the study uses custom losses or models of a custom executable.
-    case unreadable(any Error)
-  }
-
-  fileprivate struct Results {
-    /// Where the results come from.
-    enum Origin {
-      case currentReport
-
-      /// A report that lacks the latest trials.
-      case earlierReport
-
-      /// An analysis of the stored trials, since there is no current report.
-      case liveAnalysis
-    }
-
-    /// With more results, the analysis would delay the status of a running study, so its last report is shown.
-    private static let maxLiveResultCount = 200
-
-    let rankings: [RankingTable]
-    let conclusions: [Conclusion]
-    let executiveSummary: ExecutiveSummary
-
-    /// The report; `nil` if there is none.
-    let report: URL?
-
-    let origin: Origin
-
-    /// Reads the results from the report, which is written first if the study has ended without a current one.
-    init(in url: URL, at status: StudyStatus) throws {
-      let header = try StoreHeader(directory: url)
-      let summary = StoredSummary(in: url)
-      let isCurrent = summary?.isCurrent(for: header, in: url) == true
-      let isTooLargeToAnalyze = status.isRunning && status.trials.finished > Self.maxLiveResultCount
-      if let summary, isCurrent || isTooLargeToAnalyze {
-        rankings = summary.rankings
-        conclusions = summary.conclusions
-        origin = isCurrent ? .currentReport : .earlierReport
-      } else {
-        let directory = try StudyDirectory(url)
-        rankings = directory.study.leaderboards(of: directory.records).compactMap(RankingTable.init)
-        let reported = directory.updateReport()
-        conclusions = reported ?? directory.report().conclusions
-        origin = reported == nil ? .liveAnalysis : .currentReport
-      }
-      executiveSummary = ExecutiveSummary(conclusions, of: try StudyDirectory.study(of: header, in: url))
-      let file = OutputEntry.report.url(in: url)
-      report = FileManager.default.fileExists(atPath: file.path) ? file : nil
-    }
-  }
-
   private enum CodingKeys: CodingKey {
     case conclusions, verdict, report, dashboard
   }
 
   package let status: StudyStatus
-  private let directory: String
-  private let results: LoadResult
+  fileprivate let directory: String
+
+  /// The results, or why they cannot be read; `nil` while they are on a Kubernetes volume.
+  fileprivate let results: Result<ResultsSummary, any Error>?
 
   /// The link of the dashboard; `nil` unless this user is serving it.
-  private let link: PageLink?
+  fileprivate let link: PageLink?
 
   /// Returns the line that says how to see the dashboard of a study if no server is running.
   package static func dashboardAdvice(directory: String) -> String {
     "to see the dashboard, run: heatsweep status \(directory.shellWord) --web"
   }
 
-  private var loaded: Results? { if case .read(let loaded) = results { loaded } else { nil } }
+  private var loaded: ResultsSummary? { try? results?.get() }
 
   package var resultLines: [String] {
-    var lines = [link.map { "dashboard: \($0.outputText)" } ?? Self.dashboardAdvice(directory: directory)]
+    let dashboardLine = link.map { "dashboard: \($0.outputText)" } ?? Self.dashboardAdvice(directory: directory)
+    var lines: [String]
     switch results {
-    case .onKubernetes:
+    case nil:
       // `heatsweep report` needs a running coordinator. Without one, the status of the jobs already has a hint.
-      let hint = "; to fetch those so far, run: heatsweep report \(directory.shellWord)"
+      let hint = "; to fetch the partial results, run: heatsweep report \(directory.shellWord)"
       lines = ["no results are shown: they are on the cluster\(status.queue?.advice == nil ? hint : "")"]
-    case .unreadable(let error): lines.append("no results are shown: \(error)")
-    case .read(let loaded):
-      if loaded.origin == .earlierReport { lines.append("as of the last report:") }
+    case .failure(let error): lines = [dashboardLine, "no results are shown: \(error)"]
+    case .success(let loaded):
+      lines = [dashboardLine] + (loaded.origin == .earlierReport ? ["as of the last report:"] : [])
       lines += StudyReport.lines(loaded.executiveSummary.statusSentences(hasVerdict: status.hasVerdict))
       lines += loaded.rankings.flatMap(\.lines)
     }
     if let reportLine { lines.append(reportLine) }
-    // The directory is untrusted input, so control characters are removed.
+    // The directory is untrusted input, so control characters are replaced.
     return lines.map { $0.sanitized(maxLength: 2000) }
   }
 
@@ -150,5 +64,36 @@ package struct StudyOverview: WatchedStatus {
     try container.encodeIfPresent(status.hasVerdict ? loaded?.executiveSummary.text : nil, forKey: .verdict)
     try container.encodeIfPresent(loaded?.report?.path, forKey: .report)
     try container.encodeIfPresent(link?.outputURL, forKey: .dashboard)
+  }
+}
+
+extension StudyOverview {
+  /// Adds the results of a study to each of its statuses. They take long to read, so they are cached.
+  package struct Reader {
+    private let directory: URL
+    private var cached: (trials: StudyStatus.TrialCounts, results: ResultsSummary)?
+    private var throttle = Throttle()
+
+    package init(directory: URL) {
+      self.directory = directory
+    }
+
+    /// Returns the overview, after writing the report if the study has ended without a current one.
+    package mutating func overview(of status: StudyStatus) -> StudyOverview {
+      // `status` must work even if the dashboard's access token is damaged; its server reports that.
+      let link = (try? PageFiles.existing(for: .study(directory)))?.servedLink
+      let results = status.isOnKubernetes ? nil : Result { try self.results(at: status) }
+      return StudyOverview(status: status, directory: directory.relativePath, results: results, link: link)
+    }
+
+    private mutating func results(at status: StudyStatus) throws -> ResultsSummary {
+      let needsReload = !status.isRunning || (cached?.trials != status.trials && throttle.isReady)
+      if let cached, !needsReload { return cached.results }
+      let start = ContinuousClock.now
+      let results = try ResultsSummary(updatingReportIn: directory, at: status)
+      throttle.recordWork(lasting: .now - start)
+      cached = (status.trials, results)
+      return results
+    }
   }
 }

@@ -2,7 +2,7 @@ import Cluster
 import Coordination
 import TrialResults
 
-/// What the coordinator of a run needs to know about the study.
+/// The configuration and the startup checks of a run's coordinator.
 extension StudyRun {
   /// Sets the options that depend on the study.
   package func configure(_ options: inout CoordinatorOptions) throws {
@@ -12,7 +12,7 @@ extension StudyRun {
     options.timeLimits = TimeLimits(
       trial: study.maxTime?.trial.map { .seconds($0) }, study: study.maxTime?.study.map { .seconds($0) })
     options.order = trials.trainingOrder
-    options.otherShards = otherShards
+    options.otherShards = trialsOfOtherShards
   }
 
   /// Returns the configuration with which hosts share the cached features of frozen backbones.

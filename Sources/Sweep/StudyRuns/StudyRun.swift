@@ -17,14 +17,14 @@ package struct StudyRun: Sendable {
 
   package private(set) var trials: [Trial]
 
-  /// The source of the images, also for workers on other machines.
+  /// Loads the images, and serves them to remote workers.
   package let datasets: DatasetStore
 
   /// Whether the study is resumed with files at other paths than the stored ones.
   private(set) var hasMovedFiles = false
 
   /// The path of the study file, for suggested commands; `nil` if the study is resumed from its directory.
-  package var file: String?
+  package let file: String?
 
   package var isResumed: Bool { file == nil }
 
@@ -32,32 +32,34 @@ package struct StudyRun: Sendable {
   var generatedImages: URL?
 
   /// The numbers of the trials that other shards train; `nil` for the same ones as in the previous run.
-  let otherShards: Set<Int>?
+  let trialsOfOtherShards: Set<Int>?
 
-  /// Plans the trials of a study file. If the directory has results, their floating-point type and their sampled
+  /// Plans the trials of a study file. If the directory has results, their precision (dtype) and their sampled
   /// hyperparameters are reused.
   /// - Parameters:
-  ///   - text: the contents of the study file.
+  ///   - study: the study that `file` describes.
   ///   - datasets: the store that has already loaded the study's images.
   package init(
-    _ study: Study, text: String, directory: URL, shard: Shard? = nil, datasets: DatasetStore = DatasetStore()
+    _ study: Study, file: StudyFile, directory: URL, shard: Shard? = nil, datasets: DatasetStore = DatasetStore()
   ) throws {
+    // An unreadable store is treated as a new directory here; the coordinator reports the error when it opens it.
     let header = try? StoreHeader(directory: directory)
     let earlier = header.flatMap { try? StudyDirectory.study(of: $0, in: directory) }
     let study = earlier.map(study.keepingPrecision) ?? study
     var trials = study.trials()
-    var sweep = try Sweep(study, text: text, trials: trials)
+    var sweep = try Sweep(study, text: file.text, trials: trials)
     // The stored trials take seconds to read, and matter only if they differ.
     if let earlier, header?.fingerprint != sweep.fingerprint, let stored = try? StoredStudy(directory: directory) {
       trials = study.trials(keepingValuesOf: try stored.sweep.decodedTrials(), of: earlier)
-      sweep = try Sweep(study, text: text, trials: trials)
+      sweep = try Sweep(study, text: file.text, trials: trials)
     }
     self.datasets = datasets
+    self.file = file.name
     self.study = study
     self.directory = directory
     self.trials = trials
     self.sweep = sweep
-    otherShards = try shard?.otherTrials(among: trials) ?? []
+    trialsOfOtherShards = try shard?.otherTrials(among: trials) ?? []
   }
 
   /// Reads the study of an output directory, and checks that its images and weights are still available.
@@ -85,22 +87,23 @@ package struct StudyRun: Sendable {
   package init(storedIn directory: URL, datasets: DatasetStore) throws {
     self.directory = directory
     self.datasets = datasets
-    otherShards = nil
+    file = nil
+    trialsOfOtherShards = nil
     let stored = try StoredStudy(directory: directory)
     sweep = stored.sweep
     study = try StudyDirectory.study(of: stored.header, in: directory)
     trials = try sweep.decodedTrials()
   }
 
-  /// Stores the metadata of the user's own datasets, which reports need, in the existing output directory.
-  /// - Returns: the metadata; empty if all datasets are synthetic, or if the images are unreadable and the file exists.
-  @discardableResult package func recordDatasets() throws -> [DatasetRecord] {
+  /// Stores the metadata of custom datasets, which reports need, in the existing output directory.
+  /// - Returns: the records that this call has written.
+  package func recordDatasets() throws -> [DatasetRecord] {
     let file = OutputEntry.datasets.url(in: directory)
     let records: [DatasetRecord]
     do {
       records = try study.datasetRecords(from: datasets)
-    } catch {
-      guard FileManager.default.fileExists(atPath: file.path) else { throw error }
+    } catch _ where FileManager.default.fileExists(atPath: file.path) {
+      // The images cannot be loaded. An earlier run has stored their metadata, and trials that need them report this.
       return []
     }
     guard !records.isEmpty else { return [] }

@@ -73,7 +73,7 @@ package enum TrainingDevice: Sendable {
         if (try? device.check()) == nil { Self.endProcess("\(name): \(error); the GPU has stopped working") }
         throw error
       }
-      if let slot, try Self.slots.reduceSharing(of: slot) {
+      if let slot, try Self.slots.lowerWorkerLimit(for: slot) {
         Self.endProcess("\(name): \(error); continuing with fewer workers on this GPU")
       }
     }

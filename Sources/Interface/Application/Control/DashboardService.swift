@@ -71,11 +71,11 @@ package struct DashboardService {
 
   /// Returns once no other process serves this dashboard at the address.
   private func waitForOtherServer(at address: WebAddress?) throws {
-    guard let files = try PageFiles.existing(for: .study(directory)), let link = files.servedLink(at: address)
+    guard let files = try PageFiles.existing(for: .study(directory)), let link = files.localServedLink(at: address)
     else { return }
     printLink(link)
     Logger.console.info("another command serves it; this one takes over when that ends")
-    while files.servedLink(at: address) != nil {
+    while files.localServedLink(at: address) != nil {
       sleep(1)
     }
     // A killed process may release its lock before its port. A failed bind cannot be retried instead, since the server

@@ -50,7 +50,7 @@ package enum TrialCancellation {
         return trial
       }
     case .arm(let arm):
-      try study.require("arm", arm, among: study.records.map(\.trial.arm.name).uniqued())
+      try study.requireKnown("arm", arm, among: study.records.map(\.trial.arm.name).uniqued())
       let unfinished = study.storedTrials.filter { !$0.state.isFinal && study.records[$0.number].trial.arm.name == arm }
       guard !unfinished.isEmpty else { throw HeatsweepError("\(path): all trials of '\(arm)' have ended already") }
       return unfinished

@@ -117,7 +117,7 @@ struct CoordinatorSession {
 
   /// Returns `nil` if `heatsweep status --web` already serves the dashboard at this address.
   private static func makeDashboard(at address: WebAddress, for directory: URL) throws -> DashboardObserver? {
-    guard let link = try PageFiles.existing(for: .study(directory))?.servedLink(at: address) else {
+    guard let link = try PageFiles.existing(for: .study(directory))?.localServedLink(at: address) else {
       return try DashboardObserver(at: address, directory: directory)
     }
     Logger.console.info("dashboard: \(link.logText) (served by 'heatsweep status --web')")

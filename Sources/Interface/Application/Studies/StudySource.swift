@@ -80,9 +80,7 @@ package struct StudySource {
       Logger.console.warning("\(file.name): \(note)\(alternative)")
     }
     let directory = output.map { URL(filePath: $0) } ?? StudyDirectory.defaultURL(study: study.name)
-    var run = try StudyRun(study, text: file.text, directory: directory, shard: shard, datasets: datasets)
-    run.file = file.name
-    return run
+    return try StudyRun(study, file: file, directory: directory, shard: shard, datasets: datasets)
   }
 
   /// Reads the external test sets, so that their unusable files are found before the training, and not after it.

@@ -34,23 +34,25 @@ package struct TrainingChange: CustomStringConvertible {
   private var restarted: [Trial] = []
 
   /// Reads the output directory of a run, without changing it; `nil` if there is nothing to accept.
-  /// - Parameter retried: the stored numbers of finished trials that the run trains again.
+  /// - Parameter retried: the finished trials that the run trains again, by their numbers in the output directory.
   package init?(in run: StudyRun, retried: Set<Int>) {
     // Read errors are ignored here, since the coordinator reports them when it opens the directory.
     guard let stored = try? StoredStudy(directory: run.directory) else { return nil }
     let storedNumbers = TrialMatching(of: run.sweep, in: stored).storedNumbers
     let actions = mapTrials(run.trials.count) { number in
-      let kept = storedNumbers[number].flatMap { retried.contains($0) ? nil : stored.allTrials[$0] }
-      return Self.action(for: run.trials[number], stored: kept, in: run)
+      guard let storedNumber = storedNumbers[number], !retried.contains(storedNumber) else {
+        return Self.action(for: run.trials[number], stored: nil, in: run)
+      }
+      return Self.action(for: run.trials[number], stored: stored.allTrials[storedNumber], in: run)
     }
     restarted = run.trials.filter { actions[$0.number] == .restart }
     // Trials are compared within experiments. A result of the current version shows that the user has already accepted.
     for experiment in run.study.experiments {
       let trials = run.trials.filter { $0.experiment.name == experiment.name }
       let versions = trials.compactMap { actions[$0.number].keptVersion }
-      let trained = trials.filter { [.train, .restart].contains(actions[$0.number]) }
-      guard !versions.isEmpty, !trained.isEmpty, !versions.contains(TrainingVersion.current) else { continue }
-      incomparable += trained
+      let toTrain = trials.filter { [.train, .restart].contains(actions[$0.number]) }
+      guard !versions.isEmpty, !toTrain.isEmpty, !versions.contains(TrainingVersion.current) else { continue }
+      incomparable += toTrain
       finishedCount += versions.count
     }
     guard !incomparable.isEmpty || !restarted.isEmpty else { return nil }
@@ -59,7 +61,7 @@ package struct TrainingChange: CustomStringConvertible {
   /// - Parameter stored: `nil` for a trial that is new or retried.
   private static func action(for trial: Trial, stored: StoredTrial?, in run: StudyRun) -> Action {
     if let stored, stored.state == .done { return action(forFinished: stored, as: trial) }
-    let isInOtherShard = run.otherShards?.contains(trial.number) ?? (stored?.state == .otherShard)
+    let isInOtherShard = run.trialsOfOtherShards?.contains(trial.number) ?? (stored?.state == .otherShard)
     if isInOtherShard || stored?.isCancelledByUser == true { return .skip }
     guard let stored, stored.attempts > 0 else { return .train }
     let checkpoints = Checkpoints(directory: OutputEntry.modelDirectory(ofTrial: stored.id, in: run.directory))
@@ -72,30 +74,24 @@ package struct TrainingChange: CustomStringConvertible {
     guard version != TrainingVersion.current, stored.resultKind == .done,
       let old = try? Trial(payload: stored.plan.payload)
     else { return .keep(version: version) }
-    // A new evaluation needs the model, which only its own training version can resume from.
+    // Changed evaluation settings require reloading the model, which only the version that trained it can do.
     return trial.hasSameEvaluation(as: old) ? .keep(version: version) : .restart
   }
 
   package var description: String {
-    let mismatch = "\(Self.text(incomparable)) would not be comparable with \(finishedCount.counted("finished trial"))"
-    let retraining = "\(Self.text(restarted)) would be trained again from the start"
+    let finished = finishedCount.counted("finished trial")
+    let mismatch = "\(Self.summary(of: incomparable)) would not be comparable with \(finished)"
+    let retraining = "\(Self.summary(of: restarted)) would be trained again from the start"
     let consequences = (incomparable.isEmpty ? [] : [mismatch]) + (restarted.isEmpty ? [] : [retraining])
-    return "this heatsweep trains differently from the one that began the study, so that "
+    return "this heatsweep trains differently from the one that began the study, so "
       + consequences.joined(separator: ", and ")
   }
 
   /// Lists up to five trials by their IDs, and more than five as counts per arm.
-  private static func text(_ trials: [Trial]) -> String {
+  private static func summary(of trials: [Trial]) -> String {
     let arms = trials.map { "\($0.experiment.name)-\($0.arm.name)" }
     let counts = arms.uniqued().map { arm in "\(arms.count { $0 == arm }) of \(arm)" }
     let names = trials.count > 5 ? counts : trials.map(\.id)
     return "\(trials.count.counted("trial")) (\(names.joined(separator: ", ")))"
-  }
-}
-
-extension StoredTrial {
-  /// Whether the user has cancelled the trial. One that a time limit has cancelled may be trained by the next run.
-  fileprivate var isCancelledByUser: Bool {
-    state == .cancelled && failureReason == CancellationCause.request.description
   }
 }

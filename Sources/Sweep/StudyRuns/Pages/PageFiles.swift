@@ -7,7 +7,7 @@ import Processes
 /// The private files that keep the link of a web page stable across restarts: its access token and previous address.
 package struct PageFiles {
   /// The kind of web page: a dashboard or the mask editor.
-  package enum Subject {
+  package enum Page {
     /// The dashboard of the study in an output directory.
     case study(URL)
 
@@ -40,7 +40,7 @@ package struct PageFiles {
     }
   }
 
-  private struct Address: Codable {
+  private struct StoredLocation: Codable {
     let address: String
     let machine: String
   }
@@ -54,8 +54,8 @@ package struct PageFiles {
 
   /// Returns the files of a page; `nil` if this user has never served it.
   /// - Throws: `HeatsweepError` if the token is damaged, or if other users can read it.
-  package static func existing(for subject: Subject) throws -> PageFiles? {
-    for folder in subject.folders {
+  package static func existing(for page: Page) throws -> PageFiles? {
+    for folder in page.folders {
       let path = folder.appending(path: tokenName).path
       guard FileManager.default.fileExists(atPath: path), let text = try SecretFile.read(path) else { continue }
       guard let token = AccessToken(text.trimmingCharacters(in: .newlines)) else {
@@ -67,8 +67,8 @@ package struct PageFiles {
   }
 
   /// Stores a new token in the first folder that can keep it private.
-  static func create(for subject: Subject) throws -> PageFiles {
-    let folders = subject.folders
+  static func create(for page: Page) throws -> PageFiles {
+    let folders = page.folders
     let files = folders.dropLast().lazy.compactMap { try? create(in: $0) }.first
     return try files ?? create(in: folders[folders.count - 1])
   }
@@ -91,7 +91,7 @@ package struct PageFiles {
   /// The link with which the page was served last; `nil` if it is unknown.
   var lastLink: PageLink? {
     guard let text = try? SecretFile.read(path(Self.addressName)),
-      let stored = try? JSONDecoder().decode(Address.self, from: Data(text.utf8)),
+      let stored = try? JSONDecoder().decode(StoredLocation.self, from: Data(text.utf8)),
       let address = try? WebAddress(stored.address)
     else { return nil }
     return link(to: address, on: stored.machine)
@@ -102,7 +102,7 @@ package struct PageFiles {
 
   /// Returns the link of a process on this machine that is serving the page at an address; `nil` if there is none.
   /// - Parameter address: `nil` for any address. Port 0 stands for any port.
-  package func servedLink(at address: WebAddress?) -> PageLink? {
+  package func localServedLink(at address: WebAddress?) -> PageLink? {
     guard let link = servedLink, link.isOnThisMachine else { return nil }
     guard let address else { return link }
     return address == link.address || address == link.address.with(port: 0) ? link : nil
@@ -116,7 +116,7 @@ package struct PageFiles {
   /// - Returns: `nil` if another server holds the lock.
   func register(_ link: PageLink) throws -> FileLock? {
     guard let lock = try FileLock.acquire(path(Self.lockName)) else { return nil }
-    let json = try JSONEncoder.stable.encode(Address(address: link.address.description, machine: link.machine))
+    let json = try JSONEncoder.stable.encode(StoredLocation(address: link.address.description, machine: link.machine))
     try SecretFile.write(String(decoding: json, as: UTF8.self) + "\n", to: path(Self.addressName))
     return lock
   }

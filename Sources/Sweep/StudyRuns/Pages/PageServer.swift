@@ -7,17 +7,17 @@ package final class PageServer {
   private static let defaultPort = 8080
 
   package let server: DashboardServer
-  private let subject: PageFiles.Subject
+  private let page: PageFiles.Page
   private var files: PageFiles?
   private var lock: FileLock?
 
   /// Starts to listen, without writing a file.
-  /// - Parameter address: `nil` for the previous address, or else a loopback address. Port 0 selects the previous port
-  ///   if it is free, and otherwise any.
+  /// - Parameter address: `nil` for the previous address, or else the loopback address with `defaultPort`. Port 0
+  ///   selects the previous port if it is free, and otherwise any.
   /// - Throws: `HeatsweepError` if it cannot listen, or if the stored token cannot be used.
-  package init(at address: WebAddress?, for subject: PageFiles.Subject) throws {
-    self.subject = subject
-    files = try PageFiles.existing(for: subject)
+  package init(at address: WebAddress?, for page: PageFiles.Page) throws {
+    self.page = page
+    files = try PageFiles.existing(for: page)
     let previous = files?.lastLink?.address
     let fallback = try address ?? WebAddress("127.0.0.1:0")
     var candidates: [WebAddress] = []
@@ -38,7 +38,7 @@ package final class PageServer {
 
   /// Returns the link to open, and stores it for `heatsweep status` unless another server has stored its own.
   package func registerLink() throws -> PageLink {
-    let files = try files ?? PageFiles.create(for: subject)
+    let files = try files ?? PageFiles.create(for: page)
     self.files = files
     let link = files.link(to: server.address)
     // Errors are ignored, since serving needs no stored address, as in a directory that has become read-only.
