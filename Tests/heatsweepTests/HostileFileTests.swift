@@ -161,8 +161,8 @@ extension EndToEndTests {
       var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: "")
       var chunks: [[ChunkPredictions]] = []
 
-      func test(by classifier: @escaping ExternalTestJob.Classifier) throws {
-        try results.test(on: dataset, datasets: datasets, warn: { _ in }, classifier: classifier)
+      func test(by executor: @escaping ExternalTestJob.Executor) throws {
+        try results.test(on: dataset, datasets: datasets, warn: { _ in }, executor: executor)
       }
 
       try test { works in

@@ -9,7 +9,7 @@ import Training
     let relay = ProgressRelay(at: start) { reports.append("\($0.fraction) \($0.description)") }
     relay.report(TrialProgress(fraction: 0.9, description: "epoch 10/10"), at: start)
     for second in 1...25 {
-      relay.didAdvance(at: start + .seconds(second))
+      relay.sendHeartbeatIfDue(at: start + .seconds(second))
     }
     // The coordinator ignores a report with a lower fraction.
     relay.report(TrialProgress(fraction: 0, description: "features"), at: start + .seconds(26))

@@ -17,7 +17,7 @@ struct StudyWatcherTests {
     try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: directory) }
     let calls = Calls()
-    let watcher = StudyWatcher(directory) {
+    let watcher = StudyWatcher(directory: directory) {
       { changes, _ in calls.trials.withLock { $0.append(changes.map(\.id)) } }
     }
     try eventually("the first call") { calls.trials.withLock { !$0.isEmpty } }

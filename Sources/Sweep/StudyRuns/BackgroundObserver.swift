@@ -5,7 +5,7 @@ import Synchronization
 
 /// Runs a `StudyWatcher` while a coordinator is running, for work that is too slow for the coordinator's thread.
 package final class BackgroundObserver: StudyObserver, Sendable {
-  /// Creates the handler from the initial status, and a function that shows a message to the user.
+  /// Creates the handler, or `nil` if there is no work. `notify` shows a notice to the user.
   package typealias HandlerFactory =
     @Sendable (StudyStatus, _ notify: @escaping (String) -> Void) -> StudyWatcher.ChangeHandler?
 
@@ -22,7 +22,7 @@ package final class BackgroundObserver: StudyObserver, Sendable {
   package func handle(_ event: Event, status: StudyStatus) {
     switch event {
     case .began:
-      let started = StudyWatcher(directory) { self.makeHandler(status, self.enqueue) }
+      let started = StudyWatcher(directory: directory) { self.makeHandler(status, self.enqueue) }
       watcher.withLock { $0 = started }
     case .ended:
       // The handler's files are complete before the final report is written.

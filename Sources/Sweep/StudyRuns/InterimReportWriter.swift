@@ -3,8 +3,8 @@ import Foundation
 
 /// Writes the report of a running study after each round, that is, whenever all arms have finished another replicate.
 package struct InterimReportWriter {
-  /// The approximate time that a report takes per result.
-  private static let timePerResult = Duration.milliseconds(2)
+  /// The approximate time that a report takes per finished trial.
+  private static let timePerTrial = Duration.milliseconds(2)
 
   private let directory: URL
   private let notify: (String) -> Void
@@ -20,15 +20,15 @@ package struct InterimReportWriter {
   package static func observer(of run: StudyRun) -> BackgroundObserver {
     BackgroundObserver(directory: run.directory) { status, notify in
       var writer = Self(directory: run.directory, notify: notify, trials: run.trials.map { ($0.replicate, .pending) })
-      // The first report of a resumed study is delayed, since its final one may follow at once.
-      writer.throttle.recordWork(lasting: timePerResult * status.trials.finished)
+      // The first report of a resumed study waits as if one had just been written: the final one may follow at once.
+      writer.throttle.recordWork(lasting: timePerTrial * status.trials.finished)
       return { changes, isLastCall in
         if !isLastCall { writer.update(changes) }
       }
     }
   }
 
-  /// The number of replicates that have a result, and no unfinished trial.
+  /// The number of replicates in which all trials have ended, and at least one has succeeded.
   private var finishedRounds: Int {
     let unfinished = Set(trials.filter { !$0.state.isFinal }.map(\.replicate))
     let withResults = Set(trials.filter { $0.state == .done }.map(\.replicate))

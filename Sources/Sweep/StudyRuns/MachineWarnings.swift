@@ -1,7 +1,8 @@
 import Cluster
 import Synchronization
 
-/// Passes warnings about a worker's machine, such as an unusable cache, to the coordinator of the current trial.
+/// Passes warnings about a worker's machine, such as an unusable cache, to the coordinator of its latest trial.
+/// Warnings before the first trial are dropped.
 package final class MachineWarnings: Sendable {
   private let session = Mutex<TrialSession?>(nil)
 

@@ -1,19 +1,19 @@
 import Training
 
-/// Forwards a trainer's progress, which never decreases, and sends heartbeats while the trainer reports none.
+/// Forwards a trainer's progress, clamped so that it never decreases, and sends heartbeats while there is none.
 ///
 /// Testing a large network takes minutes. Without reports, the coordinator would consider the trial stalled.
 package final class ProgressRelay {
   private let send: (TrialProgress) -> Void
   private var latest = TrialProgress(fraction: 0, description: "starting")
-  private var phaseStart: ContinuousClock.Instant
+  private var lastReported: ContinuousClock.Instant
   private var lastSent: ContinuousClock.Instant
 
   private static let heartbeatInterval = Duration.seconds(10)
 
   package init(at now: ContinuousClock.Instant = .now, send: @escaping (TrialProgress) -> Void) {
     self.send = send
-    phaseStart = now
+    lastReported = now
     lastSent = now
   }
 
@@ -21,17 +21,17 @@ package final class ProgressRelay {
     let fraction = max(progress.fraction, latest.fraction)
     latest = progress
     latest.fraction = fraction
-    phaseStart = now
+    lastReported = now
     lastSent = now
     send(latest)
   }
 
   /// Repeats the latest report with its age if none was sent for `heartbeatInterval`. Call it after each batch.
-  package func didAdvance(at now: ContinuousClock.Instant = .now) {
+  package func sendHeartbeatIfDue(at now: ContinuousClock.Instant = .now) {
     guard now - lastSent >= Self.heartbeatInterval else { return }
     lastSent = now
     var repeated = latest
-    repeated.description += " (+\((now - phaseStart).components.seconds) s)"
+    repeated.description += " (+\((now - lastReported).components.seconds) s)"
     send(repeated)
   }
 }

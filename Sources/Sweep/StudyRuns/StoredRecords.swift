@@ -2,7 +2,7 @@ import Cluster
 import Synchronization
 import TrialResults
 
-/// The records of a running study, for its coordinator. A result is decoded once, when it is first needed.
+/// The trial records of a running study, for its coordinator. A result is decoded once, when it is first needed.
 final class StoredRecords: Sendable {
   private let run: StudyRun
   private let cache = Mutex<(reader: StudyReader, records: [Int: TrialRecord])?>(nil)

@@ -11,6 +11,7 @@ package struct StudyMerge {
   private let inputs: [StudyDirectory]
 
   /// Throws `HeatsweepError` unless the directories have the same study, with the same images and weights.
+  /// - Precondition: `directories` is not empty.
   package init(of directories: [URL]) throws {
     inputs = try directories.map(StudyDirectory.init)
     for input in inputs {
@@ -55,7 +56,7 @@ package struct StudyMerge {
     ].compactMap(\.self)
   }
 
-  /// Creates an output directory with the first result of each trial or, without any, its first failure.
+  /// Creates an output directory with each trial's first result, or else its first failure or cancellation.
   /// - Returns: warnings for the user.
   package func write(to output: URL) throws -> [String] {
     let existingFiles = (try? FileManager.default.contentsOfDirectory(atPath: output.path)) ?? []
@@ -135,7 +136,7 @@ package struct StudyMerge {
     var lines = differing.map { "the directories have different results of \($0.id); the first one is used" }
     if missingCount > 0 {
       let command = "heatsweep run \(output.relativePath.shellWord)"
-      lines.append("no directory has finished \(missingCount.counted("trial")); to train the rest, run: \(command)")
+      lines.append("results are missing for \(missingCount.counted("trial")); to train the rest, run: \(command)")
     }
     return lines
   }

@@ -29,7 +29,7 @@ package struct StudyOverview: WatchedStatus {
   private var loaded: ResultsSummary? { try? results?.get() }
 
   package var resultLines: [String] {
-    let dashboardLine = link.map { "dashboard: \($0.outputText)" } ?? Self.dashboardAdvice(directory: directory)
+    let dashboardLine = link.map { "dashboard: \($0.stdoutText)" } ?? Self.dashboardAdvice(directory: directory)
     var lines: [String]
     switch results {
     case nil:
@@ -63,7 +63,7 @@ package struct StudyOverview: WatchedStatus {
     try container.encode(loaded?.conclusions ?? [], forKey: .conclusions)
     try container.encodeIfPresent(status.hasVerdict ? loaded?.executiveSummary.text : nil, forKey: .verdict)
     try container.encodeIfPresent(loaded?.report?.path, forKey: .report)
-    try container.encodeIfPresent(link?.outputURL, forKey: .dashboard)
+    try container.encodeIfPresent(link?.stdoutURL, forKey: .dashboard)
   }
 }
 

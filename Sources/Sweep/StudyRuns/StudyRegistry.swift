@@ -17,6 +17,7 @@ package enum StudyRegistry {
   /// systems may hang.
   package static var directories: [URL] {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []
+    // Hidden files are the temporary files of `DurableFile`.
     let entries = names.filter { !$0.hasPrefix(".") }.compactMap { name -> (directory: URL, start: Date)? in
       let file = folder.appending(path: name).path
       guard let path = try? String(contentsOfFile: file, encoding: .utf8),

@@ -16,7 +16,7 @@ package struct StudyTrialRunner: TrialRunner {
   private let weightsCache = WeightsCache()
   private let features: FeatureCache
   private let device: TrainingDevice
-  private let build: String
+  private let buildID: String
   private let warnings: MachineWarnings
   private let chunkRunner = ChunkRunner()
 
@@ -31,7 +31,7 @@ package struct StudyTrialRunner: TrialRunner {
     imageCache = ImageCache(datasets: datasets)
     self.features = features
     self.device = device
-    self.build = build
+    buildID = build
     self.warnings = warnings
   }
 
@@ -58,7 +58,7 @@ package struct StudyTrialRunner: TrialRunner {
     var result = try usedDevice.run(trainer.run)
     var machine = MachineInfo.current
     machine.gpu = usedDevice.gpu
-    machine.build = MachineInfo.shortened(build: build)
+    machine.build = MachineInfo.shortened(build: buildID)
     result.machine = machine
     result.loadingSeconds = imageLoadingTime / .seconds(1)
     if trial.arm.isAdaptive { result.sampledValues = trial.sampledValues }
@@ -95,16 +95,16 @@ package struct StudyTrialRunner: TrialRunner {
     trainer.reportProgress = { relay.report($0) }
     // The trainer polls for cancellation after each batch, so the poll doubles as a heartbeat.
     trainer.isCancelled = {
-      relay.didAdvance()
+      relay.sendHeartbeatIfDue()
       didFinishBatch(session)
       return session.isCancelled
     }
     trainer.didSaveCheckpoint = { try session.didSaveCheckpoint($0) }
     trainer.didLoadCheckpoint = { session.log("continuing from \($0)") }
     trainer.shouldPrune = { epochs in
-      let value = epochs.last?.selectionAccuracy ?? 0
+      let validationAccuracy = epochs.last?.selectionAccuracy ?? 0
       let isLast = trial.arm.isComplete(after: epochs)
-      return try session.ask(.shouldPrune(epoch: epochs.count, value: value, isLast: isLast))
+      return try session.ask(.shouldPrune(epoch: epochs.count, value: validationAccuracy, isLast: isLast))
     }
   }
 }

@@ -13,7 +13,7 @@ package final class StudyWatcher: Sendable {
 
   /// - Parameter makeHandler: creates the handler on the watcher's thread, where all its calls run. If it returns
   ///   `nil`, the thread ends.
-  package init(_ directory: URL, _ makeHandler: @escaping @Sendable () -> ChangeHandler?) {
+  package init(directory: URL, makeHandler: @escaping @Sendable () -> ChangeHandler?) {
     exitGroup.enter()
     let thread = Thread {
       if let handler = makeHandler() { self.watch(directory, with: handler) }
@@ -24,7 +24,7 @@ package final class StudyWatcher: Sendable {
     thread.start()
   }
 
-  /// Calls the handler for the last time, and waits for it.
+  /// Calls the handler a last time, and waits for it, at most until `timeout`. Without this, the thread never ends.
   package func finish(timeout: DispatchTime = .distantFuture) {
     finishRequest.signal()
     _ = exitGroup.wait(timeout: timeout)

@@ -71,12 +71,12 @@ final class StudyWorkload: Workload {
     }
   }
 
-  func rejectionReason(of report: ResultReport, files: URL?) -> String? {
+  func rejectionReason(of report: ResultReport, files directory: URL?) -> String? {
     // The reason is sanitized, since it may quote names from the files of an untrusted worker.
-    validationError(of: report, files: files)?.sanitized(maxLength: MessageLimits.longTextLength)
+    validationError(of: report, files: directory)?.sanitized(maxLength: MessageLimits.longTextLength)
   }
 
-  private func validationError(of report: ResultReport, files: URL?) -> String? {
+  private func validationError(of report: ResultReport, files directory: URL?) -> String? {
     let trial = trial(report.attempt.trialNumber)
     guard let result = try? JSONDecoder().decode(TrialResult.self, from: report.payload) else {
       return "it cannot be decoded"
@@ -84,9 +84,9 @@ final class StudyWorkload: Workload {
     guard result.kind == report.kind else { return "its report and its payload disagree on how the training ended" }
     if let reason = search?.rejectionReason(of: result, for: trial.id) { return reason }
     if let reason = result.rejectionReason(for: trial, files: report.outputFiles.map(\.publishedName)) { return reason }
-    guard let files else { return nil }
+    guard let directory else { return nil }
     return report.outputFiles.lazy.compactMap { outputFile in
-      let file = files.appending(path: outputFile.name)
+      let file = directory.appending(path: outputFile.name)
       guard outputFile.publishedName == TrialExamples.fileName else { return trial.rejectionReason(ofWeightsAt: file) }
       return (try? TrialExamples(contentsOf: file, of: trial)) == nil ? "its example heatmaps are invalid" : nil
     }.first

@@ -21,8 +21,9 @@ extension Sweep {
   }
 
   /// Returns the sweep with a study and trials that differ only in the paths of their files.
-  func moved(to study: Study, trials moved: [Trial]) throws -> Sweep {
-    let planned = try zip(trials, moved).map {
+  func moved(to study: Study, trials movedTrials: [Trial]) throws -> Sweep {
+    precondition(movedTrials.count == trials.count)
+    let planned = try zip(trials, movedTrials).map {
       PlannedTrial(id: $0.id, payload: try $1.payload(), identity: $0.identity)
     }
     return try Sweep(

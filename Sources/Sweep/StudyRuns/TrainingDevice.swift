@@ -11,7 +11,7 @@ package enum TrainingDevice: Sendable {
   /// The CPU, with heatsweep's own kernels.
   case cpu
 
-  /// A device of PyTorch: a GPU, which the worker has reserved with the slot, or for tests the CPU.
+  /// A device of PyTorch: a GPU, or for tests the CPU. `slot` is this worker's reservation of a share of the GPU.
   case torch(TorchDevice, name: String, slot: GPUSlots.Slot?)
 
   /// The Python interpreter unless the user names another one.
@@ -50,7 +50,7 @@ package enum TrainingDevice: Sendable {
     return try selfTested(device, name: slot.gpu.name, slot: slot)
   }
 
-  /// - Throws: `HeatsweepError` if the device computes other results than the CPU.
+  /// - Throws: `HeatsweepError` if the device's results differ from the CPU's.
   private static func selfTested(_ device: TorchDevice, name: String, slot: GPUSlots.Slot?) throws -> TrainingDevice {
     do {
       try device.describingErrors { try DeviceCheck.run(on: device) }
@@ -60,15 +60,15 @@ package enum TrainingDevice: Sendable {
     return .torch(device, name: name, slot: slot)
   }
 
-  /// Runs a computation on this device.
+  /// Runs a computation on this device. After an out-of-memory error, `body` may run a second time.
   ///
   /// Ends the process if its GPU has stopped working, or cannot hold the models of all workers that share it. The trial
   /// then resumes in another process.
-  func run<Result>(_ body: () throws -> Result) throws -> Result {
+  func run<Value>(_ body: () throws -> Value) throws -> Value {
     guard case .torch(let device, let name, let slot) = self else { return try body() }
 
     /// Returns only after an out-of-memory error of a worker that has the GPU to itself.
-    func handle(_ error: DeviceError) throws {
+    func throwOrExitUnlessRetryable(_ error: DeviceError) throws {
       guard case .outOfMemory = error else {
         if (try? device.check()) == nil { Self.endProcess("\(name): \(error); the GPU has stopped working") }
         throw error
@@ -81,13 +81,13 @@ package enum TrainingDevice: Sendable {
     do {
       return try device.run(body)
     } catch let error as DeviceError {
-      try handle(error)
+      try throwOrExitUnlessRetryable(error)
     }
     // Workers that have just exited may have freed enough memory for a second attempt.
     do {
       return try device.run(body)
     } catch let error as DeviceError {
-      try handle(error)
+      try throwOrExitUnlessRetryable(error)
       throw HeatsweepError("\(name): \(error). Reduce `batch_size`, or use a GPU with more memory")
     }
   }

@@ -7,8 +7,9 @@ struct TrialOrigin: Decodable {
   let trainingVersion: Int
   let machine: MachineInfo?
 
-  /// Returns the origins of the results in an output directory, by trial number; empty for a new study.
+  /// Returns the origins of the results in an output directory, by trial number; empty without a readable store.
   static func all(in directory: URL) -> [Int: TrialOrigin] {
+    // To a new reader, all trials have changed.
     let stored = (try? StudyReader(directory: directory).changedTrials()) ?? []
     let origins = mapTrials(stored.count) { TrialOrigin(result: stored[$0].result) }
     return Dictionary(uniqueKeysWithValues: zip(stored.map(\.number), origins)).compactMapValues(\.self)

@@ -13,7 +13,7 @@ extension TrialRecord {
       case .done: .unreadable
       case .failed: .failed
       case .cancelled: .cancelled
-      default: .pending
+      case .pending, .leased, .running, .backoff, .otherShard: .pending
       }
     let values = result?.sampledValues ?? (trial.hasUnsampledValues ? search?.trials[trial.id]?.values : nil)
     self.init(

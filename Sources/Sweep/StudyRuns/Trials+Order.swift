@@ -4,7 +4,7 @@ import Studies
 import Training
 
 extension [Trial] {
-  /// The trial numbers in the order of training: replicate after replicate, over all experiments and arms, so that
+  /// The trial numbers in the order of training: by replicate (seed index), over all experiments and arms, so that
   /// early results are balanced.
   ///
   /// If the images and features of all trials exceed a worker's caches, switching between them is slow. Replicates are
@@ -33,7 +33,8 @@ extension [Trial] {
     for trial in self {
       guard let weights = trial.arm.weights else { continue }
       let usesFeatures = usesFeaturesByArm[trial.armID] ?? (trial.featurePlan != .recomputed)
-      if trial.arm.searchSpace.subspaces.count == 1 { usesFeaturesByArm[trial.armID] = usesFeatures }
+      let hasFixedNetwork = trial.arm.searchSpace.subspaces.count == 1
+      if hasFixedNetwork { usesFeaturesByArm[trial.armID] = usesFeatures }
       guard usesFeatures else { continue }
       keys[trial.number] = "\(trial.experiment.name) \(weights.digest) \(trial.arm.trainableLayers.rawValue)"
     }

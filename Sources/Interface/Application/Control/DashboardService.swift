@@ -85,6 +85,6 @@ package struct DashboardService {
 
   private func printLink(_ link: PageLink) {
     // Unlike `print`, this is not buffered.
-    try? FileHandle.standardOutput.write(contentsOf: Data("dashboard: \(link.outputText)\n".utf8))
+    try? FileHandle.standardOutput.write(contentsOf: Data("dashboard: \(link.stdoutText)\n".utf8))
   }
 }

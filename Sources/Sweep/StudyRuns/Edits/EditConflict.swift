@@ -35,7 +35,7 @@ package struct EditConflict: Error {
 }
 
 extension TrialMatching {
-  /// Throws an `EditConflict` if trials with results have other settings now, or `HeatsweepError` if the cause of that
+  /// Throws an `EditConflict` if trials with results now have different settings, or `HeatsweepError` if the cause of that
   /// is an upgrade of heatsweep instead of an edit.
   func requireNoConflicts(between stored: StoredStudy, and edited: StudyRun) throws {
     guard let conflict = try editConflict(between: stored, and: edited) else { return }
@@ -44,7 +44,7 @@ extension TrialMatching {
     if isEdited || versions.allSatisfy({ $0 == TrainingVersion.current }) { throw conflict }
     throw HeatsweepError(
       """
-      \(edited.directory.path): \(conflict.problem). They are from a version of heatsweep with other defaults; choose \
+      \(edited.directory.path): \(conflict.problem). These results are from a heatsweep with other defaults; choose \
       another directory with --output, or resume the stored study: heatsweep run \
       \(edited.directory.relativePath.shellWord)
       """)
@@ -57,11 +57,11 @@ extension TrialMatching {
     var diff = StudyDiff(datasets: edited.datasets)
     var arms: [ArmID] = []
     var changes: [SettingChange] = []
-    for conflict in conflicts {
-      let new = try Trial(payload: conflict.edited.payload)
+    for replacement in conflicts {
+      let new = try Trial(payload: replacement.edited.payload)
       // All trials of an arm have the same changes, except for sampled values.
       guard !arms.contains(new.armID) else { continue }
-      let old = try Trial(payload: conflict.stored.plan.payload)
+      let old = try Trial(payload: replacement.stored.plan.payload)
       arms.append(new.armID)
       changes += diff.changes(from: .init(old, in: oldFile), to: .init(new, in: newFile))
     }

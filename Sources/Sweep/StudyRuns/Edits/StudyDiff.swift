@@ -22,8 +22,8 @@ package struct StudyDiff {
 
     fileprivate var dataset: CustomDataset? { trial.experiment.source.customDataset }
 
-    fileprivate func value(of field: String) -> YAMLNode? {
-      let path = field.split(separator: ".").map(String.init)
+    fileprivate func value(atPath dottedPath: String) -> YAMLNode? {
+      let path = dottedPath.split(separator: ".").map(String.init)
       return scopes.compactMap { scope in path.reduce(Optional(scope)) { $0?.value(of: $1) } }.first
     }
   }
@@ -43,26 +43,27 @@ package struct StudyDiff {
   /// Returns the changes that require retraining, such as `data.size ([32, 32], now [64, 64])`.
   package mutating func changes(from old: Revision, to new: Revision) -> [SettingChange] {
     var changes = new.trial.trainingChanges(since: old.trial)
+    // If the seed has changed, `trainingChanges` reports nothing else.
     if old.trial.seed != new.trial.seed { changes += Self.editsExceptSeed(from: old, to: new) }
     if changes.contains(where: \.isDataset) {
       // Settings that neither file has are derived from the data, such as the default of `batch_size`.
       changes = changes.filter { change in
         let field = change.topLevelField
-        return change.isDataset || old.value(of: field) != nil || new.value(of: field) != nil
+        return change.isDataset || old.value(atPath: field) != nil || new.value(atPath: field) != nil
       }
     }
-    return changes.flatMap { $0.detail == .unknown ? explain($0, from: old, to: new) : [$0] }
+    return changes.flatMap { $0.detail == .unknown ? details(of: $0, from: old, to: new) : [$0] }
   }
 
-  /// Returns the edits of a field or, if it has the same text in both files, the changes of the files that it names.
-  private mutating func explain(_ change: SettingChange, from old: Revision, to new: Revision) -> [SettingChange] {
+  /// Returns the YAML differences of a field or, if there are none, the changes of the files that it names.
+  private mutating func details(of change: SettingChange, from old: Revision, to new: Revision) -> [SettingChange] {
     let field = Self.fileFields[change.field] ?? change.field
-    let edits = Self.edits(of: field, from: old.value(of: field), to: new.value(of: field))
+    let edits = Self.edits(of: field, from: old.value(atPath: field), to: new.value(atPath: field))
     guard edits.isEmpty else { return edits }
     if change.isDataset, let before = old.dataset, let after = new.dataset {
       return [SettingChange(field, .contents(imageChange(from: before, to: after)))]
     }
-    if Self.fileFields[change.field] != nil, let name = new.value(of: field)?.text {
+    if Self.fileFields[change.field] != nil, let name = new.value(atPath: field)?.text {
       return [SettingChange(field, .contents("the contents of \(name) have changed"))]
     }
     return [change]
@@ -74,7 +75,7 @@ package struct StudyDiff {
     reseeded.seed = new.trial.seed
     reseeded.imageSeed = new.trial.imageSeed
     return new.trial.trainingChanges(since: reseeded).filter { change in
-      old.value(of: change.topLevelField)?.flowText != new.value(of: change.topLevelField)?.flowText
+      old.value(atPath: change.topLevelField)?.flowText != new.value(atPath: change.topLevelField)?.flowText
     }
   }
 
@@ -107,7 +108,7 @@ extension YAMLNode {
     fields?.first { $0.name.text == field }?.value
   }
 
-  /// Returns the list item whose `name` is the longest prefix of `name`, since a grid appends its values to its name.
+  /// Returns the list item whose `name` is the longest prefix of `name`: arms of a grid have their values as a suffix.
   fileprivate func item(named name: String) -> YAMLNode? {
     let items = (list ?? []).map { (name: $0.value(of: "name")?.text ?? "", node: $0) }
     return items.filter { name.hasPrefix($0.name) }.max { $0.name.count < $1.name.count }?.node

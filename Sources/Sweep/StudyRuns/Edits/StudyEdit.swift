@@ -9,7 +9,7 @@ import TrialResults
 
 /// The changes that an edit of a study file requires in the output directory of its last run.
 struct StudyEdit {
-  /// A trial of the edited study, and the stored trial with the same identity.
+  /// A trial of the edited study, and the stored one with the same training settings, whose decoded payload is `old`.
   private struct Match {
     let new: Trial
     let old: Trial
@@ -24,7 +24,7 @@ struct StudyEdit {
   /// The finished models that are evaluated again, since the field `evaluation` or `data.group` has changed.
   private let reevaluated: [(match: Match, result: TrialResult)]
 
-  /// - Throws: `EditConflict` if the settings of an arm with results have changed.
+  /// - Throws: `EditConflict` if the settings of an arm with results have changed; `HeatsweepError` for another study.
   init(of stored: StoredStudy, to edited: StudyRun) throws {
     self.edited = edited
     self.stored = stored
@@ -75,7 +75,7 @@ struct StudyEdit {
   }
 
   /// Writes the checkpoints from which finished models are evaluated again, and returns them by stored trial number.
-  /// Models of another training version get none, and are trained again.
+  /// Models from another version of the training code get none, and are trained again.
   private func makeCheckpoints() throws -> [Int: TrialFile] {
     var checkpoints: [Int: TrialFile] = [:]
     for (match, result) in reevaluated where result.trainingVersion == TrainingVersion.current {

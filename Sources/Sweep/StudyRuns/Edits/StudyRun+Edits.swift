@@ -13,7 +13,7 @@ extension StudyRun {
     guard let header = try? StoreHeader(directory: directory), differs(from: header),
       let stored = try? StoredStudy(directory: directory)
     else { return nil }
-    try checkSubset(of: try StudyDirectory.study(of: header, in: directory))
+    try requireSameImageLimit(as: try StudyDirectory.study(of: header, in: directory))
     let edit = try StudyEdit(of: stored, to: self)
     try edit.apply()
     return hasMovedFiles ? "the files of the study were moved, and are unchanged" : edit.summary
@@ -25,7 +25,7 @@ extension StudyRun {
   /// Whether the output directory has exactly this study, and the results of all its trials, in all shards.
   package func isComplete() throws -> Bool {
     guard isStored else { return false }
-    let status = try StudyStatus(directory: directory) { _ in nil }
+    let status = try StudyDirectory.status(of: directory)
     return status.state == .complete && status.trials.otherShards == 0
   }
 
@@ -35,7 +35,7 @@ extension StudyRun {
 
   /// Throws if the output directory contains results with another value of `--images`, the option that limits the
   /// number of images per split. Such results are not comparable.
-  private func checkSubset(of storedStudy: Study) throws {
+  private func requireSameImageLimit(as storedStudy: Study) throws {
     guard storedStudy.name == study.name, storedStudy.subset?.imagesPerSplit != study.subset?.imagesPerSplit
     else { return }
     let found = storedStudy.subset.map { "a subset (\($0.description))" } ?? "the full study"

@@ -2,7 +2,7 @@ import Files
 import Foundation
 import Images
 
-/// The file in which workers get a chunk of an external test set: pixels, masks, a line break, and a JSON footer.
+/// The file in which workers get a chunk of an external test set: pixels, masks, a line break, and one line of JSON.
 /// Class labels and the names of files and patients are omitted, since inference does not need them.
 enum ChunkFile {
   private struct Footer: Codable {
@@ -33,7 +33,9 @@ enum ChunkFile {
       hasMask: images.hasMask, names: noNames, groupIndices: images.groupIndices, patientIndices: images.patientIndices,
       patientNames: images.patientNames.isEmpty ? nil : noNames,
       viewNames: images.viewNames.isEmpty ? nil : images.viewNames)
-    return file + [separator] + (try JSONEncoder.stable.encode(Footer(format: format, metadata: metadata)))
+    file.append(separator)
+    file.append(try JSONEncoder.stable.encode(Footer(format: format, metadata: metadata)))
+    return file
   }
 
   static func decode(_ file: Data) throws -> ImageDataset {

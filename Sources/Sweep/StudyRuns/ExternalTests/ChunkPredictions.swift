@@ -3,7 +3,7 @@ import Models
 import Studies
 import TrialResults
 
-/// A model's predictions for a chunk of an external test set.
+/// A model's predictions for a chunk of an external test set or, once joined, for the whole set.
 package struct ChunkPredictions: Codable, Sendable {
   let logits: ClassLogits?
   let patientDecisions: PatientDecisions?
@@ -11,7 +11,7 @@ package struct ChunkPredictions: Codable, Sendable {
   /// How far each image is out of distribution; empty if the model has no out-of-distribution detector.
   let oodLevels: [OODLevel]
 
-  /// The overlaps of predicted regions and masks, one per image; empty unless the model has a localizer.
+  /// The overlap of predicted region and mask per image; empty unless the model has a localizer (segmentation head).
   let regionOverlaps: [RegionOverlap]
 
   /// Runs models on the images of a chunk. Models share the forward pass of a frozen backbone.

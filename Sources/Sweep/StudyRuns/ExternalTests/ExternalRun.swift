@@ -3,8 +3,8 @@ import Coordination
 import Files
 import Foundation
 
-/// An external test as the cluster runs it: a sweep with a trial per chunk, in a directory of its own within the
-/// study's directory. The same models and images map to the same directory, so that an interrupted test is resumed.
+/// The evaluation on an external test set as a cluster workload, with a task (a "trial") per chunk of images. It runs
+/// in a subdirectory of the study that is named after its models and images, so that an interrupted test is resumed.
 package struct ExternalRun: Workload {
   private typealias Loader = @Sendable () throws -> (bytes: Data, path: String?)?
 
@@ -17,7 +17,7 @@ package struct ExternalRun: Workload {
   /// The index in `jobs` and the index of the chunk, by trial number.
   private let trialChunks: [(job: Int, chunk: Int)]
 
-  /// The functions that produce the data that workers can request, by name: see `Workload.data(named:)`.
+  /// The functions that produce the data that workers request, and its local path, by name: see `Workload.data(named:)`.
   private let loaders: [String: Loader]
 
   package init(_ jobs: [ExternalTestJob], of results: StudyDirectory) throws {
@@ -63,7 +63,7 @@ package struct ExternalRun: Workload {
   }
 
   package func maxFileSize(_ kind: FileOffer.Kind, ofTrial number: Int) -> Int {
-    // The trial of a chunk uploads no files: its predictions are the payload of its result.
+    // The task of a chunk uploads no files: its predictions are the payload of its result.
     0
   }
 
@@ -75,7 +75,7 @@ package struct ExternalRun: Workload {
     return isValid ? nil : "expected the logits of each model for \(images.count) images"
   }
 
-  /// Returns the results of the finished sweep by experiment, chunk and model.
+  /// Returns the results of the finished tasks by experiment, chunk and model.
   package func predictions() throws -> [[[ChunkPredictions]]] {
     var all = jobs.map { _ in [[ChunkPredictions]]() }
     for (trial, chunk) in zip(try StoredStudy(directory: directory).trials, trialChunks) {

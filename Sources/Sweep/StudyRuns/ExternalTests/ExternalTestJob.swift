@@ -9,17 +9,17 @@ import TrialResults
 /// The chunks do not depend on the machines that classify them, and so neither do the results.
 package struct ExternalTestJob: Sendable {
   /// Classifies all chunks. Returns the predictions by experiment, chunk and model.
-  package typealias Classifier = ([ExternalTestJob]) throws -> [[[ChunkPredictions]]]
+  package typealias Executor = ([ExternalTestJob]) throws -> [[[ChunkPredictions]]]
 
   /// A chunk of this size takes about a minute with a large frozen network, and bounds the work that is lost if a
   /// worker dies.
   private static let maxChunkSize = 200
 
-  /// Small test sets are divided into this many chunks, so that many workers can share them.
-  private static let minChunkCount = 40
+  /// Small test sets are divided into about this many chunks, so that many workers can share them.
+  private static let targetChunkCount = 40
 
   let experiment: Experiment
-  let external: ExternalImages
+  let testSet: ExternalImages
 
   let models: [TrainedModel]
 
@@ -29,16 +29,16 @@ package struct ExternalTestJob: Sendable {
   /// The indices of the images of each chunk.
   let chunks: [[Int]]
 
-  init(_ experiment: Experiment, external: ExternalImages, models: [TrainedModel], records: [TrialRecord]) {
+  init(_ experiment: Experiment, testSet: ExternalImages, models: [TrainedModel], records: [TrialRecord]) {
     self.models = models
     self.experiment = experiment
-    self.external = external
+    self.testSet = testSet
     self.records = records
-    let images = external.images
+    let images = testSet.images
     // The result of a chunk may fill only a quarter of a message, since its last patient may overflow the chunk.
     let bytesPerImage = records.count * ChunkPredictions.maxBytesPerImage(classCount: images.format.classes.count)
-    let batchCount = max(1, images.count / Self.minChunkCount / ImageBatch.size)
-    let size = min(batchCount * ImageBatch.size, Self.maxChunkSize, MessageLimits.payloadSize / 4 / bytesPerImage)
+    let batchesPerChunk = max(1, images.count / Self.targetChunkCount / ImageBatch.size)
+    let size = min(batchesPerChunk * ImageBatch.size, Self.maxChunkSize, MessageLimits.payloadSize / 4 / bytesPerImage)
     var chunks: [[Int]] = []
     for patient in images.imagesByPatient {
       if let last = chunks.indices.last, chunks[last].count < size {
@@ -51,17 +51,17 @@ package struct ExternalTestJob: Sendable {
   }
 
   func images(ofChunk index: Int) -> ImageDataset {
-    external.images.subset(chunks[index])
+    testSet.images.subset(chunks[index])
   }
 
   /// Classifies the chunks in this process.
   /// - Returns: the predictions by chunk and model.
-  package func predictions(report: (String) -> Void) throws -> [[ChunkPredictions]] {
+  package func predictions(progress: (String) -> Void) throws -> [[ChunkPredictions]] {
     var finishedCount = 0
     return try chunks.indices.map { index in
       defer { finishedCount += chunks[index].count }
       return try ChunkPredictions.all(of: models, for: images(ofChunk: index)) {
-        report("Classifying images: \(finishedCount + $0) of \(external.images.count)")
+        progress("Classifying images: \(finishedCount + $0) of \(testSet.images.count)")
       }
     }
   }

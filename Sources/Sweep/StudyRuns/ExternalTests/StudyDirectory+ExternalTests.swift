@@ -10,7 +10,7 @@ import TrialResults
 extension StudyDirectory {
   private var externalFile: URL { OutputEntry.externalTests.url(in: url) }
 
-  /// The results of `readExternalTests()`; empty if they cannot be read. The report then has a caveat.
+  /// The results of `readExternalTests()`; empty if they cannot be read. The report then has a warning.
   package var externalTests: [ExternalTest] { (try? readExternalTests()) ?? [] }
 
   /// Returns the stored results of the current models, oldest first.
@@ -51,8 +51,8 @@ extension StudyDirectory {
     }
   }
 
-  /// Returns the previous name of a test set, or else the shortest suffix of its path that no other test set on disk
-  /// has as its name, followed by the pattern that selects its files.
+  /// Returns the previous name of a test set, or else the shortest suffix of its path, plus its file pattern, that
+  /// is not taken. The name of a test set whose path is gone is free, so that a moved folder replaces its old results.
   private static func name(of dataset: ExternalDataset, among tests: [ExternalTest]) -> String {
     if let earlier = tests.first(where: { $0.dataset.hasSameImages(as: dataset) }) { return earlier.name }
     let location = URL(fileURLWithPath: dataset.path)

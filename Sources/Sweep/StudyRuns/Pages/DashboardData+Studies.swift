@@ -35,7 +35,7 @@ extension Study {
   /// The maximum number of metrics per experiment in the dashboard. The report shows all metrics.
   private static let maxDashboardMetrics = 6
 
-  /// Returns the metrics of the planned comparisons, or else the default metrics, and the accuracy.
+  /// Returns the metrics of the planned comparisons, or else the default metrics, and the accuracy if there is room.
   fileprivate func dashboardMetrics(of experiment: Experiment) -> [Metric] {
     let source = experiment.source
     let planned = plannedComparisons.filter { $0.experiment == experiment.name }.map(\.metric)

@@ -37,9 +37,10 @@ package final class DashboardObserver: StudyObserver {
     let study = DashboardStudy(results.study, directory: directory.relativePath)
     watcher?.finish(timeout: .now() + Self.finishTimeout)
     page.server.open(study, token: link.token, reportStyle: StudyReport.style, logs: StudyLogs(of: directory))
-    watcher = StudyWatcher(directory) { [server = page.server, renderer] in
-      var trials = TrialFeed(results, study)
-      var heatmaps = HeatmapFeed(results: results, render: renderer)
+    // The feeds are created on the watcher's thread, which is the only one that uses them.
+    watcher = StudyWatcher(directory: directory) { [server = page.server, renderer] in
+      var trials = TrialFeed(directory: results, dashboardStudy: study)
+      var heatmaps = HeatmapFeed(directory: results, render: renderer)
       return { changes, isLastCall in
         trials.updates(for: changes).forEach(server.publish)
         heatmaps.add(changes)
@@ -58,7 +59,7 @@ package final class DashboardObserver: StudyObserver {
     if status.time >= (self.status?.time ?? 0) + 1 { publish(status) }
   }
 
-  /// Shows the last results and the final state, and stops watching the store. The server keeps running.
+  /// Shows the last results and the final state, and stops watching the directory. The server keeps running.
   package func finish(_ state: StudyState, _ conclusion: DashboardConclusion? = nil) {
     if let conclusion { page.server.publish(.conclusion(conclusion)) }
     watcher?.finish(timeout: .now() + Self.finishTimeout)

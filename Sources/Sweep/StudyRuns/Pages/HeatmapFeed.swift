@@ -6,10 +6,10 @@ import TrialResults
 
 /// Turns the models that have finished most recently into the heatmaps of a study's dashboard.
 package struct HeatmapFeed {
-  /// Reads the example heatmaps of a trial from `models`, which is `StudyDirectory.modelsDirectory`, and renders them.
-  package typealias Renderer = @Sendable (TrialRecord, _ models: URL) throws -> [ClassHeatmap]
+  /// Reads the example heatmaps of a trial from `StudyDirectory.modelsDirectory`, and renders them.
+  package typealias Renderer = @Sendable (TrialRecord, _ modelsDirectory: URL) throws -> [ClassHeatmap]
 
-  let results: StudyDirectory
+  let directory: StudyDirectory
   let render: Renderer
 
   /// The latest models whose heatmaps have not been sent, the newest at the end.
@@ -18,7 +18,7 @@ package struct HeatmapFeed {
   var throttle = Throttle()
 
   mutating func add(_ changes: [StoredTrial]) {
-    let trained = changes.filter(results.contains).map(results.record(of:)).filter { $0.state == .done }
+    let trained = changes.filter(directory.contains).map(directory.record(of:)).filter { $0.state == .done }
     unsent = (unsent + trained).suffix(DashboardState.maxModels)
   }
 
@@ -34,7 +34,7 @@ package struct HeatmapFeed {
   private func heatmaps(of record: TrialRecord) -> [DashboardHeatmap] {
     let trial = record.trial
     // Files that cannot be read are skipped; the report lists them.
-    let heatmaps = (try? render(record, results.modelsDirectory)) ?? []
+    let heatmaps = (try? render(record, directory.modelsDirectory)) ?? []
     return heatmaps.map {
       DashboardHeatmap(
         trial: trial.id, experiment: trial.experiment.name, arm: trial.arm.name, className: $0.className,

@@ -9,6 +9,8 @@ package struct PageLink: Sendable {
   let machine: String
 
   package let token: AccessToken
+
+  /// The file with the token, which is printed instead of the token if the output is not private.
   let tokenPath: String
 
   package var url: String { "\(address.url(on: machine))?token=\(token.text)" }
@@ -17,10 +19,10 @@ package struct PageLink: Sendable {
   package var logText: String { text(showsToken: Self.isPrivate(STDERR_FILENO, trustsPipes: false)) }
 
   /// The link for standard output.
-  package var outputText: String { text(showsToken: Self.isOutputPrivate) }
+  package var stdoutText: String { text(showsToken: Self.isOutputPrivate) }
 
   /// The URL for JSON on standard output, without the token if others could read it there.
-  var outputURL: String { Self.isOutputPrivate ? url : address.url(on: machine) }
+  var stdoutURL: String { Self.isOutputPrivate ? url : address.url(on: machine) }
 
   var isOnThisMachine: Bool { machine == ProcessInfo.processInfo.hostName }
 

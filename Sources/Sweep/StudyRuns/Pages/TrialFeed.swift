@@ -6,9 +6,9 @@ import TrialResults
 
 /// Turns the trials that change in a study's store into updates of its dashboard.
 struct TrialFeed {
-  private let results: StudyDirectory
-  private let study: DashboardStudy
-  private let settingsByExperiment: [String: [SearchDimension]]
+  private let directory: StudyDirectory
+  private let dashboardStudy: DashboardStudy
+  private let dimensionsByExperiment: [String: [SearchDimension]]
   private var records: [TrialRecord]
   private var areLeaderboardsOutdated = true
 
@@ -16,23 +16,24 @@ struct TrialFeed {
   /// to `SearchState` and not to the store.
   private var awaitingSampler: [Int: StoredTrial] = [:]
 
-  init(_ results: StudyDirectory, _ study: DashboardStudy) {
-    self.results = results
-    self.study = study
-    settingsByExperiment = Dictionary(results.study.experiments.map { ($0.name, $0.sweptSettings) }) { $1 }
-    records = results.records
+  init(directory: StudyDirectory, dashboardStudy: DashboardStudy) {
+    self.directory = directory
+    self.dashboardStudy = dashboardStudy
+    dimensionsByExperiment = Dictionary(directory.study.experiments.map { ($0.name, $0.sweptSettings) }) { $1 }
+    records = directory.records
   }
 
   mutating func updates(for changes: [StoredTrial]) -> [DashboardUpdate] {
     var latest = awaitingSampler
-    for stored in changes where results.contains(stored) {
+    for stored in changes where directory.contains(stored) {
       latest[stored.number] = stored
     }
-    let search = latest.isEmpty ? nil : try? SearchState(in: results.url)
+    // Without a readable search state, the rows only lack their hyperparameters.
+    let search = latest.isEmpty ? nil : try? SearchState(in: directory.url)
     var rows: [DashboardTrial] = []
     for stored in latest.values.sorted(by: { $0.number < $1.number }) {
       let previous = records[stored.number]
-      let record = TrialRecord(previous.trial, stored, in: results.study, search: search)
+      let record = TrialRecord(previous.trial, stored, in: directory.study, search: search)
       let row = row(of: record, stored)
       if record.state != .pending || previous.state != .pending { areLeaderboardsOutdated = true }
       records[stored.number] = record
@@ -41,13 +42,13 @@ struct TrialFeed {
     }
     guard areLeaderboardsOutdated else { return [.trials(rows)] }
     areLeaderboardsOutdated = false
-    let leaderboards = results.study.leaderboards(of: records).map { DashboardLeaderboard($0, records: records) }
+    let leaderboards = directory.study.leaderboards(of: records).map { DashboardLeaderboard($0, records: records) }
     return [.trials(rows), .leaderboards(leaderboards)]
   }
 
   private func row(of record: TrialRecord, _ stored: StoredTrial) -> DashboardTrial {
-    var row = DashboardTrial(record, stored, in: study)
-    for setting in settingsByExperiment[row.experiment] ?? [] {
+    var row = DashboardTrial(record, stored, in: dashboardStudy)
+    for setting in dimensionsByExperiment[row.experiment] ?? [] {
       row.settings[setting.name] = record.trial.value(of: setting)?.description
     }
     return row

@@ -4,13 +4,13 @@ import Models
 import TrialResults
 
 extension StudyDirectory {
-  /// Tests all models that reach their experiment's minimum accuracies on an external test set, and stores the results.
+  /// Evaluates the models on an external test set, except those below their minimum accuracies, and stores the results.
   /// - Parameters:
   ///   - datasets: provides the training images, which are excluded if the test set contains them.
-  ///   - classifier: runs the models; `nil` to run them in this process.
+  ///   - executor: runs the models; `nil` to run them in this process.
   package func test(
     on dataset: ExternalDataset, datasets: DatasetStore, warn: (String) -> Void,
-    classifier: ExternalTestJob.Classifier? = nil
+    executor: ExternalTestJob.Executor? = nil
   ) throws {
     // This clears the progress line.
     defer { datasets.report(nil) }
@@ -20,17 +20,17 @@ extension StudyDirectory {
       let models = try included.map(model(of:))
       var images = try ExternalImages(dataset.withAbsolutePath, for: experiment, datasets: datasets, warn: warn)
       images.exclude(ImageHashes(unionOf: models.map(\.trainingImages)))
-      return ExternalTestJob(experiment, external: images, models: models, records: included)
+      return ExternalTestJob(experiment, testSet: images, models: models, records: included)
     }
-    guard !jobs.isEmpty else { throw HeatsweepError("\(url.path): no trained model is included in the comparisons") }
+    guard !jobs.isEmpty else { throw HeatsweepError("\(url.path): no trained model is included in the analysis") }
     // The test gets its name when it is stored, since the name depends on the other tests.
     var test = ExternalTest(name: "", dataset: dataset.withAbsolutePath)
-    let predictions = try classifier?(jobs) ?? jobs.map { try $0.predictions(report: datasets.report) }
+    let predictions = try executor?(jobs) ?? jobs.map { try $0.predictions(progress: datasets.report) }
     for (job, chunks) in zip(jobs, predictions) {
       try test.add(chunks, of: job)
     }
-    for omission in test.omissions {
-      warn("\(dataset.path): \(omission.text)")
+    for warning in test.omissions {
+      warn("\(dataset.path): \(warning.text)")
     }
     for line in test.unusableFiles {
       warn("left out \(line)")
@@ -43,8 +43,8 @@ extension ExternalTest {
   /// Adds the results of an experiment's models.
   /// - Parameter chunks: the predictions by chunk and model.
   fileprivate mutating func add(_ chunks: [[ChunkPredictions]], of job: ExternalTestJob) throws {
-    let images = job.external.images
-    var stored = job.external.withoutPredictions
+    let images = job.testSet.images
+    var stored = job.testSet.withoutPredictions
     for (index, trial) in job.records.map(\.trial).enumerated() {
       let predictions = ChunkPredictions(joining: chunks.map { $0[index] }, of: job.chunks)
       stored.logits[trial.id] = predictions.logits
@@ -54,16 +54,16 @@ extension ExternalTest {
     }
     add(stored, of: job.experiment, records: job.records)
     try addRegionExamples(of: job)
-    var warnings = job.external.omissions
+    var warnings = job.testSet.omissions
     if let warning = job.models.viewWarning(for: images) { warnings.append(DatasetWarning(warning)) }
     if stored.isOutOfDistribution { warnings.append(DatasetWarning(DistributionShift.testSetWarning)) }
     omissions = (omissions + warnings).uniqued()
-    unusableFiles = (unusableFiles + job.external.unusableFiles.lines).uniqued()
+    unusableFiles = (unusableFiles + job.testSet.unusableFiles.lines).uniqued()
   }
 
-  /// Adds example images with the predicted regions, for the first model of each arm that has a localizer.
+  /// Adds example images with the predicted regions, for each arm's first model with a localizer (segmentation head).
   private mutating func addRegionExamples(of job: ExternalTestJob) throws {
-    let images = job.external.images
+    let images = job.testSet.images
     var armsWithExamples: Set<String> = []
     // All models use the same example images, whose frozen features the batch caches.
     var sharedBatch: ImageBatch?

@@ -15,9 +15,9 @@ extension SoftwareVersions {
 
   /// The compiler's version, as precisely as conditional compilation can determine it.
   private static var swiftVersion: String {
-    #if swift(>=6.4)
+    #if compiler(>=6.4)
       "6.4 or later"
-    #elseif swift(>=6.3)
+    #elseif compiler(>=6.3)
       "6.3"
     #else
       "6.2"
