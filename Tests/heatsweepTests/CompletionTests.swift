@@ -37,7 +37,7 @@ extension EndToEndTests {
 
     @Test func `help groups the commands by task`() throws {
       let sections = try sandbox.run("--help").output.components(separatedBy: "\n\n")
-      let running = try #require(sections.first { $0.hasPrefix("RUNNING STUDY SUBCOMMANDS:") })
+      let running = try #require(sections.first { $0.hasPrefix("STUDY MANAGEMENT SUBCOMMANDS:") })
       #expect(running.matches(of: /\n  (\w+)/).map(\.1) == ["list", "status", "logs", "cancel", "stop", "remove"])
       #expect(!sections.contains { $0.hasPrefix("SUBCOMMANDS:") })
     }

@@ -7,7 +7,7 @@ import Processes
 struct BenchCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "bench", abstract: "Run benchmarks.",
-    discussion: "See 'heatsweep bench --help' for the benchmarks: step, sweep, report.")
+    discussion: "See 'heatsweep bench --help' for the benchmarks.")
 
   @Argument(parsing: .captureForPassthrough, help: .value("benchmark", "Benchmark and its options."))
   var arguments: [String] = []

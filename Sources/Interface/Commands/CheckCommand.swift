@@ -12,7 +12,7 @@ struct CheckCommand: ParsableCommand {
       splits. Prints the plan: arms, trials, estimated time and disk space. Writes a page with example images, and \
       a table of all images.
 
-      Images are \(imageFileFormats.map { $0.name }.list("or")) files.
+      Images are \(ImageFileName.formats) files.
 
       Examples: heatsweep check study.yaml
                 heatsweep check photos
@@ -28,7 +28,7 @@ struct CheckCommand: ParsableCommand {
   @OptionGroup var cache: CacheOptions
 
   func run() throws {
-    let studyRun = try study.load(folderOptions: folder.options, datasets: cache.settings.makeDatasetStore())
-    try StudyCheck.run(on: studyRun, reportDirectory: output.map { URL(filePath: $0) })
+    let loadedStudy = try study.load(folderOptions: folder.options, datasets: cache.settings.makeDatasetStore())
+    try StudyCheck.run(on: loadedStudy, reportDirectory: output.map { URL(filePath: $0) })
   }
 }

@@ -9,7 +9,7 @@ import Terminal
 
 /// The entry points of the command-line interface, for the program and for programs that embed heatsweep.
 package enum CommandLineInterface {
-  /// Exits with an error unless the CPU has AVX2 and FMA, without which the kernels would crash.
+  /// Exits with an error unless the CPU has AVX2 and FMA, without which the SIMD kernels would crash.
   package static func requireSupportedCPU() {
     guard heatsweep_cpu_has_required_instructions() == 0 else { return }
     Logger.console.error("heatsweep needs a CPU with AVX2 and FMA")
@@ -49,7 +49,7 @@ package enum CommandLineInterface {
     do {
       try command.run()
     } catch let request as ExitRequest where request.code != StudyState.stopped.exitCode {
-      // The study has run to its end, and the caller finds failed and cancelled trials in its results.
+      // The study has ended as `failed` or `incomplete`; the caller finds the affected trials in its results.
     }
   }
 
@@ -68,7 +68,7 @@ private func parserError(_ error: any Error) -> any Error {
   }
 }
 
-/// Runs a validation of the module `Application`, so that its error is printed with the usage of the command.
+/// Runs a check that throws `UsageError`, so that the error is printed with the usage of the command.
 func withUsageErrors(_ check: () throws -> Void) throws {
   do {
     try check()

@@ -14,22 +14,22 @@ struct CompareCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "compare", abstract: "Compare the arms of a study, or groups of rows in a CSV file.",
     discussion: """
-      For the output directory of a study, prints the report's statistics for a metric: the means of the reference and \
-      of the arm, their difference with its 95 % confidence interval, and the p-value before and after the \
-      correction. Arms that the report does not compare by this metric get the same test, with Bonferroni's \
-      correction for all comparisons.
+      For the output directory of a study, prints the report's statistics for a metric: the means of the reference \
+      (baseline) arm and the other arm, their difference with its 95 % confidence interval, and the p-value before and \
+      after the correction for multiple comparisons. Arms that the report does not compare by this metric get the same \
+      test, with Bonferroni's correction for all comparisons.
 
       For a CSV file, prints a row for each pair of groups, where A is the group that appears first in the file: the \
       medians, the Hodges-Lehmann shift with its interval, the p-value of a rank test (Wilcoxon signed-rank for \
       matched rows, otherwise Mann-Whitney U), and the p-value after Holm's correction for all pairs and values. Rows \
       with empty cells are skipped. In a study's results.csv, arms are compared only within an experiment, without \
-      excluded models, and with matching trials as pairs.
+      excluded models, and with the trials of the same seed and fold as pairs.
 
       Examples: heatsweep compare results --value test_accuracy
                 heatsweep compare table.csv --value weight --group diet
       """)
 
-  @Argument(help: .value("file", "Output directory of a study, or CSV file with a header row.")) var file: String
+  @Argument(help: .value("file", "Output directory of a study, or CSV file with a header row.")) var path: String
 
   @Option(
     name: .customLong("value"),
@@ -54,26 +54,26 @@ struct CompareCommand: ParsableCommand {
   }
 
   func run() throws {
-    if PathKind(of: file) == .directory {
+    if PathKind(of: path) == .directory {
       try compareArms()
     } else {
       try compareRows()
     }
   }
 
-  /// The table of the study in `file`, for messages.
-  private var resultsTable: String { URL(filePath: file).appending(path: "results.csv").relativePath.shellWord }
+  /// The path of the study's `results.csv`, for messages.
+  private var quotedCSVPath: String { URL(filePath: path).appending(path: "results.csv").relativePath.shellWord }
 
   private func compareArms() throws {
     guard group == TableComparison.armColumn, pair == nil, conditions.isEmpty else {
-      throw HeatsweepError("\(file): --group, --pair and --where need a CSV file, such as \(resultsTable)")
+      throw HeatsweepError("\(path): --group, --pair and --where need a CSV file, such as \(quotedCSVPath)")
     }
     let metrics = try values.uniqued().map(metric(named:))
-    let comparisons = MetricComparisons(try StudyDirectory(URL(filePath: file)).report(), by: metrics)
+    let comparisons = MetricComparisons(try StudyDirectory(URL(filePath: path)).report(), by: metrics)
     Logger.console.log(level: .warning, lines: comparisons.warnings)
     let compared = Set(comparisons.results.map(\.metric.name))
     if let missing = values.first(where: { !compared.contains($0) }) {
-      throw HeatsweepError("\(file): no arms can be compared by \(missing)")
+      throw HeatsweepError("\(path): no arms can be compared by \(missing)")
     }
     guard !json else { return try printJSON(comparisons, keyStrategy: .convertToSnakeCase) }
     ComparisonTable(comparisons.results, format: format).show()
@@ -82,12 +82,12 @@ struct CompareCommand: ParsableCommand {
   private func metric(named name: String) throws -> Metric {
     if let metric = Metric(name: name) { return metric }
     let suggestion = SpellingSuggestion.text(for: name, among: (Metric.all + Metric.scoped).map(\.name))
-    let hint = suggestion.isEmpty ? "; for other columns, compare \(resultsTable)" : suggestion
-    throw HeatsweepError("\(file): --value: expected a metric, such as test_accuracy, found '\(name)'\(hint)")
+    let hint = suggestion.isEmpty ? "; for other columns, compare \(quotedCSVPath)" : suggestion
+    throw HeatsweepError("\(path): --value: expected a metric, such as test_accuracy, found '\(name)'\(hint)")
   }
 
   private func compareRows() throws {
-    let comparison = TableComparison(file: file, group: group, pair: pair, conditions: conditions)
+    let comparison = TableComparison(file: path, group: group, pair: pair, conditions: conditions)
     let results = try comparison.comparisons(by: values)
     guard !json else { return try printJSON(results) }
     ComparisonTable(results, format: format).show()

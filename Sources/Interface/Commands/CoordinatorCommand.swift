@@ -20,7 +20,7 @@ struct CoordinatorCommand: ParsableCommand {
 
   @Option(help: .value("endpoint", "Address to listen on: tcp://HOST:PORT or ipc://PATH.")) var bind: String
 
-  @OptionGroup var addresses: AdvertiseOption
+  @OptionGroup var advertiseOption: AdvertiseOption
 
   @Option(help: .value("directory", "Output directory."), completion: .directory) var output: String
 
@@ -32,7 +32,7 @@ struct CoordinatorCommand: ParsableCommand {
 
   @OptionGroup var unattended: UnattendedOptions
 
-  @OptionGroup var versions: TrainingVersionOption
+  @OptionGroup var versionOption: TrainingVersionOption
 
   func validate() throws {
     try requireOption("--workers", workers, in: 0...1024)
@@ -40,14 +40,14 @@ struct CoordinatorCommand: ParsableCommand {
 
   func run() throws {
     try unattended.detachIfRequested()
-    // The options are stored as those of `run --external-workers`, so that `run DIRECTORY` resumes it.
+    // The options are stored as those of `run --external-workers`, so that `run DIRECTORY` resumes the study.
     var values = options.values
-    values[.externalWorkers] = []
+    values[.externalWorkers] = []  // A flag has no values.
     values[.bind] = [bind]
-    values[.advertise] = addresses.advertise.nilIfEmpty
+    values[.advertise] = advertiseOption.advertise.nilIfEmpty
     values[.workers] = workers > 0 ? ["\(workers)"] : nil
     values[.onFinish] = unattended.onFinish.map { [$0] }
     let launch = try Launch(LaunchSettings(values), mode: unattended.detach ? .detached : .attached)
-    try study.start(launch, subset, folder, versions, output: output)
+    try study.start(launch, subset: subset, folder: folder, versionOption: versionOption, output: output)
   }
 }

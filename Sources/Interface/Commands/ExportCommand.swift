@@ -18,9 +18,8 @@ struct ExportCommand: ParsableCommand {
       any machine.
       An ONNX file holds one network, so not a model that locates a region and then classifies its crop. It predicts \
       per image, not per patient. Its input has the shape N x channels x height x width, and it returns the logits, \
-      the activations of the target layer, and the class ('predicted'). \
-      Its metadata have the 'size', the 'preprocessing', the 'threshold', and statistics of the training \
-      files ('fingerprint').
+      the activations from which heatmaps are computed, and the class ('predicted'). Its metadata have the 'size', \
+      the 'preprocessing', the 'threshold', and statistics of the training data (under the key 'fingerprint').
       A safetensors file holds the weights of one network. The manual's exporting.md has PyTorch code to load it, and \
       a study can use it as initial weights ('weights').
       The format tensorboard is a directory with the learning curves, hyperparameters, metrics and heatmaps of all \
@@ -35,12 +34,12 @@ struct ExportCommand: ParsableCommand {
     completion: .directory)
   var study: String
 
-  @OptionGroup var models: ModelOptions
+  @OptionGroup var selection: ModelOptions
 
   @Option(
     help: .value(
       "format",
-      "The format (default: the extension of --output, or onnx if that can represent the whole model)."))
+      "The format (default: the extension of --output, else onnx if it can hold the model, else heatsweep)."))
   var format: Format?
 
   @Option(
@@ -58,7 +57,7 @@ struct ExportCommand: ParsableCommand {
   }
 
   func validate() throws {
-    if selectedFormat == .tensorboard, !models.isEmpty {
+    if selectedFormat == .tensorboard, !selection.isEmpty {
       throw ValidationError("--format tensorboard exports all trials; remove --trial, --arm and --experiment")
     }
     if let output, selectedFormat == nil {
@@ -87,10 +86,10 @@ struct ExportCommand: ParsableCommand {
   }
 
   private func exportModel(of results: StudyDirectory, as format: ModelExport.Format?) throws {
-    let members = try models.members(in: results)
-    let export = try ModelExport(members, of: results)
+    let ensemble = try selection.members(in: results)
+    let export = try ModelExport(ensemble, of: results)
     let file = try export.write(as: format ?? export.defaultFormat, to: output)
-    models.logSelection(members, in: results)
+    selection.logSelection(ensemble, in: results)
     print(file.path)
   }
 }

@@ -12,7 +12,8 @@ struct FetchCommand: ParsableCommand {
       Stores the files in ~/.local/share/heatsweep.
 
       Datasets come from their publisher, from a Debian package or from PyPI, and the SHA-256 digest of each file is \
-      verified. To train on one, set 'dataset' in a study file to its name, and 'scenario' to one of these values:
+      verified. To train on one, set 'dataset' in a study file to its name, and 'scenario' to the artificial \
+      shortcut that is added, or to 'clean' for none:
         fashion-mnist, mnist  decoy, clean
         solar-cells           stamp, moving_stamp, clean
 
@@ -20,7 +21,7 @@ struct FetchCommand: ParsableCommand {
       preprocessing. 'heatsweep run' automatically downloads the weights of a study. timm/NAME.TAG contains \
       timm's weights, or torchvision's if the tag starts with 'tv'. The environment variable HF_ENDPOINT selects a \
       mirror. Files in Hugging Face's cache (HF_HUB_CACHE, HF_HOME) are copied from there, and HF_HUB_OFFLINE=1 \
-      forbids downloads. For models that are not built in, see heatsweep-export-model.
+      forbids downloads. For models that are not built in, run the script heatsweep-export-model.
 
       Examples: heatsweep fetch fashion-mnist
                 heatsweep fetch timm/resnet18.a1_in1k

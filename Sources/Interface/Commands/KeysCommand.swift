@@ -26,8 +26,7 @@ struct KeysMakeCommand: ParsableCommand {
   @OptionGroup var keys: KeysOption
 
   func validate() throws {
-    let groups = Dictionary(grouping: names) { $0 }
-    if let duplicate = groups.first(where: { $1.count > 1 })?.key {
+    if let duplicate = names.firstDuplicate(by: \.self) {
       throw ValidationError("duplicate key name '\(duplicate)'")
     }
   }

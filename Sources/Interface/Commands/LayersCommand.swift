@@ -7,6 +7,7 @@ import ModelExchange
 import Networks
 
 struct LayersCommand: ParsableCommand {
+  /// The size of the synthetic cardiac images.
   private static let defaultSize = PixelSize(rows: 105, columns: 135)
 
   static let configuration = CommandConfiguration(

@@ -24,14 +24,15 @@ struct MasksCommand: ParsableCommand {
 
   @OptionGroup var study: StudyArgument
 
-  @Flag(help: "The masks mark what models must ignore, such as a ruler. Needs clicks: --web.") var irrelevant = false
+  @Flag(help: "Mark what models must ignore, such as a ruler. Requires clicks, made now or earlier with --web.")
+  var irrelevant = false
 
   @Option(
     help: .value(
       "n",
       """
-      Size of the images in pixels, as the side of a square. Masks of small objects need 448, which takes five times \
-      as long.
+      Size of the images in pixels, as the side of a square, from 112 to 504. Masks of small objects need 448, which \
+      takes five times as long.
       """))
   var size = Self.defaultSize
 

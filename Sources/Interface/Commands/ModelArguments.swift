@@ -12,7 +12,7 @@ import TrialResults
 struct ModelOptions: ParsableArguments {
   @Option(help: .value("id", "Use the model of one trial: its ID or number, as in results.csv.")) var trial: String?
 
-  @Option(help: .value("name", "Use the ensemble of this arm's models (default: the recommended arm)."))
+  @Option(help: .value("name", "Use the ensemble of this arm's models (default: the one that the report recommends)."))
   var arm: String?
 
   @Option(help: .value("name", "The experiment, if the study has several.")) var experiment: String?
@@ -25,12 +25,12 @@ struct ModelOptions: ParsableArguments {
     }
   }
 
-  /// Returns the trials whose models form the selected ensemble; by default, those of the recommended arm.
+  /// Returns the trials whose models form the selected ensemble; by default, of the arm that the report recommends.
   func members(in results: StudyDirectory) throws -> [TrialRecord] {
     try trial.map { [try results.trainedTrial($0)] } ?? results.ensemble(experiment: experiment, arm: arm)
   }
 
-  /// Logs which study and which of its models are used.
+  /// Logs which study and which of its models are used. `members` must not be empty.
   func logSelection(_ members: [TrialRecord], in results: StudyDirectory) {
     let model = members.count == 1 ? "the model \(members[0].trial.id)" : "the mean of \(members.count) models"
     let hasOtherArms = arm == nil && trial == nil && results.study.experiments.flatMap(\.arms).count > 1
@@ -50,7 +50,7 @@ struct ModelArgument: ParsableArguments {
       """), completion: .file())
   var path: String
 
-  @OptionGroup(title: "Options for the ONNX file of another program") var onnx: ONNXOptions
+  @OptionGroup(title: "Options for a third-party ONNX file") var onnx: ONNXOptions
 
   /// Reads the model or the study.
   /// - Parameter defaultClasses: the classes of an ONNX file if neither the file nor `--classes` names them.

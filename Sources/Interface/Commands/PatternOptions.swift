@@ -28,14 +28,14 @@ struct PatternOptions: ParsableArguments {
   }
 }
 
-/// The option that derives the patient IDs of new images from their paths.
+/// The option that derives the patient IDs of the images to classify from their paths.
 struct PatientOption: ParsableArguments {
   @Option(
     help: .value(
       "pattern",
       """
-      Pattern that reads {patient} and {view} (such as frontal or lateral) from the end of each path, or 'none' if \
-      each file is a separate patient (default: as for the training images).
+      Pattern for the end of each path, with the placeholders {patient} and {view} (such as frontal or lateral), or \
+      'none' if each file is a separate patient (default: as for the training images).
       """),
     transform: { try PatientRule($0) })
   private var patients: PatientRule?

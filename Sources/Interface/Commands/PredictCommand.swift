@@ -12,18 +12,18 @@ struct PredictCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "predict", abstract: "Classify images with a trained model, and show its heatmaps.",
     discussion: """
-      Uses the ensemble of an arm's models: by default, of the recommended arm. Also reads a file that \
-      'heatsweep export' wrote, or an ONNX file of any program. Prints a table, or writes it to a CSV or JSON \
+      Uses the ensemble of an arm's models: by default, of the arm that the report recommends. Also reads a file that \
+      'heatsweep export' wrote, or a third-party ONNX model. Prints a table, or writes it to a CSV or JSON \
       file. Without images, uses the first test images of one of the study's models.
       Probabilities are calibrated: of the images with a probability of 0.9, about nine of ten should be of that class \
       if they are like the study's. The predicted class is the one that exceeds its decision threshold, which for a \
       rare class is far below 0.5. 'disagreement' is the standard deviation of the probability among the models. \
       'out_of_distribution' marks images that are unlike the training images, and by chance about one in a hundred \
       others.
-      The slices of a volume are classified together, and so are the images of a patient who is identified by a \
-      table's column `patient`, by paths like those of the training images, or by --patients. If the model needs \
-      patients or views and cannot get them, that is an error. \
-      Models with a localizer also print the area of their region, and --heatmaps draws it.
+      The slices of a volume are classified together, and so are the images of a patient. Patient IDs come from a \
+      table's column `patient`, from paths like those of the training images, or from --patients. It is an error if \
+      the model needs patient IDs or imaging views (such as frontal) and there are none. For models with a localizer \
+      (segmentation head), the table has the area of the predicted region, and --heatmaps draws it.
       Examples: heatsweep predict photos new/ --output predictions.csv
                 heatsweep predict results a.png --mask a-mask.png --heatmaps maps --method gradcam
                 heatsweep predict results slices.csv --arm baseline --sensitivity 0.95
@@ -75,7 +75,7 @@ struct PredictCommand: ParsableCommand {
 
   @OptionGroup var skip: SkipOption
 
-  @OptionGroup var models: ModelOptions
+  @OptionGroup var selection: ModelOptions
 
   func validate() throws {
     try requireOption("--count", count, in: 1...10_000)
@@ -109,11 +109,11 @@ struct PredictCommand: ParsableCommand {
     switch try model.read() {
     case .file(let pipeline, _):
       guard !images.isEmpty else { throw ValidationError("expected image files or folders") }
-      guard models.isEmpty else { throw ValidationError("--trial, --arm and --experiment apply only to studies") }
+      guard selection.isEmpty else { throw ValidationError("--trial, --arm and --experiment apply only to studies") }
       return try Predictor(pipeline, sensitivity: sensitivity, heatmaps: writer).classify(input)
     case .study(let results):
-      let members = try models.members(in: results)
-      models.logSelection(members, in: results)
+      let members = try selection.members(in: results)
+      selection.logSelection(members, in: results)
       if images.isEmpty, mask.isEmpty {
         return try Predictor.classifyTestImages(
           count: count, of: members, in: results, sensitivity: sensitivity, heatmaps: writer)

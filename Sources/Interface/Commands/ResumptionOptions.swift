@@ -4,7 +4,7 @@ import ArgumentParser
 /// The options of `heatsweep run` for the output directory of a study.
 struct ResumptionOptions: ParsableArguments {
   @Option(
-    help: .value("folder", "New location of the study's images, or a folder that contains them and its weights."),
+    help: .value("folder", "New location of the study's images, or a folder with them and the pretrained weights."),
     completion: .directory)
   var data: String?
 
@@ -21,9 +21,9 @@ struct ResumptionOptions: ParsableArguments {
 
   @Flag(help: "Retry the trials in the next run of the study instead of now.") var queueOnly = false
 
-  @Flag(help: "Train on this machine, instead of on the stored hosts or cluster.") var local = false
+  @Flag(help: "Train on this machine, instead of on the previous run's hosts or cluster.") var local = false
 
-  @Option(help: .value("option", "Unset a stored option; repeatable. 'sbatch' stands for the options after --."))
+  @Option(help: .value("option", "Unset an option of the previous run; repeatable. 'sbatch' unsets those after --."))
   var without: [LaunchSettings.Name] = []
 
   /// The stored options that the command line unsets.

@@ -12,7 +12,7 @@ struct RootCommand: ParsableCommand {
     discussion: """
       Exit codes:
         0    success; a study is complete
-        1    error; a study has failed, or some of its trials
+        1    error; the study or some of its trials failed
         3    a study is incomplete: trials were cancelled, for example by max_time
         64   invalid command line
         75   a worker lost contact with its coordinator; restart the worker
@@ -25,7 +25,7 @@ struct RootCommand: ParsableCommand {
       CommandGroup(
         name: "Training", subcommands: [CheckCommand.self, RunCommand.self, MasksCommand.self, FetchCommand.self]),
       CommandGroup(
-        name: "Running study",
+        name: "Study management",
         subcommands: [
           ListCommand.self, StatusCommand.self, LogsCommand.self, CancelCommand.self, StopCommand.self,
           RemoveCommand.self,

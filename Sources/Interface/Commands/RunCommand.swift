@@ -16,9 +16,8 @@ struct RunCommand: ParsableCommand {
       class, or a table that lists the images.
 
       For an output directory, heatsweep resumes the study that is stored there, with the options of its last \
-      run; those that you give replace them. Hosts, clusters and shell commands are reused only if the same \
-      user has stored them. Images and weights that were moved together with the directory are found, and compared \
-      with their digests.
+      run; those that you give replace them. Saved hosts, clusters and shell commands are reused only if you \
+      saved them. Images and weights that were moved together with the directory are found, and verified by checksum.
 
       With --hosts, heatsweep copies itself to each host and starts workers there. Hosts only need sshd and a login \
       with a key. Unreachable hosts are retried while the others train. The host file is read again when it changes, \
@@ -51,7 +50,7 @@ struct RunCommand: ParsableCommand {
 
   @OptionGroup var options: LaunchOptions
 
-  @OptionGroup var versions: TrainingVersionOption
+  @OptionGroup var versionOption: TrainingVersionOption
 
   func validate() throws {
     if study.source.isOutputDirectory {
@@ -68,7 +67,7 @@ struct RunCommand: ParsableCommand {
     try options.unattended.detachIfRequested()
     if !study.source.isOutputDirectory {
       let launch = try Launch(options.settings, mode: options.mode)
-      try study.start(launch, subset, folder, versions, output: output)
+      try study.start(launch, subset: subset, folder: folder, versionOption: versionOption, output: output)
     } else if resumption.queueOnly {
       try resumption.trialRetry?.requeueForLaterRun(in: URL(filePath: study.path))
     } else {
@@ -83,8 +82,8 @@ struct RunCommand: ParsableCommand {
         throw ValidationError("--queue-only does not start the study; give the other options when you run the study")
       }
     }
-    if resumption.local, let option = options.settings.backend.option {
-      throw ValidationError("expected either --local or \(option.flag)")
+    if resumption.local, let backendOption = options.settings.backend.option {
+      throw ValidationError("expected either --local or \(backendOption.flag)")
     }
     guard output == nil, subset.isEmpty, folder.options == StudyDraft.Options(), !study.skip.skipDamaged else {
       throw ValidationError(
@@ -99,7 +98,7 @@ struct RunCommand: ParsableCommand {
       resuming: directory, dataFolder: resumption.data.map { URL(filePath: $0) },
       datasets: launch.settings.cache.makeDatasetStore())
     let session = try SweepSession(
-      studyRun: studyRun, launch: launch, mixesTrainingVersions: versions.mixTrainingVersions)
+      studyRun: studyRun, launch: launch, mixesTrainingVersions: versionOption.mixTrainingVersions)
     try session.start(retrying: resumption.trialRetry)
   }
 }

@@ -13,7 +13,7 @@ struct StatusCommand: ParsableCommand {
     discussion: """
       Shows trials by state, workers, remaining time, retries, failures and the jobs of a cluster; the model that \
       predict uses; the ranking of a hyperparameter search; the address of the dashboard; and at the end the \
-      report's verdict, its caveats and its path. If the study has ended on Kubernetes, its results are fetched \
+      report's conclusion, its caveats and its path. If the study has ended on Kubernetes, its results are fetched \
       first; if they cannot be, it prints the reason.
 
       Examples: heatsweep status results --watch
@@ -42,6 +42,7 @@ struct StatusCommand: ParsableCommand {
 
   func run() throws {
     if let web {
+      // This never returns.
       try DashboardService(directory: results.url).serve(at: web == Self.previousAddress ? nil : WebAddress(web))
     }
     let statusReader = StatusReader(directory: results.url)

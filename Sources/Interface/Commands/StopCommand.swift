@@ -5,9 +5,9 @@ struct StopCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "stop", abstract: "Stop a running study, so that it can be resumed.",
     discussion: """
-      Workers save checkpoints and exit, including those on other hosts, and the jobs of a cluster end. From \
-      Kubernetes, the results so far are fetched. 'heatsweep run DIRECTORY' resumes the study. If the coordinator has \
-      died, the workers that it has launched on hosts are stopped through ssh.
+      Workers save checkpoints and exit, including those on other hosts. Slurm and Kubernetes jobs are cancelled, and \
+      partial results are downloaded from Kubernetes. 'heatsweep run DIRECTORY' resumes the study. If the coordinator \
+      has died, the workers that it has launched on hosts are stopped through ssh.
 
       Example: heatsweep stop results --after-running
       """)

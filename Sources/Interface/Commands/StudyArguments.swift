@@ -30,13 +30,12 @@ struct StudyArgument: ParsableArguments {
 
   /// Loads the study, and runs or submits it.
   func start(
-    _ launch: Launch, _ subset: SubsetOptions, _ folder: FolderOptions, _ versions: TrainingVersionOption,
-    output: String?
+    _ launch: Launch, subset: SubsetOptions, folder: FolderOptions, versionOption: TrainingVersionOption, output: String?
   ) throws {
     let datasets = launch.settings.cache.makeDatasetStore()
     let session = try SweepSession(
       studyRun: load(subset, folderOptions: folder.options, output: output, datasets: datasets), launch: launch,
-      archivesOldResults: source.isFolderOfImages, mixesTrainingVersions: versions.mixTrainingVersions)
+      archivesOldResults: source.isFolderOfImages, mixesTrainingVersions: versionOption.mixTrainingVersions)
     try session.start()
   }
 }
@@ -56,7 +55,7 @@ struct FolderOptions: ParsableArguments {
   @Option(help: .value("n", "The number of epochs.")) var epochs: Int?
 
   @Option(
-    help: .value("folder", "Images that contradict the shortcut, to retrain the last layer."), completion: .directory)
+    help: .value("folder", "Images whose spurious feature does not match the label, to retrain the last layer."), completion: .directory)
   var counterexamples: String?
 
   func validate() throws {
@@ -84,7 +83,7 @@ struct SubsetOptions: ParsableArguments {
   @Option(parsing: .unconditional, help: .value("n", "Use at most n images per split.")) var images: Int?
 
   @Option(
-    help: .value("k/n", "Train only every n-th replicate, from the k-th. 'heatsweep merge' combines the results."),
+    help: .value("k/n", "Train only every n-th trial per arm, from the k-th. 'heatsweep merge' combines the results."),
     transform: { text in
       guard let shard = Shard(text) else { throw ValidationError("expected k/n with k from 1 to n, such as 1/2") }
       return shard

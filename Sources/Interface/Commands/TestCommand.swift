@@ -13,12 +13,12 @@ import ZeroMQ
 
 struct TestCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "test", abstract: "Test all models of a study on an external test set.",
+    commandName: "test", abstract: "Test the models of a study, or a model file, on an external test set.",
     discussion: """
       Test images that were split from the same collection contain the same shortcuts. Images from another hospital, \
-      camera or year show how good models are. They need the same classes: a folder per class, or a table.
-      The report's verdict is then based on these images, except for copies of training images. A model file, which \
-      may be an ONNX network of another program, gets a report in heatsweep-audit-MODEL-FOLDER. For photographs, it \
+      camera or year show how well models generalize. They need the same classes: a folder per class, or a table.
+      The report's conclusion is then based on these images, excluding duplicates of training images. A model file, \
+      such as a third-party ONNX network, gets a report in heatsweep-audit-MODEL-FOLDER. For photographs, it \
       says whether the model relies on the background of the objects. Masks are used for that if there are any.
       With --hosts, workers on these hosts divide the images among them, as in 'heatsweep run'. Ctrl-C stops the \
       test, and the same command resumes it.
@@ -32,7 +32,7 @@ struct TestCommand: ParsableCommand {
   @OptionGroup var patterns: PatternOptions
 
   @Option(
-    help: .value("when", "Background swap test of a model file; auto runs it for photographs, but not for scans."))
+    help: .value("when", "Background swap test of a model file; auto runs it for photographs, but not for medical images."))
   var swapTest = EvaluationPlan.SwapPolicy.auto
 
   @OptionGroup var mismatch: MismatchOption
@@ -55,12 +55,12 @@ struct TestCommand: ParsableCommand {
   func run() throws {
     Threads.setCount(AvailableCores.count)
     switch try model.read(defaultClasses: dataset.classes()) {
-    case .file(let pipeline, let thirdParty): try audit(pipeline, thirdParty: thirdParty)
-    case .study(let results): try test(results)
+    case .file(let pipeline, let thirdParty): try testModelFile(pipeline, thirdParty: thirdParty)
+    case .study(let results): try testStudy(results)
     }
   }
 
-  private func audit(_ pipeline: Pipeline, thirdParty: ThirdPartyNetwork?) throws {
+  private func testModelFile(_ pipeline: Pipeline, thirdParty: ThirdPartyNetwork?) throws {
     guard hosts.path == nil else {
       throw HeatsweepError("\(model.path): --hosts is for the models of a study; name its directory")
     }
@@ -71,7 +71,7 @@ struct TestCommand: ParsableCommand {
     print("\nreport: \(try report.write(to: audit.directory).relativePath)")
   }
 
-  private func test(_ results: StudyDirectory) throws {
+  private func testStudy(_ results: StudyDirectory) throws {
     guard swapTest == .auto else {
       throw HeatsweepError("\(model.path): --swap-test is for a model file; a study has `swap_test` in `evaluation`")
     }

@@ -4,6 +4,6 @@ import ArgumentParser
 /// options, it is not stored, since the consent would then also apply to later upgrades.
 struct TrainingVersionOption: ParsableArguments {
   @Flag(
-    help: "Continue the study although an upgrade of heatsweep has changed how models are trained. The report says so.")
+    help: "Continue although an upgrade has changed how models are trained. The report notes the mixed versions.")
   var mixTrainingVersions = false
 }

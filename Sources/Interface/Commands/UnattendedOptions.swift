@@ -12,14 +12,14 @@ struct UnattendedOptions: ParsableArguments {
     help: .value(
       "command",
       """
-      Shell command to run when the study has ended or failed. It gets the report's verdict or the error on standard \
-      input, and the variables HEATSWEEP_OUTCOME (complete, incomplete or failed), HEATSWEEP_TRIALS, \
+      Shell command to run when the study has ended or failed. It gets the report's conclusion or the error on \
+      standard input, and the variables HEATSWEEP_OUTCOME (complete, incomplete or failed), HEATSWEEP_TRIALS, \
       HEATSWEEP_VERDICT, HEATSWEEP_STUDY and HEATSWEEP_OUTPUT.
       """))
   var onFinish: String?
 
-  /// With `--detach`, starts this command again as a background process, and throws the `ExitCode` with which the
-  /// foreground process ends. Call it before any other work, which would otherwise be done twice.
+  /// Ignores SIGHUP. With `--detach`, also starts this command again in the background, and throws the `ExitCode` of
+  /// the foreground process. Call it before any other work, which would otherwise be done twice.
   func detachIfRequested() throws {
     // Closing the terminal does not stop a study, with or without `--detach`. The log still gets all messages.
     signal(SIGHUP, SIG_IGN)

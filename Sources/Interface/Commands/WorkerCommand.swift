@@ -20,10 +20,9 @@ struct WorkerCommand: ParsableCommand {
       """)
 
   @Option(
-    help: ArgumentHelp(
-      """
-      Address of the coordinator: tcp://HOST:PORT, ipc://PATH, or the study's output directory on a shared file system.
-      """, valueName: "endpoint"))
+    help: .value(
+      "endpoint",
+      "Address of the coordinator: tcp://HOST:PORT, ipc://PATH, or the output directory on a shared file system."))
   var connect: String
 
   @Option(
@@ -42,7 +41,7 @@ struct WorkerCommand: ParsableCommand {
 
   @OptionGroup var cache: CacheOptions
 
-  // A launcher passes an ID by which it recognizes the worker, and --supervised if the worker must exit when it does.
+  // A launcher passes an ID for the worker, and --supervised if the worker must exit when the launcher exits.
   @Option(help: .hidden) var identity: String?
 
   @Flag(help: .hidden) var supervised = false
@@ -68,12 +67,13 @@ struct WorkerCommand: ParsableCommand {
     RemoteScript.restoreLibraryPath()
     Threads.setCount(threads)
     let podKeys = isPod ? try PodFiles.copyKeys() : nil
+    // The copies of the keys are deleted when `podKeys` is released.
     defer { withExtendedLifetime(podKeys) {} }
     let worker = try makeWorker(keyFile: podKeys?.workerKeyFile ?? key.map { URL(filePath: $0) })
     try runUntilExit(worker)
   }
 
-  /// Runs the worker. Unless it is done, throws the exit code that tells a batch system whether to restart it.
+  /// Runs the worker. Unless the study has finished, throws an exit code that tells a batch system what to do.
   private func runUntilExit(_ worker: Worker) throws {
     switch try worker.run() {
     case .drained:
@@ -95,12 +95,12 @@ struct WorkerCommand: ParsableCommand {
 
   private func makeWorker(keyFile: URL?) throws -> Worker {
     let python = device.python.path ?? TrainingDevice.defaultPython
-    let (acquired, fallbackReason) = try TrainingDevice.acquire(device.setting ?? .auto, python: python)
-    let options = try workerOptions(keyFile: keyFile, gpu: acquired.gpu)
+    let (trainingDevice, fallbackReason) = try TrainingDevice.acquire(device.setting ?? .auto, python: python)
+    let options = try workerOptions(keyFile: keyFile, gpu: trainingDevice.gpu)
     let warnings = MachineWarnings()
     let runner = StudyTrialRunner(
       datasets: cache.settings.makeDatasetStore(warn: warnings.warn),
-      features: cache.settings.makeFeatureCache(warn: warnings.warn), device: acquired, build: options.build,
+      features: cache.settings.makeFeatureCache(warn: warnings.warn), device: trainingDevice, build: options.build,
       warnings: warnings)
     let log = Logger(label: "heatsweep") { StreamLogHandler.standardError(label: $0) }
     let worker = try Worker(options: options, runner: runner, log: log)

@@ -14,7 +14,7 @@ struct LaunchOptions: ParsableArguments {
     help: "Listen on --bind for workers that you start, as 'heatsweep coordinator' does.")
   var hasExternalWorkers = false
 
-  @OptionGroup var addresses: AdvertiseOption
+  @OptionGroup var advertiseOption: AdvertiseOption
 
   @Option(
     help: .value(
@@ -25,7 +25,7 @@ struct LaunchOptions: ParsableArguments {
       """))
   var workers: Int?
 
-  @OptionGroup var sweep: SweepOptions
+  @OptionGroup var runtime: SweepOptions
 
   @OptionGroup(title: "Options for Slurm") var slurm: SlurmOptions
 
@@ -33,12 +33,12 @@ struct LaunchOptions: ParsableArguments {
 
   /// The values of the options that are set; an empty array for an option that takes no value.
   var values: [LaunchSettings.Name: [String]] {
-    var values = sweep.values
+    var values = runtime.values
     values[.onFinish] = unattended.onFinish.map { [$0] }
     values[.hosts] = hosts.path.map { [storedPath($0)] }
     values[.bind] = hosts.bind.map { [$0] }
     values[.externalWorkers] = hasExternalWorkers ? [] : nil
-    values[.advertise] = addresses.advertise.nilIfEmpty
+    values[.advertise] = advertiseOption.advertise.nilIfEmpty
     values[.workers] = workers.map { ["\($0)"] }
     values[.slurm] = slurm.workerCount.map { ["\($0)"] }
     values[.coordinatorOption] = slurm.coordinatorOptions.nilIfEmpty
@@ -70,8 +70,8 @@ struct AdvertiseOption: ParsableArguments {
     help: .value(
       "host",
       """
-      Address of the coordinator that workers on a shared file system, such as Slurm's, try before its host name and \
-      its own addresses: HOST, HOST:PORT, or a network interface such as ib0; repeatable.
+      Preferred address of the coordinator for workers on a shared file system, such as Slurm's: HOST, HOST:PORT, or \
+      a network interface such as ib0; repeatable. Its host name and IP addresses are tried next.
       """))
   var advertise: [String] = []
 }

@@ -43,12 +43,12 @@ struct PodCommand: ParsableCommand {
 
     private func coordinate() throws {
       guard try build == CurrentExecutable.buildID() else {
-        throw HeatsweepError("the image now has another build than \(build.prefix(12)); give each build its own tag")
+        throw HeatsweepError("the container image does not have build \(build.prefix(12)); use a tag per build")
       }
       let keys = try PodFiles.copyKeys()
       defer { withExtendedLifetime(keys) {} }
       var values = options.values
-      values[.externalWorkers] = []
+      values[.externalWorkers] = []  // A flag has no values.
       values[.bind] = ["tcp://0.0.0.0:\(KubernetesManifests.port)"]
       values[.keys] = [keys.path]
       try SweepSession(studyRun: .onVolume(), launch: Launch(LaunchSettings(values), mode: .attached)).runInPod()
@@ -76,14 +76,14 @@ struct PodCommand: ParsableCommand {
         // A killed coordinator cannot record anything, so this reason is written in advance. A coordinator that
         // exits by itself replaces or deletes it.
         try recordFailure(
-          "the jobs have ended before the study: they were deleted, or their pods have failed; a new run shows why")
+          "the jobs ended before the study was complete: they were deleted, or their pods failed; a new run shows why")
         try FileStream().receive(into: PodFiles.volume, roots: [PodFiles.imageFolder, PodFiles.dataFolder])
       }
     }
   }
 
   struct Send: ParsableCommand {
-    static let configuration = CommandConfiguration(abstract: "Write the study and its results for a download.")
+    static let configuration = CommandConfiguration(abstract: "Stream the study and its results to stdout.")
 
     func run() throws {
       // This does not wait for the lock, which an interrupted transfer may still hold.

@@ -15,14 +15,14 @@ struct SlurmCoordinatorCommand: ParsableCommand {
 
   @OptionGroup var options: LaunchOptions
 
-  @OptionGroup var versions: TrainingVersionOption
+  @OptionGroup var versionOption: TrainingVersionOption
 
   func run() throws {
     guard SlurmJobs(directory: results.url).isSubmitted else {
-      throw HeatsweepError("\(results.directory): was launched in another way since this job was submitted")
+      throw HeatsweepError("\(results.directory): was restarted without --slurm after this job was submitted")
     }
     let settings = LaunchSettings(options.values, in: hookDirectory)
     try SlurmSession.runJob(
-      in: results.url, launch: Launch(settings, mode: .attached), mixesTrainingVersions: versions.mixTrainingVersions)
+      in: results.url, launch: Launch(settings, mode: .attached), mixesTrainingVersions: versionOption.mixTrainingVersions)
   }
 }

@@ -5,7 +5,7 @@ struct ReferenceCommand: ParsableCommand {
     commandName: "reference", abstract: "Print a page of the manual's reference, in Markdown.",
     discussion: "Example: heatsweep reference fields | less")
 
-  @Argument(help: "The page.") var page: ReferencePage
+  @Argument(help: "The reference page to print.") var page: ReferencePage
 
   func run() {
     print(page.markdown)

@@ -103,8 +103,8 @@ enum ReferencePage: String, CaseIterable {
     page.addParagraph(
       """
       Each additional region that the field [`regions`](reference-data.md) names has a metric for the fraction of \
-      the heatmap in it, such as `on_hair`, over the images that have the region. What `irrelevant` and \
-      `irrelevant_boxes` mark is the region `marker`, with the metric `on_marker`. The synthetic hearts have the \
+      the heatmap in it, such as `on_hair`, over the images that have the region. The areas of `irrelevant` and \
+      `irrelevant_boxes` form the region `marker`, with the metric `on_marker`. The synthetic hearts have the \
       regions `fat` and `marker`.
       """)
     page.addHeading("Attribution methods")
