@@ -97,7 +97,7 @@ extension EndToEndTests {
         [DatasetRecord].self, from: Data(contentsOf: sandbox.file("datasets.json")))
       let page = DashboardStudy(results.study, directory: "results")
       var eventFiles = try TensorBoardWriter(of: results) { _ in }
-      var stored = results.storedTrials[regions.trial.number]
+      var stored = results.stored.trials[regions.trial.number]
       var fuzzer = FieldFuzzer("a result")
       try fuzzer.fuzz(json: #require(stored.result), of: #require(regions.result)) { json in
         var report = Self.report(json, files: TrialResult.fileNames)
@@ -128,7 +128,7 @@ extension EndToEndTests {
         try json.write(to: file)
         _ = try TrialExamples(contentsOf: file, of: regions.trial)
         #expect(throws: Never.self) {
-          _ = try ClassHeatmap.all(of: regions, in: results.modelsDirectory)
+          _ = try ClassHeatmap.all(of: regions, in: OutputEntry.models.url(in: results.url))
           _ = try results.writeReport()
         }
       }

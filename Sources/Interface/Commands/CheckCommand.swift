@@ -1,7 +1,7 @@
 import Application
 import ArgumentParser
+import DatasetSources
 import Foundation
-import Images
 
 struct CheckCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -28,7 +28,9 @@ struct CheckCommand: ParsableCommand {
   @OptionGroup var cache: CacheOptions
 
   func run() throws {
-    let loadedStudy = try study.load(folderOptions: folder.options, datasets: cache.settings.makeDatasetStore())
+    let datasets = cache.settings.makeDatasetStore()
+    let file = try study.source.file(draft: folder.options, datasets: datasets)
+    let loadedStudy = try study.source.load(file, shard: nil, output: nil, datasets: datasets)
     try StudyCheck.run(on: loadedStudy, reportDirectory: output.map { URL(filePath: $0) })
   }
 }

@@ -28,9 +28,9 @@ struct CoordinatorCommand: ParsableCommand {
 
   @OptionGroup var subset: SubsetOptions
 
-  @OptionGroup var options: SweepOptions
+  @OptionGroup var options: RuntimeOptions
 
-  @OptionGroup var unattended: UnattendedOptions
+  @OptionGroup var background: BackgroundOptions
 
   @OptionGroup var versionOption: TrainingVersionOption
 
@@ -39,15 +39,15 @@ struct CoordinatorCommand: ParsableCommand {
   }
 
   func run() throws {
-    try unattended.detachIfRequested()
+    try background.detachIfRequested()
     // The options are stored as those of `run --external-workers`, so that `run DIRECTORY` resumes the study.
     var values = options.values
     values[.externalWorkers] = []  // A flag has no values.
     values[.bind] = [bind]
     values[.advertise] = advertiseOption.advertise.nilIfEmpty
     values[.workers] = workers > 0 ? ["\(workers)"] : nil
-    values[.onFinish] = unattended.onFinish.map { [$0] }
-    let launch = try Launch(LaunchSettings(values), mode: unattended.detach ? .detached : .attached)
+    values[.onFinish] = background.onFinish.map { [$0] }
+    let launch = try Launch(LaunchSettings(values), mode: background.detach ? .detached : .attached)
     try study.start(launch, subset: subset, folder: folder, versionOption: versionOption, output: output)
   }
 }

@@ -34,7 +34,7 @@ struct ExportCommand: ParsableCommand {
     completion: .directory)
   var study: String
 
-  @OptionGroup var selection: ModelOptions
+  @OptionGroup var selection: ModelSelectionOptions
 
   @Option(
     help: .value(

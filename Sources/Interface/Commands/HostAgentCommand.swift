@@ -8,6 +8,7 @@ struct HostAgentCommand: ParsableCommand {
     commandName: "agent", abstract: "Manage the workers of a host for 'heatsweep run --hosts'.", shouldDisplay: false)
 
   func run() throws {
+    // The initializer waits for a configuration on standard input, and returns `nil` if the connection ends first.
     try HostAgent(directory: URL(filePath: FileManager.default.currentDirectoryPath))?.run()
   }
 }

@@ -9,7 +9,7 @@ import StudyRuns
 import TrialResults
 
 /// The options that choose trained models of a study.
-struct ModelOptions: ParsableArguments {
+struct ModelSelectionOptions: ParsableArguments {
   @Option(help: .value("id", "Use the model of one trial: its ID or number, as in results.csv.")) var trial: String?
 
   @Option(help: .value("name", "Use the ensemble of this arm's models (default: the one that the report recommends)."))
@@ -40,7 +40,7 @@ struct ModelOptions: ParsableArguments {
 }
 
 /// The argument of `predict` and `test` that names a model, with the options for third-party ONNX files.
-struct ModelArgument: ParsableArguments {
+struct ModelPathArgument: ParsableArguments {
   @Argument(
     help: .value(
       "model",

@@ -30,7 +30,7 @@ struct PredictCommand: ParsableCommand {
                 heatsweep predict model.onnx new/ --classes benign,malignant --preprocessing unit
       """)
 
-  @OptionGroup var model: ModelArgument
+  @OptionGroup var model: ModelPathArgument
 
   @Argument(
     help: .value(
@@ -73,9 +73,9 @@ struct PredictCommand: ParsableCommand {
 
   @OptionGroup var mismatch: MismatchOption
 
-  @OptionGroup var skip: SkipOption
+  @OptionGroup var skip: SkipDamagedOption
 
-  @OptionGroup var selection: ModelOptions
+  @OptionGroup var selection: ModelSelectionOptions
 
   func validate() throws {
     try requireOption("--count", count, in: 1...10_000)

@@ -6,8 +6,8 @@ struct RemoveCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "remove", abstract: "Delete a study of yours on Kubernetes, without fetching its results.",
     discussion: """
-      Deletes its jobs and its volume with the images, even if its output directory is gone. No results on this machine \
-      are deleted. The command asks first, and reads the answer from standard input. To keep the results, use \
+      Deletes its jobs and its volume with the images, even if its output directory is gone. No results on this \
+      machine are deleted. The command asks first, and reads the answer from standard input. To keep the results, use \
       'heatsweep stop' instead.
 
       Example: heatsweep remove heatsweep-1f0c9a7e

@@ -64,7 +64,7 @@ struct RunCommand: ParsableCommand {
   }
 
   func run() throws {
-    try options.unattended.detachIfRequested()
+    try options.background.detachIfRequested()
     if !study.source.isOutputDirectory {
       let launch = try Launch(options.settings, mode: options.mode)
       try study.start(launch, subset: subset, folder: folder, versionOption: versionOption, output: output)

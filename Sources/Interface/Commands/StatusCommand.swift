@@ -51,12 +51,9 @@ struct StatusCommand: ParsableCommand {
       var display = json ? StatusWatch(mode: .json) : StatusWatch()
       let first = overviewReader.overview(of: try statusReader.waitForStart())
       try display.run(from: first) { overviewReader.overview(of: try statusReader.statusAfterFetchingResults()) }
-    } else {
-      try show(overviewReader.overview(of: statusReader.statusAfterFetchingResults()))
+      return
     }
-  }
-
-  private func show(_ overview: StudyOverview) throws {
+    let overview = overviewReader.overview(of: try statusReader.statusAfterFetchingResults())
     if json {
       print(String(decoding: try overview.json(isPretty: true), as: UTF8.self))
     } else {

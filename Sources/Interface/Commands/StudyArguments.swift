@@ -1,11 +1,9 @@
 import Application
 import ArgumentParser
-import Datasets
 import Documents
 import Foundation
 import Networks
 import Studies
-import StudyRuns
 
 /// The argument that names a study: a study file, or a folder of images, for which a study file is written.
 struct StudyArgument: ParsableArguments {
@@ -14,27 +12,20 @@ struct StudyArgument: ParsableArguments {
     completion: .file(extensions: ["yaml", "yml"]))
   var path: String
 
-  @OptionGroup var skip: SkipOption
+  @OptionGroup var skip: SkipDamagedOption
 
   var source: StudySource { StudySource(path: path, skipsDamagedFiles: skip.skipDamaged) }
 
-  /// Reads the study file, which is written first for a folder, loads the images, and plans the trials.
-  /// - Parameter subset: `nil` for the whole study.
-  func load(
-    _ subset: SubsetOptions? = nil, folderOptions: StudyDraft.Options, output: String? = nil, datasets: DatasetStore
-  ) throws -> StudyRun {
-    let whole = try source.file(draft: folderOptions, datasets: datasets)
-    let file = try whole.subset(trials: subset?.trials, images: subset?.images)
-    return try source.load(file, shard: subset?.shard, output: output, datasets: datasets)
-  }
-
-  /// Loads the study, and runs or submits it.
+  /// Reads the study file, which is written first for a folder, and runs or submits the study.
   func start(
-    _ launch: Launch, subset: SubsetOptions, folder: FolderOptions, versionOption: TrainingVersionOption, output: String?
+    _ launch: Launch, subset: SubsetOptions, folder: FolderOptions, versionOption: TrainingVersionOption,
+    output: String?
   ) throws {
     let datasets = launch.settings.cache.makeDatasetStore()
+    let wholeFile = try source.file(draft: folder.options, datasets: datasets)
+    let file = try wholeFile.subset(trials: subset.trials, images: subset.images)
     let session = try SweepSession(
-      studyRun: load(subset, folderOptions: folder.options, output: output, datasets: datasets), launch: launch,
+      studyRun: source.load(file, shard: subset.shard, output: output, datasets: datasets), launch: launch,
       archivesOldResults: source.isFolderOfImages, mixesTrainingVersions: versionOption.mixTrainingVersions)
     try session.start()
   }
@@ -55,7 +46,8 @@ struct FolderOptions: ParsableArguments {
   @Option(help: .value("n", "The number of epochs.")) var epochs: Int?
 
   @Option(
-    help: .value("folder", "Images whose spurious feature does not match the label, to retrain the last layer."), completion: .directory)
+    help: .value("folder", "Images whose spurious feature does not match the label, to retrain the last layer."),
+    completion: .directory)
   var counterexamples: String?
 
   func validate() throws {
@@ -98,7 +90,6 @@ struct SubsetOptions: ParsableArguments {
   }
 }
 
-/// The argument that names the results of a study.
 struct ResultsArgument: ParsableArguments {
   @Argument(help: .value("directory", "Output directory of the study."), completion: .directory) var directory: String
 

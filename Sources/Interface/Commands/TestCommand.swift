@@ -27,16 +27,17 @@ struct TestCommand: ParsableCommand {
                 heatsweep test network.onnx new-photos
       """)
 
-  @OptionGroup var model: ModelArgument
+  @OptionGroup var model: ModelPathArgument
   @Argument(help: .value("folder", "Folder of new images, or a table."), completion: .directory) var folder: String
   @OptionGroup var patterns: PatternOptions
 
   @Option(
-    help: .value("when", "Background swap test of a model file; auto runs it for photographs, but not for medical images."))
+    help: .value(
+      "when", "Background swap test of a model file; auto runs it for photographs, but not for medical images."))
   var swapTest = EvaluationPlan.SwapPolicy.auto
 
   @OptionGroup var mismatch: MismatchOption
-  @OptionGroup var skip: SkipOption
+  @OptionGroup var skip: SkipDamagedOption
   @OptionGroup var hosts: HostOptions
   @OptionGroup var keys: KeysOption
 

@@ -19,7 +19,8 @@ package struct MarkdownPage {
   }
 
   /// Adds a list with an item per name. A table would need lines as long as its texts.
-  package mutating func addList(_ definitions: [FieldDefinition]) {
+  package mutating func addList(_ definitions: [FieldDefinition], heading: String? = nil) {
+    if let heading { addHeading(heading) }
     let items = definitions.map { Self.wrapped("- `\($0.name)`: \($0.text)", indentation: "  ") }
     blocks.append(items.joined(separator: "\n"))
   }

@@ -22,7 +22,9 @@ package final class BackgroundObserver: StudyObserver, Sendable {
   package func handle(_ event: Event, status: StudyStatus) {
     switch event {
     case .began:
-      let started = StudyWatcher(directory: directory) { self.makeHandler(status, self.enqueue) }
+      let started = StudyWatcher(directory: directory) {
+        self.makeHandler(status) { notice in self.notices.withLock { $0.append(notice) } }
+      }
       watcher.withLock { $0 = started }
     case .ended:
       // The handler's files are complete before the final report is written.
@@ -36,9 +38,5 @@ package final class BackgroundObserver: StudyObserver, Sendable {
       defer { notices = [] }
       return notices
     }
-  }
-
-  private func enqueue(_ notice: String) {
-    notices.withLock { $0.append(notice) }
   }
 }

@@ -3,7 +3,7 @@ import Processes
 
 /// Returns the results of `transform` for `0..<count`, computed on all cores if there are many: encoding or decoding
 /// thousands of trials takes seconds. The first error is thrown once all elements are computed.
-func mapTrials<Element, Failure>(
+func parallelMap<Element, Failure>(
   _ count: Int, _ transform: @Sendable (Int) throws(Failure) -> Element
 ) throws(Failure) -> [Element] {
   let results = concurrentMap(count, threads: count < 100 ? 1 : AvailableCores.count) { index in

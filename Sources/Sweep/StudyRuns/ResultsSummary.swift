@@ -5,7 +5,6 @@ import Report
 
 /// The conclusions of a study and the rankings of its hyperparameter searches, for `heatsweep status`.
 struct ResultsSummary {
-  /// Where the results come from.
   enum Origin {
     case currentReport
 
@@ -22,10 +21,7 @@ struct ResultsSummary {
   let rankings: [RankingTable]
   let conclusions: [Conclusion]
   let executiveSummary: ExecutiveSummary
-
-  /// The report; `nil` if there is none.
-  let report: URL?
-
+  let reportFile: URL?
   let origin: Origin
 
   /// Reads the results from the report, which is written first if the study has ended without a current one.
@@ -49,6 +45,6 @@ struct ResultsSummary {
     }
     executiveSummary = ExecutiveSummary(conclusions, of: try StudyDirectory.study(of: header, in: url))
     let file = OutputEntry.report.url(in: url)
-    report = FileManager.default.fileExists(atPath: file.path) ? file : nil
+    reportFile = FileManager.default.fileExists(atPath: file.path) ? file : nil
   }
 }

@@ -13,11 +13,10 @@ extension StudyDirectory {
   package func writeReport(
     format: StudyReport.Format = .html
   ) throws -> (report: StudyReport, file: URL, warnings: [String]) {
+    let models = OutputEntry.models.url(in: url)
     let examples =
-      switch format {
-      case .html: ModelExamples(records: records, study: study, models: modelsDirectory, externalTests: externalTests)
-      case .json: ModelExamples()
-      }
+      format == .html
+      ? ModelExamples(records: records, study: study, models: models, externalTests: externalTests) : ModelExamples()
     let report = report(showing: examples)
     return (report, try report.write(to: url, format: format), report.warnings + examples.warnings)
   }

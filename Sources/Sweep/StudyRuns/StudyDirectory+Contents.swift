@@ -23,7 +23,7 @@ extension StudyDirectory {
       A folder per trial, with its weights (safetensors, without frozen layers), its example heatmaps and, until it \
       has finished, its checkpoints.
       """),
-    FieldDefinition(.logs, "The messages of the study, of each worker and of each trial. `heatsweep logs` prints them."),
+    FieldDefinition(.logs, "The messages of the study, each worker and each trial. `heatsweep logs` prints them."),
     FieldDefinition(.tensorboard, "Learning curves, hyperparameters and heatmaps, with `--tensorboard`."),
     FieldDefinition(.datasets, "The names, patients and columns of your own test images, and the warnings about them."),
     FieldDefinition(.externalTests, "The predictions for external test sets."),
@@ -35,7 +35,7 @@ extension StudyDirectory {
       """),
     FieldDefinition(SearchState.fileName, "The decisions of the sampler `bayesian` and of the pruner."),
     FieldDefinition("data", "Images, pretrained weights and cached backbone features for workers on other machines."),
-    FieldDefinition(ExternalRun.folderName, "The progress of each external test on other hosts, until it is finished."),
+    FieldDefinition(.tests, "The progress of each external test on other hosts, until it is finished."),
     FieldDefinition(.lock, "Locked while a coordinator uses the directory."),
     FieldDefinition(.launchOptions, "How the study was last launched, for `heatsweep run DIRECTORY`."),
     FieldDefinition(
@@ -45,7 +45,7 @@ extension StudyDirectory {
       BatchSystem.kubernetes.folderName,
       "The keys and error message of the last Kubernetes jobs and, until the results are fetched, the volume's name."),
     FieldDefinition(.endpoint, "The addresses of the coordinator, for workers that share the directory."),
-    FieldDefinition(.hostLaunchRecord, "Identifies the workers of `heatsweep run --hosts`, so that they are found again."),
+    FieldDefinition(.hostLaunchRecord, "Identifies the workers of `heatsweep run --hosts`, to find them again."),
     FieldDefinition(
       StudyStore.launchedHostsFileName, "The hosts on which workers may be running, for `heatsweep stop`."),
     FieldDefinition(PageFiles.tokenName, "The token of the dashboard. Only its owner can read it."),

@@ -4,7 +4,6 @@ import Models
 import Studies
 import TrialResults
 
-/// The trained models of a study.
 extension StudyDirectory {
   /// Returns the ensemble of an arm: the trials with its best combination of hyperparameters. Finding the
   /// recommended arm of a finished study rewrites its report if that is outdated.

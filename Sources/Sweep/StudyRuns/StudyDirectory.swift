@@ -25,11 +25,11 @@ package struct StudyDirectory: Sendable {
     analysisPlan = try Self.decode(AnalysisPlan.self, from: stored.sweep.analysisPlan, in: url)
     // The trials are not derived from the study, since the sampler may have changed after they were planned.
     let planned = try stored.sweep.decodedTrials()
-    let trials = study == unrelocated ? planned : mapTrials(planned.count) { relocation.relocated(planned[$0]) }
+    let trials = study == unrelocated ? planned : parallelMap(planned.count) { relocation.relocated(planned[$0]) }
     // Results contain their sampled hyperparameters, so a damaged search state only affects unfinished trials.
     let search = try? SearchState(in: url)
-    records = mapTrials(trials.count) { [study, stored] number in
-      TrialRecord(trials[number], stored.trials[number], in: study, search: search)
+    records = parallelMap(trials.count) { [study, storedTrials = stored.trials] number in
+      TrialRecord(trials[number], storedTrials[number], in: study, search: search)
     }
   }
 
@@ -69,9 +69,6 @@ package struct StudyDirectory: Sendable {
     return HeatsweepError("\(path): cannot read the study (\(reason)); use the executable that created it")
   }
 
-  /// The states of the trials, in the order of `records`.
-  package var storedTrials: [StoredTrial] { stored.trials }
-
   /// Whether a trial is one of `records`. It may not be if the study was edited since the directory was read.
   func contains(_ trial: StoredTrial) -> Bool {
     records.indices.contains(trial.number) && records[trial.number].trial.id == trial.id
@@ -93,9 +90,6 @@ package struct StudyDirectory: Sendable {
     }
     return datasets
   }
-
-  /// The directory of the models, which contains a directory per trial.
-  package var modelsDirectory: URL { OutputEntry.models.url(in: url) }
 
   /// Returns the path of a trial's weights. The file exists once the trial is trained.
   package func weightsFile(of trial: Trial) -> URL {

@@ -34,10 +34,10 @@ package struct StudyMerge {
 
   /// Returns the fields of the study file that differ. Paths may differ, since files are compared by their digests.
   private static func differences(of input: StudyDirectory, from first: StudyDirectory) throws -> [String] {
-    guard input.storedTrials.map(\.id) == first.storedTrials.map(\.id) else {
+    guard input.stored.trials.map(\.id) == first.stored.trials.map(\.id) else {
       return ["its experiments, arms or trials_per_arm"]
     }
-    for (stored, reference) in zip(input.storedTrials, first.storedTrials)
+    for (stored, reference) in zip(input.stored.trials, first.stored.trials)
     where stored.plan.identity != reference.plan.identity {
       let trial = try Trial(payload: stored.plan.payload)
       return try trial.trainingChanges(since: Trial(payload: reference.plan.payload)).map(\.description)
@@ -67,7 +67,7 @@ package struct StudyMerge {
     let staging = URL(filePath: DurableFile.temporaryPath(for: output.path))
     try staging.makeDirectory()
     defer { try? FileManager.default.removeItem(at: staging) }
-    let outcomes = inputs[0].storedTrials.indices.compactMap(outcome)
+    let outcomes = inputs[0].stored.trials.indices.compactMap(outcome)
     do {
       for (input, trial) in outcomes {
         try copyFiles(of: trial, from: input, to: staging)
@@ -79,11 +79,11 @@ package struct StudyMerge {
     try StudyStore(directory: staging, sweep: inputs[0].stored.sweep).adopt(outcomes.map(\.trial))
     let externalWarnings = try writeExternalTests(to: staging)
     try DurableFile.rename(staging.path, to: output.path)
-    return warnings(missingCount: inputs[0].storedTrials.count - outcomes.count, output: output) + externalWarnings
+    return warnings(missingCount: inputs[0].stored.trials.count - outcomes.count, output: output) + externalWarnings
   }
 
   private func outcome(ofTrial number: Int) -> (input: StudyDirectory, trial: StoredTrial)? {
-    let candidates = inputs.map { (input: $0, trial: $0.storedTrials[number]) }
+    let candidates = inputs.map { (input: $0, trial: $0.stored.trials[number]) }
     return candidates.first { $0.trial.state == .done }
       ?? candidates.first { $0.trial.state == .failed || $0.trial.state == .cancelled }
   }
@@ -130,8 +130,8 @@ package struct StudyMerge {
   }
 
   private func warnings(missingCount: Int, output: URL) -> [String] {
-    let differing = inputs[0].storedTrials.filter { trial in
-      Set(inputs.compactMap { $0.storedTrials[trial.number].resultDigest }).count > 1
+    let differing = inputs[0].stored.trials.filter { trial in
+      Set(inputs.compactMap { $0.stored.trials[trial.number].resultDigest }).count > 1
     }
     var lines = differing.map { "the directories have different results of \($0.id); the first one is used" }
     if missingCount > 0 {

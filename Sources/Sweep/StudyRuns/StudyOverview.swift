@@ -13,13 +13,13 @@ package struct StudyOverview: WatchedStatus {
   }
 
   package let status: StudyStatus
-  fileprivate let directory: String
+  private let directory: String
 
   /// The results, or why they cannot be read; `nil` while they are on a Kubernetes volume.
-  fileprivate let results: Result<ResultsSummary, any Error>?
+  private let results: Result<ResultsSummary, any Error>?
 
   /// The link of the dashboard; `nil` unless this user is serving it.
-  fileprivate let link: PageLink?
+  private let link: PageLink?
 
   /// Returns the line that says how to see the dashboard of a study if no server is running.
   package static func dashboardAdvice(directory: String) -> String {
@@ -49,10 +49,10 @@ package struct StudyOverview: WatchedStatus {
 
   private var reportLine: String? {
     guard let loaded else { return nil }
-    if status.isRunning { return loaded.report.map { "report so far: \($0.path)" } }
-    if let report = loaded.report, loaded.origin == .currentReport { return "report: \(report.path)" }
+    if status.isRunning { return loaded.reportFile.map { "report so far: \($0.path)" } }
+    if let report = loaded.reportFile, loaded.origin == .currentReport { return "report: \(report.path)" }
     guard status.trials.finished > 0 else { return nil }
-    let problem = loaded.report != nil ? "the report is out of date" : "there is no report"
+    let problem = loaded.reportFile != nil ? "the report is out of date" : "there is no report"
     return "\(problem); to write it, run: heatsweep report \(directory.shellWord)"
   }
 
@@ -62,7 +62,7 @@ package struct StudyOverview: WatchedStatus {
     var container = encoder.container(keyedBy: CodingKeys.self)
     try container.encode(loaded?.conclusions ?? [], forKey: .conclusions)
     try container.encodeIfPresent(status.hasVerdict ? loaded?.executiveSummary.text : nil, forKey: .verdict)
-    try container.encodeIfPresent(loaded?.report?.path, forKey: .report)
+    try container.encodeIfPresent(loaded?.reportFile?.path, forKey: .report)
     try container.encodeIfPresent(link?.stdoutURL, forKey: .dashboard)
   }
 }

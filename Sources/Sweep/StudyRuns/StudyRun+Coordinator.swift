@@ -2,7 +2,6 @@ import Cluster
 import Coordination
 import TrialResults
 
-/// The configuration and the startup checks of a run's coordinator.
 extension StudyRun {
   /// Sets the options that depend on the study.
   package func configure(_ options: inout CoordinatorOptions) throws {
@@ -27,7 +26,7 @@ extension StudyRun {
       return nil
     }
     let current = MachineInfo.shortened(build: build)
-    let others = TrialOrigin.all(in: directory).compactMap { $0.value.machine?.build }.filter { $0 != current }
+    let others = TrialProvenance.all(in: directory).compactMap { $0.value.machine?.build }.filter { $0 != current }
     guard !others.isEmpty else { return nil }
     return """
       another build of heatsweep (\(Set(others).sorted().joined(separator: ", "))) has trained \
@@ -45,7 +44,7 @@ extension StudyRun {
     }
     let pairedTrials = trials.map { paired[$0.experiment.name]?[$0.replicate] ?? [] }
     var matching = DeviceMatching(matches: { pairedTrials[$0] })
-    for (number, origin) in TrialOrigin.all(in: directory) {
+    for (number, origin) in TrialProvenance.all(in: directory) {
       guard let machine = origin.machine else { continue }
       matching.usedDevices[number] = machine.gpu == nil ? .cpu : .gpu
     }

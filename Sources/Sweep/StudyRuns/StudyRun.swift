@@ -36,9 +36,7 @@ package struct StudyRun: Sendable {
 
   /// Plans the trials of a study file. If the directory has results, their precision (dtype) and their sampled
   /// hyperparameters are reused.
-  /// - Parameters:
-  ///   - study: the study that `file` describes.
-  ///   - datasets: the store that has already loaded the study's images.
+  /// - Parameter datasets: the store that has already loaded the study's images.
   package init(
     _ study: Study, file: StudyFile, directory: URL, shard: Shard? = nil, datasets: DatasetStore = DatasetStore()
   ) throws {

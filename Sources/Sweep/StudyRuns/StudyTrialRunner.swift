@@ -23,15 +23,14 @@ package struct StudyTrialRunner: TrialRunner {
   /// A hook that is called on the trainer's thread after each batch, for tests that interrupt a trial there.
   package var didFinishBatch: @Sendable (TrialSession) -> Void = { _ in }
 
-  /// - Parameter build: see `CurrentExecutable.buildID`.
   package init(
-    datasets: DatasetStore = DatasetStore(), features: FeatureCache, device: TrainingDevice = .cpu, build: String,
-    warnings: MachineWarnings = MachineWarnings()
+    datasets: DatasetStore = DatasetStore(), features: FeatureCache, device: TrainingDevice = .cpu,
+    build buildID: String, warnings: MachineWarnings = MachineWarnings()
   ) {
     imageCache = ImageCache(datasets: datasets)
     self.features = features
     self.device = device
-    buildID = build
+    self.buildID = buildID
     self.warnings = warnings
   }
 

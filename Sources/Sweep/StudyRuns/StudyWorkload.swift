@@ -15,7 +15,7 @@ final class StudyWorkload: Workload {
 
   private let run: StudyRun
   private let search: SearchService?
-  private let records: StoredRecords
+  private let records: TrialRecordCache
   private let rankingThrottle = Mutex(Throttle())
 
   /// The images and the pretrained weights, by the names under which workers request them.
@@ -24,7 +24,7 @@ final class StudyWorkload: Workload {
 
   init(_ run: StudyRun) throws {
     self.run = run
-    let records = StoredRecords(of: run)
+    let records = TrialRecordCache(of: run)
     search = try SearchService(run.study, trials: run.trials, directory: run.directory) { try records.current() }
     self.records = records
     let sources = run.trials.map { ImageSets.Source(of: $0) }

@@ -7,7 +7,7 @@ import Studies
 /// The conversion between the trials of a study and their serialized form, which is opaque to the coordinator.
 extension Sweep {
   init(_ study: Study, text: String, trials: [Trial]) throws {
-    let planned = try mapTrials(trials.count) { index in
+    let planned = try parallelMap(trials.count) { index in
       let trial = trials[index]
       return PlannedTrial(id: trial.id, payload: try trial.payload(), identity: trial.identity)
     }
@@ -17,7 +17,7 @@ extension Sweep {
   }
 
   func decodedTrials() throws -> [Trial] {
-    try mapTrials(trials.count) { try Trial(payload: trials[$0].payload) }
+    try parallelMap(trials.count) { try Trial(payload: trials[$0].payload) }
   }
 
   /// Returns the sweep with a study and trials that differ only in the paths of their files.

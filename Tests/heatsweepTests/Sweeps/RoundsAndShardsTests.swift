@@ -39,7 +39,7 @@ extension EndToEndTests {
       #expect(try Data(contentsOf: sandbox.file("images.csv")) == reference.files["images.csv"])
       #expect(try sandbox.succeed(["logs", "output", "size-cce-01"]).output.contains("done in "))
       try expectSingleLineError(try sandbox.run("merge", "1", "2", "--output", "output"), ["output: is not empty"])
-      #expect(try sandbox.succeed(["merge", "1", "1", "--output", "half"]).errors.contains("has finished 4 trials"))
+      #expect(try sandbox.succeed(["merge", "1", "1", "--output", "half"]).errors.contains("missing for 4 trials"))
     }
 
     @Test func `shards with other groups are refused`() throws {

@@ -17,7 +17,7 @@ package struct DashboardService {
     let reportDate: Date?
 
     init(_ status: StudyStatus, in directory: URL) {
-      let report = directory.appending(path: StudyDirectory.reportFileName)
+      let report = OutputEntry.report.url(in: directory)
       generation = status.generation
       state = status.state
       trials = status.trials

@@ -43,7 +43,7 @@ package enum TrialCancellation {
     switch self {
     case .trials(let names):
       return try names.map { name in
-        let trial = study.storedTrials[try study.trial(name).trial.number]
+        let trial = study.stored.trials[try study.trial(name).trial.number]
         guard !trial.state.isFinal else {
           throw HeatsweepError("\(path): the trial '\(name)' has ended already (\(trial.state.rawValue))")
         }
@@ -51,7 +51,9 @@ package enum TrialCancellation {
       }
     case .arm(let arm):
       try study.requireKnown("arm", arm, among: study.records.map(\.trial.arm.name).uniqued())
-      let unfinished = study.storedTrials.filter { !$0.state.isFinal && study.records[$0.number].trial.arm.name == arm }
+      let unfinished = study.stored.trials.filter {
+        !$0.state.isFinal && study.records[$0.number].trial.arm.name == arm
+      }
       guard !unfinished.isEmpty else { throw HeatsweepError("\(path): all trials of '\(arm)' have ended already") }
       return unfinished
     }

@@ -35,12 +35,12 @@ package enum TrialRetry {
     let name = study.url.relativePath
     switch self {
     case .failed:
-      let failed = study.storedTrials.filter { $0.state == .failed }
+      let failed = study.stored.trials.filter { $0.state == .failed }
       guard !failed.isEmpty else { throw HeatsweepError("\(name): has no failed trials") }
       return failed
     case .trials(let ids):
       return try ids.map { id in
-        let trial = study.storedTrials[try study.trial(id).trial.number]
+        let trial = study.stored.trials[try study.trial(id).trial.number]
         guard trial.state.isFinal else {
           throw HeatsweepError("\(name): the trial '\(id)' is not finished; run: heatsweep run \(name.shellWord)")
         }

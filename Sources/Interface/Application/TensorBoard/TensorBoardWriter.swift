@@ -123,7 +123,7 @@ package struct TensorBoardWriter {
   private func heatmaps(of record: TrialRecord) -> [ClassHeatmap] {
     guard record.result?.test != nil else { return [] }
     do {
-      return try ClassHeatmap.all(of: record, in: results.modelsDirectory)
+      return try ClassHeatmap.all(of: record, in: OutputEntry.models.url(in: results.url))
     } catch {
       warn("no heatmaps of \(record.trial.id): \(error)")
       return []

@@ -5,7 +5,7 @@ import Foundation
 /// The options of `heatsweep run` that say where and how a study runs. They have no defaults here, since those that are
 /// not set are taken from the stored `LaunchSettings` when a study is resumed.
 struct LaunchOptions: ParsableArguments {
-  @OptionGroup var unattended: UnattendedOptions
+  @OptionGroup var background: BackgroundOptions
 
   @OptionGroup var hosts: HostOptions
 
@@ -25,7 +25,7 @@ struct LaunchOptions: ParsableArguments {
       """))
   var workers: Int?
 
-  @OptionGroup var runtime: SweepOptions
+  @OptionGroup var runtime: RuntimeOptions
 
   @OptionGroup(title: "Options for Slurm") var slurm: SlurmOptions
 
@@ -34,8 +34,8 @@ struct LaunchOptions: ParsableArguments {
   /// The values of the options that are set; an empty array for an option that takes no value.
   var values: [LaunchSettings.Name: [String]] {
     var values = runtime.values
-    values[.onFinish] = unattended.onFinish.map { [$0] }
-    values[.hosts] = hosts.path.map { [storedPath($0)] }
+    values[.onFinish] = background.onFinish.map { [$0] }
+    values[.hosts] = hosts.path.map { [absolutePath($0)] }
     values[.bind] = hosts.bind.map { [$0] }
     values[.externalWorkers] = hasExternalWorkers ? [] : nil
     values[.advertise] = advertiseOption.advertise.nilIfEmpty
@@ -46,7 +46,7 @@ struct LaunchOptions: ParsableArguments {
     values[.sbatch] = slurm.workerOptions.nilIfEmpty
     values[.kubernetes] = kubernetes.workerCount.map { ["\($0)"] }
     values[.image] = kubernetes.image.map { [$0] }
-    values[.patch] = kubernetes.patches.map(storedPath).nilIfEmpty
+    values[.patch] = kubernetes.patches.map(absolutePath).nilIfEmpty
     values[.context] = kubernetes.context.map { [$0] }
     values[.namespace] = kubernetes.namespace.map { [$0] }
     return values
@@ -56,7 +56,7 @@ struct LaunchOptions: ParsableArguments {
 
   var mode: Launch.Mode {
     if kubernetes.isDryRun { return .dryRun }
-    return unattended.detach ? .detached : .attached
+    return background.detach ? .detached : .attached
   }
 
   func validate() throws {
@@ -93,7 +93,7 @@ struct SlurmOptions: ParsableArguments {
 }
 
 /// Returns the absolute path, so that a study can be resumed from any directory. An empty path stays empty.
-func storedPath(_ path: String) -> String {
+func absolutePath(_ path: String) -> String {
   path.isEmpty ? path : URL(filePath: path).absoluteURL.path
 }
 

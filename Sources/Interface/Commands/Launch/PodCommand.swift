@@ -29,7 +29,7 @@ struct PodCommand: ParsableCommand {
 
     @Option(help: .value("id", "Build ID of the program that has submitted the study.")) var build: String
 
-    @OptionGroup var options: SweepOptions
+    @OptionGroup var options: RuntimeOptions
 
     func run() throws {
       do {

@@ -49,18 +49,12 @@ enum ReferencePage: String, CaseIterable {
       A [study file](study-files.md) has experiments, and an experiment has arms. A setting applies to everything \
       below the level at which it is written, unless it is overridden there. Paths are relative to the study file.
       """)
-    page.addHeading("Study")
-    page.addList(Study.fields)
-    page.addHeading("Images of an experiment")
-    page.addList(Experiment.sourceFields)
-    page.addHeading("Settings of experiments")
-    page.addList(Experiment.fields)
-    page.addHeading("Settings of arms")
-    page.addList(Arm.fields)
-    page.addHeading("Fields of mitigation")
-    page.addList(MitigationSettings.fields)
-    page.addHeading("Fields of augmentation")
-    page.addList(Augmentation.fields)
+    page.addList(Study.fields, heading: "Study")
+    page.addList(Experiment.sourceFields, heading: "Images of an experiment")
+    page.addList(Experiment.fields, heading: "Settings of experiments")
+    page.addList(Arm.fields, heading: "Settings of arms")
+    page.addList(MitigationSettings.fields, heading: "Fields of mitigation")
+    page.addList(Augmentation.fields, heading: "Fields of augmentation")
   }
 
   private func addData(to page: inout MarkdownPage) {
@@ -79,10 +73,8 @@ enum ReferencePage: String, CaseIterable {
       The values of `mitigation`; a guide says [which to choose](mitigations.md). A loss is averaged over the batch, \
       multiplied by its `weight`, and added to the classification loss.
       """)
-    page.addHeading("Losses")
-    page.addList(MitigationKind.allCases.filter(\.addsLossTerm).map(definition))
-    page.addHeading("Other mitigations")
-    page.addList(MitigationKind.allCases.filter { !$0.addsLossTerm }.map(definition))
+    page.addList(MitigationKind.allCases.filter(\.addsLossTerm).map(definition), heading: "Losses")
+    page.addList(MitigationKind.allCases.filter { !$0.addsLossTerm }.map(definition), heading: "Other mitigations")
   }
 
   private func addMetrics(to page: inout MarkdownPage) {
@@ -92,8 +84,7 @@ enum ReferencePage: String, CaseIterable {
 
     page.addParagraph(
       "Metrics are the columns of [`results.csv`](results.md), and the values of `metrics` in `comparisons`.")
-    page.addHeading("Predictions")
-    page.addList(Quantity.all.filter { !$0.needsMap }.map(definition))
+    page.addList(Quantity.all.filter { !$0.needsMap }.map(definition), heading: "Predictions")
     let prefixable = Quantity.predictionQuantities.map { "`\($0.nameAfterPrefix)`" }.joined(separator: ", ")
     page.addParagraph(
       "These also exist with the prefixes `patient_`, `external_` and `external_patient_`: \(prefixable).")

@@ -2,7 +2,7 @@ import Foundation
 
 /// A file or folder at the top level of a study's output directory. The raw value is its name.
 package enum OutputEntry: String {
-  case models, logs, tensorboard, endpoint
+  case models, logs, tensorboard, endpoint, tests
   case lock = "study.lock"
   case hostLaunchRecord = "launch.json"
   case launchOptions = "launch-options.json"

@@ -35,12 +35,12 @@ package struct EditConflict: Error {
 }
 
 extension TrialMatching {
-  /// Throws an `EditConflict` if trials with results now have different settings, or `HeatsweepError` if the cause of that
+  /// Throws an `EditConflict` if trials with results now have different settings, or `HeatsweepError` if the cause
   /// is an upgrade of heatsweep instead of an edit.
   func requireNoConflicts(between stored: StoredStudy, and edited: StudyRun) throws {
     guard let conflict = try editConflict(between: stored, and: edited) else { return }
     let isEdited = stored.sweep.studyText != edited.sweep.studyText || conflict.changes.contains(where: \.isOfContents)
-    let versions = conflicts.compactMap { TrialOrigin(result: $0.stored.result)?.trainingVersion }
+    let versions = conflicts.compactMap { TrialProvenance(result: $0.stored.result)?.trainingVersion }
     if isEdited || versions.allSatisfy({ $0 == TrainingVersion.current }) { throw conflict }
     throw HeatsweepError(
       """

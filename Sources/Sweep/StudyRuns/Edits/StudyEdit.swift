@@ -29,7 +29,7 @@ struct StudyEdit {
     self.edited = edited
     self.stored = stored
     matching = TrialMatching(of: edited.sweep, in: stored)
-    matches = try mapTrials(edited.trials.count) { [numbers = matching.storedNumbers] index -> Match? in
+    matches = try parallelMap(edited.trials.count) { [numbers = matching.storedNumbers] index -> Match? in
       guard let number = numbers[index] else { return nil }
       let trial = stored.allTrials[number]
       return Match(new: edited.trials[index], old: try Trial(payload: trial.plan.payload), stored: trial)

@@ -39,7 +39,7 @@ package struct TrainingChange: CustomStringConvertible {
     // Read errors are ignored here, since the coordinator reports them when it opens the directory.
     guard let stored = try? StoredStudy(directory: run.directory) else { return nil }
     let storedNumbers = TrialMatching(of: run.sweep, in: stored).storedNumbers
-    let actions = mapTrials(run.trials.count) { number in
+    let actions = parallelMap(run.trials.count) { number in
       guard let storedNumber = storedNumbers[number], !retried.contains(storedNumber) else {
         return Self.action(for: run.trials[number], stored: nil, in: run)
       }
@@ -70,7 +70,7 @@ package struct TrainingChange: CustomStringConvertible {
   }
 
   private static func action(forFinished stored: StoredTrial, as trial: Trial) -> Action {
-    guard let version = TrialOrigin(result: stored.result)?.trainingVersion else { return .skip }
+    guard let version = TrialProvenance(result: stored.result)?.trainingVersion else { return .skip }
     guard version != TrainingVersion.current, stored.resultKind == .done,
       let old = try? Trial(payload: stored.plan.payload)
     else { return .keep(version: version) }

@@ -8,8 +8,6 @@ import Foundation
 package struct ExternalRun: Workload {
   private typealias Loader = @Sendable () throws -> (bytes: Data, path: String?)?
 
-  static let folderName = "tests"
-
   package let sweep: Sweep
   package let directory: URL
   private let jobs: [ExternalTestJob]
@@ -17,7 +15,7 @@ package struct ExternalRun: Workload {
   /// The index in `jobs` and the index of the chunk, by trial number.
   private let trialChunks: [(job: Int, chunk: Int)]
 
-  /// The functions that produce the data that workers request, and its local path, by name: see `Workload.data(named:)`.
+  /// The loaders of the data that workers request, and of its local path, by name: see `Workload.data(named:)`.
   private let loaders: [String: Loader]
 
   package init(_ jobs: [ExternalTestJob], of results: StudyDirectory) throws {
@@ -37,7 +35,7 @@ package struct ExternalRun: Workload {
     self.loaders = loaders
     trialChunks = jobs.indices.flatMap { job in jobs[job].chunks.indices.map { (job, $0) } }
     sweep = try Sweep(name: "\(results.study.name)-test", studyText: "", trials: trials)
-    directory = results.url.appending(path: "\(Self.folderName)/\(sweep.fingerprint.prefix(16))")
+    directory = OutputEntry.tests.url(in: results.url).appending(path: sweep.fingerprint.prefix(16))
   }
 
   /// Adds loaders for the models of a job, their pretrained weights and their list. Returns the digest of the list.

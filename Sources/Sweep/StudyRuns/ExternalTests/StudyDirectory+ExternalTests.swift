@@ -6,7 +6,6 @@ import Processes
 import Studies
 import TrialResults
 
-/// The results of a study's models on external test sets.
 extension StudyDirectory {
   private var externalFile: URL { OutputEntry.externalTests.url(in: url) }
 

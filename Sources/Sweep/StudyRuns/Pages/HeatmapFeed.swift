@@ -1,3 +1,4 @@
+import Cluster
 import Coordination
 import Dashboard
 import Foundation
@@ -6,7 +7,7 @@ import TrialResults
 
 /// Turns the models that have finished most recently into the heatmaps of a study's dashboard.
 package struct HeatmapFeed {
-  /// Reads the example heatmaps of a trial from `StudyDirectory.modelsDirectory`, and renders them.
+  /// Reads the example heatmaps of a trial from the study's folder `models`, and renders them.
   package typealias Renderer = @Sendable (TrialRecord, _ modelsDirectory: URL) throws -> [ClassHeatmap]
 
   let directory: StudyDirectory
@@ -34,7 +35,7 @@ package struct HeatmapFeed {
   private func heatmaps(of record: TrialRecord) -> [DashboardHeatmap] {
     let trial = record.trial
     // Files that cannot be read are skipped; the report lists them.
-    let heatmaps = (try? render(record, directory.modelsDirectory)) ?? []
+    let heatmaps = (try? render(record, OutputEntry.models.url(in: directory.url))) ?? []
     return heatmaps.map {
       DashboardHeatmap(
         trial: trial.id, experiment: trial.experiment.name, arm: trial.arm.name, className: $0.className,

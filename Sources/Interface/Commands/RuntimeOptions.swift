@@ -3,7 +3,7 @@ import ArgumentParser
 import Coordination
 
 /// The options of all commands that run a study.
-struct SweepOptions: ParsableArguments {
+struct RuntimeOptions: ParsableArguments {
   // Single-threaded workers give a study the highest throughput; more threads speed up a single model.
   @Option(help: .value("n", "Threads per worker (default: 1).")) var threads: Int?
 
@@ -43,11 +43,11 @@ struct SweepOptions: ParsableArguments {
     values[.threads] = threads.map { ["\($0)"] }
     values[.device] = device.setting.map { [$0.rawValue] }
     // A name without a slash is looked up on the `PATH`.
-    values[.python] = device.python.path.map { [$0.contains("/") ? storedPath($0) : $0] }
+    values[.python] = device.python.path.map { [$0.contains("/") ? absolutePath($0) : $0] }
     values[.workersPerGPU] = workersPerGPU.map { ["\($0)"] }
-    values[.cache] = cache.cache.map { [storedPath($0)] }
+    values[.cache] = cache.cache.map { [absolutePath($0)] }
     values[.cacheLimit] = cache.limit.map { ["\($0)"] }
-    values[.keys] = keys.path.map { [storedPath($0)] }
+    values[.keys] = keys.path.map { [absolutePath($0)] }
     values[.web] = web.map { [$0] }
     values[.tensorboard] = writesTensorBoard ? [] : nil
     values[.noSharedFeatures] = computesFeaturesPerHost ? [] : nil
@@ -80,7 +80,6 @@ struct PythonOption: ParsableArguments {
   var path: String?
 }
 
-/// The device on which workers train.
 struct DeviceOptions: ParsableArguments {
   @Option(
     name: .customLong("device"),

@@ -3,7 +3,7 @@ import Synchronization
 import TrialResults
 
 /// The trial records of a running study, for its coordinator. A result is decoded once, when it is first needed.
-final class StoredRecords: Sendable {
+final class TrialRecordCache: Sendable {
   private let run: StudyRun
   private let cache = Mutex<(reader: StudyReader, records: [Int: TrialRecord])?>(nil)
 

@@ -4,7 +4,7 @@ import Processes
 
 /// Options for unattended studies. They are not fields of study files or host files, since running a shared
 /// file must not execute commands.
-struct UnattendedOptions: ParsableArguments {
+struct BackgroundOptions: ParsableArguments {
   @Flag(help: "Run in the background once the study and images are validated, and all hosts have connected or failed.")
   var detach = false
 
