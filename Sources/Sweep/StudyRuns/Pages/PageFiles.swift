@@ -69,8 +69,10 @@ package struct PageFiles {
   /// Stores a new token in the first folder that can keep it private.
   static func create(for page: Page) throws -> PageFiles {
     let folders = page.folders
-    let files = folders.dropLast().lazy.compactMap { try? create(in: $0) }.first
-    return try files ?? create(in: folders[folders.count - 1])
+    for folder in folders.dropLast() {
+      if let files = try? create(in: folder) { return files }
+    }
+    return try create(in: folders[folders.count - 1])
   }
 
   private static func create(in folder: URL) throws -> PageFiles {
