@@ -59,6 +59,14 @@ import Testing
     #expect(try await !mustExit)
   }
 
+  @Test func `worker exits after a timeout if the one that had to exit is stuck`() throws {
+    let slots = GPUSlots(directory: directory, exitTimeout: .milliseconds(50))
+    let workers = try (0..<2).map { _ in try #require(try slots.acquire([gpu("a")])) }
+    defer { withExtendedLifetime(workers) {} }
+    #expect(try slots.lowerWorkerLimit(for: workers[0]))
+    #expect(try slots.lowerWorkerLimit(for: workers[1]))
+  }
+
   @Test func `memory that one worker alone exhausts is not a matter of sharing`() throws {
     let slot = try #require(try slots.acquire([gpu("a")]))
     #expect(try !slots.lowerWorkerLimit(for: slot))

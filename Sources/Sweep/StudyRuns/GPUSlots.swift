@@ -15,11 +15,18 @@ package struct GPUSlots: Sendable {
   private static let maxSlots = 32
 
   private let directory: URL
+  private let exitTimeout: Duration
   private var lockPath: String { directory.appending(path: "lock").path }
 
-  /// - Parameter directory: a directory that this machine's workers share, and no other machine.
-  package init(directory: URL = .temporaryDirectory.appending(path: "heatsweep-gpus-\(getuid())")) {
+  /// - Parameters:
+  ///   - directory: a directory that this machine's workers share, and no other machine.
+  ///   - exitTimeout: the longest wait for another worker that has to exit.
+  package init(
+    directory: URL = .temporaryDirectory.appending(path: "heatsweep-gpus-\(getuid())"),
+    exitTimeout: Duration = .seconds(60)
+  ) {
     self.directory = directory
+    self.exitTimeout = exitTimeout
   }
 
   /// Takes a slot on the GPU with the fewest workers and, among those, the most free memory; `nil` if all GPUs
@@ -44,12 +51,15 @@ package struct GPUSlots: Sendable {
   }
 
   /// Handles an out-of-memory error. If the worker is not alone on its GPU, limits the GPU to one worker less
-  /// than now, and returns `true`: this worker has to exit.
+  /// than now, and returns `true`: this worker has to exit. Blocks for up to `exitTimeout`.
   package func lowerWorkerLimit(for slot: Slot) throws -> Bool {
     try FileLock.withLock(lockPath) {
       var workers = usedSlots(of: slot.gpu)
+      let deadline = ContinuousClock.now + exitTimeout
       // Above the limit, another worker had the same error and is exiting. Its file lock can only be polled.
       while workers.count > maxWorkers(on: slot.gpu) {
+        // If that worker is stuck, its memory is not freed, so this one has to exit as well.
+        guard .now < deadline else { return true }
         usleep(10_000)
         workers = usedSlots(of: slot.gpu)
       }
