@@ -13,7 +13,7 @@ struct StatusCommand: ParsableCommand {
     discussion: """
       Shows trials by state, workers, remaining time, retries, failures and the jobs of a cluster; the model that \
       predict uses; the ranking of a hyperparameter search; the address of the dashboard; and at the end the \
-      report's verdict, its caveats and its path. If the study has ended on Kubernetes, its results are fetched \
+      report's conclusion, its caveats and its path. If the study has ended on Kubernetes, its results are fetched \
       first; if they cannot be, it prints the reason.
 
       Examples: heatsweep status results --watch
@@ -42,6 +42,7 @@ struct StatusCommand: ParsableCommand {
 
   func run() throws {
     if let web {
+      // This never returns.
       try DashboardService(directory: results.url).serve(at: web == Self.previousAddress ? nil : WebAddress(web))
     }
     let statusReader = StatusReader(directory: results.url)
@@ -50,12 +51,9 @@ struct StatusCommand: ParsableCommand {
       var display = json ? StatusWatch(mode: .json) : StatusWatch()
       let first = overviewReader.overview(of: try statusReader.waitForStart())
       try display.run(from: first) { overviewReader.overview(of: try statusReader.statusAfterFetchingResults()) }
-    } else {
-      try show(overviewReader.overview(of: statusReader.statusAfterFetchingResults()))
+      return
     }
-  }
-
-  private func show(_ overview: StudyOverview) throws {
+    let overview = overviewReader.overview(of: try statusReader.statusAfterFetchingResults())
     if json {
       print(String(decoding: try overview.json(isPretty: true), as: UTF8.self))
     } else {

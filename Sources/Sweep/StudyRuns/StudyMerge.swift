@@ -11,6 +11,7 @@ package struct StudyMerge {
   private let inputs: [StudyDirectory]
 
   /// Throws `HeatsweepError` unless the directories have the same study, with the same images and weights.
+  /// - Precondition: `directories` is not empty.
   package init(of directories: [URL]) throws {
     inputs = try directories.map(StudyDirectory.init)
     for input in inputs {
@@ -33,10 +34,10 @@ package struct StudyMerge {
 
   /// Returns the fields of the study file that differ. Paths may differ, since files are compared by their digests.
   private static func differences(of input: StudyDirectory, from first: StudyDirectory) throws -> [String] {
-    guard input.storedTrials.map(\.id) == first.storedTrials.map(\.id) else {
+    guard input.stored.trials.map(\.id) == first.stored.trials.map(\.id) else {
       return ["its experiments, arms or trials_per_arm"]
     }
-    for (stored, reference) in zip(input.storedTrials, first.storedTrials)
+    for (stored, reference) in zip(input.stored.trials, first.stored.trials)
     where stored.plan.identity != reference.plan.identity {
       let trial = try Trial(payload: stored.plan.payload)
       return try trial.trainingChanges(since: Trial(payload: reference.plan.payload)).map(\.description)
@@ -55,7 +56,7 @@ package struct StudyMerge {
     ].compactMap(\.self)
   }
 
-  /// Creates an output directory with the first result of each trial or, without any, its first failure.
+  /// Creates an output directory with each trial's first result, or else its first failure or cancellation.
   /// - Returns: warnings for the user.
   package func write(to output: URL) throws -> [String] {
     let existingFiles = (try? FileManager.default.contentsOfDirectory(atPath: output.path)) ?? []
@@ -66,32 +67,31 @@ package struct StudyMerge {
     let staging = URL(filePath: DurableFile.temporaryPath(for: output.path))
     try staging.makeDirectory()
     defer { try? FileManager.default.removeItem(at: staging) }
-    let outcomes = inputs[0].storedTrials.indices.compactMap(outcome)
+    let outcomes = inputs[0].stored.trials.indices.compactMap(outcome)
     do {
       for (input, trial) in outcomes {
         try copyFiles(of: trial, from: input, to: staging)
       }
-      let datasets = StudyDirectory.datasetsFileName
-      try copyIfPresent(inputs[0].url.appending(path: datasets), to: staging.appending(path: datasets))
+      try copyIfPresent(OutputEntry.datasets.url(in: inputs[0].url), to: OutputEntry.datasets.url(in: staging))
     } catch {
       throw HeatsweepError(error, at: output.path)
     }
     try StudyStore(directory: staging, sweep: inputs[0].stored.sweep).adopt(outcomes.map(\.trial))
     let externalWarnings = try writeExternalTests(to: staging)
     try DurableFile.rename(staging.path, to: output.path)
-    return warnings(missingCount: inputs[0].storedTrials.count - outcomes.count, output: output) + externalWarnings
+    return warnings(missingCount: inputs[0].stored.trials.count - outcomes.count, output: output) + externalWarnings
   }
 
   private func outcome(ofTrial number: Int) -> (input: StudyDirectory, trial: StoredTrial)? {
-    let candidates = inputs.map { (input: $0, trial: $0.storedTrials[number]) }
+    let candidates = inputs.map { (input: $0, trial: $0.stored.trials[number]) }
     return candidates.first { $0.trial.state == .done }
       ?? candidates.first { $0.trial.state == .failed || $0.trial.state == .cancelled }
   }
 
   private func copyFiles(of trial: StoredTrial, from input: StudyDirectory, to output: URL) throws {
     try copyIfPresent(
-      StudyDirectory.modelDirectory(ofTrial: trial.id, in: input.url),
-      to: StudyDirectory.modelDirectory(ofTrial: trial.id, in: output))
+      OutputEntry.modelDirectory(ofTrial: trial.id, in: input.url),
+      to: OutputEntry.modelDirectory(ofTrial: trial.id, in: output))
     try copyIfPresent(
       URL(filePath: StudyLogs(of: input.url).path(ofTrial: trial.id)),
       to: URL(filePath: StudyLogs(of: output).path(ofTrial: trial.id)))
@@ -118,26 +118,25 @@ package struct StudyMerge {
       return test
     }
     var lines = inputs.filter { (try? $0.readExternalTests()) == nil }.map { input in
-      "\(input.url.path): \(StudyDirectory.externalFileName) cannot be read, so that its test sets are left out"
+      "\(input.url.path): \(OutputEntry.externalTests.rawValue) cannot be read, so its test sets are left out"
     }
     let omitted = Set(all.joined().map(\.name)).subtracting(merged.map(\.name))
     for name in omitted.sorted() {
       lines.append("the test set '\(name)' is left out, since not all directories have it; run `heatsweep test` again")
     }
     guard !merged.isEmpty else { return lines }
-    let file = output.appending(path: StudyDirectory.externalFileName)
-    try DurableFile.write(try JSONEncoder.stable.encode(merged), to: file.path)
+    try DurableFile.write(try JSONEncoder.stable.encode(merged), to: OutputEntry.externalTests.url(in: output).path)
     return lines
   }
 
   private func warnings(missingCount: Int, output: URL) -> [String] {
-    let differing = inputs[0].storedTrials.filter { trial in
-      Set(inputs.compactMap { $0.storedTrials[trial.number].resultDigest }).count > 1
+    let differing = inputs[0].stored.trials.filter { trial in
+      Set(inputs.compactMap { $0.stored.trials[trial.number].resultDigest }).count > 1
     }
     var lines = differing.map { "the directories have different results of \($0.id); the first one is used" }
     if missingCount > 0 {
       let command = "heatsweep run \(output.relativePath.shellWord)"
-      lines.append("no directory has finished \(missingCount.counted("trial")); to train the rest, run: \(command)")
+      lines.append("results are missing for \(missingCount.counted("trial")); to train the rest, run: \(command)")
     }
     return lines
   }

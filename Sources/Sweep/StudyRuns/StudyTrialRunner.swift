@@ -16,22 +16,21 @@ package struct StudyTrialRunner: TrialRunner {
   private let weightsCache = WeightsCache()
   private let features: FeatureCache
   private let device: TrainingDevice
-  private let build: String
+  private let buildID: String
   private let warnings: MachineWarnings
   private let chunkRunner = ChunkRunner()
 
   /// A hook that is called on the trainer's thread after each batch, for tests that interrupt a trial there.
   package var didFinishBatch: @Sendable (TrialSession) -> Void = { _ in }
 
-  /// - Parameter build: see `CurrentExecutable.buildID`.
   package init(
-    datasets: DatasetStore = DatasetStore(), features: FeatureCache, device: TrainingDevice = .cpu, build: String,
-    warnings: MachineWarnings = MachineWarnings()
+    datasets: DatasetStore = DatasetStore(), features: FeatureCache, device: TrainingDevice = .cpu,
+    build buildID: String, warnings: MachineWarnings = MachineWarnings()
   ) {
     imageCache = ImageCache(datasets: datasets)
     self.features = features
     self.device = device
-    self.build = build
+    self.buildID = buildID
     self.warnings = warnings
   }
 
@@ -58,7 +57,7 @@ package struct StudyTrialRunner: TrialRunner {
     var result = try usedDevice.run(trainer.run)
     var machine = MachineInfo.current
     machine.gpu = usedDevice.gpu
-    machine.build = MachineInfo.shortened(build: build)
+    machine.build = MachineInfo.shortened(build: buildID)
     result.machine = machine
     result.loadingSeconds = imageLoadingTime / .seconds(1)
     if trial.arm.isAdaptive { result.sampledValues = trial.sampledValues }
@@ -95,16 +94,16 @@ package struct StudyTrialRunner: TrialRunner {
     trainer.reportProgress = { relay.report($0) }
     // The trainer polls for cancellation after each batch, so the poll doubles as a heartbeat.
     trainer.isCancelled = {
-      relay.didAdvance()
+      relay.sendHeartbeatIfDue()
       didFinishBatch(session)
       return session.isCancelled
     }
     trainer.didSaveCheckpoint = { try session.didSaveCheckpoint($0) }
     trainer.didLoadCheckpoint = { session.log("continuing from \($0)") }
     trainer.shouldPrune = { epochs in
-      let value = epochs.last?.selectionAccuracy ?? 0
+      let validationAccuracy = epochs.last?.selectionAccuracy ?? 0
       let isLast = trial.arm.isComplete(after: epochs)
-      return try session.ask(.shouldPrune(epoch: epochs.count, value: value, isLast: isLast))
+      return try session.ask(.shouldPrune(epoch: epochs.count, value: validationAccuracy, isLast: isLast))
     }
   }
 }

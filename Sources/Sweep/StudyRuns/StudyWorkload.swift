@@ -15,7 +15,7 @@ final class StudyWorkload: Workload {
 
   private let run: StudyRun
   private let search: SearchService?
-  private let records: StoredRecords
+  private let records: TrialRecordCache
   private let rankingThrottle = Mutex(Throttle())
 
   /// The images and the pretrained weights, by the names under which workers request them.
@@ -24,7 +24,7 @@ final class StudyWorkload: Workload {
 
   init(_ run: StudyRun) throws {
     self.run = run
-    let records = StoredRecords(of: run)
+    let records = TrialRecordCache(of: run)
     search = try SearchService(run.study, trials: run.trials, directory: run.directory) { try records.current() }
     self.records = records
     let sources = run.trials.map { ImageSets.Source(of: $0) }
@@ -71,12 +71,12 @@ final class StudyWorkload: Workload {
     }
   }
 
-  func rejectionReason(of report: ResultReport, files: URL?) -> String? {
+  func rejectionReason(of report: ResultReport, files directory: URL?) -> String? {
     // The reason is sanitized, since it may quote names from the files of an untrusted worker.
-    validationError(of: report, files: files)?.sanitized(maxLength: MessageLimits.longTextLength)
+    validationError(of: report, files: directory)?.sanitized(maxLength: MessageLimits.longTextLength)
   }
 
-  private func validationError(of report: ResultReport, files: URL?) -> String? {
+  private func validationError(of report: ResultReport, files directory: URL?) -> String? {
     let trial = trial(report.attempt.trialNumber)
     guard let result = try? JSONDecoder().decode(TrialResult.self, from: report.payload) else {
       return "it cannot be decoded"
@@ -84,9 +84,9 @@ final class StudyWorkload: Workload {
     guard result.kind == report.kind else { return "its report and its payload disagree on how the training ended" }
     if let reason = search?.rejectionReason(of: result, for: trial.id) { return reason }
     if let reason = result.rejectionReason(for: trial, files: report.outputFiles.map(\.publishedName)) { return reason }
-    guard let files else { return nil }
+    guard let directory else { return nil }
     return report.outputFiles.lazy.compactMap { outputFile in
-      let file = files.appending(path: outputFile.name)
+      let file = directory.appending(path: outputFile.name)
       guard outputFile.publishedName == TrialExamples.fileName else { return trial.rejectionReason(ofWeightsAt: file) }
       return (try? TrialExamples(contentsOf: file, of: trial)) == nil ? "its example heatmaps are invalid" : nil
     }.first

@@ -7,7 +7,7 @@ import Studies
 /// The conversion between the trials of a study and their serialized form, which is opaque to the coordinator.
 extension Sweep {
   init(_ study: Study, text: String, trials: [Trial]) throws {
-    let planned = try mapTrials(trials.count) { index in
+    let planned = try parallelMap(trials.count) { index in
       let trial = trials[index]
       return PlannedTrial(id: trial.id, payload: try trial.payload(), identity: trial.identity)
     }
@@ -17,12 +17,13 @@ extension Sweep {
   }
 
   func decodedTrials() throws -> [Trial] {
-    try mapTrials(trials.count) { try Trial(payload: trials[$0].payload) }
+    try parallelMap(trials.count) { try Trial(payload: trials[$0].payload) }
   }
 
   /// Returns the sweep with a study and trials that differ only in the paths of their files.
-  func moved(to study: Study, trials moved: [Trial]) throws -> Sweep {
-    let planned = try zip(trials, moved).map {
+  func moved(to study: Study, trials movedTrials: [Trial]) throws -> Sweep {
+    precondition(movedTrials.count == trials.count)
+    let planned = try zip(trials, movedTrials).map {
       PlannedTrial(id: $0.id, payload: try $1.payload(), identity: $0.identity)
     }
     return try Sweep(

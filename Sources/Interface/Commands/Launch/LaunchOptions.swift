@@ -5,7 +5,7 @@ import Foundation
 /// The options of `heatsweep run` that say where and how a study runs. They have no defaults here, since those that are
 /// not set are taken from the stored `LaunchSettings` when a study is resumed.
 struct LaunchOptions: ParsableArguments {
-  @OptionGroup var unattended: UnattendedOptions
+  @OptionGroup var background: BackgroundOptions
 
   @OptionGroup var hosts: HostOptions
 
@@ -14,7 +14,7 @@ struct LaunchOptions: ParsableArguments {
     help: "Listen on --bind for workers that you start, as 'heatsweep coordinator' does.")
   var hasExternalWorkers = false
 
-  @OptionGroup var addresses: AdvertiseOption
+  @OptionGroup var advertiseOption: AdvertiseOption
 
   @Option(
     help: .value(
@@ -25,7 +25,7 @@ struct LaunchOptions: ParsableArguments {
       """))
   var workers: Int?
 
-  @OptionGroup var sweep: SweepOptions
+  @OptionGroup var runtime: RuntimeOptions
 
   @OptionGroup(title: "Options for Slurm") var slurm: SlurmOptions
 
@@ -33,12 +33,12 @@ struct LaunchOptions: ParsableArguments {
 
   /// The values of the options that are set; an empty array for an option that takes no value.
   var values: [LaunchSettings.Name: [String]] {
-    var values = sweep.values
-    values[.onFinish] = unattended.onFinish.map { [$0] }
-    values[.hosts] = hosts.path.map { [storedPath($0)] }
+    var values = runtime.values
+    values[.onFinish] = background.onFinish.map { [$0] }
+    values[.hosts] = hosts.path.map { [absolutePath($0)] }
     values[.bind] = hosts.bind.map { [$0] }
     values[.externalWorkers] = hasExternalWorkers ? [] : nil
-    values[.advertise] = addresses.advertise.nilIfEmpty
+    values[.advertise] = advertiseOption.advertise.nilIfEmpty
     values[.workers] = workers.map { ["\($0)"] }
     values[.slurm] = slurm.workerCount.map { ["\($0)"] }
     values[.coordinatorOption] = slurm.coordinatorOptions.nilIfEmpty
@@ -46,7 +46,7 @@ struct LaunchOptions: ParsableArguments {
     values[.sbatch] = slurm.workerOptions.nilIfEmpty
     values[.kubernetes] = kubernetes.workerCount.map { ["\($0)"] }
     values[.image] = kubernetes.image.map { [$0] }
-    values[.patch] = kubernetes.patches.map(storedPath).nilIfEmpty
+    values[.patch] = kubernetes.patches.map(absolutePath).nilIfEmpty
     values[.context] = kubernetes.context.map { [$0] }
     values[.namespace] = kubernetes.namespace.map { [$0] }
     return values
@@ -56,7 +56,7 @@ struct LaunchOptions: ParsableArguments {
 
   var mode: Launch.Mode {
     if kubernetes.isDryRun { return .dryRun }
-    return unattended.detach ? .detached : .attached
+    return background.detach ? .detached : .attached
   }
 
   func validate() throws {
@@ -70,8 +70,8 @@ struct AdvertiseOption: ParsableArguments {
     help: .value(
       "host",
       """
-      Address of the coordinator that workers on a shared file system, such as Slurm's, try before its host name and \
-      its own addresses: HOST, HOST:PORT, or a network interface such as ib0; repeatable.
+      Preferred address of the coordinator for workers on a shared file system, such as Slurm's: HOST, HOST:PORT, or \
+      a network interface such as ib0; repeatable. Its host name and IP addresses are tried next.
       """))
   var advertise: [String] = []
 }
@@ -93,7 +93,7 @@ struct SlurmOptions: ParsableArguments {
 }
 
 /// Returns the absolute path, so that a study can be resumed from any directory. An empty path stays empty.
-func storedPath(_ path: String) -> String {
+func absolutePath(_ path: String) -> String {
   path.isEmpty ? path : URL(filePath: path).absoluteURL.path
 }
 

@@ -9,7 +9,7 @@ import TrialResults
 
 /// The changes that an edit of a study file requires in the output directory of its last run.
 struct StudyEdit {
-  /// A trial of the edited study, and the stored trial with the same identity.
+  /// A trial of the edited study, and the stored one with the same training settings, whose decoded payload is `old`.
   private struct Match {
     let new: Trial
     let old: Trial
@@ -24,12 +24,12 @@ struct StudyEdit {
   /// The finished models that are evaluated again, since the field `evaluation` or `data.group` has changed.
   private let reevaluated: [(match: Match, result: TrialResult)]
 
-  /// - Throws: `EditConflict` if the settings of an arm with results have changed.
+  /// - Throws: `EditConflict` if the settings of an arm with results have changed; `HeatsweepError` for another study.
   init(of stored: StoredStudy, to edited: StudyRun) throws {
     self.edited = edited
     self.stored = stored
     matching = TrialMatching(of: edited.sweep, in: stored)
-    matches = try mapTrials(edited.trials.count) { [numbers = matching.storedNumbers] index -> Match? in
+    matches = try parallelMap(edited.trials.count) { [numbers = matching.storedNumbers] index -> Match? in
       guard let number = numbers[index] else { return nil }
       let trial = stored.allTrials[number]
       return Match(new: edited.trials[index], old: try Trial(payload: trial.plan.payload), stored: trial)
@@ -75,12 +75,12 @@ struct StudyEdit {
   }
 
   /// Writes the checkpoints from which finished models are evaluated again, and returns them by stored trial number.
-  /// Models of another training version get none, and are trained again.
+  /// Models from another version of the training code get none, and are trained again.
   private func makeCheckpoints() throws -> [Int: TrialFile] {
     var checkpoints: [Int: TrialFile] = [:]
     for (match, result) in reevaluated where result.trainingVersion == TrainingVersion.current {
       let trial = result.sampledValues.flatMap { edited.study.applying($0, to: match.new) } ?? match.new
-      let directory = StudyDirectory.modelDirectory(ofTrial: match.stored.id, in: edited.directory)
+      let directory = OutputEntry.modelDirectory(ofTrial: match.stored.id, in: edited.directory)
       do {
         let name = try Checkpoints(directory: directory).save(result, of: trial)
         let bytes = try Data(contentsOf: directory.appending(path: name), options: .mappedIfSafe)
@@ -98,7 +98,7 @@ struct StudyEdit {
   private func removeStaleTrialState() throws {
     let renamedIDs = matches.filter { $0.old.id != $0.new.id }.flatMap { [$0.old.id, $0.new.id] }
     let changedIDs = Set(matching.replacements.map(\.stored.id) + renamedIDs)
-    StudyDirectory.removeTensorBoardFiles(
+    OutputEntry.removeTensorBoardFiles(
       ofTrials: changedIDs.union(reevaluated.map(\.match.new.id)), in: edited.directory)
     var search = try SearchState(in: edited.directory)
     guard search.trials.keys.contains(where: changedIDs.contains) else { return }

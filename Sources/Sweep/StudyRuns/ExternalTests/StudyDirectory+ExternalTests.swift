@@ -1,3 +1,4 @@
+import Cluster
 import Datasets
 import Files
 import Foundation
@@ -5,13 +6,10 @@ import Processes
 import Studies
 import TrialResults
 
-/// The results of a study's models on external test sets.
 extension StudyDirectory {
-  static let externalFileName = "external.json"
+  private var externalFile: URL { OutputEntry.externalTests.url(in: url) }
 
-  private var externalFile: URL { url.appending(path: Self.externalFileName) }
-
-  /// The results of `readExternalTests()`; empty if they cannot be read. The report then has a caveat.
+  /// The results of `readExternalTests()`; empty if they cannot be read. The report then has a warning.
   package var externalTests: [ExternalTest] { (try? readExternalTests()) ?? [] }
 
   /// Returns the stored results of the current models, oldest first.
@@ -52,8 +50,8 @@ extension StudyDirectory {
     }
   }
 
-  /// Returns the previous name of a test set, or else the shortest suffix of its path that no other test set on disk
-  /// has as its name, followed by the pattern that selects its files.
+  /// Returns the previous name of a test set, or else the shortest suffix of its path, plus its file pattern, that
+  /// is not taken. The name of a test set whose path is gone is free, so that a moved folder replaces its old results.
   private static func name(of dataset: ExternalDataset, among tests: [ExternalTest]) -> String {
     if let earlier = tests.first(where: { $0.dataset.hasSameImages(as: dataset) }) { return earlier.name }
     let location = URL(fileURLWithPath: dataset.path)

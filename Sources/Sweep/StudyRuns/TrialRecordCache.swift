@@ -2,8 +2,8 @@ import Cluster
 import Synchronization
 import TrialResults
 
-/// The records of a running study, for its coordinator. A result is decoded once, when it is first needed.
-final class StoredRecords: Sendable {
+/// The trial records of a running study, for its coordinator. A result is decoded once, when it is first needed.
+final class TrialRecordCache: Sendable {
   private let run: StudyRun
   private let cache = Mutex<(reader: StudyReader, records: [Int: TrialRecord])?>(nil)
 
