@@ -1,52 +1,53 @@
+import Cluster
 import Foundation
 
 /// The manifest of the Job of the coordinator or the workers. Its pods pass the Pod Security Standard `restricted`.
 struct JobManifest {
-  /// The exit codes after SIGTERM, which are not failures. The second one occurs while the program starts.
+  /// The exit codes after SIGTERM, which are not failures: 143 if the signal arrives before its handler is installed.
   static let interruptionCodes = [Int(EX_TEMPFAIL), 128 + Int(SIGTERM)]
 
-  /// The exit codes of errors that another attempt would repeat.
-  private static let errorCodes = [Int(EXIT_FAILURE), Int(EX_USAGE)]
+  private static let nonRetryableExitCodes = [Int(EXIT_FAILURE), Int(EX_USAGE)]
 
   /// The conventional ID of an unprivileged user and group in containers.
   private static let nonrootID = 65532
 
   let component: SubmissionObjects.Component
-  let image: String
   let arguments: [String]
   let cpus: Int
-  let keyFiles: [String]
 
-  // These properties are fragments of YAML. `errorAction` is the pod failure policy's action for `errorCodes`.
-  let annotations: String
-  let errorAction: String
-  let specFields: [String]
-  let environmentVariable: String
-  let volumeSource: String
-  let affinity: String
+  /// The settings that all objects of the study share.
+  let study: KubernetesManifests
 
-  /// The pods share their process namespace, since PID 1 would ignore SIGTERM while it starts.
-  var text: String {
-    """
+  /// Returns the YAML. Users can raise the memory with a patch. The termination grace period lets workers upload their
+  /// checkpoints. The pods share their process namespace, since PID 1 would ignore SIGTERM while it starts.
+  func text() throws -> String {
+    let isWorker = component == .workers
+    let keyFiles = isWorker ? ["worker.key"] : ["coordinator.key", "allowed"]
+    let labels = try jsonLiteral([KubernetesManifests.componentLabel: component.rawValue])
+    let cpusVariable = "{name: CPUS, valueFrom: {resourceFieldRef: {resource: requests.cpu}}}"
+    let dataHomeVariable = "{name: XDG_DATA_HOME, value: \(PodFiles.volume.path)}"
+    return try """
     apiVersion: batch/v1
     kind: Job
-    metadata: {name: \(component), labels: {\(KubernetesManifests.componentLabel): \(component)}, \(annotations)}
+    metadata: {name: \(component), labels: \(labels), annotations: \(jsonLiteral(study.annotations))}
     spec:
-      \(specFields.joined(separator: "\n  "))
+      \((isWorker ? workersSpec : Self.coordinatorSpec).joined(separator: "\n  "))
       podFailurePolicy:
         rules:
           - {action: Ignore, onPodConditions: [{type: DisruptionTarget, status: "True"}]}
-          - {action: Ignore, onExitCodes: {containerName: heatsweep, operator: In, values: \(Self.interruptionCodes)}}
-          - {action: \(errorAction), onExitCodes: {containerName: heatsweep, operator: In, values: \(Self.errorCodes)}}
+          - action: Ignore
+            onExitCodes: {containerName: heatsweep, operator: In, values: \(jsonLiteral(Self.interruptionCodes))}
+          - action: \(isWorker ? "FailIndex" : "FailJob")
+            onExitCodes: {containerName: heatsweep, operator: In, values: \(jsonLiteral(Self.nonRetryableExitCodes))}
       template:
-        metadata: {labels: {\(KubernetesManifests.componentLabel): \(component)}}
+        metadata: {labels: \(labels)}
         spec:
           restartPolicy: Never
           terminationGracePeriodSeconds: 120
           automountServiceAccountToken: false
           enableServiceLinks: false
           shareProcessNamespace: true
-          affinity: \(affinity)
+          affinity: \(isWorker ? workersAffinity() : "{}")
           securityContext:
             runAsNonRoot: true
             runAsUser: \(Self.nonrootID)
@@ -55,15 +56,15 @@ struct JobManifest {
             fsGroupChangePolicy: OnRootMismatch
             seccompProfile: {type: RuntimeDefault}
           volumes:
-            - {name: volume, \(volumeSource)}
+            - {name: volume, \(isWorker ? "emptyDir: {}" : "persistentVolumeClaim: {claimName: volume}")}
             - {name: tmp, emptyDir: {}}
-            - {name: keys, secret: {secretName: keys, items: \(keyFiles.map { ["key": $0, "path": $0] }.asYAML)}}
+            - {name: keys, secret: {secretName: keys, items: \(jsonLiteral(keyFiles.map { ["key": $0, "path": $0] }))}}
           containers:
             - name: heatsweep
-              image: \(image.asYAML)
+              image: \(jsonLiteral(study.image))
               command: [heatsweep]
-              args: \(arguments.asYAML)
-              env: [{name: HOME, value: /tmp}, \(environmentVariable)]
+              args: \(jsonLiteral(arguments))
+              env: [{name: HOME, value: /tmp}, \(isWorker ? cpusVariable : dataHomeVariable)]
               resources: {requests: {cpu: \(cpus), memory: 2Gi}, limits: {cpu: \(cpus), memory: 2Gi}}
               terminationMessagePolicy: FallbackToLogsOnError
               securityContext:
@@ -75,5 +76,25 @@ struct JobManifest {
                 - {name: tmp, mountPath: /tmp}
                 - {name: keys, mountPath: \(PodFiles.keys.path), readOnly: true}
     """
+  }
+
+  /// The finished Job is deleted after a few seconds, and with it the workers' Job, which it owns.
+  private static let coordinatorSpec = ["backoffLimit: 6", "ttlSecondsAfterFinished: 10"]
+
+  /// The Job is suspended until the coordinator runs. In the mode `Indexed`, each worker has its own failure count.
+  private var workersSpec: [String] {
+    [
+      "suspend: true", "completionMode: Indexed", "completions: \(study.workerCount)",
+      "parallelism: \(study.workerCount)", "backoffLimitPerIndex: \(WorkerSlot.maxConsecutiveFailures - 1)",
+      "ttlSecondsAfterFinished: 60",
+    ]
+  }
+
+  /// Returns an affinity that matches any node, but only while the coordinator is scheduled. So pending workers cannot
+  /// take the capacity that a restarting coordinator needs. A priority class would require cluster-wide permissions.
+  private func workersAffinity() throws -> String {
+    let selector = try jsonLiteral(["matchLabels": study.coordinatorLabels])
+    let term = "{topologyKey: kubernetes.io/os, labelSelector: \(selector)}"
+    return "{podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [\(term)]}}"
   }
 }

@@ -93,7 +93,7 @@ package struct KubernetesJobs: BatchJobs {
       let files = request.manifests.patches.joined(separator: ", ")
       throw HeatsweepError("\(error); check --patch \(files), in which the container is called `heatsweep`")
     }
-    return try request.manifests.addingTransfer(to: rendered)
+    return try request.manifests.addingTransferJob(to: rendered)
   }
 
   private func create(

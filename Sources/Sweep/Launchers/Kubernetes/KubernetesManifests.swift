@@ -9,10 +9,10 @@ package struct KubernetesManifests {
     var claim: String
     let secret: String
     let service: String
+    let coordinatorJob: String
+    let workersJob: String
 
-    /// The Job of the coordinator, and then that of the workers.
-    let jobs: [String]
-
+    var jobs: [String] { [coordinatorJob, workersJob] }
     package var text: String { ([claim, secret, service] + jobs).joined(separator: KubernetesManifests.separator) }
   }
 
@@ -27,11 +27,10 @@ package struct KubernetesManifests {
 
   /// The annotations by which `heatsweep list` identifies a study without its directory.
   static let ownerAnnotation = "heatsweep/owner"
-
   static let directoryAnnotation = "heatsweep/directory"
 
-  /// The annotation of the volume claim that stores the manifest of the transfer Job. It is not kept in the output
-  /// directory, which may come from someone else.
+  /// The annotation of the volume claim that stores the manifest of the file-transfer Job. It is not kept in the
+  /// output directory, which may come from someone else.
   static let transferAnnotation = "heatsweep/transfer"
 
   /// The volume's space for checkpoints, models and logs, in addition to `inputBytes`.
@@ -47,7 +46,7 @@ package struct KubernetesManifests {
   /// The submitting user, as named by `Kubectl.user`; `nil` if the manifests are only printed.
   package var owner: String?
 
-  /// The CPUs of a worker; `nil` for one, or as many as a patch requests.
+  /// The CPUs of a worker; `nil` to use the CPU request of its pod, which is 1 unless it is patched.
   package var threads: Int?
 
   /// The size in bytes of the files that are uploaded to the volume.
@@ -65,19 +64,18 @@ package struct KubernetesManifests {
     self.workerCount = workerCount
   }
 
+  /// Returns the patched manifests. Throws `HeatsweepError` if a patch is missing or does not apply.
   /// - Parameter keys: the contents of the Secret's files, by name.
-  /// - Throws: `HeatsweepError` if a patch is missing or does not apply.
   package func render(keys: [String: String] = [:]) throws -> Rendered {
-    let originals = [claim, secret(keys), service, coordinator.text, workers.text]
+    let originals = try [claim(), secret(keys), service(), coordinator.text(), workers.text()]
     let documents = try patched(originals)
-    let jobs = documents.filter { $0.contains("\nkind: Job\n") }
-    guard documents.count == originals.count, jobs.count == 2 else {
-      throw HeatsweepError(
-        patches.isEmpty ? "kubectl kustomize: its output is incomplete; try again" : "--patch: cannot delete an object")
+    guard documents.count == originals.count else {
+      let truncation = "kubectl kustomize: has printed fewer than the \(originals.count) objects; try again"
+      throw HeatsweepError(patches.isEmpty ? truncation : "--patch: cannot delete an object")
     }
-    // Kustomize keeps the order of `originals`.
-    let others = documents.filter { !jobs.contains($0) }
-    return Rendered(claim: others[0], secret: others[1], service: others[2], jobs: jobs)
+    return Rendered(
+      claim: documents[0], secret: documents[1], service: documents[2], coordinatorJob: documents[3],
+      workersJob: documents[4])
   }
 
   /// Returns the documents with their final names, labels and patches, in the same order.
@@ -87,12 +85,12 @@ package struct KubernetesManifests {
     for path in patches where access(path, R_OK) != 0 {
       throw HeatsweepError("--patch: \(FileError(path: path, action: "read", code: errno))")
     }
-    let kustomization = """
+    let kustomization = try """
       resources: [study.yaml]
       sortOptions: {order: fifo}
       namePrefix: \(name)-
       labels: [{pairs: {app.kubernetes.io/name: heatsweep, \(Self.instanceLabel): \(name)}, includeTemplates: true}]
-      patches: \(patches.map { ["path": URL(filePath: $0).absoluteURL.path] }.asYAML)
+      patches: \(jsonLiteral(patches.map { ["path": URL(filePath: $0).absoluteURL.path] }))
       """
     try DurableFile.write(Data(kustomization.utf8), to: "\(scratch.path)/kustomization.yaml")
     try DurableFile.write(Data(documents.joined(separator: Self.separator).utf8), to: "\(scratch.path)/study.yaml")
@@ -108,24 +106,26 @@ package struct KubernetesManifests {
     }
   }
 
-  /// Stores the manifest of the transfer Job in an annotation of the claim. That Job mounts the volume for uploads and
-  /// downloads. It is the coordinator's Job with another command, so that it gets the same patches.
-  func addingTransfer(to rendered: Rendered) throws -> Rendered {
-    let labels = #""labels": {"\#(Self.componentLabel)": "transfer"}"#
-    let transfer = try Self.applying(
+  /// Stores the manifest of the file-transfer Job in an annotation of the claim. That Job mounts the volume for uploads
+  /// and downloads. It is the coordinator's Job with another command, so that it gets the same patches.
+  func addingTransferJob(to rendered: Rendered) throws -> Rendered {
+    let labels = try jsonLiteral([Self.componentLabel: "transfer"])
+    let secondsPerDay = 24 * 60 * 60
+    let podSpec = #"{"containers": [{"name": "heatsweep", "args": ["pod", "wait"]}]}"#
+    let patch = """
+      {"metadata": {"name": "\(name)-transfer", "labels": \(labels)},
+       "spec": {"backoffLimit": 0, "activeDeadlineSeconds": \(secondsPerDay), "ttlSecondsAfterFinished": 60,
+                "template": {"metadata": {"labels": \(labels)}, "spec": \(podSpec)}}}
       """
-      {"metadata": {"name": "\(name)-transfer", \(labels)},
-       "spec": {"backoffLimit": 0, "activeDeadlineSeconds": 86400, "ttlSecondsAfterFinished": 60, "template": {
-         "metadata": {\(labels)}, "spec": {"containers": [{"name": "heatsweep", "args": ["pod", "wait"]}]}}}}
-      """, to: rendered.jobs[0], format: "json")
-    let annotation = ["metadata": ["annotations": [Self.transferAnnotation: transfer]]].asYAML
+    let job = try Self.applying(patch, to: rendered.coordinatorJob, format: "json")
+    let annotation = try jsonLiteral(["metadata": ["annotations": [Self.transferAnnotation: job]]])
     var annotated = rendered
     annotated.claim = try Self.applying(annotation, to: rendered.claim, format: "yaml")
     return annotated
   }
 
-  /// Returns the Job of a claim's annotation; `nil` if it is any other object. Users who edit claims in the
-  /// namespace can change the annotation, and must not get other kinds of objects created with this user's permissions.
+  /// Returns the Job of a claim's annotation; `nil` if it is another kind of object, such as a RoleBinding. The Job's
+  /// `spec` is not checked: users who may edit claims are trusted to create Jobs, which the role `edit` allows anyway.
   package static func transferJob(in annotation: String) -> String? {
     guard let object = try? JSONSerialization.jsonObject(with: Data(annotation.utf8)) as? [String: Any],
       object["apiVersion"] as? String == "batch/v1", object["kind"] as? String == "Job"
@@ -142,80 +142,58 @@ package struct KubernetesManifests {
     }
   }
 
-  private var coordinatorLabels: String { "{\(Self.instanceLabel): \(name), \(Self.componentLabel): coordinator}" }
+  var coordinatorLabels: [String: String] { [Self.instanceLabel: name, Self.componentLabel: "coordinator"] }
 
-  private var annotations: String {
+  var annotations: [String: String] {
     var values = [Self.directoryAnnotation: directory.resolvingSymlinksInPath().path]
     values[Self.ownerAnnotation] = owner
-    return "annotations: \(values.asYAML)"
+    return values
   }
 
-  private var claim: String {
-    """
+  private func claim() throws -> String {
+    try """
     apiVersion: v1
     kind: PersistentVolumeClaim
-    metadata: {name: volume, \(annotations)}
+    metadata: {name: volume, annotations: \(jsonLiteral(annotations))}
     spec:
       accessModes: [ReadWriteOnce]
       resources: {requests: {storage: \(Self.spareGibibytes + inputBytes / (1 << 30))Gi}}
     """
   }
 
-  private func secret(_ keys: [String: String]) -> String {
-    """
+  private func secret(_ keys: [String: String]) throws -> String {
+    try """
     apiVersion: v1
     kind: Secret
     metadata: {name: keys}
-    data: \(keys.mapValues { Data($0.utf8) }.asYAML)
+    data: \(jsonLiteral(keys.mapValues { Data($0.utf8) }))
     """
   }
 
-  private var service: String {
-    """
+  private func service() throws -> String {
+    try """
     apiVersion: v1
     kind: Service
-    metadata: {name: coordinator, \(annotations)}
+    metadata: {name: coordinator, annotations: \(jsonLiteral(annotations))}
     spec:
-      selector: \(coordinatorLabels)
+      selector: \(jsonLiteral(coordinatorLabels))
       ports: [{port: \(Self.port)}]
     """
   }
 
   private var coordinator: JobManifest {
-    JobManifest(
-      component: .coordinator, image: image, arguments: ["pod", "coordinator"] + coordinatorOptions, cpus: 1,
-      keyFiles: ["coordinator.key", "allowed"], annotations: annotations, errorAction: "FailJob",
-      specFields: ["backoffLimit: 6", "ttlSecondsAfterFinished: 10"],
-      environmentVariable: "{name: XDG_DATA_HOME, value: \(PodFiles.volume.path)}",
-      volumeSource: "persistentVolumeClaim: {claimName: volume}", affinity: "{}")
+    JobManifest(component: .coordinator, arguments: ["pod", "coordinator"] + coordinatorOptions, cpus: 1, study: self)
   }
 
-  /// The Job is suspended until the coordinator runs. In the completion mode `Indexed`, each worker has its own failure
-  /// count and backoff.
-  ///
-  /// The affinity matches any node, but only while the coordinator is scheduled. So a pending worker cannot take the
-  /// capacity that a restarting coordinator needs. A priority class would require cluster-wide permissions.
   private var workers: JobManifest {
     let connection = ["worker", "--pod", "--connect", "tcp://\(name)-coordinator:\(Self.port)"]
-    let term = "{topologyKey: kubernetes.io/os, labelSelector: {matchLabels: \(coordinatorLabels)}}"
     let files = ["--directory", PodFiles.volume.path, "--cache", PodFiles.volume.appending(path: "cache").path]
     let arguments = connection + files + ["--threads", threads.map(String.init) ?? "$(CPUS)"] + workerOptions
-    return JobManifest(
-      component: .workers, image: image, arguments: arguments, cpus: threads ?? 1, keyFiles: ["worker.key"],
-      annotations: annotations, errorAction: "FailIndex",
-      specFields: [
-        "suspend: true", "completionMode: Indexed", "completions: \(workerCount)", "parallelism: \(workerCount)",
-        "backoffLimitPerIndex: \(WorkerSlot.maxConsecutiveFailures - 1)", "ttlSecondsAfterFinished: 60",
-      ],
-      environmentVariable: "{name: CPUS, valueFrom: {resourceFieldRef: {resource: requests.cpu}}}",
-      volumeSource: "emptyDir: {}",
-      affinity: "{podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [\(term)]}}")
+    return JobManifest(component: .workers, arguments: arguments, cpus: threads ?? 1, study: self)
   }
 }
 
-extension Encodable {
-  /// The value as JSON, which is valid YAML in which all strings are quoted.
-  var asYAML: String {
-    String(decoding: (try? JSONEncoder.stable.encode(self)) ?? Data(), as: UTF8.self)
-  }
+/// Returns a value as JSON, which can be interpolated into YAML without further escaping.
+func jsonLiteral(_ value: some Encodable) throws -> String {
+  String(decoding: try JSONEncoder.stable.encode(value), as: UTF8.self)
 }
