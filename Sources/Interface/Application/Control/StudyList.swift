@@ -72,7 +72,7 @@ extension StudyList.Entry {
 
   fileprivate var kubernetesRow: [String]? {
     guard let kubernetes else { return nil }
-    let kubectl = kubernetes.submission.kubectl
+    let kubectl = kubernetes.submission.kubectl.target
     let location = status == nil ? "\(directory) (moved or deleted)" : directory
     return [kubernetes.submission.name, kubernetes.state.rawValue, kubectl.context, kubectl.namespace, location]
   }

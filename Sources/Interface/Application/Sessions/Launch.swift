@@ -93,7 +93,7 @@ package struct Launch {
     guard settings.contains(.kubernetes), !settings.contains(.context) || !settings.contains(.namespace) else {
       return settings
     }
-    let kubectl = try Kubectl(context: settings.value(.context), namespace: settings.value(.namespace))
+    let kubectl = try Kubectl(context: settings.value(.context), namespace: settings.value(.namespace)).target
     guard !kubectl.context.isEmpty else { return settings }
     let current = LaunchSettings([.context: [kubectl.context], .namespace: [kubectl.namespace]])
     return LaunchSettings(options: settings.options + current.options.filter { !settings.contains($0.name) })

@@ -4,12 +4,19 @@ import Files
 import Foundation
 import Processes
 
-/// The user's `kubectl`, tied to a context and a namespace, so that a study is found if the defaults change.
-///
-/// All calls have timeouts. Those that need the cluster throw `KubernetesError`.
-package struct Kubectl: Codable, CustomStringConvertible {
-  private enum CodingKeys: CodingKey {
-    case context, namespace
+/// The user's `kubectl`, tied to a context and a namespace. Calls to the cluster have timeouts, and throw
+/// `KubernetesError` if they fail.
+package struct Kubectl: CustomStringConvertible {
+  /// A kubeconfig context and a namespace. They are stored, so that a study can still be found after the user switches
+  /// the current context. Both may be empty in a pod, where `kubectl` needs no configuration.
+  package struct Target: Codable, Hashable, CustomStringConvertible {
+    package let context: String
+    package let namespace: String
+
+    package var description: String {
+      (namespace.isEmpty ? "the namespace of this pod" : "namespace \(namespace)")
+        + (context.isEmpty ? "" : " of context \(context)")
+    }
   }
 
   /// The verbs and resources that a study needs in its namespace. The role `edit` has them all.
@@ -22,42 +29,16 @@ package struct Kubectl: Codable, CustomStringConvertible {
   /// The arguments of `kubectl exec` that select the container and the program.
   private static let execTarget = ["--container=heatsweep", "--", "heatsweep"]
 
-  /// The kubeconfig context. It and the namespace may be empty in a pod, where `kubectl` needs no configuration.
-  package let context: String
+  package let target: Target
 
-  package let namespace: String
-
-  /// Called repeatedly while `kubectl` runs. If it throws an error, the call ends with that error.
+  /// Called repeatedly while `kubectl` runs. It throws to cancel the call.
   package var checkInterruption: () throws -> Void = {}
 
   var timeout = KubernetesTiming.commandTimeout
 
-  /// - Parameters:
-  ///   - context: `nil` for the current one.
-  ///   - namespace: `nil` for that of the context.
-  package init(context: String?, namespace: String?) throws {
-    let fields = #"--output=jsonpath={.contexts[0].name}{"\n"}{.contexts[0].context.namespace}"#
-    let view = try Self.start(["config", "view", "--minify", "--context=\(context ?? "")", fields])
-    let isInPod = ProcessInfo.processInfo.environment["KUBERNETES_SERVICE_HOST"] != nil
-    do {
-      let names = try view.wait().split(separator: "\n").map(String.init)
-      self.context = names.first ?? ""
-      self.namespace = namespace ?? names.dropFirst().first ?? "default"
-    } catch {
-      guard isInPod, context == nil else {
-        throw HeatsweepError("\(error); choose a cluster with --context or KUBECONFIG")
-      }
-      self.context = ""
-      self.namespace = namespace ?? ""
-    }
-  }
+  package var description: String { target.description }
 
-  package var description: String {
-    (namespace.isEmpty ? "the namespace of this pod" : "namespace \(namespace)")
-      + (context.isEmpty ? "" : " of context \(context)")
-  }
-
-  private var options: [String] { ["--context=\(context)", "--namespace=\(namespace)"] }
+  private var options: [String] { ["--context=\(target.context)", "--namespace=\(target.namespace)"] }
 
   /// Starts `kubectl` without a context, for commands that need no cluster.
   static func start(_ arguments: [String], timeout: Duration = KubernetesTiming.commandTimeout) throws -> BatchCommand {
@@ -80,8 +61,13 @@ package struct Kubectl: Codable, CustomStringConvertible {
   /// Runs `kubectl` in the context and the namespace, and returns its output.
   @discardableResult func run(_ arguments: [String]) throws -> String {
     try checkInterruption()
+    return try Self.classifyingErrors { try Self.start(options + arguments, timeout: timeout).wait(checkInterruption) }
+  }
+
+  /// Calls `body`, and rethrows the failure of a call to the cluster as a permanent or transient `KubernetesError`.
+  private static func classifyingErrors(_ body: () throws -> String) throws -> String {
     do {
-      return try Self.start(options + arguments, timeout: timeout).wait(checkInterruption)
+      return try body()
     } catch let error as HeatsweepError {
       let permanentRejection = /\((Forbidden|Invalid|BadRequest)\)|is invalid|denied the request|error validating data/
       // The path of a temporary manifest means nothing to the user.
@@ -94,14 +80,10 @@ package struct Kubectl: Codable, CustomStringConvertible {
     try KubernetesObject.list(json: run(["get", "--output=json"] + arguments))
   }
 
-  func create(_ manifests: [String], options: [String] = []) throws {
-    try Self.withFile(of: manifests) { _ = try run(["create", $0] + options) }
-  }
-
   /// Creates an object, unless an attempt whose response was lost has done so.
   func createIfMissing(_ manifest: String) throws {
     do {
-      try create([manifest])
+      try Self.withFile(of: [manifest]) { _ = try run(["create", $0]) }
     } catch let error as KubernetesError where error.reason.contains("(AlreadyExists)") {
       return
     }
@@ -121,11 +103,11 @@ package struct Kubectl: Codable, CustomStringConvertible {
     var missing: [String] = []
     for (resource, verbs) in Self.permissions {
       // `auth can-i` would read `pods/exec` as the pod named `exec`.
-      let words = resource == "pods/exec" ? ["pods", "--subresource=exec"] : [resource]
-      let checks = try verbs.map { try Self.start(options + ["auth", "can-i", $0] + words) }
+      let resourceArguments = resource == "pods/exec" ? ["pods", "--subresource=exec"] : [resource]
+      let checks = try verbs.map { try Self.start(options + ["auth", "can-i", $0] + resourceArguments, timeout: timeout) }
       for (verb, check) in zip(verbs, checks) {
         do {
-          try check.wait(checkInterruption)
+          _ = try Self.classifyingErrors { try check.wait(checkInterruption) }
         } catch {
           guard check.output.starts(with: "no".utf8) else { throw error }
           missing.append("\(verb) \(resource)")
@@ -157,6 +139,23 @@ package struct Kubectl: Codable, CustomStringConvertible {
       process.kill()
       let exitError = BatchCommand.error(of: "kubectl", process.wait(), messages: process.errorText)
       throw KubernetesError("the copy was interrupted: \(failure == .closed ? "\(exitError)" : "\(failure)")")
+    }
+  }
+}
+
+extension Kubectl {
+  /// Looks up the target in the user's kubeconfig. `nil` stands for the current context, or the context's namespace.
+  package init(context: String?, namespace: String?) throws {
+    let fields = #"--output=jsonpath={.contexts[0].name}{"\n"}{.contexts[0].context.namespace}"#
+    let view = try Self.start(["config", "view", "--minify", "--context=\(context ?? "")", fields])
+    let isInPod = ProcessInfo.processInfo.environment["KUBERNETES_SERVICE_HOST"] != nil
+    do {
+      let names = try view.wait().split(separator: "\n").map(String.init)
+      target = Target(context: names.first ?? "", namespace: namespace ?? names.dropFirst().first ?? "default")
+    } catch _ where isInPod && context == nil {
+      target = Target(context: "", namespace: namespace ?? "")
+    } catch {
+      throw HeatsweepError("\(error); choose a cluster with --context or KUBECONFIG")
     }
   }
 }

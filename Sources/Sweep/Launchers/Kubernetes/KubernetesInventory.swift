@@ -28,11 +28,11 @@ package struct KubernetesInventory {
     /// The path that the output directory had at the submission, perhaps on another machine.
     package let directory: String
 
+    /// Omits `directory`, which the list of studies encodes beside this entry.
     package func encode(to encoder: any Encoder) throws {
-      let kubectl = submission.kubectl
-      try [
-        "name": submission.name, "context": kubectl.context, "namespace": kubectl.namespace, "state": state.rawValue,
-      ].encode(to: encoder)
+      let target = submission.kubectl.target
+      try ["name": submission.name, "context": target.context, "namespace": target.namespace, "state": state.rawValue]
+        .encode(to: encoder)
     }
   }
 
@@ -44,7 +44,7 @@ package struct KubernetesInventory {
   package init() {}
 
   /// Records the namespace of a submission. Errors are ignored, since a study does not need a home directory.
-  func add(_ submission: KubernetesSubmission) {
+  func add(_ submission: KubernetesSubmission.Reference) {
     try? folder.makeDirectory(mode: 0o700)
     try? DurableFile.write(JSONEncoder.stable.encode(submission), to: folder.appending(path: submission.name).path)
   }
@@ -53,10 +53,10 @@ package struct KubernetesInventory {
     unlink(folder.appending(path: submission.name).path)
   }
 
-  private var recordedSubmissions: [KubernetesSubmission] {
+  private var recordedSubmissions: [KubernetesSubmission.Reference] {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []
     return names.sorted().filter(KubernetesSubmission.isName).compactMap {
-      try? JSONDecoder().decode(KubernetesSubmission.self, from: Data(contentsOf: folder.appending(path: $0)))
+      try? JSONDecoder().decode(KubernetesSubmission.Reference.self, from: Data(contentsOf: folder.appending(path: $0)))
     }
   }
 
@@ -64,17 +64,16 @@ package struct KubernetesInventory {
   package func entries() -> [Entry] {
     let known = recordedSubmissions
     var entries: [Entry] = []
-    for (_, submissions) in Dictionary(grouping: known, by: \.kubectl.description).sorted(by: { $0.key < $1.key }) {
+    for (target, submissions) in Dictionary(grouping: known, by: \.kubectl).sorted(by: { "\($0.key)" < "\($1.key)" }) {
       do {
-        entries += try Self.entries(in: submissions[0].kubectl)
+        entries += try Self.entries(in: Kubectl(target: target))
       } catch {
         let files = submissions.map { folder.appending(path: $0.name).path.shellWord }.joined(separator: " ")
-        Logger.console.warning(
-          "cannot list your studies in \(submissions[0].kubectl): \(error); if that cluster is gone, run: rm \(files)")
+        Logger.console.warning("cannot list your studies in \(target): \(error); if that cluster is gone, run: rm \(files)")
       }
     }
     guard var current = try? Kubectl(context: nil, namespace: nil),
-      !known.contains(where: { $0.kubectl.description == current.description })
+      !known.contains(where: { $0.kubectl == current.target })
     else { return entries }
     current.timeout = Self.defaultContextTimeout
     // Two contexts may lead to the same namespace.
@@ -104,7 +103,7 @@ package struct KubernetesInventory {
 
   /// Returns the submission of a name, in the current namespace unless another one is known.
   package func submission(named name: String) throws -> KubernetesSubmission {
-    try recordedSubmissions.first { $0.name == name }
+    try recordedSubmissions.first { $0.name == name }?.submission()
       ?? KubernetesSubmission(kubectl: Kubectl(context: nil, namespace: nil), name: name)
   }
 }

@@ -19,14 +19,14 @@ extension KubernetesJobs {
   }
 
   /// Whether the cluster may have objects of the study, and no other process is uploading or downloading it.
-  package var needsCleanup: Bool { (try? record()) != nil && FileLock.holder(lockPath) == nil }
+  package var needsCleanup: Bool { (try? readRecord()) != nil && FileLock.holder(lockPath) == nil }
 
   /// Makes one attempt to fetch the results if the Jobs have ended, and to delete what is left on the cluster. Does
   /// nothing while another command transfers the study.
   /// - Returns: whether this call has fetched the results.
   /// - Throws: `KubernetesError` if a later attempt may succeed.
   @discardableResult package func fetchIfEnded() throws -> Bool {
-    guard try record() != nil, let lock = try FileLock.acquire(lockPath) else { return false }
+    guard try readRecord() != nil, let lock = try FileLock.acquire(lockPath) else { return false }
     defer { withExtendedLifetime(lock) {} }
     try recordEndOfJobs(stopsJobs: false)
     let hasFetched = try withProgress(fetchResultsIfEnded)
@@ -40,7 +40,7 @@ extension KubernetesJobs {
   }
 
   @discardableResult package func cancel() throws -> Bool {
-    guard try record() != nil else { return false }
+    guard try readRecord() != nil else { return false }
     do {
       try tearDown(stopsJobs: true)
     } catch let error as KubernetesError where error.fix == nil {
@@ -52,15 +52,15 @@ extension KubernetesJobs {
   /// Makes the next `fetchIfEnded` end the Jobs, and keeps the reason for `heatsweep status`.
   package func fail(reason: String) throws {
     try withLock { _ in
-      guard let record = try record(), record.phase == .submitted else { return }
+      guard let record = try readRecord(), record.phase == .submitted else { return }
       try record.write(phase: .stopping(failure: reason.sanitized(maxLength: 1000)), in: directory)
     }
   }
 
   package func cleanUpPreviousSubmission() throws {
-    guard try record() != nil else { return }
+    guard try readRecord() != nil else { return }
     try tearDown(stopsJobs: false)
-    guard try record() != nil else { return }
+    guard try readRecord() != nil else { return }
     try requireNoCoordinator(in: queue())
     throw HeatsweepError("\(directory.path): the study is still on Kubernetes; see: \(command("status"))")
   }
@@ -88,10 +88,10 @@ extension KubernetesJobs {
 
   /// Advances the record from the phase `submitted` if the Jobs have ended, or are to be stopped.
   private func recordEndOfJobs(stopsJobs: Bool) throws {
-    guard let record = try record(), record.phase == .submitted else { return }
-    let objects = try record.submission.objects()
+    guard let record = try readRecord(), record.phase == .submitted else { return }
+    let objects = try connect(to: record).objects()
     if objects.hasEnded {
-      try requireVolume(of: record.submission, in: objects)
+      try requireVolume(of: record, in: objects)
       let failure = objects.failure(of: .coordinator) ?? objects.failure(of: .workers)
       try record.write(phase: .ended(failure: failure), in: directory)
     } else if stopsJobs {
@@ -102,7 +102,7 @@ extension KubernetesJobs {
 
   /// Advances the record from the phase `stopping` or `ended` to `fetched`. Returns whether it has done so.
   private func fetchResultsIfEnded(_ progress: StepProgress) throws -> Bool {
-    guard let record = try record() else { return false }
+    guard let record = try readRecord() else { return false }
     switch record.phase {
     case .submitting, .submitted, .fetched: return false
     case .stopping(let failure), .ended(let failure):
@@ -117,11 +117,11 @@ extension KubernetesJobs {
 
   /// Ends the Jobs, and downloads the study from the volume.
   private func fetchResults(of record: KubernetesRecord, _ progress: StepProgress) throws {
-    let submission = record.submission
+    let submission = connect(to: record)
     let fix = "the volume keeps the results. To fetch them, run: \(command("status")) --watch"
     try recordingError(in: record, fix: fix) {
       let objects = try submission.objects()
-      try requireVolume(of: submission, in: objects)
+      try requireVolume(of: record, in: objects)
       if !objects.hasEnded {
         try requireOwnership(record, objects)
         try submission.stopWorkers(progress)
@@ -131,7 +131,7 @@ extension KubernetesJobs {
       try download(from: pod, submission.kubectl, progress)
     }
     // If the directory was moved during the download, it may lack results, so the volume has to be kept.
-    guard try self.record() != nil else {
+    guard try readRecord() != nil else {
       throw HeatsweepError("\(directory.path): was moved or deleted; to find its study, run: heatsweep list")
     }
   }
@@ -145,7 +145,7 @@ extension KubernetesJobs {
 
   /// Deletes the objects of a submission that was interrupted, or whose results were fetched.
   private func deleteUnneededObjects() throws {
-    guard let record = try record(), !record.phase.isOnVolume else { return }
+    guard let record = try readRecord(), !record.phase.isOnVolume else { return }
     let name = record.submission.name
     let fix = "all results are here. To delete \(name) on the cluster, run: \(command("stop"))"
     try recordingError(in: record, fix: fix) { try deleteObjects(of: record) }
@@ -166,7 +166,7 @@ extension KubernetesJobs {
 
   /// Deletes the record, and all objects unless they belong to another directory. The volume must have no new results.
   func deleteObjects(of record: KubernetesRecord) throws {
-    let submission = record.submission
+    let submission = connect(to: record)
     if try owns(record, submission.objects()) {
       try submission.deleteAll()
     } else {
@@ -177,19 +177,19 @@ extension KubernetesJobs {
   }
 
   /// Throws if the volume is missing. The study may still run, since the kubectl context may now be another cluster.
-  private func requireVolume(of submission: KubernetesSubmission, in objects: SubmissionObjects) throws {
+  private func requireVolume(of record: KubernetesRecord, in objects: SubmissionObjects) throws {
     guard objects.claim == nil else { return }
     throw HeatsweepError(
       """
-      \(directory.path): its volume \(submission.name)-volume is not in \(submission.kubectl); check KUBECONFIG. \
-      If it was deleted, continue with the local results: \(command("remove"))
+      \(directory.path): its volume \(record.submission.name)-volume is not in \(record.submission.kubectl); \
+      check KUBECONFIG. If it was deleted, continue with the local results: \(command("remove"))
       """)
   }
 
   /// Returns whether this user has submitted the objects, from this directory.
   private func owns(_ record: KubernetesRecord, _ objects: SubmissionObjects) throws -> Bool {
     guard record.isSubmittedDirectory(directory) else { return false }
-    return try objects.owner.map { try $0 == record.submission.kubectl.user() } ?? true
+    return try objects.owner.map { try $0 == connect(to: record).kubectl.user() } ?? true
   }
 
   private func requireOwnership(_ record: KubernetesRecord, _ objects: SubmissionObjects) throws {

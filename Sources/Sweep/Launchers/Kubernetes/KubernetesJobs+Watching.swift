@@ -8,9 +8,9 @@ extension KubernetesJobs {
   /// Returns the queue, with entries only while the Jobs are active. Its `advice` tells the user why no trials run.
   package func queue() throws -> BatchQueue {
     var queue = BatchQueue(system, tasks: [])
-    guard let record = try record() else { return queue }
+    guard let record = try readRecord() else { return queue }
     do {
-      let objects = record.phase == .fetched ? SubmissionObjects([]) : try record.submission.objects()
+      let objects = record.phase == .fetched ? SubmissionObjects([]) : try connect(to: record).objects()
       if record.phase == .submitted { queue = objects.queue }
       queue.advice = queue.isEmpty ? adviceOnTransfer(record, objects) : adviceOnJobs(objects)
     } catch let error as KubernetesError {
@@ -57,7 +57,7 @@ extension KubernetesJobs {
   /// Returns the coordinator's status or, if it is unreachable, the cached one; `nil` if the directory has the study.
   /// Until its results are fetched, a study without a running coordinator or workers is `queued`.
   package func remoteStatus(in queue: BatchQueue) -> StudyStatus? {
-    guard let phase = try? record()?.phase else { return nil }
+    guard let phase = try? readRecord()?.phase else { return nil }
     let isUploading = phase == .submitting && FileLock.holder(lockPath) != nil
     guard phase.isOnVolume || isUploading else { return nil }
     let hasPod = queue.entries.contains { $0.role == .coordinator && ["running", "succeeded"].contains($0.state) }
@@ -85,25 +85,5 @@ extension KubernetesJobs {
     // The directory may have been moved meanwhile, and must not be created again.
     if isSubmitted { try progress.writeLog(to: path, at: offset) }
     return progress
-  }
-
-  /// Runs a command of heatsweep in the coordinator's pod, and returns its output.
-  package func execute(_ arguments: [String]) throws -> String {
-    let (kubectl, pod) = try coordinatorPod()
-    do {
-      return try kubectl.execute(arguments, in: pod)
-    } catch let error as KubernetesError {
-      // The command's errors name the study's path in the pod, which means nothing to the user.
-      throw KubernetesError(error.reason.replacing("kubectl: \(PodFiles.study.path)", with: directory.path))
-    }
-  }
-
-  func coordinatorPod() throws -> (kubectl: Kubectl, pod: String) {
-    if let record = try record(), record.phase == .submitted {
-      let selector = "\(record.submission.selector),\(KubernetesManifests.componentLabel)=coordinator"
-      let pods = SubmissionObjects(try record.submission.kubectl.list(["pods", selector]))
-      if let pod = pods.runningPod(of: .coordinator) { return (record.submission.kubectl, pod) }
-    }
-    throw HeatsweepError("\(directory.path): the coordinator's pod is not running; see: \(command("status"))")
   }
 }

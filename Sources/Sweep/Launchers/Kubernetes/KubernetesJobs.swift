@@ -31,12 +31,12 @@ package struct KubernetesJobs: BatchJobs {
 
   /// The name of the submission whose volume holds the study; `nil` if the directory does.
   package var activeName: String? {
-    get throws { try record().flatMap { $0.phase.isOnVolume ? $0.submission.name : nil } }
+    get throws { try readRecord().flatMap { $0.phase.isOnVolume ? $0.submission.name : nil } }
   }
 
   /// The submission that may still have Jobs, a volume or other objects on the cluster; `nil` if there is none.
   package var submission: KubernetesSubmission? {
-    get throws { try record()?.submission }
+    get throws { try readRecord().map(connect) }
   }
 
   /// Uploads the study and creates the Jobs, or rolls back. The workers stay suspended until `startWorkers`.
@@ -67,8 +67,8 @@ package struct KubernetesJobs: BatchJobs {
   package func startWorkers(count: Int) throws {
     try withProgress { progress in
       try progress.retrying(maxRetries: .max) {
-        guard let record = try record(), record.phase == .submitted else { return }
-        try record.submission.startWorkers(count: count, progress)
+        guard let record = try readRecord(), record.phase == .submitted else { return }
+        try connect(to: record).startWorkers(count: count, progress)
       }
     }
   }
@@ -88,7 +88,7 @@ package struct KubernetesJobs: BatchJobs {
     ]
     let rendered = try request.manifests.render(keys: keyFiles.compactMapValues(SecretFile.read))
     do {
-      try request.kubectl.create(rendered.jobs, options: ["--dry-run=server"])
+      try Kubectl.withFile(of: rendered.jobs) { _ = try request.kubectl.run(["create", $0, "--dry-run=server"]) }
     } catch let error as KubernetesError where error.isPermanent && !request.manifests.patches.isEmpty {
       let files = request.manifests.patches.joined(separator: ", ")
       throw HeatsweepError("\(error); check --patch \(files), in which the container is called `heatsweep`")
@@ -100,7 +100,7 @@ package struct KubernetesJobs: BatchJobs {
     _ manifests: KubernetesManifests.Rendered, of request: Request, as submission: KubernetesSubmission,
     _ progress: StepProgress
   ) throws {
-    KubernetesInventory().add(submission)
+    KubernetesInventory().add(submission.reference)
     // The Service is created first and deleted last, so that `heatsweep list` need not read Secrets.
     for manifest in [manifests.service, manifests.secret, manifests.claim] {
       try progress.retrying { try request.kubectl.createIfMissing(manifest) }
@@ -129,6 +129,27 @@ package struct KubernetesJobs: BatchJobs {
     }
   }
 
+  /// Runs a command of heatsweep in the coordinator's pod, and returns its output.
+  package func execute(_ arguments: [String]) throws -> String {
+    let (kubectl, pod) = try coordinatorPod()
+    do {
+      return try kubectl.execute(arguments, in: pod)
+    } catch let error as KubernetesError {
+      // The command's errors name the study's path in the pod, which means nothing to the user.
+      throw KubernetesError(error.reason.replacing("kubectl: \(PodFiles.study.path)", with: directory.path))
+    }
+  }
+
+  func coordinatorPod() throws -> (kubectl: Kubectl, pod: String) {
+    if let record = try readRecord(), record.phase == .submitted {
+      let submission = connect(to: record)
+      let label = "\(KubernetesManifests.componentLabel)=\(SubmissionObjects.Component.coordinator.rawValue)"
+      let pods = SubmissionObjects(try submission.kubectl.list(["pods", "\(submission.selector),\(label)"]))
+      if let pod = pods.runningPod(of: .coordinator) { return (submission.kubectl, pod) }
+    }
+    throw HeatsweepError("\(directory.path): the coordinator's pod is not running; see: \(command("status"))")
+  }
+
   /// The last status that the coordinator has reported.
   var statusFile: URL { folder.appending(path: "status.json") }
 
@@ -141,10 +162,13 @@ package struct KubernetesJobs: BatchJobs {
   /// The log of a monitor that runs in the background.
   package var monitorLogPath: String { folder.appending(path: "follower.log").path }
 
-  func record() throws -> KubernetesRecord? {
-    var record = try KubernetesRecord.read(in: directory)
-    record?.submission.kubectl.checkInterruption = checkInterruption
-    return record
+  func readRecord() throws -> KubernetesRecord? {
+    try KubernetesRecord.read(in: directory)
+  }
+
+  /// Returns the submission of a record, with calls to the cluster that the user can interrupt.
+  func connect(to record: KubernetesRecord) -> KubernetesSubmission {
+    record.submission.submission(checkInterruption: checkInterruption)
   }
 
   /// Calls `body` once no other command transfers the study or writes its report.

@@ -26,7 +26,7 @@ struct KubernetesRecord: Codable {
     var isOnVolume: Bool { self != .submitting && self != .fetched }
   }
 
-  var submission: KubernetesSubmission
+  let submission: KubernetesSubmission.Reference
   private(set) var phase = Phase.submitting
 
   /// The reason why the last attempt to complete the phase has failed; `nil` unless one has.
@@ -39,7 +39,7 @@ struct KubernetesRecord: Codable {
   private let host: String
 
   init(_ submission: KubernetesSubmission, in directory: URL) {
-    self.submission = submission
+    self.submission = submission.reference
     path = directory.path
     inode = directory.inode
     host = ProcessInfo.processInfo.hostName

@@ -8,13 +8,23 @@ import Terminal
 /// The objects of one submission of a study on a cluster: finds them, waits for them, and deletes them.
 ///
 /// Each operation starts from the current state of the cluster, so that it can be repeated after a `KubernetesError`.
-package struct KubernetesSubmission: Codable {
+package struct KubernetesSubmission {
   typealias Component = SubmissionObjects.Component
+
+  /// What files store to find a submission again.
+  struct Reference: Codable {
+    let kubectl: Kubectl.Target
+    let name: String
+
+    func submission(checkInterruption: @escaping () throws -> Void = {}) -> KubernetesSubmission {
+      KubernetesSubmission(kubectl: Kubectl(target: kubectl, checkInterruption: checkInterruption), name: name)
+    }
+  }
 
   /// The resource types of its objects, for `kubectl get`. Secrets are omitted, since listing them is not required.
   static let kinds = "jobs,pods,persistentvolumeclaims,services"
 
-  package var kubectl: Kubectl
+  package let kubectl: Kubectl
 
   /// The prefix of the names of its objects, such as `heatsweep-0123abcd`.
   package let name: String
@@ -23,6 +33,7 @@ package struct KubernetesSubmission: Codable {
     text.wholeMatch(of: /heatsweep-[0-9a-f]{8}/) != nil
   }
 
+  var reference: Reference { Reference(kubectl: kubectl.target, name: name) }
   var selector: String { "--selector=\(KubernetesManifests.instanceLabel)=\(name)" }
 
   private func job(_ component: Component) -> String {
