@@ -18,7 +18,7 @@ import Testing
   private func copy(_ paths: [String], breakingAfter limit: Int = .max) throws -> Int {
     var total = 0
     try send(paths, breakingAfter: limit) { stream in
-      try stream.receive(into: URL(filePath: folder.path), roots: ["models"]) { total = $1 }
+      try stream.receive(into: URL(filePath: folder.path), allowedPaths: ["models"]) { total = $1 }
     }
     return total
   }

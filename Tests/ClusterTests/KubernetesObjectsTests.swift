@@ -23,10 +23,10 @@ import Testing
 
   @Test func `study ends with its coordinator, or with the failure of all workers`() throws {
     let coordinator = object("Job", "coordinator")
-    #expect(try !objects(coordinator, job("workers", is: "Complete")).hasEnded)
-    #expect(try objects(coordinator, job("workers", is: "Failed")).hasEnded)
-    #expect(try objects(coordinator).hasEnded)
-    #expect(try objects(job("coordinator", is: "Complete"), object("Job")).hasEnded)
+    #expect(try !objects(coordinator, job("workers", is: "Complete")).hasTrainingEnded)
+    #expect(try objects(coordinator, job("workers", is: "Failed")).hasTrainingEnded)
+    #expect(try objects(coordinator).hasTrainingEnded)
+    #expect(try objects(job("coordinator", is: "Complete"), object("Job")).hasTrainingEnded)
   }
 
   @Test func `annotation of a claim creates nothing but a Job`() throws {

@@ -77,7 +77,7 @@ struct PodCommand: ParsableCommand {
         // exits by itself replaces or deletes it.
         try recordFailure(
           "the jobs have ended before the study: they were deleted, or their pods have failed; a new run shows why")
-        try FileStream().receive(into: PodFiles.volume, roots: [PodFiles.imageFolder, PodFiles.dataFolder])
+        try FileStream().receive(into: PodFiles.volume, allowedPaths: [PodFiles.imageFolder, PodFiles.dataFolder])
       }
     }
   }

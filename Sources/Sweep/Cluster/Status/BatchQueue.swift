@@ -43,6 +43,13 @@ package struct BatchQueue: Codable, Sendable, Equatable {
   /// What the study waits for, and the command that helps; `nil` if there is nothing to add to the entries.
   package var advice: String?
 
+  /// Whether a Kubernetes coordinator has started, and its workers are neither suspended nor blocked. Not encoded.
+  package var canTrain = false
+
+  private enum CodingKeys: CodingKey {
+    case system, entries, error, advice
+  }
+
   /// - Parameter tasks: an entry for each task or pod.
   package init(_ system: BatchSystem, tasks: [Entry]) {
     self.system = system

@@ -68,21 +68,21 @@ package struct FileStream {
     self.output = output
     self.checkInterruption = checkInterruption
     for descriptor in [input, output] {
-      _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)
+      _ = fcntl(descriptor, F_SETFL, fcntl(descriptor, F_GETFL) | O_NONBLOCK)
     }
   }
 
   /// Sends files in their order, and returns when the receiver has stored them.
   package func send(_ files: [File], progress: Progress = { _, _ in }) throws {
-    let entries = try files.compactMap { file in try file.contents().map { try makeEntry(file.path, $0) } }
+    let entries = try files.compactMap { try hashSendingHeartbeats($0)?.entry }
     try write(message: entries)
     let wanted = try readMessage(Set<String>.self)
     let total = Self.size(of: entries.filter { wanted.contains($0.path) })
     var copied = 0
     for file in files where wanted.contains(file.path) {
       // The file is read and hashed again, since a log may have grown since it was listed.
-      guard let contents = try file.contents() else { continue }
-      try write(message: makeEntry(file.path, contents))
+      guard let (entry, contents) = try hashSendingHeartbeats(file) else { continue }
+      try write(message: entry)
       for offset in stride(from: 0, to: contents.count, by: Self.chunkBytes) {
         try progress(copied + offset, total)
         try write(contents.dropFirst(offset).prefix(Self.chunkBytes))
@@ -95,14 +95,14 @@ package struct FileStream {
   }
 
   /// Stores the files of a sender in a directory, and returns the paths of all that it has listed.
-  /// - Parameter roots: the files and folders of the directory that the sender may write.
+  /// - Parameter allowedPaths: the files and folders of the directory that the sender may write.
   @discardableResult package func receive(
-    into directory: URL, roots: [String], progress: Progress = { _, _ in }
+    into directory: URL, allowedPaths: [String], progress: Progress = { _, _ in }
   ) throws -> Set<String> {
     func location(of entry: Entry) throws -> URL {
       let isInside = entry.path.utf8.split(separator: UInt8(ascii: "/")).allSatisfy { !$0.starts(with: "..".utf8) }
-      guard isInside, entry.size < Self.maxFileBytes, roots.contains(where: { "\(entry.path)/".hasPrefix("\($0)/") })
-      else {
+      let isAllowed = allowedPaths.contains { "\(entry.path)/".hasPrefix("\($0)/") }
+      guard isInside, isAllowed, entry.size < Self.maxFileBytes else {
         throw HeatsweepError("\(entry.path.firstLine): is not a file of a study")
       }
       return directory.appending(path: entry.path)
@@ -110,8 +110,7 @@ package struct FileStream {
 
     let entries = try readMessage([Entry].self)
     let wanted = try entries.filter { entry in
-      let contents = try File(path: entry.path, at: location(of: entry)).contents()
-      return try contents.map { try makeEntry(entry.path, $0) } != entry
+      try hashSendingHeartbeats(File(path: entry.path, at: location(of: entry)))?.entry != entry
     }
     try write(message: wanted.map(\.path))
     let total = Self.size(of: wanted)
@@ -124,16 +123,18 @@ package struct FileStream {
     return Set(entries.map(\.path))
   }
 
-  /// Sends heartbeats while it computes the digest, so the other process has to be waiting for a message.
-  private func makeEntry(_ path: String, _ contents: Data) throws -> Entry {
+  /// Reads a file; `nil` if it is gone. The other process has to be waiting for a message, to skip the heartbeats.
+  private func hashSendingHeartbeats(_ file: File) throws -> (entry: Entry, contents: Data)? {
+    guard let contents = try file.contents() else { return nil }
     var hash = BLAKE2b()
     for offset in stride(from: 0, to: contents.count, by: Self.chunkBytes) {
       hash.update(contents.dropFirst(offset).prefix(Self.chunkBytes))
       try write(Self.heartbeat)
     }
-    return Entry(path: path, size: UInt(contents.count), digest: hash.hexDigest)
+    return (Entry(path: file.path, size: UInt(contents.count), digest: hash.hexDigest), contents)
   }
 
+  /// Returns the total size, for progress only. It wraps around, so that a malicious list cannot crash the receiver.
   private static func size(of entries: [Entry]) -> Int {
     entries.reduce(0) { $0 &+ Int($1.size) }
   }

@@ -2,10 +2,9 @@ import Coordination
 
 /// An error of the cluster, not of the study: a call of `kubectl` has failed or hung, or a pod has not started.
 ///
-/// It never ends a study on the cluster. A failed call may still have had its effect, so each operation that throws
-/// this error is safe to repeat.
+/// The study keeps running on the cluster after this error. A failed call may still have had its effect, so each
+/// operation that throws this error is safe to repeat.
 package struct KubernetesError: Error, CustomStringConvertible {
-  /// A description of the problem, without `fix`.
   package let reason: String
 
   /// Whether another attempt would probably fail in the same way, as when the cluster has rejected a request.

@@ -82,7 +82,7 @@ package struct KubernetesInventory {
   }
 
   private static func entries(in kubectl: Kubectl) throws -> [Entry] {
-    let all = try kubectl.list([KubernetesSubmission.kinds, "--selector=app.kubernetes.io/name=heatsweep"])
+    let all = try kubectl.list([KubernetesSubmission.resourceTypes, "--selector=app.kubernetes.io/name=heatsweep"])
     guard !all.isEmpty else { return [] }
     let user = try kubectl.user()
     let groups = Dictionary(grouping: all) { $0.metadata.labels?[KubernetesManifests.instanceLabel] ?? "" }
@@ -90,7 +90,7 @@ package struct KubernetesInventory {
       let objects = SubmissionObjects(members)
       guard KubernetesSubmission.isName(name), objects.owner == user else { return nil }
       let state: Entry.State =
-        if objects.hasEnded {
+        if objects.hasTrainingEnded {
           objects.hasEnded(.transfer) ? .ended : .copying
         } else {
           objects.runningPod(of: .workers) == nil ? .waiting : .running

@@ -5,7 +5,7 @@ import Logging
 import Processes
 import Terminal
 
-/// Fetches the results and deletes the cluster's objects. Any command can resume from any `KubernetesRecord.Phase`.
+/// Fetches the results and deletes the cluster's objects. Any command can resume from the stored `KubernetesRecord`.
 extension KubernetesJobs {
   /// Copies the results so far from the running coordinator, unless the output directory has all of them.
   package func fetchSnapshot() throws {
@@ -28,7 +28,7 @@ extension KubernetesJobs {
   @discardableResult package func fetchIfEnded() throws -> Bool {
     guard try readRecord() != nil, let lock = try FileLock.acquire(lockPath) else { return false }
     defer { withExtendedLifetime(lock) {} }
-    try recordEndOfJobs(stopsJobs: false)
+    try storeEndOfJobs(stopsJobs: false)
     let hasFetched = try withProgress(fetchResultsIfEnded)
     do {
       try deleteUnneededObjects()
@@ -44,7 +44,8 @@ extension KubernetesJobs {
     do {
       try tearDown(stopsJobs: true)
     } catch let error as KubernetesError where error.fix == nil {
-      throw KubernetesError(error.reason, fix: "the study is still running. To stop it, run again: \(command("stop"))")
+      let fix = "the study is still running. To stop it, run again: \(command("stop"))"
+      throw KubernetesError(error.reason, isPermanent: error.isPermanent, fix: fix)
     }
     return true
   }
@@ -79,7 +80,7 @@ extension KubernetesJobs {
   private func tearDown(stopsJobs: Bool) throws {
     try withLock { progress in
       try progress.retrying {
-        try recordEndOfJobs(stopsJobs: stopsJobs)
+        try storeEndOfJobs(stopsJobs: stopsJobs)
         _ = try fetchResultsIfEnded(progress)
         try deleteUnneededObjects()
       }
@@ -87,10 +88,10 @@ extension KubernetesJobs {
   }
 
   /// Advances the record from the phase `submitted` if the Jobs have ended, or are to be stopped.
-  private func recordEndOfJobs(stopsJobs: Bool) throws {
+  private func storeEndOfJobs(stopsJobs: Bool) throws {
     guard let record = try readRecord(), record.phase == .submitted else { return }
     let objects = try connect(to: record).objects()
-    if objects.hasEnded {
+    if objects.hasTrainingEnded {
       try requireVolume(of: record, in: objects)
       let failure = objects.failure(of: .coordinator) ?? objects.failure(of: .workers)
       try record.write(phase: .ended(failure: failure), in: directory)
@@ -106,7 +107,7 @@ extension KubernetesJobs {
     switch record.phase {
     case .submitting, .submitted, .fetched: return false
     case .stopping(let failure), .ended(let failure):
-      try fetchResults(of: record, progress)
+      try stopJobsAndDownload(of: record, progress)
       // The failure that Kubernetes has reported replaces the downloaded one. A stop on request is not a failure.
       if let failure { try DurableFile.write(Data(failure.utf8), to: failurePath) }
       if record.phase == .stopping(failure: nil) { unlink(failurePath) }
@@ -116,18 +117,18 @@ extension KubernetesJobs {
   }
 
   /// Ends the Jobs, and downloads the study from the volume.
-  private func fetchResults(of record: KubernetesRecord, _ progress: StepProgress) throws {
+  private func stopJobsAndDownload(of record: KubernetesRecord, _ progress: StepProgress) throws {
     let submission = connect(to: record)
     let fix = "the volume keeps the results. To fetch them, run: \(command("status")) --watch"
-    try recordingError(in: record, fix: fix) {
+    try storingError(in: record, fix: fix) {
       let objects = try submission.objects()
       try requireVolume(of: record, in: objects)
-      if !objects.hasEnded {
+      if !objects.hasTrainingEnded {
         try requireOwnership(record, objects)
         try submission.stopWorkers(progress)
       }
       try submission.deleteJobs([.coordinator, .workers], progress)
-      let pod = try submission.transferPod(waitsForever: false, progress)
+      let pod = try submission.transferPod(waitsForNode: false, progress)
       try download(from: pod, submission.kubectl, progress)
     }
     // If the directory was moved during the download, it may lack results, so the volume has to be kept.
@@ -139,23 +140,23 @@ extension KubernetesJobs {
   private func download(from pod: String, _ kubectl: Kubectl, _ progress: StepProgress) throws {
     try progress.show("Listing the results")
     try kubectl.execute(["pod", "send"], in: pod) { stream in
-      try StudyCopy(of: directory).receive(from: stream, progress: progress.showingCopy(of: "the results"))
+      try StudyCopy(of: directory).receive(from: stream, progress: progress.copyProgressHandler(for: "the results"))
     }
   }
 
   /// Deletes the objects of a submission that was interrupted, or whose results were fetched.
   private func deleteUnneededObjects() throws {
-    guard let record = try readRecord(), !record.phase.isOnVolume else { return }
+    guard let record = try readRecord(), !record.phase.mayHaveUnfetchedResults else { return }
     let name = record.submission.name
     let fix = "all results are here. To delete \(name) on the cluster, run: \(command("stop"))"
-    try recordingError(in: record, fix: fix) { try deleteObjects(of: record) }
+    try storingError(in: record, fix: fix) { try deleteObjects(of: record) }
     if record.phase == .submitting {
       Logger.console.notice("the submission of \(name) to Kubernetes was interrupted, and was rolled back")
     }
   }
 
   /// Calls `step`. Stores the reason of a `KubernetesError` for `heatsweep status`, and rethrows it with `fix`.
-  private func recordingError(in record: KubernetesRecord, fix: String, _ step: () throws -> Void) throws {
+  private func storingError(in record: KubernetesRecord, fix: String, _ step: () throws -> Void) throws {
     do {
       try step()
     } catch let error as KubernetesError {
@@ -171,7 +172,7 @@ extension KubernetesJobs {
       try submission.deleteAll()
     } else {
       Logger.console.notice(
-        "this is a copy of \(record.path.firstLine), for which \(submission.name) is kept; see 'heatsweep list'")
+        "this directory is a copy of \(record.path.firstLine); not deleting \(submission.name), which belongs to it")
     }
     KubernetesRecord.remove(in: directory)
   }

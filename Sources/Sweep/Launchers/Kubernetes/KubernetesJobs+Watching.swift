@@ -3,9 +3,9 @@ import Files
 import Foundation
 import Processes
 
-/// Queries the state of a study on Kubernetes, without changing the cluster.
+/// Queries the state of a study on Kubernetes, from the cluster and from the locally stored `KubernetesRecord`.
 extension KubernetesJobs {
-  /// Returns the queue, with entries only while the Jobs are active. Its `advice` tells the user why no trials run.
+  /// Returns the states of the pods, which are listed only while the Jobs are active, and advice if no trials run.
   package func queue() throws -> BatchQueue {
     var queue = BatchQueue(system, tasks: [])
     guard let record = try readRecord() else { return queue }
@@ -22,29 +22,28 @@ extension KubernetesJobs {
 
   /// Returns the reason why no trials are trained, and the command that helps; `nil` if they are being trained.
   private func adviceOnJobs(_ objects: SubmissionObjects) -> String? {
-    for component in [SubmissionObjects.Component.coordinator, .workers] {
-      guard objects.runningPod(of: component) == nil, let cause = objects.pendingReason(of: component) else { continue }
-      return "waiting for the \(component) to start: \(cause.message); to give up, run: \(command("stop"))"
+    if let (component, reason) = objects.blockedJob {
+      return "waiting for the \(component) to start: \(reason.message); to give up, run: \(command("stop"))"
     }
     guard objects.areWorkersSuspended else { return nil }
-    guard let process = FileLock.holder(monitorLockPath) else {
+    guard let pid = FileLock.holder(monitorLockPath) else {
       return "the workers are suspended; to start them, run: \(command("run"))"
     }
-    return "waiting for process \(process) to start the workers; if it does not, run: \(command("run"))"
+    return "waiting for process \(pid) to start the workers; if it does not, run: \(command("run"))"
   }
 
   private func adviceOnTransfer(_ record: KubernetesRecord, _ objects: SubmissionObjects) -> String {
-    let reason = objects.pendingReason(of: .transfer).map { "the pod of the transfer cannot start: \($0.message)" }
+    let reason = objects.pendingReason(of: .transfer).map { "the file-transfer pod cannot start: \($0.message)" }
     let problem = (reason ?? record.problem).map { " (\($0))" } ?? ""
     let location = "\(record.submission.name) in \(record.submission.kubectl)"
     switch (record.phase, FileLock.holder(lockPath)) {
-    case (.submitting, let process?):
-      return "waiting for process \(process) to copy the study\(problem); to give up, run: \(command("stop"))"
+    case (.submitting, let pid?):
+      return "waiting for process \(pid) to copy the study\(problem); to give up, run: \(command("stop"))"
     case (.submitting, nil), (.fetched, _):
       return "\(location) has a copy of the study\(problem); to delete it, run: \(command("stop"))"
-    case (_, let process?):
-      return "waiting for process \(process) to fetch the results\(problem); to wait, run: \(command("status")) --watch"
-    case (_, nil):
+    case (.submitted, let pid?), (.stopping, let pid?), (.ended, let pid?):
+      return "waiting for process \(pid) to fetch the results\(problem); to wait, run: \(command("status")) --watch"
+    case (.submitted, nil), (.stopping, nil), (.ended, nil):
       return "the results are in \(location)\(problem); to fetch them, run: \(command("status")) --watch"
     }
   }
@@ -54,18 +53,15 @@ extension KubernetesJobs {
     "heatsweep \(name) \(directory.path.shellWord)"
   }
 
-  /// Returns the coordinator's status or, if it is unreachable, the cached one; `nil` if the directory has the study.
-  /// Until its results are fetched, a study without a running coordinator or workers is `queued`.
+  /// Returns the coordinator's status, or the cached one if it is unreachable; `nil` if the local directory is up to
+  /// date. Until its results are fetched, a study without a running coordinator or workers is `queued`.
   package func remoteStatus(in queue: BatchQueue) -> StudyStatus? {
     guard let phase = try? readRecord()?.phase else { return nil }
     let isUploading = phase == .submitting && FileLock.holder(lockPath) != nil
-    guard phase.isOnVolume || isUploading else { return nil }
-    let hasPod = queue.entries.contains { $0.role == .coordinator && ["running", "succeeded"].contains($0.state) }
-    // A queue with entries has advice only if the coordinator or the workers cannot start.
-    let canTrain = hasPod && queue.advice == nil
-    if canTrain, let status = try? fetchStatusAndLog().status, status.isRunning { return status }
+    guard phase.mayHaveUnfetchedResults || isUploading else { return nil }
+    if queue.canTrain, let status = try? fetchStatusAndLog().status, status.isRunning { return status }
     guard var status = try? StudyStatus(json: Data(contentsOf: statusFile)) else { return nil }
-    let mayBeTraining = canTrain || (phase == .submitted && queue.error != nil)
+    let mayBeTraining = queue.canTrain || (phase == .submitted && queue.error != nil)
     let state = mayBeTraining ? status.state : .queued
     // `end` is called only to clear the outdated workers and rates, so the state that it sets is overwritten.
     status.end()

@@ -31,7 +31,7 @@ package struct KubernetesJobs: BatchJobs {
 
   /// The name of the submission whose volume holds the study; `nil` if the directory does.
   package var activeName: String? {
-    get throws { try readRecord().flatMap { $0.phase.isOnVolume ? $0.submission.name : nil } }
+    get throws { try readRecord().flatMap { $0.phase.mayHaveUnfetchedResults ? $0.submission.name : nil } }
   }
 
   /// The submission that may still have Jobs, a volume or other objects on the cluster; `nil` if there is none.
@@ -52,7 +52,9 @@ package struct KubernetesJobs: BatchJobs {
       do {
         try create(manifests, of: request, as: submission, handlingStopRequests(progress))
       } catch {
-        if (try? deleteObjects(of: record)) == nil, !(error is Interrupted) {
+        let isRolledBack = (try? deleteObjects(of: record)) != nil
+        // After an interruption, the caller cancels the submission, which repeats the rollback.
+        if !isRolledBack, !(error is Interrupted) {
           Logger.console.warning("\(submission.name) is left on the cluster; to delete it, run: \(command("stop"))")
         }
         throw error
@@ -73,7 +75,7 @@ package struct KubernetesJobs: BatchJobs {
     }
   }
 
-  /// Makes `heatsweep stop` interrupt the submission. This process gets its request, as it has locked the directory.
+  /// Makes `heatsweep stop` interrupt the submission. The stop request goes to this process, which locks the directory.
   private func handlingStopRequests(_ progress: StepProgress) -> StepProgress {
     StepProgress(line: progress.line) {
       if StudyControl(directory: directory).receive().contains(where: { $0.request == .stop }) { throw Interrupted() }
@@ -105,7 +107,7 @@ package struct KubernetesJobs: BatchJobs {
     for manifest in [manifests.service, manifests.secret, manifests.claim] {
       try progress.retrying { try request.kubectl.createIfMissing(manifest) }
     }
-    try progress.retrying { try upload(request, to: submission.transferPod(waitsForever: true, progress), progress) }
+    try progress.retrying { try upload(request, to: submission.transferPod(waitsForNode: true, progress), progress) }
     try progress.retrying { try submission.deleteJobs([.transfer], progress) }
     for manifest in manifests.jobs {
       try progress.retrying { try request.kubectl.createIfMissing(manifest) }
@@ -119,13 +121,13 @@ package struct KubernetesJobs: BatchJobs {
     guard version.hasSuffix(" \(build)") else {
       throw HeatsweepError(
         """
-        --image \(request.manifests.image): has \(version), and this program is build \(build); make both from the \
-        same package, and give the image a new tag
+        --image \(request.manifests.image): has \(version), and this program is build \(build); build the image \
+        and this program from the same source, and give the image a new tag
         """)
     }
     try request.kubectl.execute(["pod", "receive"], in: pod) { stream in
-      try StudyCopy(of: directory).send(through: stream, progress: progress.showingCopy(of: "the study"))
-      try stream.send(request.inputs, progress: progress.showingCopy(of: "images and weights"))
+      try StudyCopy(of: directory).send(through: stream, progress: progress.copyProgressHandler(for: "the study"))
+      try stream.send(request.inputs, progress: progress.copyProgressHandler(for: "images and weights"))
     }
   }
 
@@ -159,9 +161,10 @@ package struct KubernetesJobs: BatchJobs {
   /// The file that the study's monitor locks: the `heatsweep run` that shows its progress and fetches its results.
   package var monitorLockPath: String { folder.appending(path: "follower.lock").path }
 
-  /// The log of a monitor that runs in the background.
+  /// The log of a monitor that runs in the background. In file names, the monitor is called follower.
   package var monitorLogPath: String { folder.appending(path: "follower.log").path }
 
+  /// Returns the stored state of the submission; `nil` if the cluster has nothing of the study.
   func readRecord() throws -> KubernetesRecord? {
     try KubernetesRecord.read(in: directory)
   }
@@ -173,15 +176,15 @@ package struct KubernetesJobs: BatchJobs {
 
   /// Calls `body` once no other command transfers the study or writes its report.
   package func withLock<Value>(_ body: (StepProgress) throws -> Value) throws -> Value {
-    let lock = try withProgress { progress in
+    try withProgress { progress in
       while true {
-        if let lock = try FileLock.acquire(lockPath) { return lock }
-        try progress.show("Waiting for another command that copies the study")
-        usleep(200_000)
+        if let lock = try FileLock.acquire(lockPath) {
+          progress.line.update(nil)
+          return try withExtendedLifetime(lock) { try body(progress) }
+        }
+        try progress.show("Waiting for another command that copies the study", for: .milliseconds(200))
       }
     }
-    defer { withExtendedLifetime(lock) {} }
-    return try withProgress(body)
   }
 
   /// Calls `body`, and then clears the line that it has displayed.

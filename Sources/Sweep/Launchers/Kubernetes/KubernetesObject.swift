@@ -31,7 +31,7 @@ package struct KubernetesObject: Decodable {
     let finishedAt: String?
   }
 
-  struct Container: Decodable {
+  struct ContainerStatus: Decodable {
     /// The only key is `waiting`, `running` or `terminated`.
     let state: [String: ContainerState]?
   }
@@ -40,7 +40,7 @@ package struct KubernetesObject: Decodable {
     let phase: String?
     let message: String?
     let conditions: [Condition]?
-    let containerStatuses: [Container]?
+    let containerStatuses: [ContainerStatus]?
   }
 
   let kind: String
@@ -69,16 +69,14 @@ package struct KubernetesObject: Decodable {
   }
 
   var name: String { metadata.name ?? "" }
+  var isTerminating: Bool { metadata.deletionTimestamp != nil }
 
-  var isDeleted: Bool { metadata.deletionTimestamp != nil }
-
-  var isPending: Bool { status?.phase == "Pending" && !isDeleted }
-
-  var isRunning: Bool { status?.phase == "Running" && !isDeleted }
-
+  // The phases of a pod. A volume claim may be pending, too.
+  var isPending: Bool { status?.phase == "Pending" && !isTerminating }
+  var isRunning: Bool { status?.phase == "Running" && !isTerminating }
   var hasFailed: Bool { status?.phase == "Failed" }
-
-  var hasTerminated: Bool { hasFailed || status?.phase == "Succeeded" }
+  var hasSucceeded: Bool { status?.phase == "Succeeded" }
+  var hasTerminated: Bool { hasFailed || hasSucceeded }
 
   func condition(_ type: String, is value: String = "True") -> Condition? {
     status?.conditions?.first { $0.type == type && $0.status == value }
@@ -88,7 +86,7 @@ package struct KubernetesObject: Decodable {
     status?.containerStatuses?.lazy.compactMap { $0.state?[state] }.first
   }
 
-  /// The reason why a pod has failed, with a remedy if one is known; `nil` if it has not, or only by SIGTERM.
+  /// The reason why a pod has failed, with any known remedy; `nil` if it has not failed, or was stopped by SIGTERM.
   var failure: String? {
     guard hasFailed else { return nil }
     guard let termination = containerState(named: "terminated"), let code = termination.exitCode else {
@@ -98,8 +96,8 @@ package struct KubernetesObject: Decodable {
     guard code != 0, !JobManifest.interruptionCodes.contains(code) else { return nil }
     let lines = (termination.message ?? "").split(separator: "\n")
     let line = lines.last { $0.hasPrefix("Error: ") }?.trimmingPrefix("Error: ") ?? lines.last
-    let lacksProgram = termination.reason == "StartError" || code == Int(EX_USAGE)
+    let isBinaryMissingOrIncompatible = termination.reason == "StartError" || code == Int(EX_USAGE)
     return "exit code \(code)" + (line.map { ": \($0)" } ?? "")
-      + (lacksProgram ? "; --image needs this build of heatsweep on its PATH" : "")
+      + (isBinaryMissingOrIncompatible ? "; --image needs this build of heatsweep on its PATH" : "")
   }
 }

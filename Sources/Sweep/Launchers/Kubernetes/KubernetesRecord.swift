@@ -2,7 +2,7 @@ import Cluster
 import Files
 import Foundation
 
-/// The file of an output directory that exists as long as the cluster may have objects of its study.
+/// The state of a Kubernetes submission, stored in the output directory until its Kubernetes objects are deleted.
 ///
 /// Each phase is stored before it begins, so that the next command can continue the work of one that was killed.
 struct KubernetesRecord: Codable {
@@ -23,7 +23,7 @@ struct KubernetesRecord: Codable {
     case fetched
 
     /// Whether the volume may have results that the directory lacks.
-    var isOnVolume: Bool { self != .submitting && self != .fetched }
+    var mayHaveUnfetchedResults: Bool { self != .submitting && self != .fetched }
   }
 
   let submission: KubernetesSubmission.Reference

@@ -22,7 +22,7 @@ package struct KubernetesSubmission {
   }
 
   /// The resource types of its objects, for `kubectl get`. Secrets are omitted, since listing them is not required.
-  static let kinds = "jobs,pods,persistentvolumeclaims,services"
+  static let resourceTypes = "jobs,pods,persistentvolumeclaims,services"
 
   package let kubectl: Kubectl
 
@@ -41,7 +41,7 @@ package struct KubernetesSubmission {
   }
 
   func objects() throws -> SubmissionObjects {
-    let own = try kubectl.list([Self.kinds, selector])
+    let own = try kubectl.list([Self.resourceTypes, selector])
     let objects = SubmissionObjects(own)
     guard objects.needsEvents else { return objects }
     // Kubernetes reports a claim without a storage class as a normal event, not as a warning.
@@ -57,7 +57,7 @@ package struct KubernetesSubmission {
   /// owns. So no pod outlives the study, although pods have no permissions and the user's machine may be off.
   private func setMutualOwners() throws {
     let objects = try objects()
-    guard !objects.hasEnded else { return }
+    guard !objects.hasTrainingEnded else { return }
     for (component, other) in [(Component.workers, Component.coordinator), (.coordinator, .workers)] {
       guard let owner = objects.job(other), let uid = owner.metadata.uid else { continue }
       let reference = #"{"apiVersion": "batch/v1", "kind": "Job", "name": "\#(owner.name)", "uid": "\#(uid)"}"#
@@ -72,14 +72,14 @@ package struct KubernetesSubmission {
   /// - Throws: `HeatsweepError` if a pod cannot start.
   func startWorkers(count: Int, _ progress: StepProgress) throws {
     try setMutualOwners()
-    let coordinatorStart = try wait(for: .coordinator, progress)
-    guard !coordinatorStart.objects.hasEnded else { return }
-    try patch(.workers, #"{"spec": {"suspend": false, "parallelism": \#(count), "completions": \#(count)}}"#)
-    let workersStart = try wait(for: .workers, progress)
-    guard case .limitedByQuota(let allowed) = workersStart.state, allowed < count else { return }
-    // The recursion ends, since the count decreases with each call.
-    try startWorkers(count: allowed, progress)
-    Logger.console.warning("the quota of \(kubectl) has room for \(allowed) of \(count.counted("worker"))")
+    var admitted = count
+    while try !wait(for: .coordinator, progress).objects.hasTrainingEnded {
+      try patch(.workers, #"{"spec": {"suspend": false, "parallelism": \#(admitted), "completions": \#(admitted)}}"#)
+      guard case .limitedByQuota(let limit) = try wait(for: .workers, progress).state, limit < admitted else { break }
+      admitted = limit
+    }
+    guard admitted < count else { return }
+    Logger.console.warning("the quota of \(kubectl.target) has room for \(admitted) of \(count.counted("worker"))")
   }
 
   /// Ends the workers, which upload their checkpoints to the coordinator.
@@ -88,14 +88,14 @@ package struct KubernetesSubmission {
     try waitForEnd(of: [.workers], progress)
   }
 
-  /// Returns the name of a pod that mounts the volume. The coordinator must not be running.
+  /// Returns the name of a running file-transfer pod, which mounts the volume. The coordinator must not be running.
   ///
   /// A previous pod is reused, since it may have waited long for its node. The pod exits after an idle timeout.
-  func transferPod(waitsForever: Bool, _ progress: StepProgress) throws -> String {
+  func transferPod(waitsForNode: Bool, _ progress: StepProgress) throws -> String {
     let found = try objects()
     let annotation = found.claim?.metadata.annotations?[KubernetesManifests.transferAnnotation]
     guard let manifest = annotation.flatMap(KubernetesManifests.transferJob) else {
-      throw HeatsweepError("\(kubectl): the volume \(name)-volume is gone, or has no Job for transfers")
+      throw HeatsweepError("\(kubectl.target): the volume \(name)-volume is gone, or has no Job for transfers")
     }
     // A Job whose pod was rejected or cannot start is replaced, since Kubernetes would retry only after a backoff.
     let isBlocked = found.pendingReason(of: .transfer).map { $0.kind != .temporary } ?? false
@@ -103,10 +103,10 @@ package struct KubernetesSubmission {
       if found.job(.transfer) != nil { try deleteJobs([.transfer], progress) }
       try kubectl.createIfMissing(manifest)
     }
-    let objects = try wait(for: .transfer, waitsForever: waitsForever, progress).objects
+    let objects = try wait(for: .transfer, waitsForNode: waitsForNode, progress).objects
     if let pod = objects.runningPod(of: .transfer) { return pod }
     if let failure = objects.failure(of: .transfer) { throw KubernetesError(failure, isPermanent: true) }
-    throw KubernetesError("the pod of the transfer has not started")
+    throw KubernetesError("the file-transfer pod has not started")
   }
 
   /// Deletes Jobs, and waits until their pods have ended.
@@ -127,8 +127,11 @@ package struct KubernetesSubmission {
   ///   cluster has nothing of the study.
   package func remove(confirm: (_ directory: String?) throws -> Void) throws {
     let objects = try objects()
-    if let owner = objects.owner, case let user = try kubectl.user(), owner != user {
-      throw HeatsweepError("\(name): belongs to \(owner.firstLine), and you are \(user); only they can remove it")
+    if let owner = objects.owner {
+      let user = try kubectl.user()
+      guard owner == user else {
+        throw HeatsweepError("\(name): belongs to \(owner.firstLine), and you are \(user); only they can remove it")
+      }
     }
     try confirm(objects.directory?.firstLine)
     try deleteAll()
@@ -147,16 +150,15 @@ package struct KubernetesSubmission {
       if .now - start > KubernetesTiming.podTimeout {
         // The pods of a failed node are listed until it is removed. Those of workers do not mount the volume.
         guard remaining != [.workers] else { return }
-        throw KubernetesError("\(kubectl): the pods of \(name) do not end; a node may have failed")
+        throw KubernetesError("\(kubectl.target): the pods of \(name) do not end; a node may have failed")
       }
-      let interval = KubernetesTiming.shortQueryInterval
-      try KubernetesTiming.pause(for: interval) { try progress.show("Waiting for the \(first) to end") }
+      try progress.show("Waiting for the \(first) to end", for: KubernetesTiming.podPollInterval)
     }
   }
 
   /// Polls the cluster until the pods of a Job have started. Throws if a `PendingReason` persists; see `startState`.
   private func wait(
-    for component: Component, waitsForever: Bool = true, _ progress: StepProgress
+    for component: Component, waitsForNode: Bool = true, _ progress: StepProgress
   ) throws -> (state: SubmissionObjects.StartState, objects: SubmissionObjects) {
     var last: (reason: SubmissionObjects.PendingReason.Kind?, podCount: Int) = (nil, 0)
     var lastChange = ContinuousClock.now
@@ -166,21 +168,21 @@ package struct KubernetesSubmission {
       let current = (reason?.kind, objects.activeCount(of: component))
       if current != last { lastChange = .now }
       last = current
-      let state = objects.startState(of: component, unchangedFor: .now - lastChange, waitsForever: waitsForever)
+      let state = objects.startState(of: component, unchangedFor: .now - lastChange, waitsForNode: waitsForNode)
       if case .blocked(let reason) = state { throw error(for: reason, of: component) }
       guard state == .waiting else { return (state, objects) }
       let detail = reason.flatMap { $0.kind == .temporary ? ": \($0.message)" : nil } ?? ""
       let hasStalled = .now - lastChange >= KubernetesTiming.pendingGracePeriod
-      let interval = hasStalled ? KubernetesTiming.queryInterval : KubernetesTiming.shortQueryInterval
-      try KubernetesTiming.pause(for: interval) { try progress.show("Waiting for the \(component) to start\(detail)") }
+      let interval = hasStalled ? KubernetesTiming.queryInterval : KubernetesTiming.podPollInterval
+      try progress.show("Waiting for the \(component) to start\(detail)", for: interval)
     }
   }
 
-  /// Returns a `HeatsweepError`, which makes a new submission fail, except for a transfer, which can be repeated.
+  /// Returns a `HeatsweepError`, which makes a new submission fail, except for a file transfer, which is repeatable.
   private func error(for reason: SubmissionObjects.PendingReason, of component: Component) -> any Error {
     let problem = "pod of the \(component) cannot start: \(reason.message)"
     guard component == .transfer else {
-      return HeatsweepError("\(kubectl): a \(problem)\(reason.fix.map { "; \($0)" } ?? "")")
+      return HeatsweepError("\(kubectl.target): a \(problem)\(reason.fix.map { "; \($0)" } ?? "")")
     }
     return KubernetesError("the \(problem)", isPermanent: reason.kind != .temporary, fix: reason.fix)
   }

@@ -2,15 +2,17 @@ import Foundation
 
 /// The timeouts and polling intervals for Kubernetes on the user's machine.
 package enum KubernetesTiming {
-  /// The divisor of all times; 1 except in tests, where a hanging `kubectl` would otherwise cost a minute. It cannot be
-  /// injected, since those tests run the real program as a child process, whose only test hook is the environment.
-  private static let speedup = max(1, Int(ProcessInfo.processInfo.environment["HEATSWEEP_TEST_SPEEDUP"] ?? "") ?? 1)
+  /// The divisor of all times: a setting for clusters that respond at once. See cluster/kubernetes/README.md.
+  private static let speedup = {
+    let setting = ProcessInfo.processInfo.environment["HEATSWEEP_KUBERNETES_SPEEDUP"] ?? ""
+    return min(max(Int(setting) ?? 1, 1), 10)
+  }()
 
-  /// The time between two queries of a command that monitors a study.
+  /// The time between two polls of a command that monitors a study.
   static let queryInterval = Duration.seconds(3) / speedup
 
-  /// The time between two queries of a command that waits for a pod.
-  static let shortQueryInterval = Duration.milliseconds(600) / speedup
+  /// The time between two polls of a command that waits for a pod.
+  static let podPollInterval = Duration.milliseconds(600) / speedup
 
   /// The time limit for a call of `kubectl`.
   static let commandTimeout = Duration.seconds(50) / speedup
@@ -18,10 +20,10 @@ package enum KubernetesTiming {
   /// The time without data after which a `FileStream` fails. A slow volume needs a while to store a large file.
   static let idleTimeout = Duration.seconds(90) / speedup
 
-  /// The time for which a `PendingReason` is ignored, since an image pull may fail once, and quotas lag behind.
+  /// The time for which a `PendingReason` is ignored: an image pull may fail once, and quota usage is updated late.
   static let pendingGracePeriod = Duration.seconds(15) / speedup
 
-  /// The time for a pod to start or end without a known `PendingReason`. It exceeds their termination grace period.
+  /// The time for a pod to start or end without a known `PendingReason`. It exceeds the pod's termination grace period.
   static let podTimeout = Duration.seconds(150) / speedup
 
   /// The pauses before the retries of a failed operation. Together they cover an outage of two minutes.

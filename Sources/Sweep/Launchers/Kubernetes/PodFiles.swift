@@ -9,7 +9,7 @@ package enum PodFiles {
   /// The output directory.
   package static let study = volume.appending(path: "study")
 
-  /// The folder of the volume with the prepared images, which is a `DatasetCache`.
+  /// The folder of the volume with the preprocessed images, which is a `DatasetCache`.
   package static let imageFolder = "images"
 
   /// The folder of the volume with the pretrained weights, which is `UserDirectory.data`.
@@ -19,6 +19,7 @@ package enum PodFiles {
   static let keys = URL(filePath: "/keys")
 
   /// Returns a private copy of the pod's keys, since the files of a Secret are owned by root and group-readable.
+  /// Hidden entries, such as `..data`, are the kubelet's own links and folders.
   package static func copyKeys() throws -> PrivateDirectory {
     let copy = try PrivateDirectory()
     for name in try FileManager.default.contentsOfDirectory(atPath: keys.path) where !name.hasPrefix(".") {

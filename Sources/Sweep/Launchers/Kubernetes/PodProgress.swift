@@ -12,6 +12,7 @@ package struct PodProgress: JSONRepresentable {
   /// Whether the log is that of a trial that has ended.
   package let hasTrialEnded: Bool
 
+  /// Reads a log on the volume, after the state of its trial, so that no line is missing if `hasTrialEnded`.
   /// - Parameter trial: the ID of the trial whose log is read; `nil` for that of the study.
   package init(_ status: StudyStatus, trial: String?, offset: UInt64) throws {
     self.status = status

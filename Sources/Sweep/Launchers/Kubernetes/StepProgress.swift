@@ -8,13 +8,18 @@ package struct StepProgress {
   /// Called with each update of the line. It throws to cancel the operation.
   let checkInterruption: () throws -> Void
 
-  func show(_ text: String) throws {
-    try checkInterruption()
-    line.update(text)
+  /// Displays a text, and returns after `duration`.
+  func show(_ text: String, for duration: Duration = .zero) throws {
+    try KubernetesTiming.pause(for: duration) {
+      try checkInterruption()
+      line.update(text)
+    }
   }
 
-  func showingCopy(of subject: String) -> FileStream.Progress {
-    { try show(String(format: "Copying \(subject): %.1f of %.1f MB", Double($0) / 1e6, Double($1) / 1e6)) }
+  func copyProgressHandler(for subject: String) -> FileStream.Progress {
+    { copied, total in
+      try show("Copying \(subject): " + String(format: "%.1f of %.1f MB", Double(copied) / 1e6, Double(total) / 1e6))
+    }
   }
 
   /// Repeats an operation while it throws a `KubernetesError` that is not permanent, by default for two minutes.
@@ -24,7 +29,7 @@ package struct StepProgress {
       do {
         return try step()
       } catch let error as KubernetesError where !error.isPermanent {
-        try KubernetesTiming.pause(for: delays[min(retry, delays.count - 1)]) { try show("\(error.reason); retrying") }
+        try show("\(error.reason); retrying", for: delays[min(retry, delays.count - 1)])
       }
     }
     try step()

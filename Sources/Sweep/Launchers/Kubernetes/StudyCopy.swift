@@ -3,16 +3,17 @@ import Files
 import Foundation
 import SQLite
 
-/// The files of an output directory that move to a volume and back: all that a coordinator writes, except for what can
-/// be computed again.
+/// The files of an output directory that move to a Kubernetes persistent volume and back: all that a coordinator
+/// writes, except for what can be computed again.
 package struct StudyCopy {
   /// The name under which the study's database is sent. It is renamed once all files that it refers to have arrived.
-  private static let storeName = ".received.sqlite"
+  private static let receivedDatabaseName = ".received.sqlite"
 
   /// The other files and folders to copy. `search.json` has the decisions of a hyperparameter search.
-  private static let roots = [
-    "models", "logs", "tensorboard", "search.json", "\(BatchSystem.kubernetes.folderName)/failure",
-  ]
+  private static let copiedPaths = ["models", "logs", "tensorboard", "search.json", failurePath]
+
+  /// The file that records why the Jobs have failed.
+  private static let failurePath = "\(BatchSystem.kubernetes.folderName)/failure"
 
   private let directory: URL
 
@@ -25,7 +26,7 @@ package struct StudyCopy {
   /// The size of the files, in bytes.
   package var size: Int {
     get throws {
-      try (Self.roots + [StudyStore.fileName]).flatMap(paths).reduce(0) { size, path in
+      try (Self.copiedPaths + [StudyStore.fileName]).flatMap(paths).reduce(0) { size, path in
         size + (try directory.appending(path: path).resourceValues(forKeys: [.fileSizeKey]).fileSize ?? 0)
       }
     }
@@ -40,20 +41,20 @@ package struct StudyCopy {
     try withReadableErrors(path: storePath) {
       try Database(reading: storePath).execute("VACUUM INTO ?", [snapshot.path])
     }
-    let files = try Self.roots.flatMap(paths).map { FileStream.File(path: $0, at: directory.appending(path: $0)) }
-    try stream.send(files + [FileStream.File(path: Self.storeName, at: snapshot)], progress: progress)
+    let files = try Self.copiedPaths.flatMap(paths).map { FileStream.File(path: $0, at: directory.appending(path: $0)) }
+    try stream.send(files + [FileStream.File(path: Self.receivedDatabaseName, at: snapshot)], progress: progress)
   }
 
   /// Replaces the directory's study. If the transfer is interrupted or unreadable, the previous database stays.
   package func receive(from stream: FileStream, progress: FileStream.Progress = { _, _ in }) throws {
-    let existing = try Self.roots.flatMap(paths)
-    let received = try stream.receive(into: directory, roots: Self.roots + [Self.storeName], progress: progress)
+    let existing = try Self.copiedPaths.flatMap(paths)
+    let received = try stream.receive(into: directory, allowedPaths: Self.copiedPaths + [Self.receivedDatabaseName], progress: progress)
     // Reading the received database validates it before it replaces the previous one.
-    _ = try StoredStudy(directory: directory, fileName: Self.storeName)
+    _ = try StoredStudy(directory: directory, fileName: Self.receivedDatabaseName)
     // The write-ahead log of the previous database would damage the new one.
     unlink("\(storePath)-wal")
     unlink("\(storePath)-shm")
-    try DurableFile.rename(directory.appending(path: Self.storeName).path, to: storePath)
+    try DurableFile.rename(directory.appending(path: Self.receivedDatabaseName).path, to: storePath)
     // Only stale checkpoints, partial files and the failure file are deleted, since the user may have added others.
     for path in existing where !received.contains(path) {
       guard path.contains(/\/checkpoint[^\/]*$|\.partial$|-jobs\/failure$/) else { continue }

@@ -13,32 +13,31 @@ extension SubmissionObjects {
     case blocked(PendingReason)
   }
 
-  /// - Parameters:
-  ///   - time: the time for which the Job has had the same number of active pods and the same kind of `PendingReason`.
-  ///   - waitsForever: whether to wait without a time limit while the `PendingReason` is unknown or temporary.
-  func startState(of component: Component, unchangedFor time: Duration, waitsForever: Bool) -> StartState {
+  /// Returns the state of a Job whose number of active pods and kind of `PendingReason` have not changed for `time`.
+  /// - Parameter waitsForNode: whether to wait without a time limit while the reason is unknown or temporary.
+  func startState(of component: Component, unchangedFor time: Duration, waitsForNode: Bool) -> StartState {
     let reason = pendingReason(of: component)
     let count = activeCount(of: component)
     // The Job creates its pods one by one, so their count shows the quota only once it is stable.
     let isCountStable = count > 0 && time >= KubernetesTiming.queryInterval
     if component == .workers, reason?.kind == .quota, isCountStable { return .limitedByQuota(workerCount: count) }
     if hasStartedOrEnded(component) { return .doneWaiting }
-    if waitsForever, reason == nil || reason?.kind == .temporary { return .waiting }
+    if waitsForNode, reason == nil || reason?.kind == .temporary { return .waiting }
     guard let reason else { return time < KubernetesTiming.podTimeout ? .waiting : .doneWaiting }
     return time < KubernetesTiming.pendingGracePeriod ? .waiting : .blocked(reason)
   }
 
   private func hasStartedOrEnded(_ component: Component) -> Bool {
     switch component {
-    case .coordinator: hasEnded || runningPod(of: .coordinator) != nil
+    case .coordinator: hasTrainingEnded || runningPod(of: .coordinator) != nil
     case .transfer: hasEnded(.transfer) || runningPod(of: .transfer) != nil
     // The workers are suspended if another command is stopping the study.
-    case .workers: hasEnded || areWorkersSuspended || haveWorkersStarted
+    case .workers: hasTrainingEnded || areWorkersSuspended || areWorkersAdmitted
     }
   }
 
   /// Whether all pods of the workers exist, and one has started or they only wait for a free node.
-  private var haveWorkersStarted: Bool {
+  private var areWorkersAdmitted: Bool {
     let pods = pods(of: .workers)
     let reason = pendingReason(of: .workers)?.kind
     let requestedCount = job(.workers)?.spec?.parallelism ?? 1

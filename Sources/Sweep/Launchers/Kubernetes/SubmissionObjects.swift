@@ -7,7 +7,7 @@ package struct SubmissionObjects {
   package enum Component: String, CaseIterable, Sendable {
     case coordinator, workers
 
-    /// The Job whose pod gives access to the volume before and after the coordinator runs.
+    /// The file-transfer Job, whose pod gives access to the volume before and after the coordinator runs.
     case transfer
   }
 
@@ -43,7 +43,7 @@ package struct SubmissionObjects {
     self.all = all
   }
 
-  var claim: KubernetesObject? { all.first { $0.kind == "PersistentVolumeClaim" && !$0.isDeleted } }
+  var claim: KubernetesObject? { all.first { $0.kind == "PersistentVolumeClaim" && !$0.isTerminating } }
 
   /// The `Kubectl.user` who has submitted the study; `nil` if all its objects are deleted.
   var owner: String? { annotation(KubernetesManifests.ownerAnnotation) }
@@ -52,7 +52,7 @@ package struct SubmissionObjects {
   var directory: String? { annotation(KubernetesManifests.directoryAnnotation) }
 
   private func annotation(_ key: String) -> String? {
-    all.filter { !$0.isDeleted }.compactMap { $0.metadata.annotations?[key] }.first
+    all.filter { !$0.isTerminating }.compactMap { $0.metadata.annotations?[key] }.first
   }
 
   var areWorkersSuspended: Bool { job(.workers)?.spec?.suspend == true }
@@ -81,13 +81,13 @@ package struct SubmissionObjects {
   }
 
   /// Whether no more trials will be trained: the coordinator's Job has ended, or the workers' has failed or is gone.
-  package var hasEnded: Bool {
+  package var hasTrainingEnded: Bool {
     hasEnded(.coordinator) || (hasEnded(.workers) && job(.workers)?.condition("Complete") == nil)
   }
 
   func hasEnded(_ component: Component) -> Bool {
     guard let job = job(component) else { return true }
-    return job.isDeleted || ["Complete", "Failed"].contains { job.condition($0) != nil }
+    return job.isTerminating || ["Complete", "Failed"].contains { job.condition($0) != nil }
   }
 
   /// Returns the reason why a Job has failed; `nil` unless it has.
@@ -103,24 +103,34 @@ package struct SubmissionObjects {
     return reasons.first { $0.kind != .temporary } ?? reasons.first
   }
 
+  /// The pods of the coordinator and the workers by state, for `heatsweep status`; empty once the training has ended.
   package var queue: BatchQueue {
-    guard !hasEnded else { return BatchQueue(.kubernetes, tasks: []) }
-    return BatchQueue(
-      .kubernetes, tasks: entries(of: .coordinator, as: .coordinator) + entries(of: .workers, as: .workers))
+    guard !hasTrainingEnded else { return BatchQueue(.kubernetes, tasks: []) }
+    let tasks = entries(of: .coordinator, as: .coordinator) + entries(of: .workers, as: .workers)
+    var queue = BatchQueue(.kubernetes, tasks: tasks)
+    let hasCoordinator = pods(of: .coordinator).contains { $0.isRunning || ($0.hasSucceeded && !$0.isTerminating) }
+    queue.canTrain = hasCoordinator && !areWorkersSuspended && blockedJob == nil
+    return queue
+  }
+
+  /// The Job of the coordinator or else of the workers, if it has no running pod for a known reason.
+  var blockedJob: (component: Component, reason: PendingReason)? {
+    let idle = [Component.coordinator, .workers].filter { runningPod(of: $0) == nil }
+    return idle.compactMap { component in pendingReason(of: component).map { (component, $0) } }.first
   }
 
   private func entries(of component: Component, as role: BatchQueue.Role) -> [BatchQueue.Entry] {
     guard let job = job(component) else { return [] }
-    // Pods that were interrupted are listed until their Job ends, although others have replaced them.
-    let tasks = pods(of: component).filter { !$0.hasFailed || $0.failure != nil }.map { pod in
+    // Pods that SIGTERM has stopped are omitted: they count as failed, but have no `failure` and were replaced.
+    let podEntries = pods(of: component).filter { !$0.hasFailed || $0.failure != nil }.map { pod in
       BatchQueue.Entry(
-        role: role, job: job.name, state: pod.isDeleted ? "terminating" : pod.status?.phase?.lowercased() ?? "unknown",
+        role: role, job: job.name, state: pod.isTerminating ? "terminating" : pod.status?.phase?.lowercased() ?? "unknown",
         reason: pod.failure ?? pendingReason(of: pod)?.message, node: role == .coordinator ? pod.spec?.nodeName : nil)
     }
     let state = job.spec?.suspend == true ? "suspended" : "waiting"
     let missing = BatchQueue.Entry(
       role: role, job: job.name, state: state, reason: podCreationFailure(of: component)?.message)
-    return tasks + Array(repeating: missing, count: max(0, (job.spec?.parallelism ?? 1) - tasks.count))
+    return podEntries + Array(repeating: missing, count: max(0, (job.spec?.parallelism ?? 1) - podEntries.count))
   }
 
   private func objects(_ kind: String, of component: Component) -> [KubernetesObject] {
@@ -129,14 +139,15 @@ package struct SubmissionObjects {
 
   private func lacksPods(_ component: Component) -> Bool {
     guard !hasEnded(component), let job = job(component), job.spec?.suspend != true else { return false }
-    return activeCount(of: component) < job.spec?.parallelism ?? 1
+    return activeCount(of: component) < (job.spec?.parallelism ?? 1)
   }
 
-  /// Returns the last event of an object that reports a problem.
+  /// Returns the last event of an object that reports a problem. `FailedBinding` is one, although it is no warning.
+  /// `FailedScheduling` is read from the pod's condition instead. RFC 3339 timestamps in UTC sort as strings.
   private func lastWarningEvent(of object: KubernetesObject) -> KubernetesObject? {
     all.filter { $0.kind == "Event" && $0.involvedObject?.uid == object.metadata.uid }
       .filter { ($0.type == "Warning" && $0.reason != "FailedScheduling") || $0.reason == "FailedBinding" }
-      .max { $0.lastTimestamp ?? "" < $1.lastTimestamp ?? "" }
+      .max { ($0.lastTimestamp ?? "") < ($1.lastTimestamp ?? "") }
   }
 
   /// Returns the reason why the API server rejects the pods of a Job.
@@ -146,7 +157,7 @@ package struct SubmissionObjects {
       $0.containerState(named: "terminated")?.finishedAt ?? $0.metadata.creationTimestamp
     }
     guard lacksPods(component), let event = job(component).flatMap(lastWarningEvent), event.reason == "FailedCreate",
-      event.lastTimestamp ?? "" >= changes.max() ?? ""
+      (event.lastTimestamp ?? "") >= (changes.max() ?? "")
     else { return nil }
     // The name of the pod differs in each attempt.
     let text = (event.message ?? "").replacing(/^.*Error creating: (pods "[^"]*" is forbidden: )?/, with: "")
@@ -162,8 +173,8 @@ package struct SubmissionObjects {
       return PendingReason(.permanent, waiting.message ?? reason, fix: fix)
     }
     if let claim, claim.isPending, let event = lastWarningEvent(of: claim), let message = event.message {
-      let hasNoClass = event.reason == "FailedBinding" || message.contains(/storageclass.* not found/)
-      guard hasNoClass else { return PendingReason(.temporary, "no volume: \(message)") }
+      let lacksStorageClass = event.reason == "FailedBinding" || message.contains(/storageclass.* not found/)
+      guard lacksStorageClass else { return PendingReason(.temporary, "no volume: \(message)") }
       return PendingReason(.permanent, "no volume: \(message)", fix: "set `storageClassName` with --patch")
     }
     let message = pod.condition("PodScheduled", is: "False")?.message ?? lastWarningEvent(of: pod)?.message
