@@ -103,7 +103,7 @@ package struct KubernetesInventory {
 
   /// Returns the submission of a name, in the current namespace unless another one is known.
   package func submission(named name: String) throws -> KubernetesSubmission {
-    try recordedSubmissions.first { $0.name == name }?.submission()
-      ?? KubernetesSubmission(kubectl: Kubectl(context: nil, namespace: nil), name: name)
+    let known = recordedSubmissions.first { $0.name == name }.map { Kubectl(target: $0.kubectl) }
+    return try KubernetesSubmission(kubectl: known ?? Kubectl(context: nil, namespace: nil), name: name)
   }
 }

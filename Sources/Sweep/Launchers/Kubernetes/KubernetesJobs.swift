@@ -145,8 +145,7 @@ package struct KubernetesJobs: BatchJobs {
   func coordinatorPod() throws -> (kubectl: Kubectl, pod: String) {
     if let record = try readRecord(), record.phase == .submitted {
       let submission = connect(to: record)
-      let label = "\(KubernetesManifests.componentLabel)=\(SubmissionObjects.Component.coordinator.rawValue)"
-      let pods = SubmissionObjects(try submission.kubectl.list(["pods", "\(submission.selector),\(label)"]))
+      let pods = SubmissionObjects(try submission.kubectl.list(["pods", submission.selector]))
       if let pod = pods.runningPod(of: .coordinator) { return (submission.kubectl, pod) }
     }
     throw HeatsweepError("\(directory.path): the coordinator's pod is not running; see: \(command("status"))")
@@ -171,20 +170,20 @@ package struct KubernetesJobs: BatchJobs {
 
   /// Returns the submission of a record, with calls to the cluster that the user can interrupt.
   func connect(to record: KubernetesRecord) -> KubernetesSubmission {
-    record.submission.submission(checkInterruption: checkInterruption)
+    let kubectl = Kubectl(target: record.submission.kubectl, checkInterruption: checkInterruption)
+    return KubernetesSubmission(kubectl: kubectl, name: record.submission.name)
   }
 
   /// Calls `body` once no other command transfers the study or writes its report.
   package func withLock<Value>(_ body: (StepProgress) throws -> Value) throws -> Value {
-    try withProgress { progress in
+    let lock = try withProgress { progress in
       while true {
-        if let lock = try FileLock.acquire(lockPath) {
-          progress.line.update(nil)
-          return try withExtendedLifetime(lock) { try body(progress) }
-        }
+        if let lock = try FileLock.acquire(lockPath) { return lock }
         try progress.show("Waiting for another command that copies the study", for: .milliseconds(200))
       }
     }
+    defer { withExtendedLifetime(lock) {} }
+    return try withProgress(body)
   }
 
   /// Calls `body`, and then clears the line that it has displayed.

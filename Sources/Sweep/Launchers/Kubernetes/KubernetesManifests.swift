@@ -49,7 +49,7 @@ package struct KubernetesManifests {
   /// The CPUs of a worker; `nil` to use the CPU request of its pod, which is 1 unless it is patched.
   package var threads: Int?
 
-  /// The size in bytes of the files that are uploaded to the volume.
+  /// The size of the files that are uploaded to the volume.
   package var inputBytes = 0
 
   package var coordinatorOptions: [String] = []
@@ -67,7 +67,7 @@ package struct KubernetesManifests {
   /// Returns the patched manifests. Throws `HeatsweepError` if a patch is missing or does not apply.
   /// - Parameter keys: the contents of the Secret's files, by name.
   package func render(keys: [String: String] = [:]) throws -> Rendered {
-    let originals = try [claim(), secret(keys), service(), coordinator.text(), workers.text()]
+    let originals = try [claim(), secret(keys), service(), job(.coordinator), job(.workers)]
     let documents = try patched(originals)
     guard documents.count == originals.count else {
       let truncation = "kubectl kustomize: has printed fewer than the \(originals.count) objects; try again"
@@ -117,8 +117,8 @@ package struct KubernetesManifests {
        "spec": {"backoffLimit": 0, "activeDeadlineSeconds": \(secondsPerDay), "ttlSecondsAfterFinished": 60,
                 "template": {"metadata": {"labels": \(labels)}, "spec": \(podSpec)}}}
       """
-    let job = try Self.applying(patch, to: rendered.coordinatorJob, format: "json")
-    let annotation = try jsonLiteral(["metadata": ["annotations": [Self.transferAnnotation: job]]])
+    let manifest = try Self.applying(patch, to: rendered.coordinatorJob, format: "json")
+    let annotation = try jsonLiteral(["metadata": ["annotations": [Self.transferAnnotation: manifest]]])
     var annotated = rendered
     annotated.claim = try Self.applying(annotation, to: rendered.claim, format: "yaml")
     return annotated
@@ -179,17 +179,6 @@ package struct KubernetesManifests {
       selector: \(jsonLiteral(coordinatorLabels))
       ports: [{port: \(Self.port)}]
     """
-  }
-
-  private var coordinator: JobManifest {
-    JobManifest(component: .coordinator, arguments: ["pod", "coordinator"] + coordinatorOptions, cpus: 1, study: self)
-  }
-
-  private var workers: JobManifest {
-    let connection = ["worker", "--pod", "--connect", "tcp://\(name)-coordinator:\(Self.port)"]
-    let files = ["--directory", PodFiles.volume.path, "--cache", PodFiles.volume.appending(path: "cache").path]
-    let arguments = connection + files + ["--threads", threads.map(String.init) ?? "$(CPUS)"] + workerOptions
-    return JobManifest(component: .workers, arguments: arguments, cpus: threads ?? 1, study: self)
   }
 }
 

@@ -76,7 +76,6 @@ package struct KubernetesObject: Decodable {
   var isRunning: Bool { status?.phase == "Running" && !isTerminating }
   var hasFailed: Bool { status?.phase == "Failed" }
   var hasSucceeded: Bool { status?.phase == "Succeeded" }
-  var hasTerminated: Bool { hasFailed || hasSucceeded }
 
   func condition(_ type: String, is value: String = "True") -> Condition? {
     status?.conditions?.first { $0.type == type && $0.status == value }
@@ -93,7 +92,7 @@ package struct KubernetesObject: Decodable {
       return status?.message
     }
     if termination.reason == "OOMKilled" { return "out of memory; raise the limit with --patch" }
-    guard code != 0, !JobManifest.interruptionCodes.contains(code) else { return nil }
+    guard code != 0, !KubernetesManifests.interruptionCodes.contains(code) else { return nil }
     let lines = (termination.message ?? "").split(separator: "\n")
     let line = lines.last { $0.hasPrefix("Error: ") }?.trimmingPrefix("Error: ") ?? lines.last
     let isBinaryMissingOrIncompatible = termination.reason == "StartError" || code == Int(EX_USAGE)

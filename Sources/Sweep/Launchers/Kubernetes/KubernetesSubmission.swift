@@ -15,10 +15,6 @@ package struct KubernetesSubmission {
   struct Reference: Codable {
     let kubectl: Kubectl.Target
     let name: String
-
-    func submission(checkInterruption: @escaping () throws -> Void = {}) -> KubernetesSubmission {
-      KubernetesSubmission(kubectl: Kubectl(target: kubectl, checkInterruption: checkInterruption), name: name)
-    }
   }
 
   /// The resource types of its objects, for `kubectl get`. Secrets are omitted, since listing them is not required.
@@ -127,11 +123,9 @@ package struct KubernetesSubmission {
   ///   cluster has nothing of the study.
   package func remove(confirm: (_ directory: String?) throws -> Void) throws {
     let objects = try objects()
-    if let owner = objects.owner {
-      let user = try kubectl.user()
-      guard owner == user else {
-        throw HeatsweepError("\(name): belongs to \(owner.firstLine), and you are \(user); only they can remove it")
-      }
+    let user = try kubectl.user()
+    if let owner = objects.owner, owner != user {
+      throw HeatsweepError("\(name): belongs to \(owner.firstLine), and you are \(user); only they can remove it")
     }
     try confirm(objects.directory?.firstLine)
     try deleteAll()
@@ -145,7 +139,7 @@ package struct KubernetesSubmission {
     let start = ContinuousClock.now
     while true {
       let objects = SubmissionObjects(try kubectl.list(["pods", selector]))
-      let remaining = components.filter { !objects.pods(of: $0).allSatisfy(\.hasTerminated) }
+      let remaining = components.filter { !objects.pods(of: $0).allSatisfy { $0.hasFailed || $0.hasSucceeded } }
       guard let first = remaining.first else { return }
       if .now - start > KubernetesTiming.podTimeout {
         // The pods of a failed node are listed until it is removed. Those of workers do not mount the volume.

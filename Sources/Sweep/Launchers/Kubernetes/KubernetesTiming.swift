@@ -3,10 +3,8 @@ import Foundation
 /// The timeouts and polling intervals for Kubernetes on the user's machine.
 package enum KubernetesTiming {
   /// The divisor of all times: a setting for clusters that respond at once. See cluster/kubernetes/README.md.
-  private static let speedup = {
-    let setting = ProcessInfo.processInfo.environment["HEATSWEEP_KUBERNETES_SPEEDUP"] ?? ""
-    return min(max(Int(setting) ?? 1, 1), 10)
-  }()
+  private static let speedup = min(max(Int(speedupSetting) ?? 1, 1), 10)
+  private static let speedupSetting = ProcessInfo.processInfo.environment["HEATSWEEP_KUBERNETES_SPEEDUP"] ?? ""
 
   /// The time between two polls of a command that monitors a study.
   static let queryInterval = Duration.seconds(3) / speedup

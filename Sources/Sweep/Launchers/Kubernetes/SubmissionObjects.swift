@@ -90,7 +90,6 @@ package struct SubmissionObjects {
     return job.isTerminating || ["Complete", "Failed"].contains { job.condition($0) != nil }
   }
 
-  /// Returns the reason why a Job has failed; `nil` unless it has.
   package func failure(of component: Component) -> String? {
     guard let condition = job(component)?.condition("Failed") else { return nil }
     let reason = pods(of: component).compactMap(\.failure).last ?? condition.message ?? "no reason is known"

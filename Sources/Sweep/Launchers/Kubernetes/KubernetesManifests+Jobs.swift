@@ -1,8 +1,8 @@
 import Cluster
 import Foundation
 
-/// The manifest of the Job of the coordinator or the workers. Its pods pass the Pod Security Standard `restricted`.
-struct JobManifest {
+/// The Jobs of the coordinator and the workers. Their pods pass the Pod Security Standard `restricted`.
+extension KubernetesManifests {
   /// The exit codes after SIGTERM, which are not failures: 143 if the signal arrives before its handler is installed.
   static let interruptionCodes = [Int(EX_TEMPFAIL), 128 + Int(SIGTERM)]
 
@@ -11,25 +11,20 @@ struct JobManifest {
   /// The conventional ID of an unprivileged user and group in containers.
   private static let nonrootID = 65532
 
-  let component: SubmissionObjects.Component
-  let arguments: [String]
-  let cpus: Int
-
-  /// The settings that all objects of the study share.
-  let study: KubernetesManifests
-
-  /// Returns the YAML. Users can raise the memory with a patch. The termination grace period lets workers upload their
-  /// checkpoints. The pods share their process namespace, since PID 1 would ignore SIGTERM while it starts.
-  func text() throws -> String {
+  /// Returns the YAML of a Job. Users can raise the memory with a patch. The termination grace period lets workers
+  /// upload checkpoints. The pods share their process namespace, since PID 1 would ignore SIGTERM while it starts.
+  func job(_ component: SubmissionObjects.Component) throws -> String {
     let isWorker = component == .workers
+    let arguments = isWorker ? workerArguments : ["pod", "coordinator"] + coordinatorOptions
+    let cpus = isWorker ? threads ?? 1 : 1
     let keyFiles = isWorker ? ["worker.key"] : ["coordinator.key", "allowed"]
-    let labels = try jsonLiteral([KubernetesManifests.componentLabel: component.rawValue])
+    let labels = try jsonLiteral([Self.componentLabel: component.rawValue])
     let cpusVariable = "{name: CPUS, valueFrom: {resourceFieldRef: {resource: requests.cpu}}}"
     let dataHomeVariable = "{name: XDG_DATA_HOME, value: \(PodFiles.volume.path)}"
     return try """
     apiVersion: batch/v1
     kind: Job
-    metadata: {name: \(component), labels: \(labels), annotations: \(jsonLiteral(study.annotations))}
+    metadata: {name: \(component), labels: \(labels), annotations: \(jsonLiteral(annotations))}
     spec:
       \((isWorker ? workersSpec : Self.coordinatorSpec).joined(separator: "\n  "))
       podFailurePolicy:
@@ -61,7 +56,7 @@ struct JobManifest {
             - {name: keys, secret: {secretName: keys, items: \(jsonLiteral(keyFiles.map { ["key": $0, "path": $0] }))}}
           containers:
             - name: heatsweep
-              image: \(jsonLiteral(study.image))
+              image: \(jsonLiteral(image))
               command: [heatsweep]
               args: \(jsonLiteral(arguments))
               env: [{name: HOME, value: /tmp}, \(isWorker ? cpusVariable : dataHomeVariable)]
@@ -78,22 +73,27 @@ struct JobManifest {
     """
   }
 
+  private var workerArguments: [String] {
+    let connection = ["worker", "--pod", "--connect", "tcp://\(name)-coordinator:\(Self.port)"]
+    let files = ["--directory", PodFiles.volume.path, "--cache", PodFiles.volume.appending(path: "cache").path]
+    return connection + files + ["--threads", threads.map(String.init) ?? "$(CPUS)"] + workerOptions
+  }
+
   /// The finished Job is deleted after a few seconds, and with it the workers' Job, which it owns.
   private static let coordinatorSpec = ["backoffLimit: 6", "ttlSecondsAfterFinished: 10"]
 
   /// The Job is suspended until the coordinator runs. In the mode `Indexed`, each worker has its own failure count.
   private var workersSpec: [String] {
     [
-      "suspend: true", "completionMode: Indexed", "completions: \(study.workerCount)",
-      "parallelism: \(study.workerCount)", "backoffLimitPerIndex: \(WorkerSlot.maxConsecutiveFailures - 1)",
-      "ttlSecondsAfterFinished: 60",
+      "suspend: true", "completionMode: Indexed", "completions: \(workerCount)", "parallelism: \(workerCount)",
+      "backoffLimitPerIndex: \(WorkerSlot.maxConsecutiveFailures - 1)", "ttlSecondsAfterFinished: 60",
     ]
   }
 
   /// Returns an affinity that matches any node, but only while the coordinator is scheduled. So pending workers cannot
   /// take the capacity that a restarting coordinator needs. A priority class would require cluster-wide permissions.
   private func workersAffinity() throws -> String {
-    let selector = try jsonLiteral(["matchLabels": study.coordinatorLabels])
+    let selector = try jsonLiteral(["matchLabels": coordinatorLabels])
     let term = "{topologyKey: kubernetes.io/os, labelSelector: \(selector)}"
     return "{podAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [\(term)]}}"
   }
