@@ -77,7 +77,7 @@ package struct FileStream {
     let entries = try files.compactMap { try hashSendingHeartbeats($0)?.entry }
     try write(message: entries)
     let wanted = try readMessage(Set<String>.self)
-    let total = Self.size(of: entries.filter { wanted.contains($0.path) })
+    let total = entries.filter { wanted.contains($0.path) }.reduce(0) { $0 + Int($1.size) }
     var copied = 0
     for file in files where wanted.contains(file.path) {
       // The file is read and hashed again, since a log may have grown since it was listed.
@@ -113,7 +113,8 @@ package struct FileStream {
       try hashSendingHeartbeats(File(path: entry.path, at: location(of: entry)))?.entry != entry
     }
     try write(message: wanted.map(\.path))
-    let total = Self.size(of: wanted)
+    // The sum is only displayed. It wraps around, so that a malicious list cannot crash the receiver.
+    let total = wanted.reduce(0) { $0 &+ Int($1.size) }
     var copied = 0
     while let entry = try readMessage(Entry?.self) {
       try store(entry, at: location(of: entry)) { try progress(copied + $0, total) }
@@ -132,11 +133,6 @@ package struct FileStream {
       try write(Self.heartbeat)
     }
     return (Entry(path: file.path, size: UInt(contents.count), digest: hash.hexDigest), contents)
-  }
-
-  /// Returns the total size, for progress only. It wraps around, so that a malicious list cannot crash the receiver.
-  private static func size(of entries: [Entry]) -> Int {
-    entries.reduce(0) { $0 &+ Int($1.size) }
   }
 
   private func store(_ entry: Entry, at file: URL, progress: (Int) throws -> Void) throws {

@@ -34,14 +34,14 @@ package struct Kubectl: CustomStringConvertible {
   /// Called repeatedly while `kubectl` runs. It throws to cancel the call.
   package var checkInterruption: () throws -> Void = {}
 
-  var timeout = KubernetesTiming.commandTimeout
+  var timeout = KubernetesTiming.kubectlTimeout
 
   package var description: String { target.description }
 
   private var options: [String] { ["--context=\(target.context)", "--namespace=\(target.namespace)"] }
 
   /// Starts `kubectl` without a context, for commands that need no cluster.
-  static func start(_ arguments: [String], timeout: Duration = KubernetesTiming.commandTimeout) throws -> BatchCommand {
+  static func start(_ arguments: [String], timeout: Duration = KubernetesTiming.kubectlTimeout) throws -> BatchCommand {
     guard BatchCommand.isInstalled("kubectl") else {
       throw KubernetesError(
         "kubectl is not on the PATH; install it: https://kubernetes.io/docs/tasks/tools/", isPermanent: true)
@@ -104,7 +104,9 @@ package struct Kubectl: CustomStringConvertible {
     for (resource, verbs) in Self.permissions {
       // `auth can-i` would read `pods/exec` as the pod named `exec`.
       let resourceArguments = resource == "pods/exec" ? ["pods", "--subresource=exec"] : [resource]
-      let checks = try verbs.map { try Self.start(options + ["auth", "can-i", $0] + resourceArguments, timeout: timeout) }
+      let checks = try verbs.map {
+        try Self.start(options + ["auth", "can-i", $0] + resourceArguments, timeout: timeout)
+      }
       for (verb, check) in zip(verbs, checks) {
         do {
           _ = try Self.classifyingErrors { try check.wait(checkInterruption) }

@@ -10,14 +10,13 @@ package struct KubernetesError: Error, CustomStringConvertible {
   /// Whether another attempt would probably fail in the same way, as when the cluster has rejected a request.
   let isPermanent: Bool
 
-  /// A suggested remedy; `nil` if none is known.
-  let fix: String?
+  let recoverySuggestion: String?
 
   init(_ reason: String, isPermanent: Bool = false, fix: String? = nil) {
     self.reason = reason.sanitized(maxLength: 1000)
     self.isPermanent = isPermanent
-    self.fix = fix
+    recoverySuggestion = fix
   }
 
-  package var description: String { reason + (fix.map { "; \($0)" } ?? "") }
+  package var description: String { reason + (recoverySuggestion.map { "; \($0)" } ?? "") }
 }

@@ -69,7 +69,8 @@ package struct KubernetesInventory {
         entries += try Self.entries(in: Kubectl(target: target))
       } catch {
         let files = submissions.map { folder.appending(path: $0.name).path.shellWord }.joined(separator: " ")
-        Logger.console.warning("cannot list your studies in \(target): \(error); if that cluster is gone, run: rm \(files)")
+        Logger.console.warning(
+          "cannot list your studies in \(target): \(error); if that cluster is gone, run: rm \(files)")
       }
     }
     guard var current = try? Kubectl(context: nil, namespace: nil),

@@ -43,7 +43,7 @@ extension KubernetesJobs {
     guard try readRecord() != nil else { return false }
     do {
       try tearDown(stopsJobs: true)
-    } catch let error as KubernetesError where error.fix == nil {
+    } catch let error as KubernetesError where error.recoverySuggestion == nil {
       let fix = "the study is still running. To stop it, run again: \(command("stop"))"
       throw KubernetesError(error.reason, isPermanent: error.isPermanent, fix: fix)
     }

@@ -49,6 +49,7 @@ package struct KubernetesJobs: BatchJobs {
       status.state = .queued
       try DurableFile.write(status.json(), to: statusFile.path)
       try record.write(phase: .submitting, in: directory)
+      KubernetesInventory().add(record.submission)
       do {
         try create(manifests, of: request, as: submission, handlingStopRequests(progress))
       } catch {
@@ -88,21 +89,21 @@ package struct KubernetesJobs: BatchJobs {
     let keyFiles = [
       "coordinator.key": keys.coordinatorKeyPath, "allowed": keys.allowListPath, "worker.key": workerKeyFile.path,
     ]
-    let rendered = try request.manifests.render(keys: keyFiles.compactMapValues(SecretFile.read))
+    var rendered = try request.manifests.render(keys: keyFiles.compactMapValues(SecretFile.read))
     do {
       try Kubectl.withFile(of: rendered.jobs) { _ = try request.kubectl.run(["create", $0, "--dry-run=server"]) }
     } catch let error as KubernetesError where error.isPermanent && !request.manifests.patches.isEmpty {
       let files = request.manifests.patches.joined(separator: ", ")
       throw HeatsweepError("\(error); check --patch \(files), in which the container is called `heatsweep`")
     }
-    return try request.manifests.addingTransferJob(to: rendered)
+    rendered.claim = try request.manifests.claimWithTransferJob(of: rendered)
+    return rendered
   }
 
   private func create(
     _ manifests: KubernetesManifests.Rendered, of request: Request, as submission: KubernetesSubmission,
     _ progress: StepProgress
   ) throws {
-    KubernetesInventory().add(submission.reference)
     // The Service is created first and deleted last, so that `heatsweep list` need not read Secrets.
     for manifest in [manifests.service, manifests.secret, manifests.claim] {
       try progress.retrying { try request.kubectl.createIfMissing(manifest) }

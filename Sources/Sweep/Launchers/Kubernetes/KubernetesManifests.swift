@@ -33,7 +33,7 @@ package struct KubernetesManifests {
   /// output directory, which may come from someone else.
   static let transferAnnotation = "heatsweep/transfer"
 
-  /// The volume's space for checkpoints, models and logs, in addition to `inputBytes`.
+  /// The volume's space for checkpoints, models and logs, in addition to the uploaded `inputBytes`.
   private static let spareGibibytes = 20
 
   /// The prefix of the names of all objects. It is random, since users of a namespace may use the same output path.
@@ -49,7 +49,6 @@ package struct KubernetesManifests {
   /// The CPUs of a worker; `nil` to use the CPU request of its pod, which is 1 unless it is patched.
   package var threads: Int?
 
-  /// The size of the files that are uploaded to the volume.
   package var inputBytes = 0
 
   package var coordinatorOptions: [String] = []
@@ -67,10 +66,9 @@ package struct KubernetesManifests {
   /// Returns the patched manifests. Throws `HeatsweepError` if a patch is missing or does not apply.
   /// - Parameter keys: the contents of the Secret's files, by name.
   package func render(keys: [String: String] = [:]) throws -> Rendered {
-    let originals = try [claim(), secret(keys), service(), job(.coordinator), job(.workers)]
-    let documents = try patched(originals)
-    guard documents.count == originals.count else {
-      let truncation = "kubectl kustomize: has printed fewer than the \(originals.count) objects; try again"
+    let documents = try patched([supportingObjects(keys: keys), job(.coordinator), job(.workers)])
+    guard documents.count == 5 else {
+      let truncation = "kubectl kustomize: has not printed all five objects; try again"
       throw HeatsweepError(patches.isEmpty ? truncation : "--patch: cannot delete an object")
     }
     return Rendered(
@@ -78,7 +76,7 @@ package struct KubernetesManifests {
       workersJob: documents[4])
   }
 
-  /// Returns the documents with their final names, labels and patches, in the same order.
+  /// Returns one YAML document per object, with its final name, labels and patches, in the same order.
   private func patched(_ documents: [String]) throws -> [String] {
     let scratch = try PrivateDirectory()
     defer { withExtendedLifetime(scratch) {} }
@@ -86,12 +84,12 @@ package struct KubernetesManifests {
       throw HeatsweepError("--patch: \(FileError(path: path, action: "read", code: errno))")
     }
     let kustomization = try """
-      resources: [study.yaml]
-      sortOptions: {order: fifo}
-      namePrefix: \(name)-
-      labels: [{pairs: {app.kubernetes.io/name: heatsweep, \(Self.instanceLabel): \(name)}, includeTemplates: true}]
-      patches: \(jsonLiteral(patches.map { ["path": URL(filePath: $0).absoluteURL.path] }))
-      """
+    resources: [study.yaml]
+    sortOptions: {order: fifo}
+    namePrefix: \(name)-
+    labels: [{pairs: {app.kubernetes.io/name: heatsweep, \(Self.instanceLabel): \(name)}, includeTemplates: true}]
+    patches: \(jsonLiteral(patches.map { ["path": URL(filePath: $0).absoluteURL.path] }))
+    """
     try DurableFile.write(Data(kustomization.utf8), to: "\(scratch.path)/kustomization.yaml")
     try DurableFile.write(Data(documents.joined(separator: Self.separator).utf8), to: "\(scratch.path)/study.yaml")
     let kustomize = try Kubectl.start(["kustomize", "--load-restrictor=LoadRestrictionsNone", scratch.path])
@@ -106,9 +104,9 @@ package struct KubernetesManifests {
     }
   }
 
-  /// Stores the manifest of the file-transfer Job in an annotation of the claim. That Job mounts the volume for uploads
-  /// and downloads. It is the coordinator's Job with another command, so that it gets the same patches.
-  func addingTransferJob(to rendered: Rendered) throws -> Rendered {
+  /// Returns the claim with the manifest of the file-transfer Job in an annotation. That Job mounts the volume for
+  /// uploads and downloads. It is the coordinator's Job with another command, so that it gets the same patches.
+  func claimWithTransferJob(of rendered: Rendered) throws -> String {
     let labels = try jsonLiteral([Self.componentLabel: "transfer"])
     let secondsPerDay = 24 * 60 * 60
     let podSpec = #"{"containers": [{"name": "heatsweep", "args": ["pod", "wait"]}]}"#
@@ -119,9 +117,7 @@ package struct KubernetesManifests {
       """
     let manifest = try Self.applying(patch, to: rendered.coordinatorJob, format: "json")
     let annotation = try jsonLiteral(["metadata": ["annotations": [Self.transferAnnotation: manifest]]])
-    var annotated = rendered
-    annotated.claim = try Self.applying(annotation, to: rendered.claim, format: "yaml")
-    return annotated
+    return try Self.applying(annotation, to: rendered.claim, format: "yaml")
   }
 
   /// Returns the Job of a claim's annotation; `nil` if it is another kind of object, such as a RoleBinding. The Job's
@@ -145,12 +141,12 @@ package struct KubernetesManifests {
   var coordinatorLabels: [String: String] { [Self.instanceLabel: name, Self.componentLabel: "coordinator"] }
 
   var annotations: [String: String] {
-    var values = [Self.directoryAnnotation: directory.resolvingSymlinksInPath().path]
-    values[Self.ownerAnnotation] = owner
-    return values
+    let path = directory.resolvingSymlinksInPath().path
+    return [Self.directoryAnnotation: path, Self.ownerAnnotation: owner].compactMapValues(\.self)
   }
 
-  private func claim() throws -> String {
+  /// Returns the YAML of the volume claim, the Secret and the Service.
+  private func supportingObjects(keys: [String: String]) throws -> String {
     try """
     apiVersion: v1
     kind: PersistentVolumeClaim
@@ -158,20 +154,12 @@ package struct KubernetesManifests {
     spec:
       accessModes: [ReadWriteOnce]
       resources: {requests: {storage: \(Self.spareGibibytes + inputBytes / (1 << 30))Gi}}
-    """
-  }
-
-  private func secret(_ keys: [String: String]) throws -> String {
-    try """
+    ---
     apiVersion: v1
     kind: Secret
     metadata: {name: keys}
     data: \(jsonLiteral(keys.mapValues { Data($0.utf8) }))
-    """
-  }
-
-  private func service() throws -> String {
-    try """
+    ---
     apiVersion: v1
     kind: Service
     metadata: {name: coordinator, annotations: \(jsonLiteral(annotations))}

@@ -39,7 +39,7 @@ struct KubernetesRecord: Codable {
   private let host: String
 
   init(_ submission: KubernetesSubmission, in directory: URL) {
-    self.submission = submission.reference
+    self.submission = KubernetesSubmission.Reference(kubectl: submission.kubectl.target, name: submission.name)
     path = directory.path
     inode = directory.inode
     host = ProcessInfo.processInfo.hostName
@@ -57,7 +57,6 @@ struct KubernetesRecord: Codable {
     return record
   }
 
-  /// Stores a copy of this record with the given phase and problem.
   func write(phase: Phase, problem: String? = nil, in directory: URL) throws {
     var record = self
     record.phase = phase

@@ -29,7 +29,6 @@ package struct KubernetesSubmission {
     text.wholeMatch(of: /heatsweep-[0-9a-f]{8}/) != nil
   }
 
-  var reference: Reference { Reference(kubectl: kubectl.target, name: name) }
   var selector: String { "--selector=\(KubernetesManifests.instanceLabel)=\(name)" }
 
   private func job(_ component: Component) -> String {
@@ -150,7 +149,8 @@ package struct KubernetesSubmission {
     }
   }
 
-  /// Polls the cluster until the pods of a Job have started. Throws if a `PendingReason` persists; see `startState`.
+  /// Polls the cluster until the pods of a Job have started. If a `PendingReason` persists, throws `HeatsweepError`,
+  /// which makes a new submission fail, or `KubernetesError` for a file transfer, which can be repeated.
   private func wait(
     for component: Component, waitsForNode: Bool = true, _ progress: StepProgress
   ) throws -> (state: SubmissionObjects.StartState, objects: SubmissionObjects) {
@@ -163,21 +163,18 @@ package struct KubernetesSubmission {
       if current != last { lastChange = .now }
       last = current
       let state = objects.startState(of: component, unchangedFor: .now - lastChange, waitsForNode: waitsForNode)
-      if case .blocked(let reason) = state { throw error(for: reason, of: component) }
+      if case .blocked(let reason) = state {
+        let problem = "pod of the \(component) cannot start: \(reason.message)"
+        guard component == .transfer else {
+          throw HeatsweepError("\(kubectl.target): a \(problem)\(reason.fix.map { "; \($0)" } ?? "")")
+        }
+        throw KubernetesError("the \(problem)", isPermanent: reason.kind != .temporary, fix: reason.fix)
+      }
       guard state == .waiting else { return (state, objects) }
       let detail = reason.flatMap { $0.kind == .temporary ? ": \($0.message)" : nil } ?? ""
       let hasStalled = .now - lastChange >= KubernetesTiming.pendingGracePeriod
       let interval = hasStalled ? KubernetesTiming.queryInterval : KubernetesTiming.podPollInterval
       try progress.show("Waiting for the \(component) to start\(detail)", for: interval)
     }
-  }
-
-  /// Returns a `HeatsweepError`, which makes a new submission fail, except for a file transfer, which is repeatable.
-  private func error(for reason: SubmissionObjects.PendingReason, of component: Component) -> any Error {
-    let problem = "pod of the \(component) cannot start: \(reason.message)"
-    guard component == .transfer else {
-      return HeatsweepError("\(kubectl.target): a \(problem)\(reason.fix.map { "; \($0)" } ?? "")")
-    }
-    return KubernetesError("the \(problem)", isPermanent: reason.kind != .temporary, fix: reason.fix)
   }
 }

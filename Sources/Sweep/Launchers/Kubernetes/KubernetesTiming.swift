@@ -12,8 +12,7 @@ package enum KubernetesTiming {
   /// The time between two polls of a command that waits for a pod.
   static let podPollInterval = Duration.milliseconds(600) / speedup
 
-  /// The time limit for a call of `kubectl`.
-  static let commandTimeout = Duration.seconds(50) / speedup
+  static let kubectlTimeout = Duration.seconds(50) / speedup
 
   /// The time without data after which a `FileStream` fails. A slow volume needs a while to store a large file.
   static let idleTimeout = Duration.seconds(90) / speedup

@@ -10,10 +10,9 @@ package struct StudyCopy {
   private static let receivedDatabaseName = ".received.sqlite"
 
   /// The other files and folders to copy. `search.json` has the decisions of a hyperparameter search.
-  private static let copiedPaths = ["models", "logs", "tensorboard", "search.json", failurePath]
-
-  /// The file that records why the Jobs have failed.
-  private static let failurePath = "\(BatchSystem.kubernetes.folderName)/failure"
+  private static let copiedPaths = [
+    "models", "logs", "tensorboard", "search.json", "\(BatchSystem.kubernetes.folderName)/failure",
+  ]
 
   private let directory: URL
 
@@ -48,7 +47,8 @@ package struct StudyCopy {
   /// Replaces the directory's study. If the transfer is interrupted or unreadable, the previous database stays.
   package func receive(from stream: FileStream, progress: FileStream.Progress = { _, _ in }) throws {
     let existing = try Self.copiedPaths.flatMap(paths)
-    let received = try stream.receive(into: directory, allowedPaths: Self.copiedPaths + [Self.receivedDatabaseName], progress: progress)
+    let received = try stream.receive(
+      into: directory, allowedPaths: Self.copiedPaths + [Self.receivedDatabaseName], progress: progress)
     // Reading the received database validates it before it replaces the previous one.
     _ = try StoredStudy(directory: directory, fileName: Self.receivedDatabaseName)
     // The write-ahead log of the previous database would damage the new one.

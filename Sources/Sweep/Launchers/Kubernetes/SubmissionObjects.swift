@@ -123,7 +123,8 @@ package struct SubmissionObjects {
     // Pods that SIGTERM has stopped are omitted: they count as failed, but have no `failure` and were replaced.
     let podEntries = pods(of: component).filter { !$0.hasFailed || $0.failure != nil }.map { pod in
       BatchQueue.Entry(
-        role: role, job: job.name, state: pod.isTerminating ? "terminating" : pod.status?.phase?.lowercased() ?? "unknown",
+        role: role, job: job.name,
+        state: pod.isTerminating ? "terminating" : pod.status?.phase?.lowercased() ?? "unknown",
         reason: pod.failure ?? pendingReason(of: pod)?.message, node: role == .coordinator ? pod.spec?.nodeName : nil)
     }
     let state = job.spec?.suspend == true ? "suspended" : "waiting"
