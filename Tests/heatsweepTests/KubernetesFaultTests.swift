@@ -198,6 +198,9 @@ struct KubernetesFaultTests {
     #expect(try other.run("heatsweep remove \(name) <<<yes", code: 1).contains("as ada, and you are"))
 
     #expect(try user.run("heatsweep list").contains(/\nheatsweep-\w+ +running +simulated +lab .*output \(moved or/))
+    // A second context leads to the same namespace.
+    try user.run("f=$(find state -name \(name)); sed s/simulated/t/ $f >${f%-*}-00000000")
+    #expect(try user.run("heatsweep list --json").ranges(of: #""name" : "\#(name)""#).count == 1)
     // The current namespace is searched on another machine, too.
     try user.run("rm -r state")
     #expect(try user.run("heatsweep list --json").contains(#""name" : "\#(name)""#))

@@ -73,13 +73,13 @@ package struct KubernetesInventory {
           "cannot list your studies in \(target): \(error); if that cluster is gone, run: rm \(files)")
       }
     }
-    guard var current = try? Kubectl(context: nil, namespace: nil),
-      !known.contains(where: { $0.kubectl == current.target })
-    else { return entries }
-    current.timeout = Self.defaultContextTimeout
+    if var current = try? Kubectl(context: nil, namespace: nil), !known.map(\.kubectl).contains(current.target) {
+      current.timeout = Self.defaultContextTimeout
+      entries += (try? Self.entries(in: current)) ?? []
+    }
     // Two contexts may lead to the same namespace.
-    let names = entries.map(\.submission.name)
-    return entries + ((try? Self.entries(in: current)) ?? []).filter { !names.contains($0.submission.name) }
+    var names: Set<String> = []
+    return entries.filter { names.insert($0.submission.name).inserted }
   }
 
   private static func entries(in kubectl: Kubectl) throws -> [Entry] {
