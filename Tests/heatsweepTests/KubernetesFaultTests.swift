@@ -184,6 +184,15 @@ struct KubernetesFaultTests {
     try cluster.expectFetched(into: "moved")
   }
 
+  @Test func `another user fetches the results, and is told why the volume stays`() throws {
+    let cluster = try SimulatedCluster()
+    try cluster.submit(finishes: true)
+    var other = cluster.user
+    other.environment["SIMULATED_USER"] = "bob"
+    #expect(try other.run("heatsweep logs output").contains("which another user has submitted"))
+    #expect(cluster.objects.contains { $0.hasSuffix("-volume") })
+  }
+
   @Test func `study without its directory is listed, and only its owner removes it, after a confirmation`() throws {
     let cluster = try SimulatedCluster()
     let user = cluster.user

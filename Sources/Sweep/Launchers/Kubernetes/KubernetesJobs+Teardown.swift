@@ -165,11 +165,13 @@ extension KubernetesJobs {
     }
   }
 
-  /// Deletes the record, and all objects unless they belong to another directory. The volume must have no new results.
+  /// Deletes the record, and all objects unless another directory or user owns them. All results must be fetched.
   func deleteObjects(of record: KubernetesRecord) throws {
     let submission = connect(to: record)
     if try owns(record, submission.objects()) {
       try submission.deleteAll()
+    } else if record.isSubmittedDirectory(directory) {
+      Logger.console.notice("not deleting \(submission.name), which another user has submitted; only they can remove it")
     } else {
       Logger.console.notice(
         "this directory is a copy of \(record.path.firstLine); not deleting \(submission.name), which belongs to it")
