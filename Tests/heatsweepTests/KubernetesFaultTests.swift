@@ -178,7 +178,9 @@ struct KubernetesFaultTests {
     let cluster = try SimulatedCluster()
     try cluster.submit(finishes: true)
     // This is what `mv` does between two disks.
-    try cluster.user.run("cp -a output copy; cp -a output moved; heatsweep logs copy; rm -r output")
+    try cluster.user.run("cp -a output copy; cp -a output second; cp -a output moved; heatsweep logs copy")
+    // An original with a damaged record still exists.
+    try cluster.user.run("echo x >output/kubernetes-jobs/submission.json; heatsweep logs second; rm -r output")
     #expect(cluster.objects.contains { $0.hasSuffix("-volume") })
     try cluster.user.run("heatsweep logs moved")
     try cluster.expectFetched(into: "moved")

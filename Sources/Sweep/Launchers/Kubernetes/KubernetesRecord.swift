@@ -72,8 +72,14 @@ struct KubernetesRecord: Codable {
   func isSubmittedDirectory(_ directory: URL) -> Bool {
     if path == directory.path || inode == directory.inode { return true }
     // A move to another disk differs from a copy only in that the original no longer exists.
-    return host == ProcessInfo.processInfo.hostName
-      && (try? Self.read(in: URL(filePath: path)))?.submission.name != submission.name
+    guard host == ProcessInfo.processInfo.hostName else { return false }
+    // An original that is inaccessible or damaged still exists.
+    guard access(path, X_OK) == 0 else { return errno == ENOENT || errno == ENOTDIR }
+    do {
+      return try Self.read(in: URL(filePath: path))?.submission.name != submission.name
+    } catch {
+      return false
+    }
   }
 
   private static func file(in directory: URL) -> URL {
