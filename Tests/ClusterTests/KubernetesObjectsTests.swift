@@ -71,6 +71,16 @@ import Testing
     #expect(all.pendingReason(of: .workers)?.kind == kind)
   }
 
+  @Test func `quota does not hide an image that cannot be pulled`() throws {
+    let event = """
+      {"kind": "Event", "metadata": {}, "involvedObject": {"uid": "Job-workers"}, "lastTimestamp": "3",
+       "type": "Warning", "reason": "FailedCreate", "message": "Error creating: exceeded quota: q"}
+      """
+    let status = #""phase": "Pending", "containerStatuses": [{"state": {"waiting": {"reason": "ErrImagePull"}}}]"#
+    let all = try objects(object("Job"), object("Pod", status: status), event)
+    #expect(all.pendingReason(of: .workers)?.kind == .permanent)
+  }
+
   @Test(arguments: [
     (#""exitCode": 137, "reason": "OOMKilled""#, "out of memory; raise the limit with --patch"),
     (#""exitCode": 1, "message": "started\nError: no GPU\nbye""#, "exit code 1: no GPU"),

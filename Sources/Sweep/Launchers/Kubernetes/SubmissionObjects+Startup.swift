@@ -20,7 +20,7 @@ extension SubmissionObjects {
     let count = activeCount(of: component)
     // The Job creates its pods one by one, so their count shows the quota only once it is stable.
     let isCountStable = count > 0 && time >= KubernetesTiming.queryInterval
-    if component == .workers, reason?.kind == .quota, isCountStable { return .limitedByQuota(workerCount: count) }
+    if component == .workers, areWorkersOverQuota, isCountStable { return .limitedByQuota(workerCount: count) }
     if hasStartedOrEnded(component) { return .doneWaiting }
     if waitsForNode, reason == nil || reason?.kind == .temporary { return .waiting }
     guard let reason else { return time < KubernetesTiming.podTimeout ? .waiting : .doneWaiting }
@@ -41,7 +41,7 @@ extension SubmissionObjects {
     let pods = pods(of: .workers)
     let reason = pendingReason(of: .workers)?.kind
     let requestedCount = job(.workers)?.spec?.parallelism ?? 1
-    guard pods.count >= requestedCount, reason != .quota else { return false }
+    guard pods.count >= requestedCount, !areWorkersOverQuota else { return false }
     return reason == .temporary || pods.contains { $0.isRunning || $0.failure != nil }
   }
 }

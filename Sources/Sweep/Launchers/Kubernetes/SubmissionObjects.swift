@@ -13,7 +13,8 @@ package struct SubmissionObjects {
 
   /// A reason why a pod does not start.
   package struct PendingReason: Equatable {
-    package enum Kind: Sendable {
+    /// The cases are in the order of their severity.
+    package enum Kind: Comparable, Sendable {
       /// Waiting may help, for example until a node is free.
       case temporary
 
@@ -99,7 +100,7 @@ package struct SubmissionObjects {
   /// Returns the most severe reason why pods of a Job do not start; `nil` if none is known.
   package func pendingReason(of component: Component) -> PendingReason? {
     let reasons = [podCreationFailure(of: component)].compactMap(\.self) + pods(of: component).compactMap(pendingReason)
-    return reasons.first { $0.kind != .temporary } ?? reasons.first
+    return reasons.max { $0.kind < $1.kind }
   }
 
   /// The pods of the coordinator and the workers by state, for `heatsweep status`; empty once the training has ended.
@@ -136,6 +137,9 @@ package struct SubmissionObjects {
   private func objects(_ kind: String, of component: Component) -> [KubernetesObject] {
     all.filter { $0.kind == kind && $0.metadata.labels?[KubernetesManifests.componentLabel] == component.rawValue }
   }
+
+  /// Whether the quota rejects further workers, whatever keeps the existing ones from starting.
+  var areWorkersOverQuota: Bool { podCreationFailure(of: .workers)?.kind == .quota }
 
   private func lacksPods(_ component: Component) -> Bool {
     guard !hasEnded(component), let job = job(component), job.spec?.suspend != true else { return false }
