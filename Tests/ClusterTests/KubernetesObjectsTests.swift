@@ -1,3 +1,5 @@
+import Cluster
+import Coordination
 import Files
 import Foundation
 import Launchers
@@ -44,6 +46,27 @@ import Testing
     #expect(try StudyCopy(of: url).size == 0)
     symlink("private", url.appending(path: "logs").path)
     #expect(throws: HeatsweepError.self) { try StudyCopy(of: url).size }
+  }
+
+  @Test func `running trials stay running while the cluster is unreachable`() throws {
+    let folder = try PrivateDirectory()
+    defer { withExtendedLifetime(folder) {} }
+    let directory = URL(filePath: folder.path)
+    let sweep = try Sweep(name: "s", studyText: "", trials: [PlannedTrial(id: "t", payload: Data([1]))])
+    _ = try StudyStore(directory: directory, sweep: sweep)
+    var cached = try StudyStatus(directory: directory) { _ in nil }
+    cached.state = .running
+    cached.trials.running = 1
+    let record = """
+      {"submission": {"kubectl": {"context": "c", "namespace": "n"}, "name": "heatsweep-0123abcd"},
+       "phase": {"submitted": {}}, "path": "/output", "inode": 1, "host": "h"}
+      """
+    let jobsFolder = directory.appending(path: "kubernetes-jobs")
+    try jobsFolder.makeDirectory()
+    try Data(record.utf8).write(to: jobsFolder.appending(path: "submission.json"))
+    try cached.json().write(to: jobsFolder.appending(path: "status.json"))
+    let status = KubernetesJobs(directory: directory).remoteStatus(in: BatchQueue(.kubernetes, error: "no answer"))
+    #expect(status?.state == .running && status?.trials.running == 1)
   }
 
   @Test func `full nodes are worth waiting for`() throws {

@@ -43,6 +43,17 @@ extension StudyStatus {
     self.error = error
     trials.pending += trials.running
     trials.running = 0
+    clearLiveData()
+  }
+
+  /// Records that the study waits for a batch system, so that no trial is running.
+  package mutating func markAsQueued() {
+    end()
+    state = .queued
+  }
+
+  /// Removes the workers, hosts and rates, which only a coordinator that responds can report.
+  package mutating func clearLiveData() {
     workers = []
     omittedWorkers = 0
     hosts = nil

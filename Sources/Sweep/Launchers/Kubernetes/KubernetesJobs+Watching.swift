@@ -62,10 +62,11 @@ extension KubernetesJobs {
     if queue.canTrain, let status = try? fetchStatusAndLog().status, status.isRunning { return status }
     guard var status = try? StudyStatus(json: Data(contentsOf: statusFile)) else { return nil }
     let mayBeTraining = queue.canTrain || (phase == .submitted && queue.error != nil)
-    let state = mayBeTraining ? status.state : .queued
-    // `end` is called only to clear the outdated workers and rates, so the state that it sets is overwritten.
-    status.end()
-    status.state = state
+    if mayBeTraining, status.isRunning {
+      status.clearLiveData()
+    } else {
+      status.markAsQueued()
+    }
     return status
   }
 
