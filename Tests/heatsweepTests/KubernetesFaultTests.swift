@@ -174,6 +174,16 @@ struct KubernetesFaultTests {
     #expect(try second.waitForExit() == 130 && cluster.objects == [])
   }
 
+  @Test func `download removes stale checkpoints, but not similar files of the user`() throws {
+    let cluster = try SimulatedCluster()
+    try cluster.submit(finishes: true)
+    let kept = "models/checkpoint-notes.txt logs/notes.partial"
+    let stale = "models/size-a-00/checkpoint-1"
+    try cluster.user.run("cd output && mkdir -p models/size-a-00 logs && touch \(kept) \(stale)")
+    try cluster.user.run("heatsweep logs output")
+    try cluster.user.run("cd output && ls \(kept) && test ! -e \(stale)")
+  }
+
   @Test func `moved directory deletes its volume, unlike a copy`() throws {
     let cluster = try SimulatedCluster()
     try cluster.submit(finishes: true)

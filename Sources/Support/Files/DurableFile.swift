@@ -50,10 +50,20 @@ package enum DurableFile {
     return url.deletingLastPathComponent().appendingPathComponent(name).path
   }
 
+  /// Returns whether a file name is that of a `temporaryPath`.
+  package static func isTemporary(name: String) -> Bool {
+    name.hasPrefix(".") && name.hasSuffix(".partial")
+  }
+
+  /// Removes a file. Throws `FileError` if it exists and cannot be removed.
+  package static func removeIfPresent(_ path: String) throws {
+    guard unlink(path) == 0 || errno == ENOENT else { throw FileError(path: path, action: "remove", code: errno) }
+  }
+
   /// Removes files of processes that were killed, and those that are still being written: their `write` then fails.
   package static func removeTemporaryFiles(in directory: String) {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory)) ?? []
-    for name in names where name.hasPrefix(".") && name.hasSuffix(".partial") {
+    for name in names where isTemporary(name: name) {
       try? FileManager.default.removeItem(atPath: "\(directory)/\(name)")
     }
   }

@@ -2,6 +2,8 @@ import Foundation
 
 /// A checkpoint of a trial, or an output file of its result, such as the weights.
 package struct TrialFile: Codable, Sendable, Hashable {
+  package static let checkpointPrefix = "checkpoint"
+
   package var name: String
 
   /// The BLAKE2b digest of the file, as 64 hexadecimal digits.
@@ -59,7 +61,7 @@ package struct FileOffer: MessageBody, Equatable {
   var hasValidName: Bool {
     guard kind != .shared else { return file.name.isDigest && !isInSharedDirectory }
     let endsInDigest = file.publishedName != file.name
-    return kind == .outputFile ? endsInDigest : !endsInDigest && file.name.hasPrefix("checkpoint")
+    return kind == .outputFile ? endsInDigest : !endsInDigest && file.name.hasPrefix(TrialFile.checkpointPrefix)
   }
 
   var isValid: Bool { attempt.isValid && file.isValid }

@@ -71,8 +71,8 @@ extension KubernetesJobs {
     guard (try? self.submission)?.name == submission.name else { return }
     try withLock { _ in
       guard try self.submission?.name == submission.name else { return }
-      unlink(failurePath)
-      KubernetesRecord.remove(in: directory)
+      try DurableFile.removeIfPresent(failurePath)
+      try KubernetesRecord.remove(in: directory)
     }
   }
 
@@ -110,7 +110,7 @@ extension KubernetesJobs {
       try stopJobsAndDownload(of: record, progress)
       // The failure that Kubernetes has reported replaces the downloaded one. A stop on request is not a failure.
       if let failure { try DurableFile.write(Data(failure.utf8), to: failurePath) }
-      if record.phase == .stopping(failure: nil) { unlink(failurePath) }
+      if record.phase == .stopping(failure: nil) { try DurableFile.removeIfPresent(failurePath) }
       try record.write(phase: .fetched, in: directory)
       return true
     }
@@ -171,12 +171,13 @@ extension KubernetesJobs {
     if try owns(record, submission.objects()) {
       try submission.deleteAll()
     } else if record.isSubmittedDirectory(directory) {
-      Logger.console.notice("not deleting \(submission.name), which another user has submitted; only they can remove it")
+      Logger.console.notice(
+        "not deleting \(submission.name), which another user has submitted; only they can remove it")
     } else {
       Logger.console.notice(
         "this directory is a copy of \(record.path.firstLine); not deleting \(submission.name), which belongs to it")
     }
-    KubernetesRecord.remove(in: directory)
+    try KubernetesRecord.remove(in: directory)
   }
 
   /// Throws if the volume is missing. The study may still run, since the kubectl context may now be another cluster.

@@ -64,8 +64,8 @@ struct KubernetesRecord: Codable {
     try DurableFile.write(JSONEncoder.pretty.encode(record), to: Self.file(in: directory).path)
   }
 
-  static func remove(in directory: URL) {
-    unlink(file(in: directory).path)
+  static func remove(in directory: URL) throws {
+    try DurableFile.removeIfPresent(file(in: directory).path)
   }
 
   /// Returns whether a directory is the one that was submitted, perhaps moved, and not a copy of it.

@@ -1,4 +1,5 @@
 import Cluster
+import Coordination
 import Files
 import Foundation
 import SQLite
@@ -10,9 +11,10 @@ package struct StudyCopy {
   private static let receivedDatabaseName = ".received.sqlite"
 
   /// The other files and folders to copy. `search.json` has the decisions of a hyperparameter search.
-  private static let copiedPaths = [
-    "models", "logs", "tensorboard", "search.json", "\(BatchSystem.kubernetes.folderName)/failure",
-  ]
+  private static let copiedPaths = ["models", "logs", "tensorboard", "search.json", failurePath]
+
+  /// The file that records why the Jobs have failed.
+  private static let failurePath = "\(BatchSystem.kubernetes.folderName)/failure"
 
   private let directory: URL
 
@@ -52,14 +54,21 @@ package struct StudyCopy {
     // Reading the received database validates it before it replaces the previous one.
     _ = try StoredStudy(directory: directory, fileName: Self.receivedDatabaseName)
     // The write-ahead log of the previous database would damage the new one.
-    unlink("\(storePath)-wal")
-    unlink("\(storePath)-shm")
+    try DurableFile.removeIfPresent("\(storePath)-wal")
+    try DurableFile.removeIfPresent("\(storePath)-shm")
     try DurableFile.rename(directory.appending(path: Self.receivedDatabaseName).path, to: storePath)
-    // Only stale checkpoints, partial files and the failure file are deleted, since the user may have added others.
-    for path in existing where !received.contains(path) {
-      guard path.contains(/\/checkpoint[^\/]*$|\.partial$|-jobs\/failure$/) else { continue }
-      unlink(directory.appending(path: path).path)
+    // Other files that the sender lacks are kept, since the user may have added them.
+    for path in existing where !received.contains(path) && Self.isTemporary(path) {
+      try DurableFile.removeIfPresent(directory.appending(path: path).path)
     }
+  }
+
+  /// Returns whether a file is a trial's checkpoint, an unfinished write, or the reason of a failure.
+  private static func isTemporary(_ path: String) -> Bool {
+    let name = URL(filePath: path).lastPathComponent
+    let isInTrialFolder = path.wholeMatch(of: #/models/[^/]+/[^/]+/#) != nil
+    let isCheckpoint = isInTrialFolder && name.hasPrefix(TrialFile.checkpointPrefix)
+    return isCheckpoint || DurableFile.isTemporary(name: name) || path == failurePath
   }
 
   /// Returns the relative paths of the regular files at or below a relative path.
