@@ -107,7 +107,7 @@ extension KubernetesJobs {
     switch record.phase {
     case .submitting, .submitted, .fetched: return false
     case .stopping(let failure), .ended(let failure):
-      try stopJobsAndDownload(of: record, progress)
+      try stopJobsAndDownload(for: record, progress)
       // The failure that Kubernetes has reported replaces the downloaded one. A stop on request is not a failure.
       if let failure { try DurableFile.write(Data(failure.utf8), to: failurePath) }
       if record.phase == .stopping(failure: nil) { try DurableFile.removeIfPresent(failurePath) }
@@ -117,7 +117,7 @@ extension KubernetesJobs {
   }
 
   /// Ends the Jobs, and downloads the study from the volume.
-  private func stopJobsAndDownload(of record: KubernetesRecord, _ progress: StepProgress) throws {
+  private func stopJobsAndDownload(for record: KubernetesRecord, _ progress: StepProgress) throws {
     let submission = connect(to: record)
     let fix = "the volume keeps the results. To fetch them, run: \(command("status")) --watch"
     try storingError(in: record, fix: fix) {

@@ -14,7 +14,7 @@ package enum KubernetesTiming {
 
   static let kubectlTimeout = Duration.seconds(50) / speedup
 
-  /// The time without data after which a `FileStream` fails. A slow volume needs a while to store a large file.
+  /// The time without data after which a file transfer fails. A slow volume needs a while to store a large file.
   static let idleTimeout = Duration.seconds(90) / speedup
 
   /// The time for which a `PendingReason` is ignored: an image pull may fail once, and quota usage is updated late.
