@@ -1,3 +1,5 @@
+import Cluster
+import Coordination
 import Files
 import Foundation
 import Launchers
@@ -23,10 +25,10 @@ import Testing
 
   @Test func `study ends with its coordinator, or with the failure of all workers`() throws {
     let coordinator = object("Job", "coordinator")
-    #expect(try !objects(coordinator, job("workers", is: "Complete")).hasEnded)
-    #expect(try objects(coordinator, job("workers", is: "Failed")).hasEnded)
-    #expect(try objects(coordinator).hasEnded)
-    #expect(try objects(job("coordinator", is: "Complete"), object("Job")).hasEnded)
+    #expect(try !objects(coordinator, job("workers", is: "Complete")).hasTrainingEnded)
+    #expect(try objects(coordinator, job("workers", is: "Failed")).hasTrainingEnded)
+    #expect(try objects(coordinator).hasTrainingEnded)
+    #expect(try objects(job("coordinator", is: "Complete"), object("Job")).hasTrainingEnded)
   }
 
   @Test func `annotation of a claim creates nothing but a Job`() throws {
@@ -44,6 +46,27 @@ import Testing
     #expect(try StudyCopy(of: url).size == 0)
     symlink("private", url.appending(path: "logs").path)
     #expect(throws: HeatsweepError.self) { try StudyCopy(of: url).size }
+  }
+
+  @Test func `running trials stay running while the cluster is unreachable`() throws {
+    let folder = try PrivateDirectory()
+    defer { withExtendedLifetime(folder) {} }
+    let directory = URL(filePath: folder.path)
+    let sweep = try Sweep(name: "s", studyText: "", trials: [PlannedTrial(id: "t", payload: Data([1]))])
+    _ = try StudyStore(directory: directory, sweep: sweep)
+    var cached = try StudyStatus(directory: directory) { _ in nil }
+    cached.state = .running
+    cached.trials.running = 1
+    let record = """
+      {"submission": {"kubectl": {"context": "c", "namespace": "n"}, "name": "heatsweep-0123abcd"},
+       "phase": {"submitted": {}}, "path": "/output", "inode": 1, "host": "h"}
+      """
+    let jobsFolder = directory.appending(path: "kubernetes-jobs")
+    try jobsFolder.makeDirectory()
+    try Data(record.utf8).write(to: jobsFolder.appending(path: "submission.json"))
+    try cached.json().write(to: jobsFolder.appending(path: "status.json"))
+    let status = KubernetesJobs(directory: directory).remoteStatus(in: BatchQueue(.kubernetes, error: "no answer"))
+    #expect(status?.state == .running && status?.trials.running == 1)
   }
 
   @Test func `full nodes are worth waiting for`() throws {
@@ -69,6 +92,16 @@ import Testing
       """#
     let all = try objects(object("Job"), object("Pod", status: #""phase": "Running""#), event)
     #expect(all.pendingReason(of: .workers)?.kind == kind)
+  }
+
+  @Test func `quota does not hide an image that cannot be pulled`() throws {
+    let event = """
+      {"kind": "Event", "metadata": {}, "involvedObject": {"uid": "Job-workers"}, "lastTimestamp": "3",
+       "type": "Warning", "reason": "FailedCreate", "message": "Error creating: exceeded quota: q"}
+      """
+    let status = #""phase": "Pending", "containerStatuses": [{"state": {"waiting": {"reason": "ErrImagePull"}}}]"#
+    let all = try objects(object("Job"), object("Pod", status: status), event)
+    #expect(all.pendingReason(of: .workers)?.kind == .permanent)
   }
 
   @Test(arguments: [

@@ -116,7 +116,7 @@ struct KubernetesFaultTests {
     let cluster = try SimulatedCluster()
     try cluster.submit(finishes: false)
     var user = cluster.user
-    user.environment["HEATSWEEP_TEST_SPEEDUP"] = nil
+    user.environment["HEATSWEEP_KUBERNETES_SPEEDUP"] = nil
     user.environment["PATH"] = ProgramRun.program.deletingLastPathComponent().path
     let start = ContinuousClock.now
     #expect(try user.run("heatsweep \(command) output", code: 1).contains("kubectl is not on the PATH"))
@@ -128,7 +128,7 @@ struct KubernetesFaultTests {
     let cluster = try SimulatedCluster()
     var user = cluster.user
     // Without a signal, the call would end with an error after its time limit.
-    user.environment["HEATSWEEP_TEST_SPEEDUP"] = nil
+    user.environment["HEATSWEEP_KUBERNETES_SPEEDUP"] = nil
     try user.inject(.hang, at: "whoami")
     let run = try user.start("exec \(SimulatedCluster.run)")
     try eventually("the call hangs: \(run.errors)") { user.isFaultInjected }
@@ -174,14 +174,35 @@ struct KubernetesFaultTests {
     #expect(try second.waitForExit() == 130 && cluster.objects == [])
   }
 
+  @Test func `download removes stale checkpoints, but not similar files of the user`() throws {
+    let cluster = try SimulatedCluster()
+    try cluster.submit(finishes: true)
+    let kept = "models/checkpoint-notes.txt logs/notes.partial"
+    let stale = "models/size-a-00/checkpoint-1"
+    try cluster.user.run("cd output && mkdir -p models/size-a-00 logs && touch \(kept) \(stale)")
+    try cluster.user.run("heatsweep logs output")
+    try cluster.user.run("cd output && ls \(kept) && test ! -e \(stale)")
+  }
+
   @Test func `moved directory deletes its volume, unlike a copy`() throws {
     let cluster = try SimulatedCluster()
     try cluster.submit(finishes: true)
     // This is what `mv` does between two disks.
-    try cluster.user.run("cp -a output copy; cp -a output moved; heatsweep logs copy; rm -r output")
+    try cluster.user.run("cp -a output copy; cp -a output second; cp -a output moved; heatsweep logs copy")
+    // An original with a damaged record still exists.
+    try cluster.user.run("echo x >output/kubernetes-jobs/submission.json; heatsweep logs second; rm -r output")
     #expect(cluster.objects.contains { $0.hasSuffix("-volume") })
     try cluster.user.run("heatsweep logs moved")
     try cluster.expectFetched(into: "moved")
+  }
+
+  @Test func `another user fetches the results, and is told why the volume stays`() throws {
+    let cluster = try SimulatedCluster()
+    try cluster.submit(finishes: true)
+    var other = cluster.user
+    other.environment["SIMULATED_USER"] = "bob"
+    #expect(try other.run("heatsweep logs output").contains("which another user has submitted"))
+    #expect(cluster.objects.contains { $0.hasSuffix("-volume") })
   }
 
   @Test func `study without its directory is listed, and only its owner removes it, after a confirmation`() throws {
@@ -198,6 +219,9 @@ struct KubernetesFaultTests {
     #expect(try other.run("heatsweep remove \(name) <<<yes", code: 1).contains("as ada, and you are"))
 
     #expect(try user.run("heatsweep list").contains(/\nheatsweep-\w+ +running +simulated +lab .*output \(moved or/))
+    // A second context leads to the same namespace.
+    try user.run("f=$(find state -name \(name)); sed s/simulated/t/ $f >${f%-*}-00000000")
+    #expect(try user.run("heatsweep list --json").ranges(of: #""name" : "\#(name)""#).count == 1)
     // The current namespace is searched on another machine, too.
     try user.run("rm -r state")
     #expect(try user.run("heatsweep list --json").contains(#""name" : "\#(name)""#))

@@ -77,7 +77,7 @@ struct PodCommand: ParsableCommand {
         // exits by itself replaces or deletes it.
         try recordFailure(
           "the jobs ended before the study was complete: they were deleted, or their pods failed; a new run shows why")
-        try FileStream().receive(into: PodFiles.volume, roots: [PodFiles.imageFolder, PodFiles.dataFolder])
+        try FileStream().receive(into: PodFiles.volume, allowedPaths: [PodFiles.imageFolder, PodFiles.dataFolder])
       }
     }
   }

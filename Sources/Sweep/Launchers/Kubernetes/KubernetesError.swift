@@ -2,23 +2,21 @@ import Coordination
 
 /// An error of the cluster, not of the study: a call of `kubectl` has failed or hung, or a pod has not started.
 ///
-/// It never ends a study on the cluster. A failed call may still have had its effect, so each operation that throws
-/// this error is safe to repeat.
+/// The study keeps running on the cluster after this error. A failed call may still have had its effect, so each
+/// operation that throws this error is safe to repeat.
 package struct KubernetesError: Error, CustomStringConvertible {
-  /// A description of the problem, without `fix`.
   package let reason: String
 
   /// Whether another attempt would probably fail in the same way, as when the cluster has rejected a request.
   let isPermanent: Bool
 
-  /// A suggested remedy; `nil` if none is known.
-  let fix: String?
+  let recoverySuggestion: String?
 
   init(_ reason: String, isPermanent: Bool = false, fix: String? = nil) {
     self.reason = reason.sanitized(maxLength: 1000)
     self.isPermanent = isPermanent
-    self.fix = fix
+    recoverySuggestion = fix
   }
 
-  package var description: String { reason + (fix.map { "; \($0)" } ?? "") }
+  package var description: String { reason + (recoverySuggestion.map { "; \($0)" } ?? "") }
 }

@@ -28,11 +28,11 @@ package struct KubernetesInventory {
     /// The path that the output directory had at the submission, perhaps on another machine.
     package let directory: String
 
+    /// Omits `directory`, which the list of studies encodes beside this entry.
     package func encode(to encoder: any Encoder) throws {
-      let kubectl = submission.kubectl
-      try [
-        "name": submission.name, "context": kubectl.context, "namespace": kubectl.namespace, "state": state.rawValue,
-      ].encode(to: encoder)
+      let target = submission.kubectl.target
+      try ["name": submission.name, "context": target.context, "namespace": target.namespace, "state": state.rawValue]
+        .encode(to: encoder)
     }
   }
 
@@ -44,7 +44,7 @@ package struct KubernetesInventory {
   package init() {}
 
   /// Records the namespace of a submission. Errors are ignored, since a study does not need a home directory.
-  func add(_ submission: KubernetesSubmission) {
+  func add(_ submission: KubernetesSubmission.Reference) {
     try? folder.makeDirectory(mode: 0o700)
     try? DurableFile.write(JSONEncoder.stable.encode(submission), to: folder.appending(path: submission.name).path)
   }
@@ -53,10 +53,10 @@ package struct KubernetesInventory {
     unlink(folder.appending(path: submission.name).path)
   }
 
-  private var recordedSubmissions: [KubernetesSubmission] {
+  private var recordedSubmissions: [KubernetesSubmission.Reference] {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder.path)) ?? []
     return names.sorted().filter(KubernetesSubmission.isName).compactMap {
-      try? JSONDecoder().decode(KubernetesSubmission.self, from: Data(contentsOf: folder.appending(path: $0)))
+      try? JSONDecoder().decode(KubernetesSubmission.Reference.self, from: Data(contentsOf: folder.appending(path: $0)))
     }
   }
 
@@ -64,26 +64,26 @@ package struct KubernetesInventory {
   package func entries() -> [Entry] {
     let known = recordedSubmissions
     var entries: [Entry] = []
-    for (_, submissions) in Dictionary(grouping: known, by: \.kubectl.description).sorted(by: { $0.key < $1.key }) {
+    for (target, submissions) in Dictionary(grouping: known, by: \.kubectl).sorted(by: { "\($0.key)" < "\($1.key)" }) {
       do {
-        entries += try Self.entries(in: submissions[0].kubectl)
+        entries += try Self.entries(in: Kubectl(target: target))
       } catch {
         let files = submissions.map { folder.appending(path: $0.name).path.shellWord }.joined(separator: " ")
         Logger.console.warning(
-          "cannot list your studies in \(submissions[0].kubectl): \(error); if that cluster is gone, run: rm \(files)")
+          "cannot list your studies in \(target): \(error); if that cluster is gone, run: rm \(files)")
       }
     }
-    guard var current = try? Kubectl(context: nil, namespace: nil),
-      !known.contains(where: { $0.kubectl.description == current.description })
-    else { return entries }
-    current.timeout = Self.defaultContextTimeout
+    if var current = try? Kubectl(context: nil, namespace: nil), !known.map(\.kubectl).contains(current.target) {
+      current.timeout = Self.defaultContextTimeout
+      entries += (try? Self.entries(in: current)) ?? []
+    }
     // Two contexts may lead to the same namespace.
-    let names = entries.map(\.submission.name)
-    return entries + ((try? Self.entries(in: current)) ?? []).filter { !names.contains($0.submission.name) }
+    var names: Set<String> = []
+    return entries.filter { names.insert($0.submission.name).inserted }
   }
 
   private static func entries(in kubectl: Kubectl) throws -> [Entry] {
-    let all = try kubectl.list([KubernetesSubmission.kinds, "--selector=app.kubernetes.io/name=heatsweep"])
+    let all = try kubectl.list([KubernetesSubmission.resourceTypes, "--selector=app.kubernetes.io/name=heatsweep"])
     guard !all.isEmpty else { return [] }
     let user = try kubectl.user()
     let groups = Dictionary(grouping: all) { $0.metadata.labels?[KubernetesManifests.instanceLabel] ?? "" }
@@ -91,7 +91,7 @@ package struct KubernetesInventory {
       let objects = SubmissionObjects(members)
       guard KubernetesSubmission.isName(name), objects.owner == user else { return nil }
       let state: Entry.State =
-        if objects.hasEnded {
+        if objects.hasTrainingEnded {
           objects.hasEnded(.transfer) ? .ended : .copying
         } else {
           objects.runningPod(of: .workers) == nil ? .waiting : .running
@@ -104,7 +104,7 @@ package struct KubernetesInventory {
 
   /// Returns the submission of a name, in the current namespace unless another one is known.
   package func submission(named name: String) throws -> KubernetesSubmission {
-    try recordedSubmissions.first { $0.name == name }
-      ?? KubernetesSubmission(kubectl: Kubectl(context: nil, namespace: nil), name: name)
+    let known = recordedSubmissions.first { $0.name == name }.map { Kubectl(target: $0.kubectl) }
+    return try KubernetesSubmission(kubectl: known ?? Kubectl(context: nil, namespace: nil), name: name)
   }
 }

@@ -31,12 +31,12 @@ package struct KubernetesJobs: BatchJobs {
 
   /// The name of the submission whose volume holds the study; `nil` if the directory does.
   package var activeName: String? {
-    get throws { try record().flatMap { $0.phase.isOnVolume ? $0.submission.name : nil } }
+    get throws { try readRecord().flatMap { $0.phase.mayHaveUnfetchedResults ? $0.submission.name : nil } }
   }
 
   /// The submission that may still have Jobs, a volume or other objects on the cluster; `nil` if there is none.
   package var submission: KubernetesSubmission? {
-    get throws { try record()?.submission }
+    get throws { try readRecord().map(connect) }
   }
 
   /// Uploads the study and creates the Jobs, or rolls back. The workers stay suspended until `startWorkers`.
@@ -49,10 +49,13 @@ package struct KubernetesJobs: BatchJobs {
       status.state = .queued
       try DurableFile.write(status.json(), to: statusFile.path)
       try record.write(phase: .submitting, in: directory)
+      KubernetesInventory().add(record.submission)
       do {
         try create(manifests, of: request, as: submission, handlingStopRequests(progress))
       } catch {
-        if (try? deleteObjects(of: record)) == nil, !(error is Interrupted) {
+        let isRolledBack = (try? deleteObjects(of: record)) != nil
+        // After an interruption, the caller cancels the submission, which repeats the rollback.
+        if !isRolledBack, !(error is Interrupted) {
           Logger.console.warning("\(submission.name) is left on the cluster; to delete it, run: \(command("stop"))")
         }
         throw error
@@ -67,13 +70,13 @@ package struct KubernetesJobs: BatchJobs {
   package func startWorkers(count: Int) throws {
     try withProgress { progress in
       try progress.retrying(maxRetries: .max) {
-        guard let record = try record(), record.phase == .submitted else { return }
-        try record.submission.startWorkers(count: count, progress)
+        guard let record = try readRecord(), record.phase == .submitted else { return }
+        try connect(to: record).startWorkers(count: count, progress)
       }
     }
   }
 
-  /// Makes `heatsweep stop` interrupt the submission. This process gets its request, as it has locked the directory.
+  /// Makes `heatsweep stop` interrupt the submission. The stop request goes to this process, which locks the directory.
   private func handlingStopRequests(_ progress: StepProgress) -> StepProgress {
     StepProgress(line: progress.line) {
       if StudyControl(directory: directory).receive().contains(where: { $0.request == .stop }) { throw Interrupted() }
@@ -86,26 +89,26 @@ package struct KubernetesJobs: BatchJobs {
     let keyFiles = [
       "coordinator.key": keys.coordinatorKeyPath, "allowed": keys.allowListPath, "worker.key": workerKeyFile.path,
     ]
-    let rendered = try request.manifests.render(keys: keyFiles.compactMapValues(SecretFile.read))
+    var rendered = try request.manifests.render(keys: keyFiles.compactMapValues(SecretFile.read))
     do {
-      try request.kubectl.create(rendered.jobs, options: ["--dry-run=server"])
+      try Kubectl.withFile(of: rendered.jobs) { _ = try request.kubectl.run(["create", $0, "--dry-run=server"]) }
     } catch let error as KubernetesError where error.isPermanent && !request.manifests.patches.isEmpty {
       let files = request.manifests.patches.joined(separator: ", ")
       throw HeatsweepError("\(error); check --patch \(files), in which the container is called `heatsweep`")
     }
-    return try request.manifests.addingTransfer(to: rendered)
+    rendered.claim = try request.manifests.claimWithTransferJob(of: rendered)
+    return rendered
   }
 
   private func create(
     _ manifests: KubernetesManifests.Rendered, of request: Request, as submission: KubernetesSubmission,
     _ progress: StepProgress
   ) throws {
-    KubernetesInventory().add(submission)
     // The Service is created first and deleted last, so that `heatsweep list` need not read Secrets.
     for manifest in [manifests.service, manifests.secret, manifests.claim] {
       try progress.retrying { try request.kubectl.createIfMissing(manifest) }
     }
-    try progress.retrying { try upload(request, to: submission.transferPod(waitsForever: true, progress), progress) }
+    try progress.retrying { try upload(request, to: submission.transferPod(waitsForNode: true, progress), progress) }
     try progress.retrying { try submission.deleteJobs([.transfer], progress) }
     for manifest in manifests.jobs {
       try progress.retrying { try request.kubectl.createIfMissing(manifest) }
@@ -119,14 +122,34 @@ package struct KubernetesJobs: BatchJobs {
     guard version.hasSuffix(" \(build)") else {
       throw HeatsweepError(
         """
-        --image \(request.manifests.image): has \(version), and this program is build \(build); make both from the \
-        same package, and give the image a new tag
+        --image \(request.manifests.image): has \(version), and this program is build \(build); build the image \
+        and this program from the same source, and give the image a new tag
         """)
     }
     try request.kubectl.execute(["pod", "receive"], in: pod) { stream in
-      try StudyCopy(of: directory).send(through: stream, progress: progress.showingCopy(of: "the study"))
-      try stream.send(request.inputs, progress: progress.showingCopy(of: "images and weights"))
+      try StudyCopy(of: directory).send(through: stream, progress: progress.copyProgressHandler(for: "the study"))
+      try stream.send(request.inputs, progress: progress.copyProgressHandler(for: "images and weights"))
     }
+  }
+
+  /// Runs a command of heatsweep in the coordinator's pod, and returns its output.
+  package func execute(_ arguments: [String]) throws -> String {
+    let (kubectl, pod) = try coordinatorPod()
+    do {
+      return try kubectl.execute(arguments, in: pod)
+    } catch let error as KubernetesError {
+      // The command's errors name the study's path in the pod, which means nothing to the user.
+      throw KubernetesError(error.reason.replacing("kubectl: \(PodFiles.study.path)", with: directory.path))
+    }
+  }
+
+  func coordinatorPod() throws -> (kubectl: Kubectl, pod: String) {
+    if let record = try readRecord(), record.phase == .submitted {
+      let submission = connect(to: record)
+      let pods = SubmissionObjects(try submission.kubectl.list(["pods", submission.selector]))
+      if let pod = pods.runningPod(of: .coordinator) { return (submission.kubectl, pod) }
+    }
+    throw HeatsweepError("\(directory.path): the coordinator's pod is not running; see: \(command("status"))")
   }
 
   /// The last status that the coordinator has reported.
@@ -138,13 +161,18 @@ package struct KubernetesJobs: BatchJobs {
   /// The file that the study's monitor locks: the `heatsweep run` that shows its progress and fetches its results.
   package var monitorLockPath: String { folder.appending(path: "follower.lock").path }
 
-  /// The log of a monitor that runs in the background.
+  /// The log of a monitor that runs in the background. In file names, the monitor is called follower.
   package var monitorLogPath: String { folder.appending(path: "follower.log").path }
 
-  func record() throws -> KubernetesRecord? {
-    var record = try KubernetesRecord.read(in: directory)
-    record?.submission.kubectl.checkInterruption = checkInterruption
-    return record
+  /// Returns the stored state of the submission; `nil` if the cluster has nothing of the study.
+  func readRecord() throws -> KubernetesRecord? {
+    try KubernetesRecord.read(in: directory)
+  }
+
+  /// Returns the submission of a record, with calls to the cluster that the user can interrupt.
+  func connect(to record: KubernetesRecord) -> KubernetesSubmission {
+    let kubectl = Kubectl(target: record.submission.kubectl, checkInterruption: checkInterruption)
+    return KubernetesSubmission(kubectl: kubectl, name: record.submission.name)
   }
 
   /// Calls `body` once no other command transfers the study or writes its report.
@@ -152,8 +180,7 @@ package struct KubernetesJobs: BatchJobs {
     let lock = try withProgress { progress in
       while true {
         if let lock = try FileLock.acquire(lockPath) { return lock }
-        try progress.show("Waiting for another command that copies the study")
-        usleep(200_000)
+        try progress.show("Waiting for another command that copies the study", for: .milliseconds(200))
       }
     }
     defer { withExtendedLifetime(lock) {} }

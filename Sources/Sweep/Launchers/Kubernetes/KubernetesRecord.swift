@@ -2,7 +2,7 @@ import Cluster
 import Files
 import Foundation
 
-/// The file of an output directory that exists as long as the cluster may have objects of its study.
+/// The state of a Kubernetes submission, stored in the output directory until its Kubernetes objects are deleted.
 ///
 /// Each phase is stored before it begins, so that the next command can continue the work of one that was killed.
 struct KubernetesRecord: Codable {
@@ -23,10 +23,10 @@ struct KubernetesRecord: Codable {
     case fetched
 
     /// Whether the volume may have results that the directory lacks.
-    var isOnVolume: Bool { self != .submitting && self != .fetched }
+    var mayHaveUnfetchedResults: Bool { self != .submitting && self != .fetched }
   }
 
-  var submission: KubernetesSubmission
+  let submission: KubernetesSubmission.Reference
   private(set) var phase = Phase.submitting
 
   /// The reason why the last attempt to complete the phase has failed; `nil` unless one has.
@@ -39,7 +39,7 @@ struct KubernetesRecord: Codable {
   private let host: String
 
   init(_ submission: KubernetesSubmission, in directory: URL) {
-    self.submission = submission
+    self.submission = KubernetesSubmission.Reference(kubectl: submission.kubectl.target, name: submission.name)
     path = directory.path
     inode = directory.inode
     host = ProcessInfo.processInfo.hostName
@@ -57,7 +57,6 @@ struct KubernetesRecord: Codable {
     return record
   }
 
-  /// Stores a copy of this record with the given phase and problem.
   func write(phase: Phase, problem: String? = nil, in directory: URL) throws {
     var record = self
     record.phase = phase
@@ -65,16 +64,22 @@ struct KubernetesRecord: Codable {
     try DurableFile.write(JSONEncoder.pretty.encode(record), to: Self.file(in: directory).path)
   }
 
-  static func remove(in directory: URL) {
-    unlink(file(in: directory).path)
+  static func remove(in directory: URL) throws {
+    try DurableFile.removeIfPresent(file(in: directory).path)
   }
 
   /// Returns whether a directory is the one that was submitted, perhaps moved, and not a copy of it.
   func isSubmittedDirectory(_ directory: URL) -> Bool {
     if path == directory.path || inode == directory.inode { return true }
     // A move to another disk differs from a copy only in that the original no longer exists.
-    return host == ProcessInfo.processInfo.hostName
-      && (try? Self.read(in: URL(filePath: path)))?.submission.name != submission.name
+    guard host == ProcessInfo.processInfo.hostName else { return false }
+    // An original that is inaccessible or damaged still exists.
+    guard access(path, X_OK) == 0 else { return errno == ENOENT || errno == ENOTDIR }
+    do {
+      return try Self.read(in: URL(filePath: path))?.submission.name != submission.name
+    } catch {
+      return false
+    }
   }
 
   private static func file(in directory: URL) -> URL {

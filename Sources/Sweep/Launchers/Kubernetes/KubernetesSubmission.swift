@@ -8,13 +8,19 @@ import Terminal
 /// The objects of one submission of a study on a cluster: finds them, waits for them, and deletes them.
 ///
 /// Each operation starts from the current state of the cluster, so that it can be repeated after a `KubernetesError`.
-package struct KubernetesSubmission: Codable {
+package struct KubernetesSubmission {
   typealias Component = SubmissionObjects.Component
 
-  /// The resource types of its objects, for `kubectl get`. Secrets are omitted, since listing them is not required.
-  static let kinds = "jobs,pods,persistentvolumeclaims,services"
+  /// What files store to find a submission again.
+  struct Reference: Codable {
+    let kubectl: Kubectl.Target
+    let name: String
+  }
 
-  package var kubectl: Kubectl
+  /// The resource types of its objects, for `kubectl get`. Secrets are omitted, since listing them is not required.
+  static let resourceTypes = "jobs,pods,persistentvolumeclaims,services"
+
+  package let kubectl: Kubectl
 
   /// The prefix of the names of its objects, such as `heatsweep-0123abcd`.
   package let name: String
@@ -30,7 +36,7 @@ package struct KubernetesSubmission: Codable {
   }
 
   func objects() throws -> SubmissionObjects {
-    let own = try kubectl.list([Self.kinds, selector])
+    let own = try kubectl.list([Self.resourceTypes, selector])
     let objects = SubmissionObjects(own)
     guard objects.needsEvents else { return objects }
     // Kubernetes reports a claim without a storage class as a normal event, not as a warning.
@@ -46,7 +52,7 @@ package struct KubernetesSubmission: Codable {
   /// owns. So no pod outlives the study, although pods have no permissions and the user's machine may be off.
   private func setMutualOwners() throws {
     let objects = try objects()
-    guard !objects.hasEnded else { return }
+    guard !objects.hasTrainingEnded else { return }
     for (component, other) in [(Component.workers, Component.coordinator), (.coordinator, .workers)] {
       guard let owner = objects.job(other), let uid = owner.metadata.uid else { continue }
       let reference = #"{"apiVersion": "batch/v1", "kind": "Job", "name": "\#(owner.name)", "uid": "\#(uid)"}"#
@@ -61,14 +67,14 @@ package struct KubernetesSubmission: Codable {
   /// - Throws: `HeatsweepError` if a pod cannot start.
   func startWorkers(count: Int, _ progress: StepProgress) throws {
     try setMutualOwners()
-    let coordinatorStart = try wait(for: .coordinator, progress)
-    guard !coordinatorStart.objects.hasEnded else { return }
-    try patch(.workers, #"{"spec": {"suspend": false, "parallelism": \#(count), "completions": \#(count)}}"#)
-    let workersStart = try wait(for: .workers, progress)
-    guard case .limitedByQuota(let allowed) = workersStart.state, allowed < count else { return }
-    // The recursion ends, since the count decreases with each call.
-    try startWorkers(count: allowed, progress)
-    Logger.console.warning("the quota of \(kubectl) has room for \(allowed) of \(count.counted("worker"))")
+    var admitted = count
+    while try !wait(for: .coordinator, progress).objects.hasTrainingEnded {
+      try patch(.workers, #"{"spec": {"suspend": false, "parallelism": \#(admitted), "completions": \#(admitted)}}"#)
+      guard case .limitedByQuota(let limit) = try wait(for: .workers, progress).state, limit < admitted else { break }
+      admitted = limit
+    }
+    guard admitted < count else { return }
+    Logger.console.warning("the quota of \(kubectl.target) has room for \(admitted) of \(count.counted("worker"))")
   }
 
   /// Ends the workers, which upload their checkpoints to the coordinator.
@@ -77,14 +83,14 @@ package struct KubernetesSubmission: Codable {
     try waitForEnd(of: [.workers], progress)
   }
 
-  /// Returns the name of a pod that mounts the volume. The coordinator must not be running.
+  /// Returns the name of a running file-transfer pod, which mounts the volume. The coordinator must not be running.
   ///
   /// A previous pod is reused, since it may have waited long for its node. The pod exits after an idle timeout.
-  func transferPod(waitsForever: Bool, _ progress: StepProgress) throws -> String {
+  func transferPod(waitsForNode: Bool, _ progress: StepProgress) throws -> String {
     let found = try objects()
     let annotation = found.claim?.metadata.annotations?[KubernetesManifests.transferAnnotation]
     guard let manifest = annotation.flatMap(KubernetesManifests.transferJob) else {
-      throw HeatsweepError("\(kubectl): the volume \(name)-volume is gone, or has no Job for transfers")
+      throw HeatsweepError("\(kubectl.target): the volume \(name)-volume is gone, or has no Job for transfers")
     }
     // A Job whose pod was rejected or cannot start is replaced, since Kubernetes would retry only after a backoff.
     let isBlocked = found.pendingReason(of: .transfer).map { $0.kind != .temporary } ?? false
@@ -92,10 +98,10 @@ package struct KubernetesSubmission: Codable {
       if found.job(.transfer) != nil { try deleteJobs([.transfer], progress) }
       try kubectl.createIfMissing(manifest)
     }
-    let objects = try wait(for: .transfer, waitsForever: waitsForever, progress).objects
+    let objects = try wait(for: .transfer, waitsForNode: waitsForNode, progress).objects
     if let pod = objects.runningPod(of: .transfer) { return pod }
     if let failure = objects.failure(of: .transfer) { throw KubernetesError(failure, isPermanent: true) }
-    throw KubernetesError("the pod of the transfer has not started")
+    throw KubernetesError("the file-transfer pod has not started")
   }
 
   /// Deletes Jobs, and waits until their pods have ended.
@@ -116,7 +122,8 @@ package struct KubernetesSubmission: Codable {
   ///   cluster has nothing of the study.
   package func remove(confirm: (_ directory: String?) throws -> Void) throws {
     let objects = try objects()
-    if let owner = objects.owner, case let user = try kubectl.user(), owner != user {
+    let user = try kubectl.user()
+    if let owner = objects.owner, owner != user {
       throw HeatsweepError("\(name): belongs to \(owner.firstLine), and you are \(user); only they can remove it")
     }
     try confirm(objects.directory?.firstLine)
@@ -131,21 +138,21 @@ package struct KubernetesSubmission: Codable {
     let start = ContinuousClock.now
     while true {
       let objects = SubmissionObjects(try kubectl.list(["pods", selector]))
-      let remaining = components.filter { !objects.pods(of: $0).allSatisfy(\.hasTerminated) }
+      let remaining = components.filter { !objects.pods(of: $0).allSatisfy { $0.hasFailed || $0.hasSucceeded } }
       guard let first = remaining.first else { return }
       if .now - start > KubernetesTiming.podTimeout {
         // The pods of a failed node are listed until it is removed. Those of workers do not mount the volume.
         guard remaining != [.workers] else { return }
-        throw KubernetesError("\(kubectl): the pods of \(name) do not end; a node may have failed")
+        throw KubernetesError("\(kubectl.target): the pods of \(name) do not end; a node may have failed")
       }
-      let interval = KubernetesTiming.shortQueryInterval
-      try KubernetesTiming.pause(for: interval) { try progress.show("Waiting for the \(first) to end") }
+      try progress.show("Waiting for the \(first) to end", for: KubernetesTiming.podPollInterval)
     }
   }
 
-  /// Polls the cluster until the pods of a Job have started. Throws if a `PendingReason` persists; see `startState`.
+  /// Polls the cluster until the pods of a Job have started. If a `PendingReason` persists, throws `HeatsweepError`,
+  /// which makes a new submission fail, or `KubernetesError` for a file transfer, which can be repeated.
   private func wait(
-    for component: Component, waitsForever: Bool = true, _ progress: StepProgress
+    for component: Component, waitsForNode: Bool = true, _ progress: StepProgress
   ) throws -> (state: SubmissionObjects.StartState, objects: SubmissionObjects) {
     var last: (reason: SubmissionObjects.PendingReason.Kind?, podCount: Int) = (nil, 0)
     var lastChange = ContinuousClock.now
@@ -155,22 +162,19 @@ package struct KubernetesSubmission: Codable {
       let current = (reason?.kind, objects.activeCount(of: component))
       if current != last { lastChange = .now }
       last = current
-      let state = objects.startState(of: component, unchangedFor: .now - lastChange, waitsForever: waitsForever)
-      if case .blocked(let reason) = state { throw error(for: reason, of: component) }
+      let state = objects.startState(of: component, unchangedFor: .now - lastChange, waitsForNode: waitsForNode)
+      if case .blocked(let reason) = state {
+        let problem = "pod of the \(component) cannot start: \(reason.message)"
+        guard component == .transfer else {
+          throw HeatsweepError("\(kubectl.target): a \(problem)\(reason.fix.map { "; \($0)" } ?? "")")
+        }
+        throw KubernetesError("the \(problem)", isPermanent: reason.kind != .temporary, fix: reason.fix)
+      }
       guard state == .waiting else { return (state, objects) }
       let detail = reason.flatMap { $0.kind == .temporary ? ": \($0.message)" : nil } ?? ""
       let hasStalled = .now - lastChange >= KubernetesTiming.pendingGracePeriod
-      let interval = hasStalled ? KubernetesTiming.queryInterval : KubernetesTiming.shortQueryInterval
-      try KubernetesTiming.pause(for: interval) { try progress.show("Waiting for the \(component) to start\(detail)") }
+      let interval = hasStalled ? KubernetesTiming.queryInterval : KubernetesTiming.podPollInterval
+      try progress.show("Waiting for the \(component) to start\(detail)", for: interval)
     }
-  }
-
-  /// Returns a `HeatsweepError`, which makes a new submission fail, except for a transfer, which can be repeated.
-  private func error(for reason: SubmissionObjects.PendingReason, of component: Component) -> any Error {
-    let problem = "pod of the \(component) cannot start: \(reason.message)"
-    guard component == .transfer else {
-      return HeatsweepError("\(kubectl): a \(problem)\(reason.fix.map { "; \($0)" } ?? "")")
-    }
-    return KubernetesError("the \(problem)", isPermanent: reason.kind != .temporary, fix: reason.fix)
   }
 }
