@@ -22,7 +22,8 @@ struct AgentStateMachineTests {
   @Test mutating func `outdated worker ends before any starts, and current one keeps running`() {
     expect(.locked(current: ["a"], outdated: ["b"]), at: 0, gives: [.terminate(worker: "b")])
     expect(.hostPolled(.available, ready: ["b", "c"]), at: 1, gives: [])
-    expect(.exited(worker: "b"), at: 2, gives: [.adoptWorkers])
+    expect(.exited(worker: "b"), at: 2, gives: [])
+    #expect(machine.phase == .running)
     expect(.hostPolled(.available, ready: ["a", "b"]), at: 2, gives: [.start(worker: "b")])
     expect(.tick, at: 14, gives: [])
     expect(.tick, at: 15, gives: [.checkConnection])
@@ -33,7 +34,8 @@ struct AgentStateMachineTests {
 
   @Test mutating func `worker that hangs is killed even if the host has become available again`() {
     let inUse = HostAvailability.inUse(user: "alice")
-    expect(.locked(current: ["a"], outdated: []), at: 0, gives: [.adoptWorkers])
+    expect(.locked(current: ["a"], outdated: []), at: 0, gives: [])
+    #expect(machine.phase == .running)
     expect(.hostPolled(inUse, ready: ["b"]), at: 1, gives: [.report(inUse), .terminate(worker: "a")])
     expect(.hostPolled(inUse, ready: ["b"]), at: 2, gives: [])
     expect(.hostPolled(.available, ready: ["a"]), at: 3, gives: [.report(.available)])
@@ -44,12 +46,13 @@ struct AgentStateMachineTests {
   }
 
   @Test mutating func `stop outlasts the connection, but not a worker that cannot be killed`() {
-    expect(.locked(current: ["a"], outdated: []), at: 0, gives: [.adoptWorkers])
-    expect(.stopRequested(.removingFiles), at: 1, gives: [.terminate(worker: "a")])
+    expect(.locked(current: ["a"], outdated: []), at: 0, gives: [])
+    #expect(machine.phase == .running)
+    expect(.stopRequested(removesFiles: true), at: 1, gives: [.terminate(worker: "a")])
     expect(.disconnected, at: 2, gives: [])
     expect(.hostPolled(.available, ready: ["b"]), at: 3, gives: [])
-    #expect(machine.phase == .stopping(deadline: .seconds(10), reason: .removingFiles))
+    #expect(machine.phase == .stopping(deadline: .seconds(10), removesFiles: true))
     expect(.tick, at: 10, gives: [.kill(worker: "a")])
-    #expect(machine.phase == .ended(.removingFiles))
+    #expect(machine.phase == .ended(.stopped(removesFiles: true)))
   }
 }

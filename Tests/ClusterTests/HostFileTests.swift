@@ -218,7 +218,7 @@ import Testing
   }
 
   @Test func `a stream is split into lines of limited length`() throws {
-    var lines = LineBuffer(limit: 4)
+    var lines = LineBuffer(maxLineLength: 4)
     try lines.append(Data("ab\ncd".utf8))
     #expect(try lines.next() == Data("ab".utf8))
     #expect(try lines.next() == nil)
@@ -226,7 +226,7 @@ import Testing
     #expect(try lines.next() == Data("cdef".utf8))
     #expect(try lines.next() == Data())
     #expect(throws: HeatsweepError.self) { try lines.append(Data("12345".utf8)) }
-    var otherLines = LineBuffer(limit: 4)
+    var otherLines = LineBuffer(maxLineLength: 4)
     try otherLines.append(Data("12345\n".utf8))
     #expect(throws: HeatsweepError.self) { try otherLines.next() }
   }

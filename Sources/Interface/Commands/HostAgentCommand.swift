@@ -8,6 +8,8 @@ struct HostAgentCommand: ParsableCommand {
     commandName: "agent", abstract: "Manage the workers of a host for 'heatsweep run --hosts'.", shouldDisplay: false)
 
   func run() throws {
-    try HostAgent(directory: URL(filePath: FileManager.default.currentDirectoryPath))?.run()
+    let agent = try HostAgent(directory: URL(filePath: FileManager.default.currentDirectoryPath))
+    // The status 0 would tell the coordinator that the workers were stopped.
+    if try agent?.run() == .disconnected { throw ExitCode(EX_IOERR) }
   }
 }

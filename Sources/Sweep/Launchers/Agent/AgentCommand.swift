@@ -1,4 +1,4 @@
-/// A line of the agent's standard input, after its configuration.
+/// A command for the `HostAgent`, which supervises a host's workers. Its raw value is a line of the agent's input.
 package enum AgentCommand: String {
   /// Stop the workers, and keep their files.
   case stop

@@ -3,7 +3,7 @@ import Coordination
 import Files
 import Foundation
 
-/// The first line of the agent's standard input, as JSON. It is not an argument, since it contains a secret key.
+/// The first line of a `HostAgent`'s standard input, as JSON. It is not an argument, since it contains a secret key.
 struct AgentConfiguration: Codable {
   struct Worker: Codable {
     var number: Int
@@ -30,13 +30,15 @@ struct AgentConfiguration: Codable {
   var python: String
   var environment: [String: String]
 
-  /// The `--cache-limit` of the workers; `nil` for their default.
+  /// The `--cache-limit` of the workers in GB; `nil` for their default.
   var cacheLimit: Double?
 
-  /// The hours in which workers may run. This, `isIdleOnly` and `nice` are copied from the `HostSettings`.
+  /// The hours in which workers may run; `nil` for always.
   var hours: WorkingHours?
 
+  /// Whether workers run only while the host has no active user.
   var isIdleOnly = false
+
   var nice = 0
 
   /// The cores or the part of a GPU that each worker reserves.

@@ -1,6 +1,6 @@
 import Foundation
 
-/// A line of the agent's standard output, as a JSON object. `worker` is the worker's number in the configuration.
+/// A line of a `HostAgent`'s standard output, as JSON. `worker` is the worker's number in the configuration.
 package enum AgentReport: Codable, Equatable {
   /// Whether workers may run has changed.
   case availability(HostAvailability)
@@ -8,12 +8,13 @@ package enum AgentReport: Codable, Equatable {
   /// A worker is running. It may have been running before the agent was started.
   case started(worker: Int)
 
-  /// A worker is not running. `identity` is the `PeerIdentity` of its last process under a previous agent, if known.
+  /// A worker is not running. It is identified by name, since the configuration may no longer contain it. `identity` is
+  /// the `PeerIdentity` of its last process under a previous agent, if known.
   case absent(name: String, identity: String?)
 
   case log(worker: Int, bytes: Data)
 
-  /// A worker has exited. `isClean` is whether it was told to, or had no more work; see `WorkerSlot.ExitReport`.
+  /// A worker has exited. `WorkerSlot.ExitReport` documents the values from `identity` to `isClean`.
   case exited(worker: Int, identity: String, description: String, crash: String?, isClean: Bool, willRestart: Bool)
 
   /// A problem to be displayed that does not stop the workers.

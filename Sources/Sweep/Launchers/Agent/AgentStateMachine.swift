@@ -3,7 +3,7 @@
 ///
 /// Invariants:
 /// - A worker is started only in the phase `running` on an available host, and never while its previous process runs.
-/// - A process is terminated once, and killed only after `gracePeriod`.
+/// - A process is terminated once, and killed only after `gracePeriod`, then at every tick until it exits.
 /// - A lost connection stops no worker, and does not interrupt a stop.
 package struct AgentStateMachine {
   package enum Phase: Equatable {
@@ -14,7 +14,7 @@ package struct AgentStateMachine {
     case stoppingOutdatedWorkers(deadline: Duration)
 
     case running
-    case stopping(deadline: Duration, reason: ExitReason)
+    case stopping(deadline: Duration, removesFiles: Bool)
     case ended(ExitReason)
   }
 
@@ -22,8 +22,8 @@ package struct AgentStateMachine {
     case lockTimedOut
     case disconnected
 
-    /// The workers were stopped on request, and their checkpoints and logs on the host are kept or removed.
-    case keepingFiles, removingFiles
+    /// The workers were stopped on request. Their files are the checkpoints and logs on the host.
+    case stopped(removesFiles: Bool)
   }
 
   package enum Input {
@@ -36,7 +36,7 @@ package struct AgentStateMachine {
     case hostPolled(HostAvailability, ready: [String])
 
     case exited(worker: String)
-    case stopRequested(ExitReason)
+    case stopRequested(removesFiles: Bool)
     case disconnected
     case tick
   }
@@ -44,10 +44,6 @@ package struct AgentStateMachine {
   package enum Action: Equatable {
     case terminatePreviousAgent
     case killPreviousAgent
-
-    /// Take over the running workers, and report the others, so that their trials need not wait for a timeout.
-    case adoptWorkers
-
     case report(HostAvailability)
     case start(worker: String)
     case terminate(worker: String)
@@ -65,13 +61,15 @@ package struct AgentStateMachine {
   /// The time that a worker has to save a checkpoint.
   private static let gracePeriod = Duration.seconds(8)
 
-  /// A process that waits for a disk or a file server survives even SIGKILL.
+  /// The time limit for stopping workers: a process that waits for a disk or a file server survives even SIGKILL.
   private static let stopTimeout = gracePeriod + .seconds(1)
 
   /// The time after which a running worker should be connected. A rejected or crashing one exits sooner.
   private static let connectionTimeout = Duration.seconds(15)
 
+  /// The time that a previous agent has to exit before it is killed.
   private static let agentGracePeriod = Duration.seconds(2)
+
   private static let lockTimeout = Duration.seconds(10)
 
   package private(set) var phase = Phase.locking
@@ -83,14 +81,21 @@ package struct AgentStateMachine {
 
   var exitReason: ExitReason? { if case .ended(let reason) = phase { reason } else { nil } }
 
+  var isStarting: Bool {
+    switch phase {
+    case .locking, .stoppingOutdatedWorkers: true
+    case .running, .stopping, .ended: false
+    }
+  }
+
   package func isTerminating(_ worker: String) -> Bool {
     if case .terminating = processes[worker] { true } else { false }
   }
 
   /// - Parameter now: the time since the agent was started.
   package mutating func step(_ input: Input, at now: Duration) -> [Action] {
-    let actions = handle(input, at: now)
-    return actions + advancePhase(at: now)
+    defer { advancePhase(at: now) }
+    return handle(input, at: now)
   }
 
   private mutating func handle(_ input: Input, at now: Duration) -> [Action] {
@@ -112,13 +117,14 @@ package struct AgentStateMachine {
       return reports + notRunning.map(Action.start)
     case (.exited(let worker), _):
       processes[worker] = nil
-    case (.stopRequested(let reason), .running):
-      phase = .stopping(deadline: now + Self.stopTimeout, reason: reason)
+    case (.stopRequested(let removesFiles), .running):
+      phase = .stopping(deadline: now + Self.stopTimeout, removesFiles: removesFiles)
       return terminate(processes.keys.sorted(), at: now)
-    case (.disconnected, .locking), (.disconnected, .stoppingOutdatedWorkers), (.disconnected, .running):
+    case (.disconnected, _) where isStarting || phase == .running:
       phase = .ended(.disconnected)
     case (.tick, _):
       return expireTimers(at: now)
+    // No stop request is dropped here, since the agent reads commands only from the phase `running` on.
     default: break
     }
     return []
@@ -153,16 +159,14 @@ package struct AgentStateMachine {
     return actions
   }
 
-  private mutating func advancePhase(at now: Duration) -> [Action] {
+  private mutating func advancePhase(at now: Duration) {
     let areStopped = !processes.keys.contains(where: isTerminating)
     switch phase {
     case .stoppingOutdatedWorkers(let deadline) where areStopped || now >= deadline:
       phase = .running
-      return [.adoptWorkers]
-    case .stopping(let deadline, let reason) where areStopped || now >= deadline:
-      phase = .ended(reason)
-      return []
-    default: return []
+    case .stopping(let deadline, let removesFiles) where areStopped || now >= deadline:
+      phase = .ended(.stopped(removesFiles: removesFiles))
+    default: break
     }
   }
 }

@@ -11,7 +11,7 @@ final class AgentWorker {
   struct Record: Codable {
     var processID: pid_t
 
-    /// The process's start time in clock ticks, since process IDs are reused; `nil` if it ended at once.
+    /// The start time in clock ticks, since process IDs are reused; `nil` if it exited before that could be read.
     var startTicks: String?
 
     var identity: String
@@ -26,9 +26,6 @@ final class AgentWorker {
   /// The worker's restart delay, failure count and reserved cores or GPU.
   let slot: WorkerSlot
 
-  /// The worker's entry in the configuration; `nil` if it is known only from the record of a previous agent.
-  let settings: AgentConfiguration.Worker?
-
   /// The running process; `nil` if there is none.
   private(set) var record: Record?
 
@@ -38,12 +35,11 @@ final class AgentWorker {
   /// Whether this agent started the process and therefore can get its exit status.
   private var isChild = false
 
-  /// Adopts the process that a previous agent has recorded, if it is still running.
-  init(name: String, directory: URL, settings: AgentConfiguration.Worker? = nil) {
+  /// Adopts the process that a previous agent has recorded, if it is still running. It counts as started at time 0.
+  init(name: String, directory: URL, logOffset: UInt64 = 0) {
     self.directory = directory
-    self.settings = settings
     slot = WorkerSlot(name: name, in: directory)
-    log = LogReader(path: slot.logPath, offset: settings?.logOffset ?? 0)
+    log = LogReader(path: slot.logPath, offset: logOffset)
     guard let bytes = FileManager.default.contents(atPath: recordPath),
       let record = try? JSONDecoder().decode(Record.self, from: bytes)
     else { return }
@@ -70,11 +66,10 @@ final class AgentWorker {
   /// Starts the process in a new Unix session, so that it survives the end of the ssh connection.
   func start(_ configuration: AgentConfiguration, digest: String, keyFile: String, at now: Duration) throws {
     let identity = slot.makeIdentity()
-    var command = [
-      AgentConfiguration.programPath, "worker", "--connect", configuration.endpoint, "--threads",
-      "\(configuration.threads)", "--device", configuration.device.rawValue, "--python", configuration.python, "--name",
-      name, "--identity", identity.description, "--directory", directory.path, "--key", keyFile,
-    ]
+    var command = [AgentConfiguration.programPath, "worker", "--connect", configuration.endpoint]
+    command += ["--threads", "\(configuration.threads)", "--device", configuration.device.rawValue]
+    command += ["--python", configuration.python, "--name", name, "--identity", identity.description]
+    command += ["--directory", directory.path, "--key", keyFile]
     if let limit = configuration.cacheLimit { command += ["--cache-limit", "\(limit)"] }
     // The shell waits for a line of input before it executes the worker, since the next agent would not find a worker
     // without a record.
@@ -90,6 +85,7 @@ final class AgentWorker {
       processID: process, startTicks: Self.startTicks(of: process), identity: identity.description,
       configurationDigest: digest)
     try DurableFile.write(JSONEncoder().encode(record), to: recordPath)
+    // If the write fails, the shell exits at the end of its input, and is reaped like any failed worker.
     _ = "go\n".withCString { write(writeEnd, $0, strlen($0)) }
     self.record = record
     isChild = true
@@ -125,7 +121,7 @@ final class AgentWorker {
     let text = try? String(contentsOfFile: "/proc/\(process)/stat", encoding: .utf8)
     // The first two fields are skipped, since the second one, `(NAME)`, may itself contain spaces and parentheses.
     let fields = text?.split(separator: ")").last?.split(separator: " ") ?? []
-    let startTimeIndex = 19
+    let startTimeIndex = 19  // Field 22 of proc(5), `starttime`.
     guard fields.count > startTimeIndex else { return nil }
     let isZombie = fields[0] == "Z"
     return isZombie ? nil : String(fields[startTimeIndex])

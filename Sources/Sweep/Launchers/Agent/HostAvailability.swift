@@ -1,10 +1,10 @@
-/// Whether workers may run on a host at the moment.
+/// Whether workers may run on a host at the moment: not outside its working hours, nor while a user is active on it.
 package enum HostAvailability: Codable, Equatable {
   case available
   case outside(hours: WorkingHours)
   case inUse(user: String)
 
-  /// Other studies have reserved all cores or GPUs. `use` describes their reservations, if they are known.
+  /// Other studies have reserved all cores or GPUs. `use` is a clause that names one of them, if one is known.
   case occupied(use: String?)
 
   /// The reason why no workers may run, for displays; `nil` if they may.

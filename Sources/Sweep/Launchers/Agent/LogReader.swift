@@ -10,7 +10,7 @@ package struct LogReader {
     self.offset = offset
   }
 
-  /// Returns the bytes since the last call; `nil` if the file cannot be opened.
+  /// Returns the bytes since the last call, or none if the read fails; `nil` if opening or seeking fails.
   package mutating func newBytes(maxCount: Int = .max) -> Data? {
     guard let file = FileHandle(forReadingAtPath: path), (try? file.seek(toOffset: offset)) != nil else { return nil }
     let bytes = (try? file.read(upToCount: maxCount)) ?? Data()

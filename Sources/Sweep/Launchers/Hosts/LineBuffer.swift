@@ -1,37 +1,34 @@
 import Files
 import Foundation
 
-/// Splits a stream of bytes into lines.
+/// Splits a stream of bytes into lines of limited length.
 package struct LineBuffer {
-  private var bytes = Data()
-  private let limit: Int
+  /// The bytes after the last line that was returned. As a slice, it drops a line without copying the rest.
+  private var unread: ArraySlice<UInt8> = []
 
-  package init(limit: Int) {
-    self.limit = limit
+  private let maxLineLength: Int
+
+  package init(maxLineLength: Int) {
+    self.maxLineLength = maxLineLength
   }
 
-  /// Reads the available data from a file. Returns `false` at the end of the file or after an error.
-  mutating func fill(from descriptor: Int32) throws -> Bool {
-    var chunk = [UInt8](repeating: 0, count: 65_536)
-    let count = read(descriptor, &chunk, chunk.count)
-    if count < 0 { return errno == EINTR || errno == EAGAIN }
-    try append(chunk[..<count])
-    return count > 0
+  /// Throws `HeatsweepError` if the buffer exceeds `maxLineLength` without containing a complete line.
+  package mutating func append(_ bytes: some Sequence<UInt8>) throws {
+    unread.append(contentsOf: bytes)
+    guard unread.count <= maxLineLength || unread.contains(UInt8(ascii: "\n")) else { throw lineTooLong }
   }
 
-  package mutating func append(_ newBytes: some Sequence<UInt8>) throws {
-    bytes.append(contentsOf: newBytes)
-    guard bytes.count <= limit || bytes.contains(UInt8(ascii: "\n")) else { throw lineTooLong }
-  }
-
+  /// Removes the next line, and returns it without its newline; `nil` until the newline has arrived.
+  /// - Throws: `HeatsweepError` if the line is too long. It is removed nevertheless.
   package mutating func next() throws -> Data? {
-    guard let end = bytes.firstIndex(of: UInt8(ascii: "\n")) else { return nil }
-    defer { bytes = Data(bytes[(end + 1)...]) }
-    guard end <= limit else { throw lineTooLong }
-    return Data(bytes[..<end])
+    guard let end = unread.firstIndex(of: UInt8(ascii: "\n")) else { return nil }
+    let line = unread[..<end]
+    unread = unread[(end + 1)...]
+    guard line.count <= maxLineLength else { throw lineTooLong }
+    return Data(line)
   }
 
   private var lineTooLong: HeatsweepError {
-    HeatsweepError("expected lines of at most \(limit) bytes, found a longer line")
+    HeatsweepError("expected lines of at most \(maxLineLength) bytes, found a longer line")
   }
 }

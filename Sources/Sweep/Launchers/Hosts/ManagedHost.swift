@@ -20,7 +20,7 @@ final class ManagedHost {
 
   private let context: HostContext
   private let emit: (LauncherEvent) -> Void
-  private var reportLines = LineBuffer(limit: AgentReport.maxLineLength)
+  private var reportLines = LineBuffer(maxLineLength: AgentReport.maxLineLength)
   private var lastStatus: Event?
 
   /// Limits the number of messages that a faulty host can cause.
@@ -62,7 +62,7 @@ final class ManagedHost {
       }
     } catch {
       // A line has exceeded the limit. The exit of the killed process schedules another attempt.
-      reportLines = LineBuffer(limit: AgentReport.maxLineLength)
+      reportLines = LineBuffer(maxLineLength: AgentReport.maxLineLength)
       notify("\(error)", at: now)
       process.kill()
     }
@@ -122,7 +122,7 @@ final class ManagedHost {
   }
 
   private func start(_ kind: RemoteScript, forward: (port: Int, to: String)? = nil) throws {
-    reportLines = LineBuffer(limit: AgentReport.maxLineLength)
+    reportLines = LineBuffer(maxLineLength: AgentReport.maxLineLength)
     process = try PipedProcess(SSHCommand.arguments(for: settings, remote: kind.command, forward: forward))
     send(script(kind))
   }
