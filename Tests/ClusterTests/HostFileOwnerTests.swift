@@ -31,8 +31,8 @@ import Testing
 
   /// A change counts at the second check.
   private func refresh(_ file: inout HostFile) throws {
-    _ = try file.refresh()
-    _ = try file.refresh()
+    _ = try file.reloadIfChanged()
+    _ = try file.reloadIfChanged()
   }
 
   /// Expects that neither a running nor a resumed study takes over the file's new host.
@@ -64,7 +64,7 @@ import Testing
     let launch = folder.appending(path: StudyStore.launchedHostsFileName)
     try Data(Self.changed.utf8).write(to: launch)
     try #require(chmod(launch.path, 0o666) == 0)
-    let error = #expect(throws: DocumentError.self) { try ActiveHostsFile(directory: folder).stopWorkers() }
+    let error = #expect(throws: DocumentError.self) { try OrphanedWorkers.stop(in: folder) }
     #expect(error?.description.contains("can be written by all users") == true)
   }
 

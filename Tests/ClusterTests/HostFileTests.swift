@@ -53,10 +53,10 @@ import Testing
   @Test func `this machine needs no ssh and ignores variables for other hosts`() throws {
     let hosts = try HostFile.parse(text: "environment: {A: x}\nhosts: [local, a]", name: "hosts.yaml")
     #expect(hosts.map(\.environment) == [[:], ["A": "x"]])
-    #expect(SSHCommand.arguments(for: hosts[0], remote: "run it") == ["/bin/sh", "-c", "run it"])
+    #expect(SSHCommand.arguments(for: hosts[0], remoteCommand: "run it") == ["/bin/sh", "-c", "run it"])
     let route = CoordinatorRoute(
       host: hosts[0], coordinatorAddress: ("0.0.0.0", 5555), clientAddress: nil, remotePort: 20_001)
-    #expect(route.endpoint == "tcp://127.0.0.1:5555" && route.forwardedPort == nil)
+    #expect(route.endpoint == "tcp://127.0.0.1:5555" && route.tunnel?.remotePort == nil)
     expectRefusal("hosts:\n  - {host: local, environment: {A: x}}", "hosts.yaml:2: hosts[0].environment: not allowed")
   }
 
@@ -181,7 +181,9 @@ import Testing
     host.port = 2222
     host.jump = "gate"
     host.identity = "/keys/a b"
-    let words = SSHCommand.arguments(for: host, remote: "do it", forward: (20_001, "127.0.0.1:5555"))
+    let route = CoordinatorRoute(
+      host: host, coordinatorAddress: ("0.0.0.0", 5555), clientAddress: nil, remotePort: 20_001)
+    let words = SSHCommand.arguments(for: host, remoteCommand: "do it", tunnel: route.tunnel)
     #expect(words.first == "ssh")
     #expect(words.suffix(3) == ["--", "lab1.example.org", "do it"])
 
@@ -205,8 +207,8 @@ import Testing
     let route = CoordinatorRoute(
       host: host, coordinatorAddress: (address, 5555), clientAddress: client, remotePort: 20_001)
     #expect(route.endpoint == endpoint ?? "tcp://127.0.0.1:20001")
-    #expect(route.forwardedPort == (endpoint == nil ? 20_001 : nil))
-    #expect(route.forwardTarget == (address == "0.0.0.0" ? "127.0.0.1:5555" : "\(address):5555"))
+    #expect(route.tunnel?.remotePort == (endpoint == nil ? 20_001 : nil))
+    #expect(route.tunnel?.target == (endpoint == nil ? "127.0.0.1:5555" : nil))
   }
 
   @Test func `workers behind a jump host use a tunnel`() {
@@ -214,7 +216,7 @@ import Testing
     host.jump = "gate"
     let route = CoordinatorRoute(
       host: host, coordinatorAddress: ("0.0.0.0", 1), clientAddress: "10.0.0.1", remotePort: 20_001)
-    #expect(route.forwardedPort == 20_001)
+    #expect(route.tunnel?.remotePort == 20_001)
   }
 
   @Test func `a stream is split into lines of limited length`() throws {

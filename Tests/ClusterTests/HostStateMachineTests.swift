@@ -427,7 +427,7 @@ import ZeroMQ
         case .startAgent(let route, _) = machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero)
           .first
       else { return nil }
-      return route?.forwardedPort
+      return route?.tunnel?.remotePort
     }
 
     let first = try #require(try port(nil))

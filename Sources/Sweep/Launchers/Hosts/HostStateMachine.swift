@@ -7,9 +7,9 @@ import Randomness
 /// Decides how to launch the workers of a host, without processes or a clock: gets the time and the output of ssh, and
 /// returns actions.
 ///
-/// One ssh process runs at a time: the check, which collects `HostFacts`; the upload of the program, unless the host
-/// has it; then the `HostAgent`, which starts the workers there. A failure is followed by another attempt, from the
-/// check on, with exponential backoff. Meanwhile the host's workers keep running.
+/// One ssh process runs at a time: a preflight check, which collects `HostFacts`; the upload of heatsweep's executable
+/// (the program), unless the host has it; then the `HostAgent`, which starts the workers there. After a failure, the
+/// next attempt begins with the check, with exponential backoff. Meanwhile the host's workers keep running.
 package struct HostStateMachine {
   package enum Phase: Equatable {
     /// Waits for the next attempt. `reason` is `nil` unless the previous one has failed.
@@ -85,11 +85,14 @@ package struct HostStateMachine {
   package private(set) var goal = Goal.run
   package private(set) var phase = Phase.waiting(until: .zero, reason: nil)
 
-  /// Whether workers of the study may be running on the host, or have left files there.
+  /// Whether the host may need a stop: `true` from the start of workers until an agent confirms their stop.
   package private(set) var mayHaveWorkers: Bool
 
   /// The host's properties according to its latest successful check; `nil` before the first.
   private(set) var facts: HostFacts?
+
+  /// Whether a worker has connected to the coordinator, or the agent has reported a problem with one.
+  private var hasConnectedOrFailed = false
 
   private let bundle: ProgramBundle
   private var random: SplitMix64
@@ -103,7 +106,7 @@ package struct HostStateMachine {
   private var workers: [Int: WorkerState] = [:]
 
   /// Changed settings, which apply when the workers have stopped.
-  private var nextHost: HostSettings?
+  private var pendingSettings: HostSettings?
 
   /// The port on the host that is forwarded to the coordinator if workers cannot connect directly.
   private var remotePort: Int
@@ -136,8 +139,10 @@ package struct HostStateMachine {
   var hasFailed: Bool { if case .failed = phase { true } else { false } }
   var isShuttingDown: Bool { if case .shutDown = goal { true } else { false } }
 
-  /// Whether the latest attempt has failed, or the host may run no workers at the moment.
-  var isUnavailable: Bool { failureReason != nil || (isRunning && availability != .available) }
+  /// Whether the host has a connected worker, or a known reason why it has none.
+  var hasReported: Bool {
+    hasConnectedOrFailed || failureReason != nil || (isRunning && availability != .available) || goal != .run
+  }
 
   /// Whether an agent has to be started, to run workers or to clean up after them.
   private var needsAgent: Bool { goal == .run || (mayHaveWorkers && !isShuttingDown) }
@@ -145,7 +150,8 @@ package struct HostStateMachine {
   package func status(at now: Duration) -> Event.Host {
     let retryDelay: Double? = if case .waiting(let time, _?) = phase { max(0, (time - now) / .seconds(1)) } else { nil }
     return Event.Host(
-      name: host.name, state: statusText, isRunning: isRunning && !isUnavailable, secondsUntilRetry: retryDelay)
+      name: host.name, state: statusText, isRunning: isRunning && availability == .available,
+      secondsUntilRetry: retryDelay)
   }
 
   private var statusText: String {
@@ -179,20 +185,21 @@ package struct HostStateMachine {
     }
   }
 
+  mutating func workerDidConnect() {
+    hasConnectedOrFailed = true
+  }
+
   /// Handles the exit of the current process, after all its output was read.
   package mutating func processExited(_ status: ExitStatus, output: String, errors: String, at now: Duration)
     -> [HostAction]
   {
     if case .checking = phase, let facts = HostFacts(output) { return handleCheckResult(facts, at: now) }
-    // Only the upload and a stopping agent are expected to exit. `processFailed` also completes a successful stop.
-    if status == .exited(0) {
-      if phase == .copying { return startAgent(at: now) }
-      if isStopping { mayHaveWorkers = false }
-    }
-    return processFailed(with: SSHFailure(status, errors: errors, host: host), at: now)
+    if phase == .copying, status == .exited(0) { return startAgent(at: now) }
+    if isStopping, status == .exited(0) { return finishStop() }
+    return processFailed(with: SSHFailure(status, standardError: errors, host: host), at: now)
   }
 
-  /// Handles a process that could not be started, or whose exit does not lead to the next process of the attempt.
+  /// Handles a process that could not be started, was killed, or has exited without completing its task.
   package mutating func processFailed(with failure: SSHFailure, at now: Duration) -> [HostAction] {
     if failure.isPortInUse { remotePort = Int.random(in: Self.tunnelPorts, using: &random) }
     switch phase {
@@ -208,7 +215,7 @@ package struct HostStateMachine {
       let delay = min(Self.failureDelay, Self.backoff.delay(forAttempt: failedAttempts))
       return scheduleRetry(reason, after: delay, at: now)
     case .stopping:
-      if let nextHost { apply(nextHost) }
+      if let pendingSettings { apply(pendingSettings) }
       guard goal != .run else { return retryNow() }
       return needsAgent ? scheduleRetry(failure.message, at: now) : enterStopped()
     case .waiting, .stopped, .failed:
@@ -237,16 +244,22 @@ package struct HostStateMachine {
       workers[number] = if willRestart { .pending } else if isClean { .exited } else { .failed }
       // The agent restarts a worker after a normal exit only if it has stopped the worker itself.
       let isExpected = isStopping || isShuttingDown || (isClean && willRestart)
-      let crashLines = crash?.split(separator: "\n").prefix(40).map { String($0).sanitized(maxLength: 512) }
+      if !isExpected { hasConnectedOrFailed = true }
       let exit = HostAction.workerExited(
-        identity: identity, description: isExpected ? nil : description.sanitized(),
-        crash: crashLines?.joined(separator: "\n"))
+        identity: identity, description: isExpected ? nil : description.sanitized(), crash: crash.map(Self.sanitizedCrash))
       return willRestart ? [exit] : [exit] + handleExitWithoutRestart(description.sanitized(), at: now)
     case .log(let number, let bytes) where workers[number] != nil: return [.log(worker: number, bytes)]
     case .absent(let name, let identity): return [.workerNotRunning(name: name, identity: identity)]
-    case .warning(let reason): return [.notify(reason.sanitized())]
+    case .warning(let reason):
+      if isRunning { hasConnectedOrFailed = true }
+      return [.notify(reason.sanitized())]
     case .started, .exited, .log: return []
     }
+  }
+
+  /// Limits a crash report, which comes from an untrusted host, to 40 lines of 512 printable characters.
+  private static func sanitizedCrash(_ report: String) -> String {
+    report.split(separator: "\n").prefix(40).map { String($0).sanitized(maxLength: 512) }.joined(separator: "\n")
   }
 
   /// Changes whether the host should run workers. An unreachable host's workers are stopped once it is reachable.
@@ -263,13 +276,11 @@ package struct HostStateMachine {
 
   /// Applies changed settings. Running workers continue if the change does not affect them.
   package mutating func update(_ new: HostSettings, at now: Duration) -> [HostAction] {
-    guard new != (nextHost ?? host) else { return [] }
-    let hasMoved = !new.hasSameLocation(as: host)
-    switch phase {
+    guard new != (pendingSettings ?? host) else { return [] }
+    switch (phase, new.hasSameLocation(as: host)) {
     // An agent at the new login or directory would not find the running workers, so the current one stops them first.
-    case .stopping,
-      .starting where hasMoved, .running where hasMoved, .stoppingAfterFailure where hasMoved:
-      nextHost = new
+    case (.stopping, _), (.starting, false), (.running, false), (.stoppingAfterFailure, false):
+      pendingSettings = new
       return isStopping ? [] : stopWorkers(at: now)
     default:
       apply(new)
@@ -277,7 +288,7 @@ package struct HostStateMachine {
     }
   }
 
-  /// Makes another attempt at once, so that the agent gets the current settings and key.
+  /// Makes another attempt at once, so that the agent gets the current settings and the workers' current ZeroMQ key.
   package mutating func reconnect() -> [HostAction] {
     switch phase {
     case .waiting, .failed: retryNow()
@@ -344,15 +355,21 @@ package struct HostStateMachine {
 
   private mutating func stopWorkers(at now: Duration, within timeout: Duration = Self.stopTimeout) -> [HostAction] {
     phase = .stopping(deadline: now + timeout)
-    // With `nextHost`, the host moves to another location, so that its files here are no longer needed.
-    let removesFiles = nextHost != nil || goal == .remove || goal == .shutDown(isComplete: true)
+    // With `pendingSettings`, the host moves to another location, so that its files here are no longer needed.
+    let removesFiles = pendingSettings != nil || goal == .remove || goal == .shutDown(isComplete: true)
     return [.send(removesFiles ? .stopAndCleanUp : .stop)] + (isShuttingDown ? [] : [.statusChanged])
+  }
+
+  private mutating func finishStop() -> [HostAction] {
+    mayHaveWorkers = false
+    if let pendingSettings { apply(pendingSettings) }
+    return goal == .run ? retryNow() : enterStopped()
   }
 
   private mutating func apply(_ new: HostSettings) {
     if !new.hasSameLocation(as: host) { mayHaveWorkers = false }
     host = new
-    nextHost = nil
+    pendingSettings = nil
   }
 
   private mutating func disconnect() -> [HostAction] {
@@ -386,7 +403,7 @@ package struct HostStateMachine {
   }
 }
 
-/// An action that `HostStateMachine` requests. It requests a new ssh process only when the previous process has exited.
+/// An action that `HostStateMachine` requests. A new ssh process replaces the previous one, if that still runs.
 package enum HostAction: Equatable {
   /// Start an ssh process that collects the `HostFacts`, or uploads the program.
   case check, copy

@@ -7,16 +7,12 @@ import Processes
 /// The ssh process of one host. Passes its output to a `HostStateMachine`, and carries out the resulting actions.
 final class ManagedHost {
   private(set) var state: HostStateMachine
-  var finishedTrials = 0
 
-  /// The running ssh process, if any. Setting it to `nil` kills the process.
-  var process: PipedProcess?
-
-  /// Whether a worker has connected to the coordinator, or the agent has reported a problem.
-  var hasConnectedOrFailed = false
+  /// The running ssh process, if any. Releasing it kills the process.
+  private var process: PipedProcess?
 
   /// The public key of the host's workers; `nil` without a valid key.
-  var publicKey: String?
+  private var publicKey: String?
 
   private let context: HostContext
   private let emit: (LauncherEvent) -> Void
@@ -35,23 +31,44 @@ final class ManagedHost {
   }
 
   var settings: HostSettings { state.host }
+  var hasProcess: Bool { process != nil }
   var isRemoved: Bool { state.goal == .remove }
 
-  /// Passes an input to the state machine, and performs the actions that it returns.
+  /// Passes an input to the state machine, and performs the actions that it returns, up to the first that fails.
   func step(at now: Duration, _ input: (inout HostStateMachine) -> [HostAction]) {
-    for action in input(&state) {
-      do {
+    do {
+      for action in input(&state) {
         try perform(action, at: now)
-      } catch {
-        step(at: now) { $0.processFailed(with: error as? SSHFailure ?? SSHFailure("\(error)"), at: now) }
       }
+    } catch {
+      step(at: now) { $0.processFailed(with: error as? SSHFailure ?? SSHFailure("\(error)"), at: now) }
     }
+  }
+
+  func workerDidConnect() {
+    state.workerDidConnect()
+  }
+
+  func workerDidGetTrial() {
+    if state.isRunning { send(AgentCommand.resetFailures.rawValue) }
+  }
+
+  /// Reconnects if the workers' key was replaced or revoked.
+  func updateKey(publicKey: String?, at now: Duration) {
+    guard publicKey != self.publicKey else { return }
+    self.publicKey = publicKey
+    step(at: now) { $0.reconnect() }
+  }
+
+  /// Kills the ssh process without telling the state machine, since the run is over.
+  func kill() {
+    process = nil
   }
 
   /// Flushes the pending input of ssh, and passes the agent's reports and the exit of ssh to the state machine.
   func readOutput(at now: Duration) {
     guard let process else { return }
-    process.write()
+    process.write()  // Without new bytes, this flushes.
     let bytes = process.read()
     do {
       try reportLines.append(bytes)
@@ -81,22 +98,18 @@ final class ManagedHost {
     case .log(let number, let bytes): StudyLogs.append(bytes, to: logFile(of: number).path)
     case .workerExited(let identity, let description, let crash):
       emit(.workerExited(PeerIdentity(identity), description: description ?? "its process exited", crash: crash))
-      guard let description else { return }
-      hasConnectedOrFailed = true
-      notify(description, at: now)
+      if let description { notify(description, at: now) }
     case .workerNotRunning(let name, let identity):
       // Reports about the workers of other hosts are not trusted.
       guard settings.hasWorker(named: name) else { return }
       emit(.formerWorkerEnded(name: name))
       if let identity { emit(.workerExited(PeerIdentity(identity), description: "its process has ended", crash: nil)) }
-    case .notify(let line):
-      if state.isRunning { hasConnectedOrFailed = true }
-      notify(line, at: now)
-    case .statusChanged: displayStatus(at: now)
+    case .notify(let line): notify(line, at: now)
+    case .statusChanged: emitStatusIfChanged(at: now)
     }
   }
 
-  private func displayStatus(at now: Duration) {
+  private func emitStatusIfChanged(at now: Duration) {
     let status: Event = isRemoved ? .hostRemoved(name: settings.name) : .hostChanged(state.status(at: now))
     guard !state.isShuttingDown, status != lastStatus else { return }
     lastStatus = status
@@ -108,7 +121,7 @@ final class ManagedHost {
     emit(.notification(.notice("\(settings.name): \(line)")))
   }
 
-  func send(_ line: String) {
+  private func send(_ line: String) {
     process?.write(Data("\(line)\n".utf8))
   }
 
@@ -117,13 +130,14 @@ final class ManagedHost {
   }
 
   private func script(_ kind: RemoteScript) -> String {
-    let python = settings.mayUseGPU ? settings.python : nil
+    // Stopping orphans needs no GPUs, so the slow import of PyTorch is skipped.
+    let python = settings.mayUseGPU && state.goal != .stopOrphans ? settings.python : nil
     return kind.script(directory: settings.directory, digest: context.bundle.digest, python: python)
   }
 
-  private func start(_ kind: RemoteScript, forward: (port: Int, to: String)? = nil) throws {
+  private func start(_ kind: RemoteScript, tunnel: SSHTunnel? = nil) throws {
     reportLines = LineBuffer(maxLineLength: AgentReport.maxLineLength)
-    process = try PipedProcess(SSHCommand.arguments(for: settings, remote: kind.command, forward: forward))
+    process = try PipedProcess(SSHCommand.arguments(for: settings, remoteCommand: kind.command, tunnel: tunnel))
     send(script(kind))
   }
 
@@ -131,11 +145,11 @@ final class ManagedHost {
   /// would be displayed instead of the error of ssh that has caused it.
   private func startCopy() throws {
     let pipeline = #"{ printf '%s\n' "$0"; \#(context.bundle.archiveCommand); } 2>/dev/null | "$@""#
-    let ssh = SSHCommand.arguments(for: settings, remote: RemoteScript.copy.command)
+    let ssh = SSHCommand.arguments(for: settings, remoteCommand: RemoteScript.copy.command)
     process = try PipedProcess(["/bin/sh", "-c", pipeline, script(.copy)] + ssh)
   }
 
-  /// - Parameter route: `nil` for an agent without workers, which only stops running ones, and needs no key.
+  /// - Parameter route: `nil` for an agent that starts no workers and only stops leftover ones, so it needs no key.
   private func startAgent(_ route: CoordinatorRoute?, workerCount: Int) throws {
     let key = try context.workerSetup?.keys.key(forHost: settings.name)
     publicKey = key?.keyPair.publicKey
@@ -153,7 +167,7 @@ final class ManagedHost {
       python: settings.python, environment: settings.environment, cacheLimit: context.workerSetup?.cacheLimit,
       hours: settings.hours, isIdleOnly: settings.isIdleOnly, nice: settings.nice,
       share: state.facts?.reservation(for: settings))
-    try start(.agent, forward: route?.portForwarding)
+    try start(.agent, tunnel: route?.tunnel)
     send(String(decoding: try JSONEncoder().encode(configuration), as: UTF8.self))
   }
 }

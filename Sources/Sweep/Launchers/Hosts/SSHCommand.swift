@@ -1,17 +1,16 @@
 /// Command lines for OpenSSH's client.
 package enum SSHCommand {
-  /// - Parameter forward: a port on the host's loopback interface, and its forwarding target on this machine.
-  package static func arguments(
-    for host: HostSettings, remote: String, forward: (port: Int, to: String)? = nil
-  ) -> [String] {
-    guard !host.isLocal else { return ["/bin/sh", "-c", remote] }
+  /// Returns the command line that runs a command on a host. The host `local` gets a plain shell, and no tunnel.
+  package static func arguments(for host: HostSettings, remoteCommand: String, tunnel: SSHTunnel? = nil) -> [String] {
+    guard !host.isLocal else { return ["/bin/sh", "-c", remoteCommand] }
     var options = defaultOptions
-    options.append(forward == nil ? "ClearAllForwardings=yes" : "ExitOnForwardFailure=yes")
+    options.append(tunnel == nil ? "ClearAllForwardings=yes" : "ExitOnForwardFailure=yes")
     if host.identity != nil { options.append("IdentitiesOnly=yes") }
+    // No terminal (-T), and no forwarding of ssh-agent (-a) or X11 (-x).
     var words = ["ssh", "-T", "-a", "-x"] + options.flatMap { ["-o", $0] }
-    if let forward { words += ["-R", "127.0.0.1:\(forward.port):\(forward.to)"] }
+    if let tunnel { words += ["-R", "127.0.0.1:\(tunnel.remotePort):\(tunnel.target)"] }
     if let identity = host.identity { words += ["-i", identity] }
-    return words + loginOptions(for: host) + ["--", host.address, remote]
+    return words + loginOptions(for: host) + ["--", host.address, remoteCommand]
   }
 
   static func loginOptions(for host: HostSettings) -> [String] {

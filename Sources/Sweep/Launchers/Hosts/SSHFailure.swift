@@ -6,6 +6,7 @@ import Processes
 package struct SSHFailure: Error {
   private static let unknownHostKey = "Host key verification failed"
   private static let loginDenied = "Permission denied ("
+  private static let portInUse = "port forwarding failed"
 
   /// The last error message of ssh or the remote command, with a fix if one is known.
   let message: String
@@ -21,14 +22,14 @@ package struct SSHFailure: Error {
     self.needsUserAction = needsUserAction
   }
 
-  init(_ status: ExitStatus, errors: String, host: HostSettings) {
-    let lines = RemoteScript.errorLines(in: errors).map { String($0).sanitized() }
-    // If the connection is lost, a script exits with 0, ssh with 255, and the agent with `EX_IOERR`.
+  init(_ status: ExitStatus, standardError: String, host: HostSettings) {
+    let lines = RemoteScript.errorLines(in: standardError).map { String($0).sanitized() }
+    // If the connection is lost, a script exits with 0, ssh with 255, and `HostAgent` with `EX_IOERR`.
     let isConnectionLost = [.exited(0), .exited(255), .exited(EX_IOERR)].contains(status)
     let fallback = isConnectionLost ? "the connection was lost" : "ended with \(status.description)"
     message = Self.message(in: lines, host: host) ?? fallback
     needsUserAction = lines.contains { $0.contains(Self.unknownHostKey) || $0.contains(Self.loginDenied) }
-    isPortInUse = errors.contains("port forwarding failed")
+    isPortInUse = standardError.contains(Self.portInUse)
   }
 
   private static func message(in lines: [String], host: HostSettings) -> String? {

@@ -12,7 +12,7 @@ package final class SSHLauncher: Launcher {
   /// The device that the study requests. With `auto`, the host file decides.
   private let device: DeviceSetting
 
-  /// The `--cache-limit` of the workers; `nil` for their default.
+  /// The `--cache-limit` of the workers in GB; `nil` for their default.
   private let cacheLimit: Double?
 
   private let bundle: ProgramBundle
@@ -26,6 +26,7 @@ package final class SSHLauncher: Launcher {
   /// All hosts, including those that were removed from the host file.
   private var hosts: [ManagedHost] = []
 
+  private var finishedTrialsByHost: [String: Int] = [:]
   private var events: [LauncherEvent] = []
   private var nextPoll: Duration = .zero
   private var nextHostFileCheck: Duration = .zero
@@ -41,13 +42,13 @@ package final class SSHLauncher: Launcher {
     bundle = try ProgramBundle.current()
   }
 
-  package var isRunning: Bool { hosts.contains { $0.process != nil } }
+  package var isRunning: Bool { hosts.contains(where: \.hasProcess) }
+
+  /// Always `true`, since hosts may be added at any time.
   package var hasWorkers: Bool { true }
 
   /// Whether each host has a connected worker, or a known reason why it has none.
-  package var haveAllHostsReported: Bool {
-    hosts.allSatisfy { $0.hasConnectedOrFailed || $0.state.isUnavailable || $0.state.goal != .run }
-  }
+  package var haveAllHostsReported: Bool { hosts.allSatisfy(\.state.hasReported) }
 
   package var failure: String? {
     let activeHosts = hosts.filter { $0.state.goal == .run }
@@ -56,7 +57,7 @@ package final class SSHLauncher: Launcher {
   }
 
   package var summary: [String] {
-    hosts.map { "\($0.settings.name): finished \($0.finishedTrials.counted("trial"))" }
+    hosts.map(\.settings.name).map { "\($0): finished \(finishedTrialsByHost[$0, default: 0].counted("trial"))" }
   }
 
   package func start(endpoint: String) throws {
@@ -89,10 +90,10 @@ package final class SSHLauncher: Launcher {
 
   package func handle(_ event: Event) {
     switch event {
-    case .joined(let worker): host(of: worker.name)?.hasConnectedOrFailed = true
-    case .finished(_, let worker, _, _): host(of: worker.name)?.finishedTrials += 1
-    case .assigned(_, let worker, _):
-      if let host = host(of: worker.name), host.state.isRunning { host.send(AgentCommand.resetFailures.rawValue) }
+    case .joined(let worker): host(of: worker.name)?.workerDidConnect()
+    case .finished(_, let worker, _, _):
+      if let host = host(of: worker.name) { finishedTrialsByHost[host.settings.name, default: 0] += 1 }
+    case .assigned(_, let worker, _): host(of: worker.name)?.workerDidGetTrial()
     default: break
     }
   }
@@ -106,7 +107,7 @@ package final class SSHLauncher: Launcher {
 
   package func kill() {
     for host in hosts {
-      host.process = nil
+      host.kill()
     }
     if !hosts.contains(where: \.state.mayHaveWorkers) { ActiveHostsFile(directory: directory).remove() }
   }
@@ -132,10 +133,7 @@ package final class SSHLauncher: Launcher {
     guard version != keysVersion, let list = try? keys.allowList() else { return }
     keysVersion = version
     for host in hosts where !host.isRemoved {
-      let publicKey = list.keys.first { $0.name == host.settings.name }?.publicKey
-      guard publicKey != host.publicKey else { continue }
-      host.publicKey = publicKey
-      host.step(at: now) { $0.reconnect() }
+      host.updateKey(publicKey: list.keys.first { $0.name == host.settings.name }?.publicKey, at: now)
     }
   }
 
@@ -143,7 +141,7 @@ package final class SSHLauncher: Launcher {
     guard now >= nextHostFileCheck else { return }
     nextHostFileCheck = now + .seconds(1)
     do {
-      if try hostFile.refresh() { applyHostFile(context, at: now) }
+      if try hostFile.reloadIfChanged() { applyHostFile(context, at: now) }
     } catch {
       notify("\(error); the previous version of the host file stays in effect")
     }
