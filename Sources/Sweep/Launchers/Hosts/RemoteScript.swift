@@ -2,10 +2,11 @@ import Files
 import Foundation
 import Processes
 
-/// Scripts that run on hosts. They need a POSIX shell and standard tools, and the agent also needs the program.
+/// Scripts that run on hosts. They need a POSIX shell, GNU coreutils and findutils, `tar` and `gzip`.
 ///
 /// ssh passes its command to the user's login shell, which may be any from csh to fish, each with its own rules for
 /// quoting. So the command is always the same: it starts `/bin/sh`, which reads the script from its standard input.
+/// It is sent as a single line, so every command in this file has to end with `;`, and `#` comments are not allowed.
 package enum RemoteScript: String {
   case check, copy, agent
 
@@ -14,9 +15,9 @@ package enum RemoteScript: String {
 
   /// Returns the script as a single line, for the command's input. The arguments must contain no line breaks.
   /// - Parameters:
-  ///   - directory: `$1`, this program's directory on the host, absolute or relative to the home directory.
-  ///   - digest: `$2`, the digest of the `ProgramBundle`.
-  ///   - python: `$3`, the interpreter that can import PyTorch; `nil` if GPUs are not used.
+  ///   - directory: heatsweep's working directory on the host, absolute or relative to the home directory.
+  ///   - digest: the digest of the `ProgramBundle`.
+  ///   - python: the interpreter that can import PyTorch; `nil` if GPUs are not used.
   package func script(directory: String, digest: String, python: String?) -> String {
     let body =
       switch self {
@@ -24,8 +25,8 @@ package enum RemoteScript: String {
       case .copy: Self.copyScript
       case .agent: Self.agentScript
       }
-    let arguments = [directory, digest, python ?? ""].map(\.shellWord).joined(separator: " ")
-    let lines = "set -- \(arguments);\n\(Self.prologue)\n\(body)".split(separator: "\n")
+    let variables = "dir=\(directory.shellWord) digest=\(digest.shellWord) python=\((python ?? "").shellWord);"
+    let lines = "\(variables)\n\(Self.prologue)\n\(body)".split(separator: "\n")
     return lines.map { $0.drop(while: \.isWhitespace) }.joined(separator: " ")
   }
 
@@ -38,7 +39,7 @@ package enum RemoteScript: String {
     umask 077;
     """
 
-  /// The first word of each line that scripts print, and a line by itself before their errors.
+  /// The first word of each line that scripts print. It is also printed to stderr, to mark where their errors begin.
   static let linePrefix = "heatsweep-host"
 
   /// The lines of the standard error of ssh, without the output of the user's login scripts.
@@ -63,12 +64,13 @@ package enum RemoteScript: String {
   }
 
   /// Prints the values that `HostFacts` parses.
-  ///
-  /// Importing PyTorch takes seconds, so it is done only if there is a GPU, as in `GPUSearch`: a known device file, or
-  /// a PCI address (which contains a colon) bound to Intel's driver. The file `.digests` caches the digests of the
-  /// program's files. Its first line is a digest of their names, sizes, inodes and times, which shows if it is stale.
   private static let checkScript = """
     emit() { echo "\(linePrefix) $*"; };
+    \(emitSystem) \(emitGPUCount) \(emitDirectoryAccess) \(emitFileDigests)
+    emit end yes;
+    """
+
+  private static let emitSystem = """
     emit system "$(uname -s)";
     emit architecture "$(uname -m)";
     emit glibc "$(getconf GNU_LIBC_VERSION 2>/dev/null)";
@@ -76,20 +78,35 @@ package enum RemoteScript: String {
     emit cores "$cores";
     emit instructions "$(grep -m 1 -E "^(flags|Features)" /proc/cpuinfo | cut -d : -f 2)";
     emit connection "$SSH_CONNECTION";
-    if test -n "$3" && (ls /dev; ls /sys/bus/pci/drivers/xe 2>/dev/null)
-        | grep -qE "^(nvidia[0-9]+|nvhost-gpu|kfd|dxg)$|:"; then
-      emit gpus "$("$3" -c "import torch; print(torch.accelerator.device_count())" 2>/dev/null | tail -n 1)";
-    fi;
     command -v tar >/dev/null && command -v gzip >/dev/null && emit tar yes;
-    probe="$1/.try.$$";
-    if mkdir -p "$1/programs" 2>/dev/null && echo "#!/bin/sh" 2>/dev/null >"$probe"; then
+    """
+
+  /// Importing PyTorch takes seconds, so it is done only if there is a GPU, as in `GPUSearch`: a known device file, or
+  /// a PCI address (which contains a colon) bound to Intel's driver.
+  private static let emitGPUCount = """
+    has_device_file() { ls /dev | grep -qE "^(nvidia[0-9]+|nvhost-gpu|kfd|dxg)$"; };
+    has_intel_gpu() { ls /sys/bus/pci/drivers/xe 2>/dev/null | grep -q :; };
+    if test -n "$python" && { has_device_file || has_intel_gpu; }; then
+      emit gpus "$("$python" -c "import torch; print(torch.accelerator.device_count())" 2>/dev/null | tail -n 1)";
+    fi;
+    """
+
+  /// Writes and runs an empty script, since the file system may be read-only or mounted with `noexec`.
+  private static let emitDirectoryAccess = """
+    probe="$dir/.try.$$";
+    if mkdir -p "$dir/programs" 2>/dev/null && echo "#!/bin/sh" 2>/dev/null >"$probe"; then
       emit writable yes;
       chmod 700 "$probe";
       "$probe" 2>/dev/null && emit executable yes;
       rm -f "$probe";
     fi;
-    emit free "$(df -Pk "$1" 2>/dev/null | tail -n 1)";
-    if cd "$1/programs/$2" 2>/dev/null; then
+    emit free "$(df -Pk "$dir" 2>/dev/null | tail -n 1)";
+    """
+
+  /// The file `.digests` caches the digests of the program's files. Its first line is a digest of their names, sizes,
+  /// inodes and times, which shows if it is stale.
+  private static let emitFileDigests = """
+    if cd "$dir/programs/$digest" 2>/dev/null; then
       listing="$(find . -type f ! -name ".digests*" -exec stat -c "%n %s %i %Z" "{}" "+" | sort | b2sum -l 256)";
       if test "$listing" != "$(head -n 1 .digests 2>/dev/null)"; then
         (echo "$listing"; find . -type f ! -name ".digests*" -exec b2sum -l 256 "{}" "+") >".digests.$$"
@@ -97,17 +114,16 @@ package enum RemoteScript: String {
       fi;
       tail -n +2 .digests | while read -r file; do emit file "$file"; done;
     fi;
-    emit end yes;
     """
 
   /// Extracts the bundle from standard input. Renames each file to its final path, the program last, since hosts with
   /// the same home directory may be using an existing copy.
   private static let copyScript = """
-    programs="$1/programs";
-    part="$programs/$2.part.$$";
+    programs="$dir/programs";
+    part="$programs/$digest.part.$$";
     find "$programs" -maxdepth 1 -name "*.part.*" -mmin +60 -exec rm -rf "{}" ";" 2>/dev/null;
-    mkdir -p "$part" "$programs/$2/lib" && tar -xzf - -C "$part"
-      && mv -f "$part"/lib/* "$programs/$2/lib/" && mv -f "$part/\(ProgramBundle.programName)" "$programs/$2/";
+    mkdir -p "$part" "$programs/$digest/lib" && tar -xzf - -C "$part"
+      && mv -f "$part"/lib/* "$programs/$digest/lib/" && mv -f "$part/\(ProgramBundle.programName)" "$programs/$digest/";
     status=$?;
     rm -rf "$part";
     exit $status;
@@ -116,9 +132,9 @@ package enum RemoteScript: String {
   /// Runs the program as the host's agent. Swift's backtraces need another program, which the bundle does not contain.
   /// The libraries of the bundle come first, and the user's libraries follow, since PyTorch may need them.
   private static let agentScript = """
-    cd "$1" || exit 1;
+    cd "$dir" || exit 1;
     export SWIFT_BACKTRACE=enable=no \(originalLibraryPath)="$LD_LIBRARY_PATH";
-    export LD_LIBRARY_PATH="$PWD/programs/$2/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}";
-    exec "$PWD/programs/$2/\(ProgramBundle.programName)" agent;
+    export LD_LIBRARY_PATH="$PWD/programs/$digest/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}";
+    exec "$PWD/programs/$digest/\(ProgramBundle.programName)" agent;
     """
 }
