@@ -47,17 +47,17 @@ import Testing
     #expect(facts.problems(for: bundle, directory: "d") == nil)
     #expect(facts.cores == 8)
     #expect(facts.clientAddress == "10.1.2.3")
-    #expect(!facts.has(bundle) && facts.damage(to: bundle) == nil)
+    #expect(!facts.has(bundle) && facts.integrityErrors(comparedTo: bundle) == nil)
   }
 
   @Test func `a copy of the program is identified by its digests`() throws {
     let digest = try #require(bundle.fileDigests["heatsweep"])
     let complete = try facts("tar yes", "file \(digest)  ./heatsweep")
-    #expect(complete.has(bundle) && complete.damage(to: bundle) == nil)
+    #expect(complete.has(bundle) && complete.integrityErrors(comparedTo: bundle) == nil)
     let changed = try facts("tar yes", "file \(String(digest.reversed()))  ./heatsweep")
-    #expect(!changed.has(bundle) && changed.damage(to: bundle) == "heatsweep has changed")
+    #expect(!changed.has(bundle) && changed.integrityErrors(comparedTo: bundle) == "heatsweep has changed")
     let other = try facts("tar yes", "file \(digest)  ./lib/libother.so")
-    #expect(!other.has(bundle) && other.damage(to: bundle) == "heatsweep is missing")
+    #expect(!other.has(bundle) && other.integrityErrors(comparedTo: bundle) == "heatsweep is missing")
   }
 
   @Test(arguments: [

@@ -32,7 +32,7 @@ import ZeroMQ
   func `state follows from the directory and the queue`(stored: StudyState, isInQueue: Bool, state: StudyState) {
     var status = StudyStatus(study: "s", generation: 1, trials: [], time: 0)
     status.state = stored
-    status.add(isInQueue ? Self.queue : BatchQueue(squeueOutput: ""), failure: "it broke")
+    status.update(from: isInQueue ? Self.queue : BatchQueue(squeueOutput: ""), failure: "it broke")
     #expect(status.state == state)
     #expect(status.error == (isInQueue ? nil : "it broke"))
   }

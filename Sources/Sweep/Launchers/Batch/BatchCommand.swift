@@ -25,10 +25,10 @@ final class BatchCommand {
     return folders.contains { FileManager.default.isExecutableFile(atPath: "\($0)/\(name)") }
   }
 
-  /// Returns an error with the messages of a failed command, in one line.
-  static func error(of name: String, _ status: ExitStatus, messages: String) -> HeatsweepError {
-    // The log lines, warnings and exit notice of kubectl are dropped, since they add nothing to its error.
-    let lines = messages.split(whereSeparator: \.isNewline)
+  /// Returns an error with the standard error of a failed command, in one line.
+  static func error(of name: String, _ status: ExitStatus, standardError: String) -> HeatsweepError {
+    // kubectl's log lines (klog's `E0131 ...`), warnings and exit notice add nothing to its error.
+    let lines = standardError.split(whereSeparator: \.isNewline)
       .filter { !$0.starts(with: /[EIW]\d{4} |Warning: |command terminated with exit code 1$/) }
       .map { $0.trimmingPrefix("\(name): ").trimmingPrefix(/[Ee]rror:\s/) }
     let reason = lines.isEmpty ? "ended with \(status.description)" : lines.joined(separator: "; ")
@@ -36,14 +36,14 @@ final class BatchCommand {
   }
 
   /// Returns the output of the command; `nil` while it is running.
-  /// - Throws: `HeatsweepError` with its messages if the command has failed.
+  /// - Throws: `HeatsweepError` if the command has failed or timed out. It is killed when this object is released.
   func poll() throws -> String? {
     output += process.read()
     guard let status = process.exitStatus else {
       guard .now - start >= timeout else { return nil }
       throw HeatsweepError("\(name): the cluster did not answer within \(timeout.components.seconds) s")
     }
-    guard status == .exited(0) else { throw Self.error(of: name, status, messages: process.errorText) }
+    guard status == .exited(0) else { throw Self.error(of: name, status, standardError: process.errorText) }
     return String(decoding: output, as: UTF8.self)
   }
 

@@ -14,16 +14,15 @@ package protocol BatchJobs {
   var directory: URL { get }
 
   /// Submits both jobs, or none. The directory must be locked and contain the study; see `prepareSubmission`.
-  /// - Returns: `line` is a message for the user that names the jobs. `release` lets them start, and has to be called
-  ///   once the directory is unlocked.
+  /// - Returns: a message that names the jobs, and a function that lets them start once the directory is unlocked.
   func submit(_ request: Request) throws -> (line: String, release: () throws -> Void)
 
   func queue() throws -> BatchQueue
 
-  /// Returns the status of a coordinator that does not share the output directory; `nil` if the directory has it.
+  /// Returns the status of a coordinator elsewhere; `nil` if the status can be read from the output directory.
   func remoteStatus(in queue: BatchQueue) -> StudyStatus?
 
-  /// Ends the jobs, and waits until the directory has all that they have computed, including the last checkpoints.
+  /// Ends the jobs, and waits until their results and last checkpoints have been written to the output directory.
   /// - Returns: whether there were any.
   @discardableResult func cancel() throws -> Bool
 
@@ -33,6 +32,7 @@ package protocol BatchJobs {
 }
 
 extension BatchJobs {
+  /// The folder in the output directory for the files of the last submission.
   var folder: URL { directory.appending(path: system.folderName) }
 
   /// The keys of the coordinator and its workers. Each submission makes new ones, since a directory copied from

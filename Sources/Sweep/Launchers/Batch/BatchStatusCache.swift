@@ -3,18 +3,20 @@ import Foundation
 
 /// Adds the queue of a batch system to the status of a study. It may be called often, since it rate-limits its queries.
 package final class BatchStatusCache {
-  private struct Query {
+  private struct Snapshot {
     let queue: BatchQueue
+
+    /// The status that the coordinator's job reports; `nil` if it writes to the output directory instead.
     let remoteStatus: StudyStatus?
 
-    /// The stored state at the time of the query. A change of it invalidates the query.
+    /// The stored state at the time of the query. A change of it invalidates the snapshot.
     let state: StudyState
 
     let time = ContinuousClock.now
   }
 
   private let directory: URL
-  private var last: Query?
+  private var last: Snapshot?
 
   package init(directory: URL) {
     self.directory = directory
@@ -25,14 +27,14 @@ package final class BatchStatusCache {
   package func status(stored: () throws -> StudyStatus) throws -> StudyStatus {
     var status = try stored()
     guard let jobs = BatchSystem.submittedJobs(of: directory) else { return status }
-    let query = cachedQuery(of: jobs, in: status.state)
-    if let remoteStatus = query.remoteStatus {
+    let snapshot = cachedSnapshot(of: jobs, in: status.state)
+    if let remoteStatus = snapshot.remoteStatus {
       status = remoteStatus
-    } else if !status.isRunning, !query.queue.contains(.coordinator) {
+    } else if !status.isRunning, !snapshot.queue.contains(.coordinator) {
       // The status is read again, since the coordinator may have written it and left the queue during the query.
       status = try stored()
     }
-    status.add(query.queue, failure: jobs.failure)
+    status.update(from: snapshot.queue, failure: jobs.failure)
     return status
   }
 
@@ -41,7 +43,7 @@ package final class BatchStatusCache {
     last = nil
   }
 
-  private func cachedQuery(of jobs: any BatchJobs, in state: StudyState) -> Query {
+  private func cachedSnapshot(of jobs: any BatchJobs, in state: StudyState) -> Snapshot {
     if let last, last.state == state, .now - last.time < jobs.system.queryInterval { return last }
     let queue: BatchQueue
     do {
@@ -49,8 +51,8 @@ package final class BatchStatusCache {
     } catch {
       queue = BatchQueue(jobs.system, error: "\(error)")
     }
-    let query = Query(queue: queue, remoteStatus: jobs.remoteStatus(in: queue), state: state)
-    last = query
-    return query
+    let snapshot = Snapshot(queue: queue, remoteStatus: jobs.remoteStatus(in: queue), state: state)
+    last = snapshot
+    return snapshot
   }
 }

@@ -1,8 +1,8 @@
 import Cluster
 
 extension StudyStatus {
-  /// - Parameter failure: the reason why the jobs have failed, if they have.
-  package mutating func add(_ queue: BatchQueue, failure: String?) {
+  /// Stores the study's jobs, and revises the state by them and by the reason why they have failed, if they have.
+  package mutating func update(from queue: BatchQueue, failure: String?) {
     self.queue = queue
     // In any other state, a coordinator is running or has recorded how the study has ended.
     guard state == .stopped || state == .died else { return }

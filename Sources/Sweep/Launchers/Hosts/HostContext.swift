@@ -4,7 +4,7 @@ import Foundation
 
 /// The values that all hosts share during one run of a study.
 struct HostContext {
-  /// The values that are needed to start workers, but not to stop them.
+  /// The values that are needed to start workers, but not to stop them. `cacheLimit` is in GB.
   typealias WorkerSetup = (coordinatorAddress: (address: String, port: Int), keys: KeyDirectory, cacheLimit: Double?)
 
   /// The file `launch.json` in the output directory, by which the next run finds the study's files on the hosts.

@@ -48,7 +48,7 @@ package struct HostFacts {
   /// The free disk space. The columns of `df` are counted from the end, since the first one may contain spaces.
   private var freeBytes: Int? {
     guard let columns = values[.free], columns.count >= 6 else { return nil }
-    return Int(columns[columns.count - 3]).map { $0 &* 1024 }
+    return Int(columns[columns.count - 3]).map { min(max($0, 0), .max / 1024) * 1024 }
   }
 
   package func has(_ bundle: ProgramBundle) -> Bool {
@@ -56,7 +56,7 @@ package struct HostFacts {
   }
 
   /// Lists the missing and changed files of the host's copy of the program; `nil` if it has no copy or an intact one.
-  package func damage(to bundle: ProgramBundle) -> String? {
+  package func integrityErrors(comparedTo bundle: ProgramBundle) -> String? {
     guard !fileDigests.isEmpty, !has(bundle) else { return nil }
     let paths = bundle.fileDigests.keys.sorted().filter { fileDigests[$0] != bundle.fileDigests[$0] }
     return paths.map { "\($0) \(fileDigests[$0] == nil ? "is missing" : "has changed")" }.joined(separator: ", ")
@@ -68,6 +68,7 @@ package struct HostFacts {
 
   /// Returns the cores or the part of a GPU that each worker reserves.
   func reservation(for host: HostSettings) -> ResourceReservation {
+    // Workers wait for free cores or GPUs, unless the user has chosen their number.
     let isRequired = host.workers == nil
     return host.mayUseGPU && gpus > 0
       ? ResourceReservation(of: .gpus, capacity: defaultWorkers(host), unitsPerWorker: 1, isRequired: isRequired)
@@ -76,15 +77,15 @@ package struct HostFacts {
 
   /// Returns whether the host's system, CPU and glibc are supported. Any other problem may be temporary.
   func isCompatible(with bundle: ProgramBundle) -> Bool {
-    platformProblem(bundle) == nil && missingRequirements(bundle).isEmpty
+    platformProblem(for: bundle) == nil && missingRequirements(for: bundle).isEmpty
   }
 
   /// Returns the reasons why the host cannot run the program now, in one line; `nil` if there are none.
   package func problems(for bundle: ProgramBundle, directory: String, requiresGPU: Bool = false) -> String? {
     // On another platform, the other facts are not meaningful.
-    if let problem = platformProblem(bundle) { return problem }
-    var problems = missingRequirements(bundle)
-    if let problem = problem(of: directory, bundle) { problems.append(problem) }
+    if let problem = platformProblem(for: bundle) { return problem }
+    var problems = missingRequirements(for: bundle)
+    if let problem = directoryProblem(directory, for: bundle) { problems.append(problem) }
     if requiresGPU, gpus == 0 {
       problems.append(
         "PyTorch finds no GPU; install PyTorch there, or set `python` in the host file to its interpreter")
@@ -93,7 +94,7 @@ package struct HostFacts {
     return problems.isEmpty ? nil : problems.joined(separator: "; ")
   }
 
-  private func platformProblem(_ bundle: ProgramBundle) -> String? {
+  private func platformProblem(for bundle: ProgramBundle) -> String? {
     let system = values[.system]?.first ?? "another system"
     guard system == "Linux" else { return "it runs \(system) instead of Linux" }
     let architecture = values[.architecture]?.first ?? "unknown"
@@ -101,10 +102,10 @@ package struct HostFacts {
     return "its CPU architecture is \(architecture), but the program is for \(bundle.architecture)"
   }
 
-  private func missingRequirements(_ bundle: ProgramBundle) -> [String] {
+  private func missingRequirements(for bundle: ProgramBundle) -> [String] {
     var reasons: [String] = []
-    if bundle.architecture == "x86_64", let instructions = values[.instructions] {
-      let missing = ["avx2", "fma"].filter { !instructions.contains($0) }.map { $0.uppercased() }
+    if bundle.architecture == "x86_64", let cpuFlags = values[.instructions] {
+      let missing = ["avx2", "fma"].filter { !cpuFlags.contains($0) }.map { $0.uppercased() }
       if !missing.isEmpty { reasons.append("its CPU lacks \(missing.joined(separator: " and "))") }
     }
     let requirement = "(\(bundle.requiredGlibcVersion) or newer is required)"
@@ -114,7 +115,7 @@ package struct HostFacts {
     return isTooOld ? reasons + ["it has glibc \(version) \(requirement)"] : reasons
   }
 
-  private func problem(of directory: String, _ bundle: ProgramBundle) -> String? {
+  private func directoryProblem(_ directory: String, for bundle: ProgramBundle) -> String? {
     // A new host needs space for the program, checkpoints and logs. A host that has the program needs less.
     let required = has(bundle) ? 10 * Self.megabyte : bundle.size + 200 * Self.megabyte
     // The free space is checked first, since a full disk is not writable either.

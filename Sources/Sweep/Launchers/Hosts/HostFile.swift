@@ -3,8 +3,8 @@ import Documents
 
 /// A YAML file with a list `hosts` and default settings for all hosts. It is read again when it changes during a study.
 ///
-/// The hosts get the study's images. So a file that the user names is trusted, but later changes are accepted only if
-/// no other user can have made them.
+/// The study's images are sent to these hosts. So a file that the user names is trusted, but later changes are accepted
+/// only if no other user can have made them.
 package struct HostFile: Sendable {
   private static let expected = "a host file"
   private static let maxBytes = 262_144
@@ -21,7 +21,7 @@ package struct HostFile: Sendable {
   /// The version of the file that was parsed last, whether it was valid or not.
   private var parsedVersion: FileVersion?
 
-  /// The version of the file at the last call of `refresh`.
+  /// The version of the file at the last call of `reloadIfChanged`.
   private var checkedVersion: FileVersion?
 
   /// Reads a file that the user has just named.
@@ -35,7 +35,7 @@ package struct HostFile: Sendable {
       do {
         return try Self.readUnlessWritableByOthers(path: path, knownContents: previousText)
       } catch {
-        warn("\(error); using its contents of the last launch")
+        warn("\(error); using its contents from the previous run")
         return previousText
       }
     }
@@ -52,7 +52,7 @@ package struct HostFile: Sendable {
 
   /// Reads the file again if it has changed, once it is stable between two calls: an editor may still be writing it.
   /// - Returns: whether `hosts` has changed. Throws `DocumentError` once per rejected version.
-  package mutating func refresh() throws -> Bool {
+  package mutating func reloadIfChanged() throws -> Bool {
     let current = FileVersion(path: path)
     defer { checkedVersion = current }
     guard current != parsedVersion, current == checkedVersion else { return false }
@@ -69,6 +69,7 @@ package struct HostFile: Sendable {
     text = current
   }
 
+  /// - Parameter knownContents: a text that was accepted before, and is accepted again even if others can write it.
   static func readUnlessWritableByOthers(path: String, knownContents: String?) throws -> String {
     try DocumentFile.ownText(path: path, expected: expected, maxBytes: maxBytes, known: knownContents)
   }

@@ -76,14 +76,12 @@ package struct HostSettings: Sendable, Equatable {
     return host
   }
 
-  /// Returns whether both have the same ssh login and directory, so that their agents find the same workers.
+  /// Returns whether both have the same ssh login and directory, so that a `HostAgent` finds the same workers.
   func hasSameLocation(as other: HostSettings) -> Bool {
     (address, user, port, jump, directory) == (other.address, other.user, other.port, other.jump, other.directory)
   }
 }
 
-/// Settings that a host file can contain for all hosts or for a single host. The file may be from an untrusted source:
-/// neither ssh nor a shell can interpret the allowed characters as options or commands.
 extension HostSettings {
   /// The fields that only an item of `hosts` has; `fields` may also be set for all hosts at the top of the file.
   package static let perHostFields = [
@@ -100,7 +98,7 @@ extension HostSettings {
     FieldDefinition("jump", "Jump hosts, `[USER@]HOST[:PORT]`, separated by commas."),
     FieldDefinition("identity", "The private ssh key file; by default that of the ssh configuration."),
     FieldDefinition(
-      "tunnel", "Whether workers connect through the ssh connection; `false` by default, and `true` with `jump`."),
+      "tunnel", "Whether workers connect through the ssh connection; `false` by default; always with `jump`."),
     FieldDefinition(
       "workers",
       """
@@ -132,7 +130,7 @@ extension HostSettings {
       "nice", "The `nice` value of the workers, 0 (default) to 19. Other programs have priority over high values."),
   ]
 
-  /// Worker names append a hyphen and a number to the host's name, and may have up to 64 bytes.
+  /// Leaves ample room for the hyphen and number that worker names append, which may have up to 64 bytes.
   private static let maxNameLength = 48
 
   /// Parses an item of `hosts`, which is an address or a mapping.
@@ -194,7 +192,7 @@ extension HostSettings {
       let variable = try name.text(expected: "the name of an environment variable except LD_...") {
         $0.fullyMatches("(?!LD_)[A-Za-z_][A-Za-z0-9_]*")
       }
-      environment[variable] = try value.text(expected: "a value without line breaks") {
+      environment[variable] = try value.text(expected: "at most 4096 characters, without line breaks or tabs") {
         $0.fullyMatches("\\P{Cc}{0,4096}")
       }
     }
@@ -227,6 +225,7 @@ extension HostSettings {
   }
 }
 
+/// The allowed values. The file may be untrusted, so neither ssh nor a shell can read them as options or commands.
 private enum Pattern {
   static let word = "[A-Za-z0-9][A-Za-z0-9._-]*"
   static let user = "[A-Za-z0-9][A-Za-z0-9._@+-]*"

@@ -308,7 +308,7 @@ package struct HostStateMachine {
     }
     if facts.has(bundle) { return startAgent(at: now) }
     phase = .copying
-    guard let damage = facts.damage(to: bundle) else { return [.statusChanged, .copy] }
+    guard let damage = facts.integrityErrors(comparedTo: bundle) else { return [.statusChanged, .copy] }
     return [.notify("replacing a damaged copy of the program: \(damage)".sanitized()), .statusChanged, .copy]
   }
 

@@ -2,9 +2,9 @@ import Files
 import Foundation
 import Processes
 
-/// The program as `heatsweep`, and its shared libraries in `lib/`. Hosts store them in a directory with the digest as
-/// its name.
+/// The executable, named `heatsweep`, and its shared libraries in `lib/`, as they are copied to hosts.
 package struct ProgramBundle: Sendable {
+  /// The first 32 hex digits of a hash of `fileDigests`. It names the bundle's directory on hosts.
   package let digest: String
 
   /// The size of all files in bytes.
@@ -18,6 +18,7 @@ package struct ProgramBundle: Sendable {
   /// The files on this machine, by their path in the bundle.
   package let files: [String: URL]
 
+  /// The BLAKE2b hashes of the files, by their path in the bundle.
   package let fileDigests: [String: String]
 
   /// The open files, by their path in the bundle. Their contents remain available if an upgrade replaces the files
@@ -29,7 +30,7 @@ package struct ProgramBundle: Sendable {
   /// Returns the bundle of the running program, even if its file has been replaced.
   /// - Parameter additionalExecutables: the names of files in the program's directory. Workers need none.
   package static func current(with additionalExecutables: [String] = []) throws -> ProgramBundle {
-    // `/proc/self/exe` would not work: `ldd`, which also gets this path, would find itself there.
+    // `/proc/self/exe` would not work: `ldd`, which also gets this path, would resolve it to its own executable.
     var files = [programName: URL(filePath: "/proc/\(getpid())/exe")]
     for name in additionalExecutables {
       files[name] = URL(filePath: CurrentExecutable.siblingPath(name))
@@ -58,7 +59,7 @@ package struct ProgramBundle: Sendable {
     let listing = fileDigests.map { "\($0) \($1)\n" }.sorted().joined()
     digest = String(blake2b(Data(listing.utf8)).prefix(32))
     size = contents.values.reduce(0) { $0 + $1.count }
-    requiredGlibcVersion = "2.\(contents.values.map(Self.newestGlibcVersion).max() ?? 0)"
+    requiredGlibcVersion = "2.\(contents.values.map(Self.newestGlibcMinorVersion).max() ?? 0)"
     var names = utsname()
     uname(&names)
     architecture = withUnsafeBytes(of: &names.machine) { String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self) }
@@ -79,15 +80,15 @@ package struct ProgramBundle: Sendable {
     return words.map(\.shellWord).joined(separator: " ")
   }
 
-  /// Returns the minor version of glibc that a program or library requires: the highest one among its symbols, such as
-  /// `GLIBC_2.36`.
-  private static func newestGlibcVersion(requiredBy file: Data) -> Int {
+  /// Returns the minor version of glibc that a program or library requires. As a heuristic, this is the highest one
+  /// in any string such as `GLIBC_2.36` in the file.
+  private static func newestGlibcMinorVersion(requiredBy file: Data) -> Int {
     let prefix = Array("GLIBC_2.".utf8)
     let asciiDigits = UInt8(ascii: "0")...UInt8(ascii: "9")
     return file.withUnsafeBytes { bytes in
       var newest = 0
       var next = 0
-      // Foundation's search function would need a second for all libraries.
+      // `Data.range(of:)` takes about 1 s on these libraries.
       while let start = bytes.baseAddress, next + prefix.count < bytes.count,
         let found = memchr(start + next, Int32(prefix[0]), bytes.count - next - prefix.count)
       {

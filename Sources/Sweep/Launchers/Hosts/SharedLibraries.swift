@@ -1,3 +1,4 @@
+import Coordination
 import Files
 import Foundation
 import Processes
@@ -8,7 +9,7 @@ package enum SharedLibraries {
   static func needed(by program: String) throws -> [String: URL] {
     let process = try PipedProcess(["/usr/bin/env", "ldd", program])
     guard process.wait() == .exited(0) else {
-      throw HeatsweepError("ldd \(program) failed; it is required to find the program's libraries")
+      throw HeatsweepError("cannot find the program's libraries: ldd \(program): \(process.errorText.firstLine)")
     }
     return try parse(process.outputText)
   }

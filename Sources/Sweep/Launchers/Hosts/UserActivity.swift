@@ -11,11 +11,11 @@ package struct UserActivity {
   private var nextCheck: Duration = .zero
   private var activeUser: String?
 
-  /// Returns the name of an active user, or `nil`. The result is cached, because the check starts other programs.
+  /// Returns the name of an active user, or `nil`. It is cached by the monotonic time `now`, as it may block for 5 s.
   mutating func activeUser(at now: Duration) -> String? {
     guard now >= nextCheck else { return activeUser }
     nextCheck = now + Self.checkInterval
-    activeUser = Self.terminalUser(at: time(nil)) ?? Self.desktopUser(in: Self.desktopSessions())
+    activeUser = Self.terminalUser(at: time(nil)) ?? Self.desktopUser(in: Self.sessionProperties())
     return activeUser
   }
 
@@ -31,13 +31,14 @@ package struct UserActivity {
       let lastInput = status.st_atim.tv_sec
       let wasUsed = name.hasPrefix("pts/") || lastInput > status.st_ctim.tv_sec
       guard wasUsed, now - lastInput < terminalTimeoutSeconds else { continue }
+      // `getpwuid` is not thread-safe, but the host agent has only one thread.
       return getpwuid(status.st_uid).map { String(cString: $0.pointee.pw_name) } ?? "user \(status.st_uid)"
     }
     return nil
   }
 
   /// The properties of all sessions according to systemd-logind; empty without it.
-  private static func desktopSessions() -> String {
+  private static func sessionProperties() -> String {
     let script = """
       loginctl list-sessions --no-legend | while read -r id rest; do
       loginctl show-session "$id" -p Name -p Type -p Class -p Active -p IdleHint; echo; done

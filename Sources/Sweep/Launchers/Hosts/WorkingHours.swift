@@ -1,7 +1,7 @@
 import Documents
 import Foundation
 
-/// Times of the day at which a host runs workers, such as `20:00-7:00`.
+/// Times of the day at which a host runs workers, in its own time zone, such as `20:00-7:00`.
 package struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertible {
   /// Minutes since midnight. If the end is before the start, it is on the next day.
   private struct Interval: Codable, Equatable {
@@ -16,8 +16,7 @@ package struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertib
   /// Parses an interval or a list of intervals. Throws `DocumentError`.
   init(_ field: DocumentField) throws {
     let expected = "times of the day such as `20:00-7:00`"
-    let items = field.node.text == nil ? try field.items(expected: expected) : [field]
-    intervals = try items.map { item in
+    intervals = try field.itemOrItems(expected: expected).map { item in
       let text = item.node.text ?? ""
       guard let interval = Self.interval(text) else {
         throw item.error(expected: expected, suggestion: Self.suggestion(for: text))
@@ -53,7 +52,7 @@ package struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertib
     return interval(correction) == nil ? "" : "; write `\(correction)`"
   }
 
-  /// - Parameter minute: minutes since midnight.
+  /// Returns whether a time, in minutes since midnight, is within one of the intervals.
   package func contains(minute: Int) -> Bool {
     intervals.contains { interval in
       if interval.start < interval.end { return (interval.start..<interval.end).contains(minute) }

@@ -155,7 +155,7 @@ package struct Kubectl: Codable, CustomStringConvertible {
       try body(stream)
     } catch let failure as FileStream.Failure {
       process.kill()
-      let exitError = BatchCommand.error(of: "kubectl", process.wait(), messages: process.errorText)
+      let exitError = BatchCommand.error(of: "kubectl", process.wait(), standardError: process.errorText)
       throw KubernetesError("the copy was interrupted: \(failure == .closed ? "\(exitError)" : "\(failure)")")
     }
   }

@@ -1,6 +1,6 @@
 import Foundation
 
-/// Starts commands of Slurm, such as `sbatch`, so that the variables of the user's shell do not affect them.
+/// Starts commands of Slurm, such as `sbatch`, without the Slurm and GPU variables of the user's shell.
 package enum SlurmCommand {
   /// Slurm's commands read options from variables with these prefixes, and jobs inherit them. In a shell that `srun`
   /// has started, they describe another job: the cores that it is bound to, for example, which new jobs do not have.
@@ -8,7 +8,7 @@ package enum SlurmCommand {
     "SLURM_", "SLURMD_", "SBATCH_", "SRUN_", "SALLOC_", "SQUEUE_", "SCANCEL_", "SCONTROL_", "PMI_", "PMIX_",
   ]
 
-  /// The variables that are passed on despite their prefix: Slurm's configuration, and the user's account and queue.
+  /// The variables that are passed on despite their prefix: Slurm's configuration, and the user's account and partition.
   private static let keptVariables: Set = [
     "SLURM_CONF", "SLURM_CONF_SERVER", "SLURM_CLUSTERS", "SLURM_JWT", "SBATCH_ACCOUNT", "SBATCH_PARTITION",
     "SBATCH_QOS", "SBATCH_RESERVATION", "SBATCH_WCKEY",

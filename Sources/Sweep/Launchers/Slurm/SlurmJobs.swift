@@ -38,6 +38,7 @@ package struct SlurmJobs: BatchJobs {
     return BatchQueue(squeueOutput: try startQuery().wait())
   }
 
+  /// Always `nil`, since the coordinator's job shares the output directory.
   package func remoteStatus(in queue: BatchQueue) -> StudyStatus? { nil }
 
   /// Cancels workers that have outlived their coordinator.
@@ -49,6 +50,7 @@ package struct SlurmJobs: BatchJobs {
     if queue.contains(.workers), user == geteuid() { try cancel() }
   }
 
+  /// Blocks for up to 3 minutes. Returns whether there were any jobs.
   @discardableResult package func cancel() throws -> Bool {
     guard SlurmCommand.isInstalled else {
       Logger.console.warning("this machine has no Slurm; to cancel jobs of the study, stop it on a login node")
@@ -62,7 +64,7 @@ package struct SlurmJobs: BatchJobs {
         throw HeatsweepError("\(directory.path): another user has submitted the study; only they can cancel its jobs")
       }
       guard ContinuousClock.now < deadline else {
-        throw HeatsweepError("\(directory.path): its jobs do not end; \(queue.lines.joined(separator: "; "))")
+        throw HeatsweepError("\(directory.path): timed out cancelling its jobs; \(queue.lines.joined(separator: "; "))")
       }
       // Workers are cancelled first, since cancelling a pending coordinator would satisfy their `--dependency`.
       for role in [BatchQueue.Role.workers, .coordinator]
@@ -79,6 +81,7 @@ package struct SlurmJobs: BatchJobs {
   /// Holds the coordinator's job in the queue until `release` is called, since it needs the directory's lock.
   package func submit(_ request: Request) throws -> (line: String, release: () throws -> Void) {
     do {
+      // Slurm sends SIGTERM this many seconds before the time limit. Workers get longer, to save a checkpoint.
       let coordinatorID = try submit(request.coordinator, defaults: ["--signal=TERM@60"], required: ["--hold"])
       let workersID = try submit(
         request.workers, defaults: ["--signal=TERM@120", "--dependency=after:\(coordinatorID)"],

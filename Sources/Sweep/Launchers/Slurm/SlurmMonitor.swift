@@ -2,7 +2,7 @@ import Cluster
 import Foundation
 
 /// Monitors the workers of a coordinator that is itself a Slurm job: reports changes of the queue, and fails when no
-/// job of a worker is left. Slurm starts and stops the workers, which outlive a requeued coordinator.
+/// worker job is left. Slurm starts and stops the workers, which outlive a requeued coordinator.
 package final class SlurmMonitor: WorkerMonitor {
   private enum State {
     case waiting(until: Duration)
