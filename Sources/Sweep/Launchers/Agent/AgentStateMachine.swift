@@ -80,13 +80,7 @@ package struct AgentStateMachine {
   package init() {}
 
   var exitReason: ExitReason? { if case .ended(let reason) = phase { reason } else { nil } }
-
-  var isStarting: Bool {
-    switch phase {
-    case .locking, .stoppingOutdatedWorkers: true
-    case .running, .stopping, .ended: false
-    }
-  }
+  var isStarting: Bool { if case .stoppingOutdatedWorkers = phase { true } else { phase == .locking } }
 
   package func isTerminating(_ worker: String) -> Bool {
     if case .terminating = processes[worker] { true } else { false }

@@ -3,7 +3,7 @@ import Files
 import Foundation
 
 /// A file in the output directory with the ssh addresses of the study's hosts. It exists as long as workers may be
-/// running there, so that they can be stopped without their coordinator.
+/// running there, so that `OrphanedWorkers` can stop them without their coordinator.
 struct ActiveHostsFile {
   private let path: String
 

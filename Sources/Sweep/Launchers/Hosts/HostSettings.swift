@@ -176,13 +176,13 @@ extension HostSettings {
   mutating func apply(_ fields: DocumentFields) throws {
     user = try fields["user"]?.text(expected: "a user's name") { $0.fullyMatches(Pattern.user) } ?? user
     port = try fields["port"]?.integer(in: 1...65_535) ?? port
-    jump = try fields["jump"].map(Self.jumpHosts) ?? jump
+    jump = try fields["jump"]?.text(expected: Pattern.jumpHint) { $0.fullyMatches(Pattern.jump) } ?? jump
     identity = try fields["identity"].map(Self.keyFile) ?? identity
     tunnel = try fields["tunnel"]?.bool() ?? tunnel
     workers = try fields["workers"]?.integer(in: 1...1024) ?? workers
     threads = try fields["threads"]?.integer(in: 1...1024) ?? threads
     device = try fields["device"]?.choice(DeviceSetting.self) ?? device
-    python = try fields["python"].map(Self.interpreter) ?? python
+    python = try fields["python"]?.text(expected: Pattern.pythonHint) { $0.fullyMatches(Pattern.python) } ?? python
     workersPerGPU = try fields["workers_per_gpu"]?.integer(in: 1...32) ?? workersPerGPU
     hours = try fields["hours"].map(WorkingHours.init) ?? hours
     isIdleOnly = try fields["idle_only"]?.bool() ?? isIdleOnly
@@ -198,17 +198,8 @@ extension HostSettings {
     }
   }
 
-  private static func jumpHosts(_ field: DocumentField) throws -> String {
-    try field.text(expected: "[USER@]HOST[:PORT], or several separated by commas") { $0.fullyMatches(Pattern.jump) }
-  }
-
-  private static func interpreter(_ field: DocumentField) throws -> String {
-    let expected = "a Python interpreter on the host, such as `/opt/ml/bin/python`"
-    return try field.text(expected: expected) { $0.fullyMatches("(?![~-])\(Pattern.path)") }
-  }
-
   private static func remoteDirectory(_ field: DocumentField) throws -> String {
-    let expected = "a directory on the host, absolute or relative to the home directory: \(Pattern.pathDescription)"
+    let expected = "a directory on the host, absolute or relative to the home directory: \(Pattern.pathHint)"
     // Commands would interpret a leading hyphen as an option.
     let path = try field.text(expected: expected) { $0.fullyMatches("(~/)?(?![~-])\(Pattern.path)") }
     return String(path.trimmingPrefix("~/"))
@@ -216,7 +207,7 @@ extension HostSettings {
 
   private static func keyFile(_ field: DocumentField) throws -> String {
     let expected = "a readable private ssh key"
-    let text = try field.text(expected: "\(expected): \(Pattern.pathDescription)") { $0.fullyMatches(Pattern.path) }
+    let text = try field.text(expected: "\(expected): \(Pattern.pathHint)") { $0.fullyMatches(Pattern.path) }
     let path = UserDirectory.expandingTilde(in: text)
     guard FileManager.default.isReadableFile(atPath: path) else {
       throw field.error(expected: expected, found: "none at \(DocumentField.quoted(path))")
@@ -232,9 +223,12 @@ private enum Pattern {
   static let ipv6Address = "[0-9A-Fa-f.]*:[0-9A-Fa-f.:]*(%\(word))?"
   static let host = "\(word)|\(ipv6Address)"
   static let jump = "\(jumpHost)(,\(jumpHost))*"
+  static let jumpHint = "[USER@]HOST[:PORT], or several separated by commas"
   private static let jumpHost = "([A-Za-z0-9][A-Za-z0-9._+-]*@)?(\(word)|\\[\(ipv6Address)\\])(:[0-9]{1,5})?"
   static let path = "[\\p{L}\\p{M}\\p{N} /._+,@~-]{1,4096}"
-  static let pathDescription = "letters, digits, spaces and any of / . _ - + , @ ~"
+  static let pathHint = "letters, digits, spaces and any of / . _ - + , @ ~"
+  static let python = "(?![~-])\(path)"
+  static let pythonHint = "a Python interpreter on the host, such as `/opt/ml/bin/python`"
 }
 
 extension String {

@@ -7,6 +7,7 @@ import Processes
 /// The ssh process of one host. Passes its output to a `HostStateMachine`, and carries out the resulting actions.
 final class ManagedHost {
   private(set) var state: HostStateMachine
+  private(set) var finishedTrials = 0
 
   /// The running ssh process, if any. Releasing it kills the process.
   private var process: PipedProcess?
@@ -45,12 +46,14 @@ final class ManagedHost {
     }
   }
 
-  func workerDidConnect() {
-    state.workerDidConnect()
-  }
-
-  func workerDidGetTrial() {
-    if state.isRunning { send(AgentCommand.resetFailures.rawValue) }
+  /// Handles an event of the study that concerns one of the host's workers.
+  func handle(_ event: Event) {
+    switch event {
+    case .joined: state.workerDidConnect()
+    case .finished: finishedTrials += 1
+    case .assigned where state.isRunning: send(AgentCommand.resetFailures.rawValue)
+    default: break
+    }
   }
 
   /// Reconnects if the workers' key was replaced or revoked.

@@ -39,7 +39,7 @@ package enum RemoteScript: String {
     umask 077;
     """
 
-  /// The first word of each line that scripts print. It is also printed to stderr, to mark where their errors begin.
+  /// The first word of each line that scripts print. It is also printed to stderr, to mark where errors begin.
   static let linePrefix = "heatsweep-host"
 
   /// The lines of the standard error of ssh, without the output of the user's login scripts.

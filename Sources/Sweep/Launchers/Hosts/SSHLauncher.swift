@@ -26,7 +26,6 @@ package final class SSHLauncher: Launcher {
   /// All hosts, including those that were removed from the host file.
   private var hosts: [ManagedHost] = []
 
-  private var finishedTrialsByHost: [String: Int] = [:]
   private var events: [LauncherEvent] = []
   private var nextPoll: Duration = .zero
   private var nextHostFileCheck: Duration = .zero
@@ -57,7 +56,7 @@ package final class SSHLauncher: Launcher {
   }
 
   package var summary: [String] {
-    hosts.map(\.settings.name).map { "\($0): finished \(finishedTrialsByHost[$0, default: 0].counted("trial"))" }
+    hosts.map { "\($0.settings.name): finished \($0.finishedTrials.counted("trial"))" }
   }
 
   package func start(endpoint: String) throws {
@@ -90,10 +89,8 @@ package final class SSHLauncher: Launcher {
 
   package func handle(_ event: Event) {
     switch event {
-    case .joined(let worker): host(of: worker.name)?.workerDidConnect()
-    case .finished(_, let worker, _, _):
-      if let host = host(of: worker.name) { finishedTrialsByHost[host.settings.name, default: 0] += 1 }
-    case .assigned(_, let worker, _): host(of: worker.name)?.workerDidGetTrial()
+    case .joined(let worker), .finished(_, let worker, _, _), .assigned(_, let worker, _):
+      hosts.first { $0.settings.hasWorker(named: worker.name) }?.handle(event)
     default: break
     }
   }
@@ -116,10 +113,6 @@ package final class SSHLauncher: Launcher {
 
   private func makeHost(_ settings: HostSettings, _ context: HostContext) -> ManagedHost {
     ManagedHost(settings, context: context) { [weak self] in self?.events.append($0) }
-  }
-
-  private func host(of worker: String) -> ManagedHost? {
-    hosts.first { $0.settings.hasWorker(named: worker) }
   }
 
   private func notify(_ line: String) {

@@ -37,7 +37,7 @@ package struct SlurmJob {
       heatsweep_study_log=\#(StudyLogs(of: jobs.directory).studyPath.shellWord)
       heatsweep_coordinator=\#(jobs.name(of: .coordinator))
       heatsweep_workers=\#(jobs.name(of: .workers))
-      # The exit codes after SIGTERM, by which Slurm warns of the time limit: with the program's handler, and before it.
+      # Slurm warns of the time limit by SIGTERM. The program then exits with EX_TEMPFAIL, unless it is still starting.
       heatsweep_restart_codes='^(\#(restartCodes.map { "\($0)" }.joined(separator: "|")))$'
       heatsweep_normal_end_codes='^(\#(normalEndCodes.map { "\($0)" }.joined(separator: "|")))$'
       \#(Self.sharedFunctions)
