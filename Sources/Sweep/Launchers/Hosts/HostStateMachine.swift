@@ -246,7 +246,8 @@ package struct HostStateMachine {
       let isExpected = isStopping || isShuttingDown || (isClean && willRestart)
       if !isExpected { hasConnectedOrFailed = true }
       let exit = HostAction.workerExited(
-        identity: identity, description: isExpected ? nil : description.sanitized(), crash: crash.map(Self.sanitizedCrash))
+        identity: identity, description: isExpected ? nil : description.sanitized(),
+        crash: crash.map(Self.sanitizedCrash))
       return willRestart ? [exit] : [exit] + handleExitWithoutRestart(description.sanitized(), at: now)
     case .log(let number, let bytes) where workers[number] != nil: return [.log(worker: number, bytes)]
     case .absent(let name, let identity): return [.workerNotRunning(name: name, identity: identity)]

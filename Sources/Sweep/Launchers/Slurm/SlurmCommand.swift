@@ -8,7 +8,8 @@ package enum SlurmCommand {
     "SLURM_", "SLURMD_", "SBATCH_", "SRUN_", "SALLOC_", "SQUEUE_", "SCANCEL_", "SCONTROL_", "PMI_", "PMIX_",
   ]
 
-  /// The variables that are passed on despite their prefix: Slurm's configuration, and the user's account and partition.
+  /// The variables that are passed on despite their prefix: Slurm's configuration, and the user's account and
+  /// partition.
   private static let keptVariables: Set = [
     "SLURM_CONF", "SLURM_CONF_SERVER", "SLURM_CLUSTERS", "SLURM_JWT", "SBATCH_ACCOUNT", "SBATCH_PARTITION",
     "SBATCH_QOS", "SBATCH_RESERVATION", "SBATCH_WCKEY",
