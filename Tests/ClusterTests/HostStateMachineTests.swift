@@ -294,6 +294,7 @@ import ZeroMQ
       _ = machine.handle(failed(worker, isClean: true), at: .zero)
     }
     #expect(machine.phaseName == "failed" && machine.tick(at: .seconds(10_000)).isEmpty)
+    #expect(machine.reason == "all its workers were told to exit: ended")
   }
 
   @Test func `restrictions of the agent are displayed`() throws {

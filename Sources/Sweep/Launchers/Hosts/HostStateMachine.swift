@@ -347,9 +347,9 @@ package struct HostStateMachine {
       if hasFailedWorker { phase = .running(since: start, reconnectTime: reconnectTime ?? now + Self.failureDelay) }
       return []
     }
-    let reason = "all its workers have failed: \(description)"
     // Workers that were told to exit are not started again.
-    guard hasFailedWorker else { return [.send(.stop)] + fail(reason) }
+    guard hasFailedWorker else { return [.send(.stop)] + fail("all its workers were told to exit: \(description)") }
+    let reason = "all its workers have failed: \(description)"
     phase = .stoppingAfterFailure(deadline: now + Self.stopTimeout, reason: reason)
     return [.send(.stop)]
   }
