@@ -195,6 +195,11 @@ import Testing
     #expect(error?.description == "libx.so: missing library, which the program needs")
   }
 
+  @Test func `the path of a library may contain spaces`() throws {
+    let libraries = try SharedLibraries.parse("\tlibx.so => /home/a/My Tools (old)/libx.so (0x00007f)\n")
+    #expect(libraries.mapValues(\.path) == ["libx.so": "/home/a/My Tools (old)/libx.so"])
+  }
+
   @Test func `the digest depends on the content`() throws {
     let digests = ["program GLIBC_2.34", "other"].map { text -> String? in
       try? Data(text.utf8).write(to: file)

@@ -20,13 +20,14 @@ package enum SharedLibraries {
     let glibcLibrary = /^(ld-linux|lib(c|m|mvec|pthread|dl|rt|resolv|util|anl|nsl|thread_db|nss_files|nss_dns))(\.so|-)/
     var libraries: [String: URL] = [:]
     for line in text.split(whereSeparator: \.isNewline) {
-      let words = line.split(whereSeparator: \.isWhitespace).map(String.init)
-      // The loader and the kernel's vDSO have no arrow.
-      guard words.count >= 3, words[1] == "=>", !words[0].contains(glibcLibrary) else { continue }
-      guard words[2].hasPrefix("/") else {
-        throw HeatsweepError("\(words[0]): missing library, which the program needs")
+      // The loader and the kernel's vDSO have no arrow. Paths may contain spaces.
+      guard let match = line.wholeMatch(of: /\s*(?<name>\S+) => (?<path>[^ ].*?)(?: \(0x[0-9a-f]+\))?/),
+        !match.name.contains(glibcLibrary)
+      else { continue }
+      guard match.path.hasPrefix("/") else {
+        throw HeatsweepError("\(match.name): missing library, which the program needs")
       }
-      libraries[words[0]] = URL(filePath: words[2])
+      libraries[String(match.name)] = URL(filePath: String(match.path))
     }
     return libraries
   }
