@@ -2,6 +2,7 @@ import Cluster
 import Coordination
 import Files
 import Foundation
+import Launchers
 import SQLite
 import Testing
 
@@ -270,6 +271,15 @@ final class IncidentTests {
     for incident in Incident.allCases {
       #expect(counts[incident] == (incidents.contains(incident) ? 1 : 0), "\(incident)")
     }
+  }
+
+  @Test func `stopping a crashed study keeps the status of a later coordinator`() throws {
+    let store = try store()
+    try store.save(status: StudyStatus(study: "n", generation: store.beginGeneration(), trials: [], time: 1).json())
+    let crashed = try status()
+    try store.save(status: StudyStatus(study: "n", generation: store.beginGeneration(), trials: [], time: 2).json())
+    try StudyStore.recordEnd(of: crashed, in: directory)
+    #expect(try StoreHeader(directory: directory).lastRunTime == 2)
   }
 
   @Test func `directory status lists failed trials with reasons`() throws {

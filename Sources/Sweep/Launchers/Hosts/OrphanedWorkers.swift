@@ -45,14 +45,20 @@ extension StudyStore {
   /// - Returns: a line for each host that could not be reached.
   package static func stopWithoutCoordinator(in directory: URL) throws -> [String] {
     // The status is read before locking, since a locked directory counts as running.
-    var status = try StudyStatus(directory: directory) { _ in nil }
+    let status = try StudyStatus(directory: directory) { _ in nil }
     let lock = try lock(directory)
     defer { withExtendedLifetime(lock) {} }
     let failures = try OrphanedWorkers.stop(in: directory)
-    if status.state == .died {
-      status.end()
-      try StudyStore(StoredStudy(directory: directory)).save(status: status.json())
-    }
+    if status.state == .died { try recordEnd(of: status, in: directory) }
     return failures
+  }
+
+  /// Saves a crashed coordinator's status as ended, unless another one has run since. The directory must be locked.
+  package static func recordEnd(of crashed: StudyStatus, in directory: URL) throws {
+    let study = try StoredStudy(directory: directory)
+    guard study.generation == crashed.generation else { return }
+    var status = crashed
+    status.end()
+    try StudyStore(study).save(status: status.json())
   }
 }
