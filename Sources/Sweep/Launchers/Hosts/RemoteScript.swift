@@ -122,8 +122,8 @@ package enum RemoteScript: String {
     programs="$dir/programs";
     part="$programs/$digest.part.$$";
     find "$programs" -maxdepth 1 -name "*.part.*" -mmin +60 -exec rm -rf "{}" ";" 2>/dev/null;
-    mkdir -p "$part" "$programs/$digest/lib" && tar -xzf - -C "$part"
-      && mv -f "$part"/lib/* "$programs/$digest/lib/" && mv -f "$part/\(ProgramBundle.programName)" "$programs/$digest/";
+    mkdir -p "$part" "$programs/$digest/lib" && tar -xzf - -C "$part" && mv -f "$part"/lib/* "$programs/$digest/lib/"
+      && mv -f "$part/\(ProgramBundle.programName)" "$programs/$digest/";
     status=$?;
     rm -rf "$part";
     exit $status;

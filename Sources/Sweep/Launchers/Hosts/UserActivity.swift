@@ -31,7 +31,7 @@ package struct UserActivity {
       let lastInput = status.st_atim.tv_sec
       let wasUsed = name.hasPrefix("pts/") || lastInput > status.st_ctim.tv_sec
       guard wasUsed, now - lastInput < terminalTimeoutSeconds else { continue }
-      // `getpwuid` is not thread-safe, but the host agent has only one thread.
+      // `getpwuid` is not thread-safe, but only the host agent's event loop calls it.
       return getpwuid(status.st_uid).map { String(cString: $0.pointee.pw_name) } ?? "user \(status.st_uid)"
     }
     return nil
