@@ -9,6 +9,8 @@ struct HostAgentCommand: ParsableCommand {
 
   func run() throws {
     // The initializer waits for a configuration on standard input, and returns `nil` if the connection ends first.
-    try HostAgent(directory: URL(filePath: FileManager.default.currentDirectoryPath))?.run()
+    let agent = try HostAgent(directory: URL(filePath: FileManager.default.currentDirectoryPath))
+    // The status 0 would tell the coordinator that the workers were stopped.
+    if try agent?.run() == .disconnected { throw ExitCode(EX_IOERR) }
   }
 }

@@ -76,14 +76,12 @@ package struct HostSettings: Sendable, Equatable {
     return host
   }
 
-  /// Returns whether both have the same ssh login and directory, so that their agents find the same workers.
+  /// Returns whether both have the same ssh login and directory, so that a `HostAgent` finds the same workers.
   func hasSameLocation(as other: HostSettings) -> Bool {
     (address, user, port, jump, directory) == (other.address, other.user, other.port, other.jump, other.directory)
   }
 }
 
-/// Settings that a host file can contain for all hosts or for a single host. The file may be from an untrusted source:
-/// neither ssh nor a shell can interpret the allowed characters as options or commands.
 extension HostSettings {
   /// The fields that only an item of `hosts` has; `fields` may also be set for all hosts at the top of the file.
   package static let perHostFields = [
@@ -100,7 +98,7 @@ extension HostSettings {
     FieldDefinition("jump", "Jump hosts, `[USER@]HOST[:PORT]`, separated by commas."),
     FieldDefinition("identity", "The private ssh key file; by default that of the ssh configuration."),
     FieldDefinition(
-      "tunnel", "Whether workers connect through the ssh connection; `false` by default, and `true` with `jump`."),
+      "tunnel", "Whether workers connect through the ssh connection; `false` by default; always with `jump`."),
     FieldDefinition(
       "workers",
       """
@@ -132,7 +130,7 @@ extension HostSettings {
       "nice", "The `nice` value of the workers, 0 (default) to 19. Other programs have priority over high values."),
   ]
 
-  /// Worker names append a hyphen and a number to the host's name, and may have up to 64 bytes.
+  /// Leaves ample room for the hyphen and number that worker names append, which may have up to 64 bytes.
   private static let maxNameLength = 48
 
   /// Parses an item of `hosts`, which is an address or a mapping.
@@ -178,13 +176,13 @@ extension HostSettings {
   mutating func apply(_ fields: DocumentFields) throws {
     user = try fields["user"]?.text(expected: "a user's name") { $0.fullyMatches(Pattern.user) } ?? user
     port = try fields["port"]?.integer(in: 1...65_535) ?? port
-    jump = try fields["jump"].map(Self.jumpHosts) ?? jump
+    jump = try fields["jump"]?.text(expected: Pattern.jumpHint) { $0.fullyMatches(Pattern.jump) } ?? jump
     identity = try fields["identity"].map(Self.keyFile) ?? identity
     tunnel = try fields["tunnel"]?.bool() ?? tunnel
     workers = try fields["workers"]?.integer(in: 1...1024) ?? workers
     threads = try fields["threads"]?.integer(in: 1...1024) ?? threads
     device = try fields["device"]?.choice(DeviceSetting.self) ?? device
-    python = try fields["python"].map(Self.interpreter) ?? python
+    python = try fields["python"]?.text(expected: Pattern.pythonHint) { $0.fullyMatches(Pattern.python) } ?? python
     workersPerGPU = try fields["workers_per_gpu"]?.integer(in: 1...32) ?? workersPerGPU
     hours = try fields["hours"].map(WorkingHours.init) ?? hours
     isIdleOnly = try fields["idle_only"]?.bool() ?? isIdleOnly
@@ -194,23 +192,14 @@ extension HostSettings {
       let variable = try name.text(expected: "the name of an environment variable except LD_...") {
         $0.fullyMatches("(?!LD_)[A-Za-z_][A-Za-z0-9_]*")
       }
-      environment[variable] = try value.text(expected: "a value without line breaks") {
+      environment[variable] = try value.text(expected: "at most 4096 characters, without line breaks or tabs") {
         $0.fullyMatches("\\P{Cc}{0,4096}")
       }
     }
   }
 
-  private static func jumpHosts(_ field: DocumentField) throws -> String {
-    try field.text(expected: "[USER@]HOST[:PORT], or several separated by commas") { $0.fullyMatches(Pattern.jump) }
-  }
-
-  private static func interpreter(_ field: DocumentField) throws -> String {
-    let expected = "a Python interpreter on the host, such as `/opt/ml/bin/python`"
-    return try field.text(expected: expected) { $0.fullyMatches("(?![~-])\(Pattern.path)") }
-  }
-
   private static func remoteDirectory(_ field: DocumentField) throws -> String {
-    let expected = "a directory on the host, absolute or relative to the home directory: \(Pattern.pathDescription)"
+    let expected = "a directory on the host, absolute or relative to the home directory: \(Pattern.pathHint)"
     // Commands would interpret a leading hyphen as an option.
     let path = try field.text(expected: expected) { $0.fullyMatches("(~/)?(?![~-])\(Pattern.path)") }
     return String(path.trimmingPrefix("~/"))
@@ -218,7 +207,7 @@ extension HostSettings {
 
   private static func keyFile(_ field: DocumentField) throws -> String {
     let expected = "a readable private ssh key"
-    let text = try field.text(expected: "\(expected): \(Pattern.pathDescription)") { $0.fullyMatches(Pattern.path) }
+    let text = try field.text(expected: "\(expected): \(Pattern.pathHint)") { $0.fullyMatches(Pattern.path) }
     let path = UserDirectory.expandingTilde(in: text)
     guard FileManager.default.isReadableFile(atPath: path) else {
       throw field.error(expected: expected, found: "none at \(DocumentField.quoted(path))")
@@ -227,15 +216,19 @@ extension HostSettings {
   }
 }
 
+/// The allowed values. The file may be untrusted, so neither ssh nor a shell can read them as options or commands.
 private enum Pattern {
   static let word = "[A-Za-z0-9][A-Za-z0-9._-]*"
   static let user = "[A-Za-z0-9][A-Za-z0-9._@+-]*"
   static let ipv6Address = "[0-9A-Fa-f.]*:[0-9A-Fa-f.:]*(%\(word))?"
   static let host = "\(word)|\(ipv6Address)"
   static let jump = "\(jumpHost)(,\(jumpHost))*"
+  static let jumpHint = "[USER@]HOST[:PORT], or several separated by commas"
   private static let jumpHost = "([A-Za-z0-9][A-Za-z0-9._+-]*@)?(\(word)|\\[\(ipv6Address)\\])(:[0-9]{1,5})?"
   static let path = "[\\p{L}\\p{M}\\p{N} /._+,@~-]{1,4096}"
-  static let pathDescription = "letters, digits, spaces and any of / . _ - + , @ ~"
+  static let pathHint = "letters, digits, spaces and any of / . _ - + , @ ~"
+  static let python = "(?![~-])\(path)"
+  static let pythonHint = "a Python interpreter on the host, such as `/opt/ml/bin/python`"
 }
 
 extension String {

@@ -12,7 +12,7 @@ package final class SSHLauncher: Launcher {
   /// The device that the study requests. With `auto`, the host file decides.
   private let device: DeviceSetting
 
-  /// The `--cache-limit` of the workers; `nil` for their default.
+  /// The `--cache-limit` of the workers in GB; `nil` for their default.
   private let cacheLimit: Double?
 
   private let bundle: ProgramBundle
@@ -41,13 +41,13 @@ package final class SSHLauncher: Launcher {
     bundle = try ProgramBundle.current()
   }
 
-  package var isRunning: Bool { hosts.contains { $0.process != nil } }
+  package var isRunning: Bool { hosts.contains(where: \.hasProcess) }
+
+  /// Always `true`, since hosts may be added at any time.
   package var hasWorkers: Bool { true }
 
   /// Whether each host has a connected worker, or a known reason why it has none.
-  package var haveAllHostsReported: Bool {
-    hosts.allSatisfy { $0.hasConnectedOrFailed || $0.state.isUnavailable || $0.state.goal != .run }
-  }
+  package var haveAllHostsReported: Bool { hosts.allSatisfy(\.state.hasReported) }
 
   package var failure: String? {
     let activeHosts = hosts.filter { $0.state.goal == .run }
@@ -89,10 +89,8 @@ package final class SSHLauncher: Launcher {
 
   package func handle(_ event: Event) {
     switch event {
-    case .joined(let worker): host(of: worker.name)?.hasConnectedOrFailed = true
-    case .finished(_, let worker, _, _): host(of: worker.name)?.finishedTrials += 1
-    case .assigned(_, let worker, _):
-      if let host = host(of: worker.name), host.state.isRunning { host.send(AgentCommand.resetFailures.rawValue) }
+    case .joined(let worker), .finished(_, let worker, _, _), .assigned(_, let worker, _):
+      hosts.first { $0.settings.hasWorker(named: worker.name) }?.handle(event)
     default: break
     }
   }
@@ -106,7 +104,7 @@ package final class SSHLauncher: Launcher {
 
   package func kill() {
     for host in hosts {
-      host.process = nil
+      host.kill()
     }
     if !hosts.contains(where: \.state.mayHaveWorkers) { ActiveHostsFile(directory: directory).remove() }
   }
@@ -115,10 +113,6 @@ package final class SSHLauncher: Launcher {
 
   private func makeHost(_ settings: HostSettings, _ context: HostContext) -> ManagedHost {
     ManagedHost(settings, context: context) { [weak self] in self?.events.append($0) }
-  }
-
-  private func host(of worker: String) -> ManagedHost? {
-    hosts.first { $0.settings.hasWorker(named: worker) }
   }
 
   private func notify(_ line: String) {
@@ -132,10 +126,7 @@ package final class SSHLauncher: Launcher {
     guard version != keysVersion, let list = try? keys.allowList() else { return }
     keysVersion = version
     for host in hosts where !host.isRemoved {
-      let publicKey = list.keys.first { $0.name == host.settings.name }?.publicKey
-      guard publicKey != host.publicKey else { continue }
-      host.publicKey = publicKey
-      host.step(at: now) { $0.reconnect() }
+      host.updateKey(publicKey: list.keys.first { $0.name == host.settings.name }?.publicKey, at: now)
     }
   }
 
@@ -143,7 +134,7 @@ package final class SSHLauncher: Launcher {
     guard now >= nextHostFileCheck else { return }
     nextHostFileCheck = now + .seconds(1)
     do {
-      if try hostFile.refresh() { applyHostFile(context, at: now) }
+      if try hostFile.reloadIfChanged() { applyHostFile(context, at: now) }
     } catch {
       notify("\(error); the previous version of the host file stays in effect")
     }
