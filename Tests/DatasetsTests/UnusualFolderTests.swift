@@ -142,6 +142,23 @@ import Testing
     }
   }
 
+  @Test func `size of a box is never read as a corner`() throws {
+    try inFolder(["cat", "dog"]) { folder in
+      func write(box: String) throws {
+        let rows = ["cat", "dog"].flatMap { name in (0..<4).map { "\(name)/\($0).jpg,\(name),\(box)\n" } }
+        try folder.write("image,label,x,y,width,height\n" + rows.joined(), to: "boxes.csv")
+      }
+
+      for box in ["2,3,10,5", " 2, 3, 10, 5", #""2,0","3,0","10,0","5,0""#] {
+        try write(box: box)
+        let mask = try folder.prepare("table: boxes.csv").byName["cat/1.jpg"]?.mask
+        #expect(mask?.count { $0 != 0 } == 50, "\(box)")
+      }
+      try write(box: "[2,3,10,5]")
+      #expect(folder.message("table: boxes.csv")?.contains("found `[2 / 3 / 10 / 5]`") == true)
+    }
+  }
+
   @Test func `damaged files are named together or left out`() throws {
     try inFolder(["cat", "dog"], 20) { folder in
       // A color image after gray ones, because of which all images are read again.

@@ -66,8 +66,10 @@ extension CSVTable {
       !indices.contains(where: { explicit.values.contains(columns[$0]) })
     else { return }
     merge(indices, into: "box") { cells in
-      let numbers = cells.compactMap { Double($0) }
-      guard hasSize, numbers.count == 4 else { return cells.joined(separator: " ") }
+      guard hasSize, !trimmed(cells.joined()).isEmpty else { return cells.joined(separator: " ") }
+      let numbers = cells.map(trimmed).compactMap(decimalNumber)
+      // The slashes make the box invalid, so that it is reported instead of being read as two corners.
+      guard numbers.count == 4 else { return cells.joined(separator: " / ") }
       return "\(numbers[0]) \(numbers[1]) \(numbers[0] + numbers[2]) \(numbers[1] + numbers[3])"
     }
   }
