@@ -83,6 +83,15 @@ import Testing
     }
   }
 
+  @Test func `file that is left out of the series of a mask is named`() throws {
+    try withSeries { folder in
+      try writeRepetition(in: folder, series: "b/p4", name: "IM5")
+      try folder.write("image,label,mask\na/p0,a,b/p4\nb/p3,b,\n", to: "series.csv")
+      let manifest = try settings("table: series.csv", in: folder.url).manifest()
+      #expect(manifest.notes.count { $0.text.contains("`b/p4/IM5`") } == 1)
+    }
+  }
+
   @Test func `copies of all files of a series are no second volume`() throws {
     try withSeries { folder in
       let names = Self.slices.map { "b/p4/\($0)" }

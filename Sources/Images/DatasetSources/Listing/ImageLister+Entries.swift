@@ -13,7 +13,9 @@ extension ImageLister {
         layout.path, expected: "at most \(DatasetManifest.maxImages) images", found: "\(records.count)")
     }
     var manifest = diagnostics
-    manifest.entries = try entries(patients: patients, override: override)
+    var finder = finder
+    manifest.entries = try entries(patients: patients, override: override, finder: &finder)
+    manifest.notes += finder.drainSeriesNotes()
     manifest.columnNames = table?.columnNames ?? ColumnNames()
     manifest.columnNames.others.insert(contentsOf: layout.customFields, at: 0)
     manifest.notes += manifest.entries.mergePatients()
@@ -30,8 +32,9 @@ extension ImageLister {
     return manifest
   }
 
-  private func entries(patients: [WildcardPattern], override: PatientRule) throws -> [ManifestEntry] {
-    var finder = finder
+  private func entries(
+    patients: [WildcardPattern], override: PatientRule, finder: inout TableFileFinder
+  ) throws -> [ManifestEntry] {
     let splits = DatasetSplit.splits(named: Set(records.compactMap { $0.values["split"] }))
     let customFields = layout.customFields
     let unusedColumns = table?.unusedColumns ?? []

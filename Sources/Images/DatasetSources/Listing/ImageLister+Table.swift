@@ -57,9 +57,10 @@ extension ImageLister {
       }
     }
     let listedByImage = Dictionary(grouping: listed, by: \.scan.pixels)
+    let seriesNotes = finder.drainSeriesNotes()
     if layout.isTableOnly {
       records = listedByImage.values.map(\.[0]).sorted { $0.row.line < $1.row.line }.map { Record(scan: $0.scan) }
-      diagnostics.notes += finder.seriesNotes.uniqued()
+      diagnostics.notes += seriesNotes
     }
     return (records.map { listedByImage[$0.scan.pixels, default: []].map(\.row) }, unusableLines)
   }

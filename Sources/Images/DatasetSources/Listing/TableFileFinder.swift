@@ -1,3 +1,4 @@
+import Documents
 import Foundation
 
 /// Finds the image files to which the cells of a table refer.
@@ -13,7 +14,7 @@ struct TableFileFinder {
   let folder: DatasetFolder
 
   /// The notes about files that are left out of DICOM series. They repeat if several cells refer to one series.
-  private(set) var seriesNotes: [ManifestNote] = []
+  private var seriesNotes: [ManifestNote] = []
 
   private var cachedIndex: ImageFileIndex?
 
@@ -24,6 +25,12 @@ struct TableFileFinder {
   /// Restricts the search by name to the files that patterns have matched.
   mutating func restrict(toImages paths: [String]) {
     cachedIndex = ImageFileIndex(paths, masks: FoundMasks())
+  }
+
+  /// Removes and returns the notes about the DICOM series that have been found since the last call.
+  mutating func drainSeriesNotes() -> [ManifestNote] {
+    defer { seriesNotes = [] }
+    return seriesNotes.uniqued()
   }
 
   /// Finds the file or DICOM folder to which a cell refers; `nil` if it is missing. Errors begin with `location`.
