@@ -130,6 +130,12 @@ import Testing
     }
   }
 
+  @Test func `folder whose name begins with a combining mark is sampled`() throws {
+    try inFolder(["a/\u{301}b"], 8) { folder in
+      #expect(PatternProposer(folder: folder.url.path) != nil)
+    }
+  }
+
   @Test func `conventions of boxes are stated`() throws {
     try LesionFolder.with { set in
       try set.write(images: "C/N.png")

@@ -90,7 +90,7 @@ struct FolderSample {
 }
 
 private func depth(of path: String) -> Int {
-  path.utf8.count { $0 == UInt8(ascii: "/") }
+  path.count { $0 == "/" }
 }
 
 extension Array {
