@@ -91,7 +91,7 @@ import Testing
       let cases = [
         ("_{view}.png", "_{view}.jpg", "`images`: `{patient}/{patient}_{view}.jpg` matches no file"),
         ("_seg.png", "_gt.png", "`masks`: `{patient}/{patient}_gt.png` matches no file"),
-        ("patient: Id, ", "", "the table shares no field with the paths"),
+        ("patient: Id, ", "", "no column matches a placeholder in the paths"),
         ("patient: Id, label: Category", "patient: Category", "no row matches an image in `{patient}`"),
         ("{patient}/{patient}_seg", "*_seg", "In `images` and `masks`, give the same name"),
       ]

@@ -51,7 +51,7 @@ private func expectLesions(
       let united = zip(LesionFolder.mask(0), LesionFolder.mask(11)).map { max($0, $1) }
       #expect(prepared.byName["benign/images/benign (100).png"]?.mask == united)
       #expect(prepared.byName.count == 12)
-      #expect(prepared.hasWarning("Several masks of an image are merged, for 1 image."))
+      #expect(prepared.hasWarning("Merged the masks of 1 image with more than one mask."))
       #expect(prepared.hasWarning("Ignored masks that match no image, or several: 1"))
     }
   }
@@ -150,7 +150,7 @@ private func expectLesions(
         "12 images, 12 with a mask:",
         "  {id}      12 values from 100 to 111 (1 each)",
         "  {field1}  0 (6), 1 (6)",
-        "Each of these could be the class. To choose one, put its lines into `data` of the study file:",
+        "Each of these could be the class. To choose one, add the lines below it to `data` in the study file:",
         "  {field1}: 0 (6), 1 (6)",
         "      \(line)",
       ]

@@ -4,7 +4,7 @@ import Foundation
 /// The files of the ACDC challenge (Bernard et al., 2018): a folder per patient, with volumes of two cardiac phases
 /// and a file `Info.cfg`.
 package enum ACDC {
-  /// The names of the structures, by mask value. All of these structures are relevant.
+  /// The names of the structures, by mask value. All of them are foreground.
   package static let segmentNames: [UInt8: String] = [1: "right cavity", 2: "myocardium", 3: "left cavity"]
 
   /// The codes of the diagnoses: normal, infarction, dilated and hypertrophic cardiomyopathy, abnormal right ventricle.
@@ -18,7 +18,7 @@ package enum ACDC {
     ])
   }
 
-  /// Returns a table with a row per patient and phase. Patients in a folder `testing` are the test set.
+  /// Returns a table with a row per patient and cardiac phase (`view`). Patients in `testing` are the test set.
   static func table(in folder: DatasetFolder) throws -> CSVTable {
     var rows: [[String]] = []
     for path in try FileTree(below: folder.url).visibleFiles where path.hasSuffix("/Info.cfg") {

@@ -5,16 +5,14 @@ extension CSVTable {
   /// The maximum size of a file. A table with 300,000 long paths has about 40 MB.
   private static let maxBytes = 200_000_000
 
-  /// The normalized names of columns that contain two corners of a box.
-  private static let cornerNames = [
-    ["xmin", "ymin", "xmax", "ymax"], ["x1", "y1", "x2", "y2"], ["left", "top", "right", "bottom"],
+  /// The normalized names of the columns of a box: two corners, or the top left corner and the size.
+  private static let boxFormats: [(names: [String], hasSize: Bool)] = [
+    (["xmin", "ymin", "xmax", "ymax"], false), (["x1", "y1", "x2", "y2"], false),
+    (["left", "top", "right", "bottom"], false), (["x", "y", "width", "height"], true), (["x", "y", "w", "h"], true),
+    (["bboxx", "y", "w", "h"], true),  // The header `Bbox [x,y,w,h]` of NIH ChestX-ray.
   ]
 
-  /// The normalized names of columns that contain the top left corner and the size of a box.
-  private static let sizeNames = [["x", "y", "width", "height"], ["x", "y", "w", "h"], ["bboxx", "y", "w", "h"]]
-
   /// Reads a CSV file without its empty rows, which spreadsheet programs may write.
-  /// - Parameter isHeader: returns whether the first row is a header.
   static func read(_ path: String, isHeader: ([String]) -> Bool = { _ in true }) throws -> CSVTable {
     var table = try withErrorLocation(path) {
       let data = try DocumentFile.data(path: path, expected: "a CSV file", maxBytes: maxBytes)
@@ -33,9 +31,9 @@ extension CSVTable {
 
   /// The four columns that together contain a box; `nil` if there are none.
   private var boxColumns: (indices: [Int], hasSize: Bool)? {
-    for names in Self.cornerNames + Self.sizeNames {
+    for (names, hasSize) in Self.boxFormats {
       let indices = names.compactMap { normalizedNames.firstIndex(of: $0) }
-      if indices.count == names.count { return (indices, hasSize: Self.sizeNames.contains(names)) }
+      if indices.count == names.count { return (indices, hasSize) }
     }
     return nil
   }
@@ -59,11 +57,11 @@ extension CSVTable {
   }
 
   /// Merges the four columns of a box into a column `box`, unless the table has a column of boxes or of masks.
-  /// - Parameter explicit: the columns that the study file selects, by field.
-  mutating func mergeBoxColumns(explicit: [String: String] = [:]) {
-    let hasMasks = ["mask", "box"].contains { explicit[$0] != nil || normalizedNames.contains($0) }
-    guard !hasMasks, let (indices, hasSize) = boxColumns,
-      !indices.contains(where: { explicit.values.contains(columns[$0]) })
+  /// - Parameter mapping: the columns that the study file selects, by field.
+  mutating func mergeBoxColumns(mapping: [String: String] = [:]) {
+    let hasRegions = ["mask", "box"].contains { mapping[$0] != nil || normalizedNames.contains($0) }
+    guard !hasRegions, let (indices, hasSize) = boxColumns,
+      !indices.contains(where: { mapping.values.contains(columns[$0]) })
     else { return }
     merge(indices, into: "box") { cells in
       guard hasSize, !trimmed(cells.joined()).isEmpty else { return cells.joined(separator: " ") }
@@ -74,20 +72,18 @@ extension CSVTable {
     }
   }
 
-  /// Decodes one-hot encoded classes into a column `label`, unless the table has one.
-  /// - Parameter explicit: the columns that the study file selects, by field.
-  mutating func mergeOneHotColumns(explicit: [String: String] = [:]) {
-    guard explicit["label"] == nil, TableColumns.suggestion(for: "label", among: columns) == nil,
-      let indices = oneHotColumns, hasOnlyKnownColumns(besides: indices, explicit: explicit)
+  /// Decodes one-hot encoded classes into a column `label`, unless the table or the study's `mapping` has one.
+  mutating func mergeOneHotColumns(mapping: [String: String] = [:]) {
+    guard mapping["label"] == nil, TableColumns.suggestion(for: "label", among: columns) == nil,
+      let indices = oneHotColumns, hasOnlyKnownColumns(besides: indices, mapping: mapping)
     else { return }
     let classes = indices.map { columns[$0] }
     merge(indices, into: "label") { cells in
-      let position = cells.firstIndex { decimalNumber(trimmed($0)) == 1 }
-      return position.map { classes[$0] } ?? ""
+      zip(classes, cells).first { _, cell in decimalNumber(trimmed(cell)) == 1 }?.0 ?? ""
     }
   }
 
-  private var namedColumns: [Int] { columns.indices.filter { !columns[$0].isEmpty } }
+  var namedColumns: [Int] { columns.indices.filter { !columns[$0].isEmpty } }
 
   /// The columns that contain only 0 and 1; `nil` unless there are several, and each row has exactly one 1 in them.
   private var oneHotColumns: [Int]? {
@@ -98,9 +94,9 @@ extension CSVTable {
 
   /// Whether all other columns have a known meaning. In a table with other metadata, one-hot columns may encode an
   /// attribute such as sex instead of the label.
-  private func hasOnlyKnownColumns(besides indices: [Int], explicit: [String: String]) -> Bool {
+  private func hasOnlyKnownColumns(besides indices: [Int], mapping: [String: String]) -> Bool {
     let suggested = ["image", "patient"].compactMap { TableColumns.suggestion(for: $0, among: columns) }
-    let knownNames = Array(explicit.values) + MetadataTable.fileFields + DatasetLayout.reservedFields + ["phase"]
+    let knownNames = Array(mapping.values) + FieldName.files + FieldName.attributes + ["phase"]
     return namedColumns.allSatisfy { (indices + suggested).contains($0) || knownNames.contains(columns[$0]) }
   }
 

@@ -2,14 +2,14 @@ import Documents
 import Files
 import Foundation
 
-/// Reads and writes the fields of a study file that describe a layout.
+/// Reads and writes the YAML keys of a study file that describe a layout.
 extension DatasetLayout {
   package static let tableFields =
     [
       FieldDefinition(
         "columns",
         """
-        The names of a table's columns, if they differ from the usual ones: `{image: img_filename, label: y, site: \
+        The names of a table's columns, if they differ from the default names: `{image: img_filename, label: y, site: \
         clinic}`. Columns without a header have numbers: `{image: 1, label: 2}`. With `images`, the table is joined \
         on `image`, or else on the fields that it shares with the paths: `{patient: Id, label: Category}`.
         """),
@@ -21,7 +21,7 @@ extension DatasetLayout {
         """),
     ] + LabelRule.fields
 
-  /// The fields that need patterns of both images and masks.
+  /// The keys that need patterns of both images and masks.
   static let maskFields = [
     FieldDefinition(
       "mask_table",
@@ -30,44 +30,41 @@ extension DatasetLayout {
     MaskClass.field,
   ]
 
-  /// Reads a layout with the field `images` or `table`.
+  /// Reads a layout with the key `images` or `table`.
   /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.
-  init(_ fields: DocumentFields, directory: URL?) throws {
-    let root = try fields["root"]?.path(directory, expected: "a directory", kind: .directory)
-    let tablePath = try fields["table"]?.path(directory, expected: "a CSV file")
-    if let tablePath, fields["images"] == nil {
+  init(_ keys: DocumentFields, directory: URL?) throws {
+    let root = try keys["root"]?.path(directory, expected: "a directory", kind: .directory)
+    let tablePath = try keys["table"]?.path(directory, expected: "a CSV file")
+    if let tablePath, keys["images"] == nil {
       self = .table(tablePath, root: root)
     } else {
-      let masks = try fields["masks"].flatMap { $0.isPattern ? try $0.pattern() : nil }
-      self.init(root: root ?? "", images: try fields.required("images").patterns(), masks: masks)
+      let masks = try keys["masks"].flatMap { $0.isPattern ? try $0.pattern() : nil }
+      self.init(root: root ?? "", images: try keys.required("images").patterns(), masks: masks)
       if let directory { resolveRoot(explicitRoot: root, in: directory) }
     }
-    table = try tableSource(at: tablePath, columns: fields["columns"], key: "table")
-    labelRule = try LabelRule(fields)
-    try readMaskFields(fields, directory: directory)
+    table = try tableSource(at: tablePath, columns: keys["columns"], key: "table")
+    labelRule = try LabelRule(keys)
+    try readMaskKeys(keys, directory: directory)
   }
 
-  private mutating func readMaskFields(_ fields: DocumentFields, directory: URL?) throws {
-    recognizesMasks = fields["masks"]?.node.text == MaskSearch.automatic.rawValue
-    if masks == nil { try fields.reject(["mask_table", "label_from_mask"], "it needs a pattern in `masks`") }
-    let tablePath = try fields["mask_table"]?.path(directory, expected: "a CSV file")
-    maskTable = try tableSource(at: tablePath, columns: fields["mask_columns"], key: "mask_table")
-    guard let field = fields["label_from_mask"] else { return }
-    maskClass = try field.choice(MaskClass.self)
-    if hasLabelField { try field.reject("the field `label` already defines the classes") }
-    try fields["counterexamples"]?.reject("with `label_from_mask`, only masks define classes")
+  private mutating func readMaskKeys(_ keys: DocumentFields, directory: URL?) throws {
+    recognizesMasks = keys["masks"]?.node.text == MaskSearch.automatic.rawValue
+    if masks == nil { try keys.reject(["mask_table", "label_from_mask"], "it needs a pattern in `masks`") }
+    let tablePath = try keys["mask_table"]?.path(directory, expected: "a CSV file")
+    maskTable = try tableSource(at: tablePath, columns: keys["mask_columns"], key: "mask_table")
+    guard let labelFromMask = keys["label_from_mask"] else { return }
+    maskClass = try labelFromMask.choice(MaskClass.self)
+    if hasLabelField { try labelFromMask.reject("the field `label` already defines the classes") }
+    try keys["counterexamples"]?.reject("with `label_from_mask`, only masks define classes")
   }
 
-  /// - Parameter key: the key of the table in the study file, for errors.
-  private func tableSource(at path: String?, columns field: DocumentField?, key: String) throws -> TableSource? {
-    if path == nil { try field?.reject("it describes a `\(key)`") }
-    let names = (pathFields + MetadataTable.fileFields + Self.reservedFields).uniqued()
-    let known = try field?.fields(known: names)
-    var columns: [String: String] = [:]
-    for name in names {
-      columns[name] = try known?[name].map(DatasetSettings.columnName)
-    }
-    return path.map { TableSource(.csv($0), columns: columns) }
+  /// Reads which column has each value of an image, such as its label. `key` is the YAML key of the table.
+  private func tableSource(at path: String?, columns node: DocumentField?, key: String) throws -> TableSource? {
+    if path == nil { try node?.reject("it describes a `\(key)`") }
+    let names = (pathFields + FieldName.files + FieldName.attributes).uniqued()
+    let mapping = try node?.fields(known: names)
+    let columns = try names.compactMap { name in try mapping?[name].map { (name, try DatasetSettings.columnName($0)) } }
+    return path.map { TableSource(.csv($0), columns: Dictionary(uniqueKeysWithValues: columns)) }
   }
 
   /// Sets `root` to the common ancestor of all patterns and `explicitRoot`, and makes the patterns relative to it.
@@ -75,12 +72,12 @@ extension DatasetLayout {
     let base = explicitRoot.map { URL(fileURLWithPath: $0) } ?? directory
 
     func absolute(_ pattern: WildcardPattern) -> WildcardPattern {
-      let folder = UserDirectory.expandingTilde(in: pattern.folder)
+      let folder = UserDirectory.expandingTilde(in: pattern.leadingFolders)
       let url = folder.hasPrefix("/") ? URL(fileURLWithPath: folder) : base.appending(path: folder)
-      return pattern.replacingPrefix(pattern.folder, with: url.standardized.path.withTrailingSlash)
+      return pattern.replacingPrefix(pattern.leadingFolders, with: url.standardized.path.withTrailingSlash)
     }
 
-    let paths = patterns.map { absolute($0).folder } + [explicitRoot].compactMap(\.self)
+    let paths = patterns.map { absolute($0).leadingFolders } + [explicitRoot].compactMap(\.self)
     let folders = paths.map { $0.split(separator: "/") }
     let commonPrefix = folders.reduce(folders[0]) { zip($0, $1).prefix(while: ==).map(\.0) }
     root = "/" + commonPrefix.joined(separator: "/")
@@ -88,7 +85,8 @@ extension DatasetLayout {
     masks = masks.map { absolute($0).replacingPrefix(root.withTrailingSlash, with: "") }
   }
 
-  /// Returns the YAML entries that describe the layout in a study file, except for `labelRule` and `masks: auto`.
+  /// Returns the YAML entries that describe the layout in a study file, except for `labelRule`, `masks: auto`, and
+  /// the `root` of a table that lists the files.
   /// - Parameter path: formats the path of a file or a folder.
   package func fields(path: (String) -> String) -> [YAMLEntry] {
     guard !isFolder else { return [.field("folder", .text(path(root)))] }
@@ -108,7 +106,7 @@ extension DatasetLayout {
   }
 
   /// The YAML lines of `fields(path:)` for messages, shortened by omitting `root` and the folders of tables.
-  var lines: [String] {
+  var summaryLines: [String] {
     let text = fields { NSString(string: $0).lastPathComponent }.yaml
     return text.split(separator: "\n").map(String.init).filter { !$0.hasPrefix("root:") }
   }

@@ -3,9 +3,8 @@ import Foundation
 
 /// A description of where the files of a dataset are, and where their metadata comes from.
 ///
-/// A field is a named value of an image, such as `label`. It comes from a wildcard in a path pattern, or from a table
-/// column. The keys `folder`, `table` and `acdc` of a study file are shorthand for layouts. Layouts are stored with
-/// studies and models, so the stored properties are part of those formats.
+/// A field is a named value of an image, such as `label`, from a placeholder in a path pattern or from a table column.
+/// Layouts are stored with studies and models, so the stored properties are part of those formats.
 package struct DatasetLayout: Codable, Sendable, Equatable {
   /// The base directory of the patterns, the paths in the table, and the names of the images.
   package var root: String
@@ -18,7 +17,7 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
 
   package var masks: WildcardPattern?
 
-  /// Whether `MaskFinder` searches `root` for the masks of the images. It applies only if `masks` is `nil`.
+  /// Whether `MaskFinder` auto-detects the masks below `root`. It applies only if `masks` is `nil`.
   package var recognizesMasks = false
 
   /// A table with more fields. It is joined on its column `image`, or else on the fields that it shares with the paths.
@@ -32,11 +31,8 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
 
   package var labelRule = LabelRule.name
 
-  /// The fields that heatsweep interprets. Other fields are only join keys, and are checked for shortcuts.
-  static let reservedFields = ["label", "patient", "view", "slice", "split", "site", "group"]
-
   package static func isReservedField(_ name: String) -> Bool {
-    (reservedFields + MetadataTable.fileFields).contains(name)
+    (FieldName.attributes + FieldName.files).contains(name)
   }
 
   package init(root: String, images: [WildcardPattern], masks: WildcardPattern? = nil) {
@@ -45,23 +41,21 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
     self.masks = masks
   }
 
-  /// Whether a pattern or `columns` has the field `label`.
-  package var hasLabelField: Bool { pathFields.contains("label") || table?.columns["label"] != nil }
+  /// Whether a pattern or `table.columns` has the field `label`.
+  package var hasLabelField: Bool { pathFields.contains(FieldName.label) || table?.columns[FieldName.label] != nil }
 
   /// Whether each class is a folder, with its images at any depth.
   package var hasClassFolders: Bool {
-    table == nil && images.contains { $0.hasFolder(endingWith: "label") && $0.components.last == [.anything] }
+    table == nil && images.contains { $0.hasFolder(endingWith: FieldName.label) && $0.components.last == [.anything] }
   }
 
   /// Whether the table lists the files, instead of patterns.
   var isTableOnly: Bool { images.isEmpty }
 
-  /// The patterns of the images, followed by that of the masks.
   var patterns: [WildcardPattern] { images + [masks].compactMap(\.self) }
 
   var imageFields: [String] { images.flatMap(\.fields).uniqued() }
 
-  /// The fields of images and masks.
   var pathFields: [String] { patterns.flatMap(\.fields).uniqued() }
 
   /// The path fields that describe an image. With a `maskTable`, the fields of masks are only its join keys.
@@ -70,6 +64,7 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   /// The path fields that have no meaning to heatsweep. They are checked for shortcuts, like unused table columns.
   var customFields: [String] { perImageFields.filter { !Self.isReservedField($0) } }
 
+  /// The layout without the pattern and the table of masks. `recognizesMasks` is unchanged.
   package var withoutMasks: DatasetLayout {
     var layout = self
     layout.masks = nil
@@ -83,12 +78,12 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
 extension DatasetLayout {
   /// A field that matches only the names of splits.
   static let splitField = WildcardPattern.Part.field(
-    "split", constraint: "(?i:train(?:ing)?|val(?:id|idation)?|test(?:ing)?)")
+    FieldName.split, constraint: "(?i:train(?:ing)?|val(?:id|idation)?|test(?:ing)?)")
 
-  private static let folderPatterns = [
-    [splitField, .field("label")], [.field("label"), splitField], [.field("label")],
-  ]
-  .map(WildcardPattern.init(folders:))
+  static let labelField = WildcardPattern.Part.field(FieldName.label)
+
+  static let folderPatterns = [[splitField, labelField], [labelField, splitField], [labelField]]
+    .map(WildcardPattern.init(folders:))
 
   /// Returns the layout with a folder per class. Split folders may be around the class folders, or inside them.
   package static func folder(_ path: String) -> DatasetLayout {
@@ -106,6 +101,7 @@ extension DatasetLayout {
     return layout
   }
 
+  /// Returns the layout of the ACDC cardiac MRI dataset.
   package static func acdc(_ path: String) -> DatasetLayout {
     var layout = DatasetLayout(root: path, images: [ACDC.pattern(suffix: "")], masks: ACDC.pattern(suffix: "_gt"))
     layout.followsLinks = false

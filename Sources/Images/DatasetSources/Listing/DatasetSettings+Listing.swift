@@ -6,7 +6,8 @@ extension DatasetSettings {
   /// Lists the images of a study, with their classes and the splits that the dataset defines.
   package func manifest() throws -> DatasetManifest {
     var manifest = try labeledImages(patients: patients.patterns)
-    try reportMissingPatients(in: &manifest)
+    try validatePatients(in: &manifest)
+    // Leave-one-site-out cross-validation replaces the splits of the dataset.
     if folds == .sites { manifest.entries.set(\.split, to: nil) }
     manifest.removeImagesOutsideSplits()
     manifest.assignMissingSplits()
@@ -34,10 +35,11 @@ extension DatasetSettings {
     let lister = try ImageLister(layout, classes: classes ?? [], needsLabels: true)
     var manifest = try lister.manifest(patients: patients, override: override)
     try layout.labelRule.requireLabel(in: manifest.entries, location: layout.path)
+    // In the ACDC cardiac MRI dataset, the views are cardiac phases, of which the study selects some.
     if layout.isACDC { manifest.entries.removeAll { entry in !phases.contains { $0.rawValue == entry.view } } }
     if layout.hasClassFolders { manifest.notes += Self.notes(onClassFoldersOf: manifest.entries) }
     if !lister.hasClasses {
-      // The categories of annotations become the classes only if no path field or table column could be the label.
+      // The categories of annotations become the classes only if no placeholder or column could be the label.
       let candidates = LabelCandidates(lister)
       guard candidates.isEmpty, let labeled = try labeledByAnnotations(manifest) else { throw candidates.error() }
       return labeled
@@ -50,7 +52,7 @@ extension DatasetSettings {
   }
 
   /// Rejects patterns in `patients` that match no image. If only some images lack a patient, it adds a note.
-  private func reportMissingPatients(in manifest: inout DatasetManifest) throws {
+  private func validatePatients(in manifest: inout DatasetManifest) throws {
     let unnamed = manifest.entries.filter { !$0.patient.isNamed }
     if unnamed.count < manifest.entries.count {
       manifest.notes.add(.remark, "Images without a patient count as separate patients", files: unnamed.map(\.name))
@@ -61,6 +63,7 @@ extension DatasetSettings {
     }
   }
 
+  /// Adds the counterexamples, images in which the shortcut points to the wrong class, as a group of their own.
   private func addCounterexamples(in folder: String, to manifest: inout DatasetManifest) throws {
     guard group == nil, manifest.entries.allSatisfy({ $0.group == nil }) else {
       throw DatasetError(source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
@@ -88,7 +91,7 @@ extension DatasetSettings {
     }
   }
 
-  /// Leaves out images whose label stands for a missing value, unless the study file lists it as a class.
+  /// Leaves out images whose label means "missing" and is no listed class, and records the spellings of all labels.
   private func removeUnlabeledImages(from manifest: inout DatasetManifest) {
     // The name of a class folder is never a missing value, even if it is `NA`.
     if let layout = source.layout, layout.hasClassFolders, layout.labelRule == .name { return }

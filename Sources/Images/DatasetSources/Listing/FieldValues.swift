@@ -1,11 +1,14 @@
 import Documents
 
 /// The values that a field or a column has in the images of a dataset.
-struct FieldValues {
+struct FieldValues: CustomStringConvertible {
   private static let maxListed = 8
 
-  /// The maximum number of distinct numbers that count as classes. More suggest measurements or running indices.
+  /// The maximum number of distinct numbers that count as classes. More suggest measurements or sequential IDs.
   static let maxNumericClasses = 10
+
+  /// The minimum number of patients or images in a class: one each for training, validation and test.
+  static let minClassSize = SplitFractions.minFolds
 
   /// The value of the field for each image; `nil` if it has none.
   let values: [String?]
@@ -16,7 +19,7 @@ struct FieldValues {
     return ClassName.sorted(Set(counts.keys)).map { ($0, counts[$0, default: 0]) }
   }
 
-  /// Whether the values can be classes: there are several, and most have enough patients for three splits.
+  /// Whether the values can be classes: there are several, and at least half have enough patients for three splits.
   /// - Parameters:
   ///   - patients: the patient of each image. Each image without one counts as a separate patient.
   ///   - allowsManyNumbers: `true` for folders, and for columns with a name such as `label`.
@@ -32,20 +35,18 @@ struct FieldValues {
     guard ClassName.allowedCount.contains(count), allowsManyNumbers || !areNumbers || count <= Self.maxNumericClasses
     else { return false }
     let sizes = patientsByValue.values.map(\.count)
-    let frequent = sizes.filter { $0 >= SplitFractions.minFolds }
-    let mostValuesAreFrequent = 2 * frequent.count >= count
-    let hasFewOutliers = 5 * frequent.reduce(0, +) >= 4 * sizes.reduce(0, +)
-    return frequent.count > 1 && (mostValuesAreFrequent || (allowsRareValues && hasFewOutliers))
+    let frequent = sizes.filter { $0 >= Self.minClassSize }
+    let halfAreFrequent = 2 * frequent.count >= count
+    let rareValuesCoverFewPatients = 5 * frequent.reduce(0, +) >= 4 * sizes.reduce(0, +)
+    return frequent.count > 1 && (halfAreFrequent || (allowsRareValues && rareValuesCoverFewPatients))
   }
 
   /// A summary of the values, such as `benign (20), malignant (22)`, or the number and the range of many values.
   var description: String {
-    let counts = counts.map { (value: $0.value.isEmpty ? "empty" : DocumentField.truncated($0.value), count: $0.count) }
-    guard counts.count > Self.maxListed else { return counts.map { "\($0) (\($1))" }.joined(separator: ", ") }
-    let sizes = [counts.map(\.count).min(), counts.map(\.count).max()].compactMap(\.self).uniqued()
-    return """
-      \(counts.count) values from \(counts[0].value) to \(counts[counts.count - 1].value) \
-      (\(sizes.map(String.init).joined(separator: " to ")) each)
-      """
+    let names = counts.map { $0.value.isEmpty ? "empty" : DocumentField.truncated($0.value) }
+    let sizes = counts.map(\.count)
+    guard names.count > Self.maxListed else { return zip(names, sizes).map { "\($0) (\($1))" }.joined(separator: ", ") }
+    let sizeRange = [sizes.min(), sizes.max()].compactMap(\.self).uniqued().map(String.init).joined(separator: " to ")
+    return "\(names.count) values from \(names[0]) to \(names[names.count - 1]) (\(sizeRange) each)"
   }
 }

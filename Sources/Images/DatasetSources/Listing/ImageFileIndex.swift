@@ -1,4 +1,4 @@
-/// The image files of a dataset by name. Lookups ignore the Unicode form, and the case or absence of the extension.
+/// The images of a dataset by file name, ignoring Unicode normalization. Extensions are optional and case-insensitive.
 struct ImageFileIndex {
   let masks: FoundMasks
   private let filesByStem: [Substring: [String]]
@@ -19,15 +19,11 @@ struct ImageFileIndex {
     let bestCount = candidates.map(path.commonFolderCount).max() ?? 0
     let minCount = path.isOutsideRoot ? bestCount : path.components.count - 1
     let matches = candidates.filter { path.commonFolderCount(with: $0) >= minCount }
-    switch kind {
-    case .image:
-      // A mask whose image is missing must not be used as that image. A paired mask may be listed deliberately.
-      let excluded = matches.count == 1 ? masks.unpairedPaths : masks.paths
-      return matches.filter { !excluded.contains($0) }
-    case .mask:
-      let knownMasks = matches.filter(masks.paths.contains)
-      return knownMasks.isEmpty ? matches : knownMasks
-    }
+    let knownMasks = matches.filter(masks.paths.contains)
+    if kind == .mask { return knownMasks.isEmpty ? matches : knownMasks }
+    // A mask must not stand in for its missing image. One that has an image is accepted if it is the only match.
+    let excluded = matches.count == 1 ? masks.unpairedPaths : masks.paths
+    return matches.filter { !excluded.contains($0) }
   }
 
   private func files(named name: ImageFileName) -> [String] {

@@ -16,68 +16,72 @@ extension ImageLister {
 
     /// The paths of the images that match no pattern.
     var unmatched: [String] = []
+
+    var notes: [ManifestNote] = []
+
+    func isMask(_ path: String) -> Bool {
+      matchesByPath[path]?.isMask ?? false
+    }
+
+    func record(for scan: Scan) -> Record {
+      var values = matchesByPath[scan.path]?.values ?? [:]
+      // The `slice` of a series' first file does not apply to the whole volume.
+      if case .series = scan.pixels { values[FieldName.slice] = nil }
+      // The path of a DICOM segmentation can have additional fields.
+      for mask in scan.segmentations where isMask(mask.path) {
+        values.merge(matchesByPath[mask.path]?.values ?? [:]) { imageValue, _ in imageValue }
+      }
+      return Record(scan: scan, masks: scan.segmentations.map(\.pixels), values: values)
+    }
   }
 
   /// The number of unmatched files whose DICOM headers are read.
   private static let unmatchedSampleSize = 8
 
+  /// Sets `records` to the images that match the patterns, with their masks.
   mutating func addMatchingFiles(classes: [String]) throws {
     let found = try search()
-    let masks = try addImages(of: found)
-    var unmatched = found.unmatched
-    if layout.masks == nil {
-      let recognized = recognizeMasks(among: unmatched, classes: classes)
-      unmatched.removeAll(where: recognized.contains)
-    } else if !masks.isEmpty {
-      try pair(masks: masks)
-    }
-    let reason = layout.isFolder ? "outside the folders of classes" : "that match no pattern"
-    diagnostics.notes.add(.omission, "Ignored images \(reason)", files: unmatched)
-    // Changing the patterns would not help with DICOM files that have no pixels, so the user is told about those.
-    let sample = Scans(unmatched.evenSample(of: Self.unmatchedSampleSize), in: finder.folder.url)
-    if let file = sample.nonImageFiles.first { diagnostics.notes.append("\(quoted(file.path)): \(file.problem).") }
+    let scans = Scans(found.files, groupIDs: found.matchesByPath.mapValues(volumeGroupingKey))
+    try requirePixels(in: scans, of: found)
+    notes += found.notes + scans.notes
+    records = scans.images.filter { !found.isMask($0.path) }.map(found.record)
+
+    let masks = (scans.images + scans.unpairedSegmentations).filter { found.isMask($0.path) }.map(found.record)
+    if !masks.isEmpty { try pair(masks: masks) }
+    let detected = layout.masks == nil ? detectMasks(among: found.unmatched, classes: classes) : []
+    records.removeAll { detected.contains($0.scan.name) }
+    noteUnmatched(found.unmatched.filter { !detected.contains($0) })
   }
 
-  /// Groups the files into scans, and adds a record for each image.
-  /// - Returns: the records of the masks.
-  private mutating func addImages(of found: SearchResult) throws -> [Record] {
-    let maskMatches = found.matchesByPath.filter(\.value.isMask)
-    let scans = Scans(found.files, groupIDs: found.matchesByPath.mapValues(volumeGroupingKey))
-    let unreadableMasks = scans.nonImageFiles.filter { maskMatches[$0.path] != nil }
-    if unreadableMasks.count == maskMatches.count, let first = unreadableMasks.first {
+  private mutating func noteUnmatched(_ paths: [String]) {
+    let reason = layout.isFolder ? "outside the folders of classes" : "that match no pattern"
+    notes.add(.omission, "Ignored images \(reason)", files: paths)
+    // Changing the patterns would not help with DICOM files that have no pixels, so the user is told about those.
+    let sample = Scans(paths.evenSample(of: Self.unmatchedSampleSize), in: finder.folder.url)
+    if let file = sample.nonImageFiles.first { notes.append("\(quoted(file.path)): \(file.problem).") }
+  }
+
+  /// Checks that not all masks, and not all images, are DICOM files without pixels.
+  private func requirePixels(in scans: Scans, of found: SearchResult) throws {
+    let unreadableMasks = scans.nonImageFiles.filter { found.isMask($0.path) }
+    if unreadableMasks.count == found.matchesByPath.count(where: \.value.isMask), let first = unreadableMasks.first {
       throw DatasetError("\(layout.root)/\(first.path)", first.problem)
     }
-    diagnostics.notes += scans.notes
-
-    func record(for scan: Scan) -> Record {
-      var values = found.matchesByPath[scan.path]?.values ?? [:]
-      // The `slice` of a series' first file does not apply to the whole volume.
-      if case .series = scan.pixels { values["slice"] = nil }
-      return Record(scan: scan, masks: scan.segmentations.map(\.pixels), values: values)
-    }
-
-    for scan in scans.images where maskMatches[scan.path] == nil {
-      var image = record(for: scan)
-      // The path of a segmentation can have additional fields.
-      for mask in scan.segmentations.compactMap({ maskMatches[$0.path] }) {
-        image.values.merge(mask.values) { ofImage, _ in ofImage }
-      }
-      records.append(image)
-    }
-    guard !records.isEmpty else { throw DatasetError(layout.root, "`images` matches only files that are not images") }
-    return (scans.images + scans.unpairedSegmentations).filter { maskMatches[$0.path] != nil }.map(record)
+    if scans.images.contains(where: { !found.isMask($0.path) }) { return }
+    throw DatasetError(layout.root, "`images` matches only files that are not images")
   }
 
-  /// Returns a key that is equal for all files of a volume: their fields, without `slice` unless it pairs masks or
-  /// rows.
-  private func volumeGroupingKey(of match: Match) -> AnyHashable {
-    let pairsSlices = layout.masks?.fields.contains("slice") == true && layout.imageFields.contains("slice")
-    guard !pairsSlices, table?.joinKeys.contains("slice") != true else { return match }
-    return Match(values: match.values.filter { $0.key != "slice" }, isMask: match.isMask)
+  /// Returns a key that is equal for all files of a volume. It excludes `slice`, unless that is a join key.
+  private func volumeGroupingKey(of match: Match) -> Match {
+    let maskKeys = layout.imageFields.filter((layout.masks?.fields ?? []).contains)
+    let isSliceJoinKey = (maskKeys + (table?.joinKeys ?? [])).contains(FieldName.slice)
+    return isSliceJoinKey
+      ? match : Match(values: match.values.filter { $0.key != FieldName.slice }, isMask: match.isMask)
   }
 
-  private mutating func search() throws -> SearchResult {
-    let folders = layout.recognizesMasks ? [""] : layout.patterns.map(\.folder).uniqued()
+  private func search() throws -> SearchResult {
+    // Auto-detected masks may be anywhere below the root, whose relative path is empty.
+    let folders = layout.recognizesMasks ? [""] : layout.patterns.map(\.leadingFolders).uniqued()
     let trees = try folders.map { try FileTree(below: finder.folder.url.appending(path: $0)) }
     let paths = zip(folders, trees).flatMap { folder, tree in tree.visibleFiles.map { folder + $0 } }.uniqued()
     let imageValues = layout.images.firstValues(in: paths)
@@ -96,8 +100,9 @@ extension ImageLister {
         nonImages.append(path)
       }
     }
-    diagnostics.notes.add(.remark, "Ignored files that are not images", files: nonImages)
-    if layout.hasClassFolders { diagnostics.notes.add(.remark, "Ignored empty folders", files: trees[0].emptyFolders) }
+    found.notes.add(.remark, "Ignored files that are not images", files: nonImages)
+    // An empty folder in the first tree, that of the images, may have been meant as a class.
+    if layout.hasClassFolders { found.notes.add(.remark, "Ignored empty folders", files: trees[0].emptyFolders) }
     try requireMatches(found, examplePath: found.unmatched.first ?? paths.first)
     return found
   }
@@ -105,6 +110,7 @@ extension ImageLister {
   /// Checks that the pattern of the masks, and some pattern of the images, have matched a file.
   private func requireMatches(_ found: SearchResult, examplePath: String?) throws {
     let example = examplePath.map { "there are paths such as \(quoted($0))" } ?? "there are no files"
+    // The mask pattern of the ACDC dataset is built in, and its test set may come without masks.
     if let masks = layout.masks, !layout.isACDC, !found.matchesByPath.values.contains(where: \.isMask) {
       throw DatasetError(layout.root, "`masks`: \(quoted(masks.text)) matches no file; \(example)")
     }

@@ -1,7 +1,6 @@
 import Documents
-import Foundation
 
-/// The path fields and table columns that could be the label of a dataset whose layout has none.
+/// The fields (path placeholders and table columns) that could be the label of a dataset whose layout has none.
 package struct LabelCandidates {
   private struct Candidate {
     /// The name for messages, such as `{id}`.
@@ -12,12 +11,13 @@ package struct LabelCandidates {
     /// The layout in which the candidate is the label.
     let layout: DatasetLayout
 
-    /// Whether the candidate is too doubtful to be chosen automatically, even if it is the only one.
-    var needsConfirmation = false
+    /// Whether the candidate is never chosen automatically, even if it is the only one.
+    var isDoubtful = false
   }
 
   private let lister: ImageLister
   private var candidates: [Candidate] = []
+  private let unreadableTables: [UnreadableTable]
 
   private var layout: DatasetLayout { lister.layout }
 
@@ -25,73 +25,75 @@ package struct LabelCandidates {
 
   package init(_ lister: ImageLister) {
     self.lister = lister
-    let patients = lister.values(of: "patient").values
+    unreadableTables = lister.layout.table == nil ? UnreadableTable.find(in: lister.layout.root) : []
+    let patients = lister.values(of: FieldName.patient).values
     // What looks like two views of a patient can be two classes, such as before and after a treatment.
-    for field in layout.pathFields where !DatasetLayout.reservedFields.contains(field) || field == "view" {
-      addCandidate(field: field, patients: patients)
-    }
+    let fields = layout.pathFields.filter { !FieldName.attributes.contains($0) || $0 == FieldName.view }
+    candidates = fields.compactMap { candidate(field: $0, patients: patients) }
     guard let table = lister.table else { return }
-    for index in table.unusedColumns {
-      addCandidate(column: table.csv.columns[index], at: index, patients: patients)
-    }
+    let names = table.csv.columns
+    candidates += table.unusedColumns.compactMap { candidate(column: names[$0], at: $0, patients: patients) }
   }
 
-  private mutating func addCandidate(field: String, patients: [String?]) {
+  private func candidate(field: String, patients: [String?]) -> Candidate? {
     let values = lister.values(of: field)
     let isFolder = layout.patterns.contains { $0.hasFolder(endingWith: field) }
-    guard values.canBeClass(patients: patients, allowsManyNumbers: isFolder, allowsRareValues: true) else { return }
+    guard values.canBeClass(patients: patients, allowsManyNumbers: isFolder, allowsRareValues: true) else { return nil }
     // Folders that were not recognized as classes may be separate datasets that were merged.
-    let isAmbiguous = field == "view" || isFolder
-    candidates.append(
-      Candidate(name: "{\(field)}", values: values, layout: layout(withLabel: field), needsConfirmation: isAmbiguous))
+    let isDoubtful = field == FieldName.view || isFolder
+    return Candidate(name: "{\(field)}", values: values, layout: layout(withLabel: field), isDoubtful: isDoubtful)
   }
 
-  private mutating func addCandidate(column: String, at index: Int, patients: [String?]) {
+  private func candidate(column: String, at index: Int, patients: [String?]) -> Candidate? {
     let values = FieldValues(values: lister.records.map { $0.rows.first.map { trimmed($0.cells[index]) } })
-    let isAlias = TableColumns.isAlias(column, for: "label")
-    guard values.canBeClass(patients: patients, allowsManyNumbers: isAlias) else { return }
+    let isAlias = TableColumns.isAlias(column, for: FieldName.label)
+    guard values.canBeClass(patients: patients, allowsManyNumbers: isAlias) else { return nil }
     var labeled = layout
-    labeled.table?.columns["label"] = column
-    candidates.append(Candidate(name: "column \(quoted(column))", values: values, layout: labeled))
+    labeled.table?.columns[FieldName.label] = column
+    return Candidate(name: "column \(quoted(column))", values: values, layout: labeled)
   }
 
   /// Returns the layout in which a path field is renamed to `label`.
   private func layout(withLabel field: String) -> DatasetLayout {
     var labeled = layout
-    labeled.images = layout.images.map { $0.renaming(field, to: "label") }
-    labeled.table?.columns["label"] = layout.table?.columns[field]
+    labeled.images = layout.images.map { $0.renaming(field, to: FieldName.label) }
+    labeled.table?.columns[FieldName.label] = layout.table?.columns[field]
     labeled.table?.columns[field] = nil
-    // The pattern of the masks changes only if the images lack the field, or cannot be paired without it.
-    let otherKeys = layout.imageFields.filter { $0 != field && layout.masks?.fields.contains($0) == true }
-    let keys = Set(lister.records.map { record in otherKeys.map { record.values[$0].map(Spelling.normalizedID) } })
-    if !layout.imageFields.contains(field) || keys.count < lister.records.count {
-      labeled.masks = layout.masks?.renaming(field, to: "label")
+    if !layout.imageFields.contains(field) || !canPairMasks(without: field) {
+      labeled.masks = layout.masks?.renaming(field, to: FieldName.label)
     }
     return labeled
   }
 
-  /// Returns the only candidate, unless it needs confirmation or an unreadable table might have the labels instead.
+  /// Whether the other fields that images and masks share have a unique combination of values for each image.
+  private func canPairMasks(without field: String) -> Bool {
+    let otherFields = layout.imageFields.filter { $0 != field && layout.masks?.fields.contains($0) == true }
+    let keys = lister.records.map { record in otherFields.map { record.values[$0].map(Spelling.normalizedID) } }
+    return Set(keys).count == keys.count
+  }
+
+  /// Returns the only candidate, unless it is doubtful or an unreadable table might have the labels instead.
   package func unambiguousChoice() -> (description: String, layout: DatasetLayout)? {
-    guard candidates.count == 1, let only = candidates.first, !only.needsConfirmation, unreadableTableHints().isEmpty
-    else { return nil }
+    guard candidates.count == 1, unreadableTables.isEmpty else { return nil }
+    guard let only = candidates.first, !only.isDoubtful else { return nil }
     let source = only.layout.table == layout.table ? "the names of the files" : "the \(only.name)"
     return ("\(source): \(only.values.description)", only.layout)
   }
 
   /// Returns an error that lists the candidates, each with the lines of a study file that select it.
   func error() -> DatasetError {
-    let key = layout.pathFields.first { $0 != "split" } ?? "id"
+    let key = layout.pathFields.first { $0 != FieldName.split } ?? FieldName.id
     let advice =
       isEmpty
       ? """
       No field looks like a label. Name a part of the path `{label}`, or add a CSV file that has the classes, \
       with `table: FILE` and `columns: {\(key): COLUMN, label: COLUMN}`.
       """
-      : "Each of these could be the class. To choose one, put its lines into `data` of the study file:"
+      : "Each of these could be the class. To choose one, add the lines below it to `data` in the study file:"
     var details = lister.summaryLines + [advice]
     for candidate in candidates {
       details.append("  \(candidate.name): \(candidate.values.description)")
-      details += candidate.layout.lines.filter { !layout.lines.contains($0) }.map { "      \($0)" }
+      details += candidate.layout.summaryLines.filter { !layout.summaryLines.contains($0) }.map { "      \($0)" }
     }
     if layout.masks != nil {
       details.append(
@@ -101,25 +103,6 @@ package struct LabelCandidates {
         """)
     }
     return DatasetError(layout.root, "the class is not clear: no field is `label`", lacksClasses: true)
-      .adding(details: details + unreadableTableHints())
-  }
-
-  /// Searches the folder for a workbook and for an invalid CSV file, which may have the labels, and describes them.
-  private func unreadableTableHints() -> [String] {
-    guard layout.table == nil, let files = try? FileTree(below: URL(fileURLWithPath: layout.root)).visibleFiles else {
-      return []
-    }
-    let workbooks = files.filter { ["ods", "xls", "xlsx"].contains(NSString(string: $0).pathExtension.lowercased()) }
-    let hints = workbooks.prefix(1).map {
-      "If the workbook \(quoted($0)) has the classes, save it as CSV in the same folder."
-    }
-    for file in files.filter(TableSuggestion.isTable).prefix(JoinColumn.maxTables) {
-      do {
-        _ = try CSVTable.read("\(layout.root)/\(file)") { !CSVTable.containsImageName($0) }
-      } catch {
-        return hints + ["If the table \(quoted(file)) has the classes, correct it: \(error)"]
-      }
-    }
-    return hints
+      .adding(details: details + unreadableTables.map(\.hint))
   }
 }

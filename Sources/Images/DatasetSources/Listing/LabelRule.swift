@@ -1,7 +1,7 @@
 import Documents
 import Foundation
 
-/// The way in which labels become classes: the fields `label_threshold` and `single_label`.
+/// The way in which labels become classes: the YAML keys `label_threshold` and `single_label`.
 package enum LabelRule: Codable, Sendable, Equatable {
   /// Every label is the name of a class.
   case name
@@ -9,7 +9,7 @@ package enum LabelRule: Codable, Sendable, Equatable {
   /// Numbers below the threshold form one class, and all other numbers the second.
   case threshold(Double)
 
-  /// Images that have this label form one class, and all other images the second.
+  /// One-vs-rest: images that have this label form one class, and all other images the second.
   case single(String)
 
   static let fields = [
@@ -56,11 +56,11 @@ package enum LabelRule: Codable, Sendable, Equatable {
     }
     guard let label = labels.first, !label.isEmpty else { return "" }
     guard ClassName.isValid(label) else {
-      // Lists of labels are often too long for a class.
-      guard label.contains("|"), let first = MultiLabel.labels(in: label).first else {
-        throw DatasetError(location(), expected: ClassName.requirement, found: quoted(label))
+      // A list of labels is often too long for a class name, and gets a more helpful error.
+      if label.contains("|"), let first = MultiLabel.labels(in: label).first {
+        throw DatasetError(location(), "\(MultiLabel.problem). \(MultiLabel.advice(label: first))")
       }
-      throw DatasetError(location(), "\(MultiLabel.problem). \(MultiLabel.advice(label: first))")
+      throw DatasetError(location(), expected: ClassName.requirement, found: quoted(label))
     }
     let isMissing = ClassName.missingValues.contains(label.lowercased())
     guard case .threshold(let threshold) = self, !isMissing else { return label }

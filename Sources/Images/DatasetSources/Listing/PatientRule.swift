@@ -1,6 +1,6 @@
 import Documents
 
-/// The rule that finds patients if the layout has no field `patient`: the field `patients`, or the option `--patients`.
+/// The way to derive patient IDs if the layout provides none: the YAML key `patients`, or the option `--patients`.
 package enum PatientRule: Codable, Sendable, Equatable {
   /// The user has set no rule, so patients come only from the layout or are inferred from the files.
   case unstated
@@ -23,7 +23,7 @@ package enum PatientRule: Codable, Sendable, Equatable {
     self = .patterns(patterns)
   }
 
-  /// Parses `none`, or a pattern.
+  /// Parses `none`, or a pattern. Unlike in a study file, it need not have `{patient}`.
   package init(_ text: String) throws(WildcardPattern.SyntaxError) {
     self = text == "none" ? .eachFile : .patterns([try WildcardPattern(text)])
   }

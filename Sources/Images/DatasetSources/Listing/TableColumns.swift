@@ -1,6 +1,6 @@
 /// Finds the columns of a table by their names.
 enum TableColumns {
-  /// The normalized column names that suggest each field, the most likely first. They are never bound automatically.
+  /// The normalized column names for each field, the most likely first. They are only suggested to the user.
   private static let aliases: [String: [String]] = [
     "image": [
       "image", "imagefilename", "imgfilename", "imagefile", "imagepath", "imgpath", "imgfile", "filename", "filepath",
@@ -33,7 +33,7 @@ enum TableColumns {
     name.lowercased().filter { $0.isLetter || $0.isNumber }
   }
 
-  /// Suggests `columns` for a table whose image column is known. Columns with the name of their field need no entry.
+  /// Suggests the `columns` mapping of a study file, given the image column. It omits columns named like their field.
   static func suggestions(for names: [String], image: Int) -> [String: String] {
     var indices = ["image": image]
     indices["patient"] = suggestion(for: "patient", among: names)

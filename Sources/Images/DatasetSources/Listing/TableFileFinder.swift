@@ -16,15 +16,16 @@ struct TableFileFinder {
   /// The notes about files that are left out of DICOM series. They repeat if several cells refer to one series.
   private var seriesNotes: [ManifestNote] = []
 
-  private var cachedIndex: ImageFileIndex?
+  /// The files to search by name: those set by `restrict`, or else all, which are listed on first use.
+  private var searchIndex: ImageFileIndex?
 
   init(_ folder: DatasetFolder) {
     self.folder = folder
   }
 
-  /// Restricts the search by name to the files that patterns have matched.
+  /// Restricts the search by name to the files that the path patterns have matched.
   mutating func restrict(toImages paths: [String]) {
-    cachedIndex = ImageFileIndex(paths, masks: FoundMasks())
+    searchIndex = ImageFileIndex(paths, masks: FoundMasks())
   }
 
   /// Removes and returns the notes about the DICOM series that have been found since the last call.
@@ -34,14 +35,14 @@ struct TableFileFinder {
   }
 
   /// Finds the file or DICOM folder to which a cell refers; `nil` if it is missing. Errors begin with `location`.
-  mutating func findScan(_ path: String, kind: FileKind, location: String) throws -> Scan? {
-    guard !path.isEmpty else { throw DatasetError(location, expected: "a path", found: "an empty cell") }
-    if let series = try series(path, location: location) { return series }
-    guard let file = try file(path, kind: kind, location: location) else { return nil }
+  mutating func findScan(_ cell: String, kind: FileKind, location: String) throws -> Scan? {
+    guard !cell.isEmpty else { throw DatasetError(location, expected: "a path", found: "an empty cell") }
+    if let series = try findSeries(cell, location: location) { return series }
+    guard let file = try findFile(cell, kind: kind, location: location) else { return nil }
     guard let pixels = PixelSource(file: file.url) else {
       let problem =
         ImageFileName.unsupportedFormatProblem(file.path)
-        ?? "expected a \(ImageFileName.formats) file, found \(quoted(path))"
+        ?? "expected a \(ImageFileName.formats) file, found \(quoted(cell))"
       throw DatasetError(location, problem).caused(by: .unsupportedFile)
     }
     return Scan(path: file.path, pixels: pixels)
@@ -58,16 +59,16 @@ struct TableFileFinder {
     return Scan(path: path, pixels: pixels)
   }
 
-  /// Returns the volume in a folder of DICOM files; `nil` if the path is not a folder with a series.
-  private mutating func series(_ path: String, location: String) throws -> Scan? {
-    guard ImageFileName(path).fileExtension == nil,
-      let names = try? FileManager.default.contentsOfDirectory(atPath: folder.url(of: path).path)
+  /// Returns the volume in a folder of DICOM files, and adds to `seriesNotes`; `nil` if the folder has no series.
+  private mutating func findSeries(_ cell: String, location: String) throws -> Scan? {
+    guard ImageFileName(cell).fileExtension == nil,
+      let names = try? FileManager.default.contentsOfDirectory(atPath: folder.url(of: cell).path)
     else { return nil }
     var files: [Scan] = []
     var errors: [any Error] = []
     for name in names.sorted() {
       do {
-        if let file = try dicomFile("\(path)/\(name)", location: location) { files.append(file) }
+        if let file = try dicomFile("\(cell)/\(name)", location: location) { files.append(file) }
       } catch {
         if !name.hasPrefix(".") { errors.append(error) }
       }
@@ -78,36 +79,32 @@ struct TableFileFinder {
     if let error = errors.first { throw error }
     guard scans.images.count == 1 else {
       throw DatasetError(
-        location, expected: "one DICOM series in \(quoted(path))",
+        location, expected: "one DICOM series in \(quoted(cell))",
         found: "\(scans.images.count) series or images. Describe the files by a pattern in `images`")
     }
     seriesNotes += scans.notes.filter { $0.kind == .omission }
-    let name = folder.relativePath(path)
+    let name = folder.relativePath(cell)
     let pixels = scans.images[0].pixels
     return Scan(pixels: pixels, paths: pixels.files.map { "\(name)/\($0.lastPathComponent)" }, name: name)
   }
 
-  /// Finds a file, and its path relative to the folder; `nil` if it is missing.
-  private mutating func file(_ cell: String, kind: FileKind, location: String) throws -> (url: URL, path: String)? {
-    let path = TablePath(cell, in: folder)
-    let relativePath = folder.relativePath(cell)
-    let mayExist = path.origin != .missingAbsolute && !isBareFolderName(relativePath)
-    if mayExist, let url = try folder.existingFile(cell, location: location) { return (url, relativePath) }
-    for suffix in path.suffixes {
-      if let url = try folder.existingFile(suffix, location: location) { return (url, suffix) }
+  /// Finds a file by the whole cell, by a trailing subpath, or by its name; `nil` if it is missing.
+  /// - Returns: its URL, and its path relative to the folder.
+  private mutating func findFile(_ cell: String, kind: FileKind, location: String) throws -> (url: URL, path: String)? {
+    let tablePath = TablePath(cell, in: folder)
+    // `existingFile` would throw for a folder, or for a path from another computer, although the file may be found.
+    let isUsableAsWritten = !tablePath.isNonexistentAbsolute && !isBareFolderName(folder.relativePath(cell))
+    for path in (isUsableAsWritten ? [cell] : []) + tablePath.trailingSubpaths {
+      if let url = try folder.existingFile(path, location: location) { return (url, folder.relativePath(path)) }
     }
-    guard !path.components.isEmpty else { return nil }
-    let matches = try index().files(matching: path, kind: kind)
+    guard !tablePath.components.isEmpty else { return nil }
+    let matches = try index().files(matching: tablePath, kind: kind)
     guard let match = matches.first else { return nil }
-    // The file is listed in its folder, so this fails only for a broken link.
+    // The file is listed in its folder, so this fails only for a broken link, which callers can skip.
     let url = try folder.file(match, location: location)
-    guard matches.count == 1 else {
-      throw DatasetError(
-        location,
-        "\(matches.count) files match \(quoted(cell)), such as \(quoted(match)) and \(quoted(matches[1])). "
-          + "Set `root` to the folder with the right files, next to `table` in `data` or `external` of a study file")
-    }
-    return (url, match)
+    guard matches.count > 1 else { return (url, match) }
+    let problem = "\(matches.count) files match \(quoted(cell)), such as \(quoted(match)) and \(quoted(matches[1]))"
+    throw DatasetError(location, "\(problem). Set `data.root` (or `external.root`) to the folder with the right files")
   }
 
   /// Whether a cell such as `case7` is the name of a folder, which may contain the image `case7.png`.
@@ -116,12 +113,11 @@ struct TableFileFinder {
     return PathKind(of: folder.url.appending(path: path).path) == .directory
   }
 
-  /// Returns the index of all image files in the folder, which is built on first use.
   mutating func index() throws -> ImageFileIndex {
-    if let cachedIndex { return cachedIndex }
+    if let searchIndex { return searchIndex }
     let paths = try FileTree(below: folder.url, skipsUnreadable: true).files.filter(ImageFileName.isVisibleImage)
     let index = ImageFileIndex(paths, masks: MaskFinder.masks(among: Scan.files(among: paths, in: folder.url)))
-    cachedIndex = index
+    searchIndex = index
     return index
   }
 }

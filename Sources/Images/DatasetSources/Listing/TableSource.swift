@@ -1,11 +1,11 @@
 import Documents
 
-/// The location of a table, and the mapping from fields to its columns.
+/// The location of a table, and the mapping from fields (values of an image, such as `label`) to its columns.
 package struct TableSource: Codable, Sendable, Equatable {
   package enum File: Codable, Sendable, Equatable {
     case csv(String)
 
-    /// The files `Info.cfg` below the root of the layout.
+    /// The files `Info.cfg` below the dataset's root directory, in the ACDC cardiac MRI dataset.
     case acdcInfo
   }
 
@@ -25,20 +25,17 @@ package struct TableSource: Codable, Sendable, Equatable {
   package var path: String? { if case .csv(let path) = file { path } else { nil } }
 
   func read(in folder: DatasetFolder) throws -> CSVTable {
-    guard let path else { return try ACDC.table(in: folder) }
+    guard case .csv(let path) = file else { return try ACDC.table(in: folder) }
     // If all columns are selected by number, the first row is a header only if it has a name such as `label`.
     let areNumbered = !columns.isEmpty && columns.values.allSatisfy { Int($0) != nil }
     return try CSVTable.read(path) { cells in
-      let hasReservedName = cells.contains { DatasetLayout.reservedFields.contains($0.lowercased()) }
+      let hasReservedName = cells.contains { FieldName.attributes.contains($0.lowercased()) }
       return !CSVTable.containsImageName(cells) && (hasReservedName || !areNumbered)
     }
   }
 
   /// Finds a table in which one column lists most images, and another most masks. The latter becomes the field `mask`.
-  /// - Parameters:
-  ///   - field: the field that identifies an image.
-  ///   - values: the images' values of that field.
-  ///   - masks: the paths of the masks.
+  /// Images are identified by their `values` of `field`, and masks by their paths.
   static func find(among tables: [String], field: String, values: [String], masks: [String]) -> TableSource? {
     for table in tables.compactMap({ try? CSVTable.read($0) }) {
       guard let mask = column(of: table, withMostOf: masks), let image = column(of: table, withMostOf: values),
@@ -55,7 +52,8 @@ package struct TableSource: Codable, Sendable, Equatable {
     return table.columns.indices.compactMap { column -> (index: Int, exactCount: Int)? in
       let cells = Set(table.rows.map { trimmed($0.cells[column]) })
       let cellKeys = Set(cells.map(Spelling.normalizedID))
-      return 2 * keys.count(where: cellKeys.contains) > keys.count ? (column, values.count(where: cells.contains)) : nil
+      guard 2 * keys.count(where: cellKeys.contains) > keys.count else { return nil }
+      return (column, values.count(where: cells.contains))
     }.max { $0.exactCount < $1.exactCount }?.index
   }
 }

@@ -14,9 +14,9 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
     case anything
 
     package var name: String? { if case .field(let name, _) = self { name } else { nil } }
+    var literalText: String? { if case .literal(let text) = self { text } else { nil } }
   }
 
-  /// A reason why a text is not a valid pattern.
   package struct SyntaxError: Error, CustomStringConvertible {
     package let description: String
   }
@@ -61,7 +61,7 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
       }
     }
     self.init(parts: parts)
-    guard expression(anything: ".*") != nil else {
+    guard expression(wildcard: ".*") != nil else {
       throw SyntaxError(description: "a field has an invalid regular expression after its comma")
     }
   }
@@ -81,36 +81,33 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
 
   /// The parts split at slashes: an array per folder, then one for the file name.
   package var components: [[Part]] {
-    let characters = parts.flatMap { part -> [Part] in
-      guard case .literal(let text) = part else { return [part] }
-      return text.map { .literal(String($0)) }
-    }
+    let characters = parts.flatMap { part in part.literalText?.map { Part.literal(String($0)) } ?? [part] }
     let components = characters.split(separator: .literal("/"), omittingEmptySubsequences: false)
     return components.map { WildcardPattern(parts: Array($0)).parts }
   }
 
   /// The pattern with `.*` in place of the extension of an image file.
   package var withAnyExtension: WildcardPattern {
-    guard case .literal(let text)? = parts.last, ImageFileName(text).fileExtension != nil else { return self }
+    guard let text = parts.last?.literalText, ImageFileName(text).fileExtension != nil else { return self }
     return WildcardPattern(parts: parts.dropLast() + [.literal(ImageFileName(text).stem + "."), .anything])
   }
 
   /// The folders before the first wildcard, each with its slash.
-  var folder: String {
-    guard case .literal(let text)? = parts.first, let slash = text.lastIndex(of: "/") else { return "" }
+  var leadingFolders: String {
+    guard let text = parts.first?.literalText, let slash = text.lastIndex(of: "/") else { return "" }
     return String(text[...slash])
   }
 
-  package var withoutFolder: WildcardPattern { replacingPrefix(folder, with: "") }
+  package var withoutFolder: WildcardPattern { replacingPrefix(leadingFolders, with: "") }
 
   /// Whether the name of some folder ends with a field that has no constraint.
   func hasFolder(endingWith field: String) -> Bool {
     components.dropLast().contains { $0.last == .field(field) }
   }
 
-  /// - Parameter prefix: a prefix of `folder`.
+  /// - Parameter prefix: a prefix of `leadingFolders`.
   func replacingPrefix(_ prefix: String, with newPrefix: String) -> WildcardPattern {
-    guard case .literal(let text)? = parts.first else { return WildcardPattern(parts: [.literal(newPrefix)] + parts) }
+    guard let text = parts.first?.literalText else { return WildcardPattern(parts: [.literal(newPrefix)] + parts) }
     return WildcardPattern(parts: [.literal(newPrefix + text.dropFirst(prefix.count))] + parts.dropFirst())
   }
 
@@ -148,28 +145,24 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
 
   /// The parts before a final `.*`; `nil` if the pattern ends differently.
   private var partsWithoutExtension: [Part]? {
-    guard parts.last == .anything, case .literal(let text)? = parts.dropLast().last, text.hasSuffix(".") else {
-      return nil
-    }
+    guard let text = parts.dropLast().last?.literalText, text.last == ".", parts.last == .anything else { return nil }
     return parts.dropLast(2) + [.literal(String(text.dropLast()))]
   }
 
-  /// Compiles the pattern, with `anything` as the expression for `*`. The group `f0` captures `fields[0]`, and so on.
-  private func expression(anything: String) -> NSRegularExpression? {
+  /// Compiles the pattern, with `wildcard` as the expression for `*`. The group `f0` captures `fields[0]`, and so on.
+  private func expression(wildcard: String) -> NSRegularExpression? {
     let parts = partsWithoutExtension ?? parts
     let fields = fields
     var defined: Set<String> = []
     let pieces = parts.indices.map { index -> String in
       switch parts[index] {
       case .literal(let text): return NSRegularExpression.escapedPattern(for: Self.normalized(text))
-      case .anything: return anything
+      case .anything: return wildcard
       case .field(let name, let constraint):
         let group = "f\(fields.firstIndex(of: name) ?? 0)"
         guard defined.insert(name).inserted else { return "\\k<\(group)>" }
         // In `{label}_*`, the field ends at the first underscore.
-        let restOfName = parts[index...].prefix {
-          if case .literal(let text) = $0 { !text.contains("/") } else { true }
-        }
+        let restOfName = parts[index...].prefix { $0.literalText?.contains("/") != true }
         return "(?<\(group)>\(constraint ?? (restOfName.contains(.anything) ? "[^/]+?" : "[^/]+")))"
       }
     }
@@ -179,8 +172,8 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
   /// Removes an image extension, even that of an unsupported format, so that such a file matches and is reported.
   private static func withoutExtension(_ path: String) -> String {
     let stem = String(ImageFileName(path).stem)
-    return stem != path || ImageFileName.unsupportedFormatProblem(path) == nil
-      ? stem : NSString(string: path).deletingPathExtension
+    guard stem == path, ImageFileName.unsupportedFormatProblem(path) != nil else { return stem }
+    return NSString(string: path).deletingPathExtension
   }
 
   /// Returns the text in Unicode NFC, since macOS stores accents as separate characters.

@@ -1,0 +1,20 @@
+/// The names of the path placeholders and table columns that heatsweep interprets.
+enum FieldName {
+  static let label = "label"
+  static let patient = "patient"
+  static let view = "view"
+  static let slice = "slice"
+  static let split = "split"
+  static let site = "site"
+  static let group = "group"
+  static let image = "image"
+  static let mask = "mask"
+  static let box = "box"
+  static let id = "id"
+
+  /// The fields that describe an image. `view` is the imaging view, such as frontal or lateral.
+  static let attributes = [label, patient, view, slice, split, site, group]
+
+  /// The fields that belong to one file: the path of an image, the path of its mask, and a box around an object in it.
+  static let files = [image, mask, box]
+}
