@@ -2,11 +2,6 @@ import Images
 
 /// Infers the roles of path fields, such as `patient`, from their values and the words before them.
 struct FieldRoles {
-  /// The meaning of a field. The raw value is its name in a pattern.
-  enum Role: String {
-    case id, split, site, patient, view, slice
-  }
-
   private typealias Field = PathTemplate.Field
 
   /// The minimum number of distinct patients. A field with fewer values is more likely a class, a view or a site.
@@ -21,29 +16,30 @@ struct FieldRoles {
   private let hasVolumes: Bool
   private let hasMasks: Bool
 
-  /// The index of the field that has each role.
-  private(set) var indices: [Role: Int]
+  /// The index of the field that has each role, by `FieldName`.
+  private(set) var indices: [String: Int]
 
   /// The indices of the fields without a role that can be the class.
   private(set) var classCandidates: [Int] = []
 
+  /// Assigns each role to the first fitting field that has none yet, so that earlier roles take precedence.
   /// - Parameter known: the roles that a table has determined.
-  init(_ fields: [PathTemplate.Field], known: [Role: Int], hasVolumes: Bool, hasMasks: Bool) {
+  init(_ fields: [PathTemplate.Field], known: [String: Int], hasVolumes: Bool, hasMasks: Bool) {
     self.fields = fields
     self.hasVolumes = hasVolumes
     self.hasMasks = hasMasks
     indices = known
-    assign(.split, to: unassigned.first { isSplit(fields[$0]) })
-    assign(.site, to: unassigned.first { PatientWords.sites.contains(fields[$0].keyword) })
-    assign(.patient, to: unassigned.first { isPatient(fields[$0], after: fields[..<$0], before: fields[($0 + 1)...]) })
-    if let patient { assign(.view, to: unassigned.first { isView(fields[$0], of: patient) }) }
-    assign(.slice, to: unassigned.first { isSlice(fields[$0]) })
+    assign(FieldName.split, to: unassigned.first { isSplit(fields[$0]) })
+    assign(FieldName.site, to: unassigned.first { PatientWords.sites.contains(fields[$0].precedingWord) })
+    assign(FieldName.patient, to: unassigned.first { isPatient(at: $0) })
+    if let patient { assign(FieldName.view, to: unassigned.first { isView(fields[$0], of: patient) }) }
+    assign(FieldName.slice, to: unassigned.first { isSlice(fields[$0]) })
     classCandidates = unassigned.filter { canBeClass(fields[$0]) }
   }
 
-  var patient: PathTemplate.Field? { indices[.patient].map { fields[$0] } }
+  var patient: PathTemplate.Field? { indices[FieldName.patient].map { fields[$0] } }
 
-  /// Whether the patients are folders, or several levels of folders can be the class.
+  /// Whether folders could be mistaken for the classes: those of patients, or one of several possible levels.
   var hasAmbiguousFolders: Bool { patient?.isInFolder == true || classCandidates.count { fields[$0].isInFolder } > 1 }
 
   /// The index of the outermost folder field that can be the class, if all other such fields are nested in it.
@@ -56,13 +52,13 @@ struct FieldRoles {
     // Names such as `group00041` are serial numbers, unlike `grade2`, or `n01443537` in ImageNet.
     if values.allSatisfy({ $0.wholeMatch(of: /[A-Za-z]{2,}[ _-]?[0-9]{4,}/) != nil }) { return nil }
     // Folders that each have their own splits and masks may be separate datasets that were merged.
-    if hasMasks, let split = indices[.split], split > outer { return nil }
+    if hasMasks, let split = indices[FieldName.split], split > outer { return nil }
     return outer
   }
 
   private var unassigned: [Int] { fields.indices.filter { !indices.values.contains($0) } }
 
-  private mutating func assign(_ role: Role, to index: Int?) {
+  private mutating func assign(_ role: String, to index: Int?) {
     if indices[role] == nil { indices[role] = index }
   }
 
@@ -76,29 +72,31 @@ struct FieldRoles {
     return !splits.contains(nil) && splits.contains(.training)
   }
 
-  private func isPatient(_ field: Field, after earlier: ArraySlice<Field>, before later: ArraySlice<Field>) -> Bool {
+  private func isPatient(at index: Int) -> Bool {
+    let field = fields[index]
     let values = field.distinctValues
     // Numbers that restart in each class, site or split belong to different patients.
-    guard values.count >= Self.minPatients, earlier.allSatisfy(field.determines) else { return false }
+    guard values.count >= Self.minPatients, fields[..<index].allSatisfy(field.determines) else { return false }
     let isUniquePerImage = values.count == field.values.count
-    // A number that differs in every file name only counts the files.
+    // A number that differs in every file name is a serial number.
     if isUniquePerImage, !field.isInFolder { return false }
-    if PatientWords.patientKeywords.contains(field.keyword) { return true }
+    if PatientWords.patients.contains(field.precedingWord) { return true }
     // Names without numbers are patients only if each has exactly one volume.
     guard values.allSatisfy({ $0.contains(where: \.isNumber) }) else { return hasVolumes && isUniquePerImage }
     if field.isInFolder { return arePatients(numberedFolders: values, imageCount: field.values.count) }
     // A number in a file name is a patient if a slice or a view follows it.
-    return later.contains { PatientWords.slices.contains($0.keyword) || isView($0, of: field) }
+    return fields[(index + 1)...].contains { PatientWords.slices.contains($0.precedingWord) || isView($0, of: field) }
   }
 
-  /// Class folders can be numbered too, as in ImageNet, but they have many images, and rarely masks.
+  /// Whether numbered folders are patients rather than classes, which can be numbered too, as `n01443537` in ImageNet.
   private func arePatients(numberedFolders names: Set<String>, imageCount: Int) -> Bool {
-    if imageCount < SplitFractions.minFolds * names.count { return true }
+    if imageCount < FieldValues.minClassSize * names.count { return true }
+    // Many folders are patients if they have masks or volumes, or names with several numbers, such as `TCGA-06-0137`.
     let hasSeveralNumbers = names.allSatisfy { $0.split { !$0.isNumber }.count > 1 }
     return names.count > FieldValues.maxNumericClasses && (hasMasks || hasVolumes || hasSeveralNumbers)
   }
 
-  /// Whether a field has a few non-numeric values, of which nearly every patient has all.
+  /// Whether a field is an imaging view, such as lateral: a few non-numeric values that nearly every patient has.
   private func isView(_ field: Field, of patient: Field) -> Bool {
     let values = field.distinctValues
     let combinations = field.combinationCount(with: patient)
@@ -112,7 +110,7 @@ struct FieldRoles {
   /// Whether a number in the file name follows a word such as `slice`, or has more than two values per patient.
   private func isSlice(_ field: Field) -> Bool {
     guard field.values.allSatisfy({ UInt($0) != nil }), !hasVolumes, !field.isInFolder else { return false }
-    if PatientWords.slices.contains(field.keyword) { return true }
+    if PatientWords.slices.contains(field.precedingWord) { return true }
     guard let patient else { return false }
     return field.combinationCount(with: patient) > 2 * patient.distinctValues.count
   }

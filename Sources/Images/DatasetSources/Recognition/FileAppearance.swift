@@ -3,8 +3,7 @@ import Images
 
 /// A guess, from a sample of its pixels, of whether a file is a mask or an image.
 struct FileAppearance {
-  /// The kinds of content, in ascending order of detail.
-  enum Content: Comparable {
+  enum Content {
     /// All pixels are equal, as in the mask of an image without findings.
     case blank
 
@@ -16,16 +15,15 @@ struct FileAppearance {
 
   private static let maxSlices = 8
 
-  /// The maximum number of pixels that are examined. Of a larger image, only some rows are read.
+  /// Of an image with more pixels than this, only some rows are examined, but at least `minRows`.
   private static let maxPixels = 30_000
-
   private static let minRows = 32
 
   /// A label map (a mask with a value per region) has few values, and most of its pixels equal their neighbors.
   private static let maxLabels = 32
   private static let maxEdgePercent = 30
 
-  /// Resizing and compression move few pixels of a binary mask into this range.
+  /// Gray values. Even a resized or compressed binary mask has few of them.
   private static let midtones: ClosedRange<Float> = 0.125...0.75
 
   /// A row of a soft mask, such as an eye-gaze map, has few peaks, while a row of a natural image has many.
@@ -62,14 +60,8 @@ struct FileAppearance {
 
   /// Whether there are few distinct values, which form contiguous areas.
   private static func isLabelMap(_ values: [Float]) -> Bool {
-    var labels: Set<Float> = []
-    var edgeCount = 0
-    for (previous, value) in zip(values, values.dropFirst()) where previous != value {
-      edgeCount += 1
-      labels.insert(value)
-      if labels.count > maxLabels { return false }
-    }
-    return 100 * edgeCount < maxEdgePercent * values.count
+    let valuesAtEdges = zip(values, values.dropFirst()).filter { $0 != $1 }.map(\.1)
+    return Set(valuesAtEdges).count <= maxLabels && 100 * valuesAtEdges.count < maxEdgePercent * values.count
   }
 
   /// Whether nearly all pixels are dark or bright, as in a binary mask that was resized or compressed.
@@ -95,18 +87,19 @@ struct FileAppearance {
   private static func peakCount(in row: ArraySlice<Float>) -> Int {
     var count = 0
     var isRising = false
-    var extreme: Float = 0
+    var extremum: Float = 0
     for value in row {
-      let delta = isRising ? value - extreme : extreme - value
-      let reverses = delta < -noise
-      if delta > 0 || reverses { extreme = value }
-      if reverses { isRising.toggle() }
-      if reverses, isRising { count += 1 }
+      let reversal = isRising ? extremum - value : value - extremum
+      if reversal > noise {
+        isRising.toggle()
+        if isRising { count += 1 }
+      }
+      extremum = isRising ? max(extremum, value) : min(extremum, value)
     }
     return count
   }
 
-  /// Returns one value per pixel of some rows of an image, or of some slices of a volume; `nil` for other arrays.
+  /// Returns one value per pixel of some rows or slices; `nil` for arrays that are not 2D, or 3D with channels last.
   private static func read(_ source: PixelSource) throws -> (values: [Float], size: PixelSize)? {
     switch source {
     case .image(let url):

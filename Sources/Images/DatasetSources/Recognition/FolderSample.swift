@@ -5,9 +5,6 @@ struct FolderSample {
   struct Image {
     let scan: Scan
     var maskPaths: [String]
-
-    var path: String { scan.globPath }
-    var folder: String { scan.path.parentFolder }
   }
 
   /// The minimum number of images. Fewer paths show no pattern.
@@ -16,6 +13,9 @@ struct FolderSample {
   /// Large folders are sampled in contiguous blocks of this size, so that the files of a patient stay together.
   private static let blockSize = 40
   private static let maxBlocks = 100
+
+  /// With more plain (2D, non-DICOM) images per series than this, they are probably masks of single slices.
+  private static let maxPlainImagesPerSeries = 3
 
   private(set) var images: [Image]
 
@@ -31,9 +31,8 @@ struct FolderSample {
       return Image(scan: scan, maskPaths: masks.map(\.globPath))
     }
     unpairedMasks = found.unpairedPaths.sorted()
-    if 2 * unpairedMasks.count > found.paths.count {
-      pairByWords(scans.filter { found.unpairedPaths.contains($0.name) })
-    }
+    let areMostUnpaired = 2 * unpairedMasks.count > found.paths.count
+    if areMostUnpaired { pairByWords(scans.filter { found.unpairedPaths.contains($0.name) }) }
     removeFoldersWithoutMasks()
     removeOutlierFolders()
     images = images.withMostCommonDepth(of: \.scan.path)
@@ -42,11 +41,11 @@ struct FolderSample {
     images = blockStarts.flatMap { images[$0...].prefix(Self.blockSize) }
   }
 
+  /// Groups the files into images and volumes. Series stay single slices if these seem to have their own masks.
   private static func scans(of files: [String], in url: URL) -> [Scan] {
     let scans = Scans(files, in: url).images
-    // Many non-DICOM images per series are probably masks of single slices, so the series are split into slices.
-    let nonDICOMCount = scans.count { !$0.pixels.isVolume && !$0.pixels.isDICOM }
-    guard nonDICOMCount > 3 * scans.count(where: { $0.paths.count > 1 }) else { return scans }
+    let plainCount = scans.count { !$0.pixels.isVolume && !$0.pixels.isDICOM }
+    guard plainCount > Self.maxPlainImagesPerSeries * scans.count(where: { $0.paths.count > 1 }) else { return scans }
     return scans.flatMap { scan in
       guard case .series(let urls) = scan.pixels else { return [scan] }
       return zip(scan.paths, urls).map { Scan(path: $0, pixels: .image($1)) }
@@ -66,26 +65,29 @@ struct FolderSample {
   private mutating func removeFoldersWithoutMasks() {
     let paired = images.filter { !$0.maskPaths.isEmpty }
     guard paired.count >= Self.minImages else { return }
-    let folders = Set(paired.withMostCommonDepth(of: \.scan.path).map(\.folder))
-    images.removeAll { !folders.contains($0.folder) }
+    let folders = Set(paired.withMostCommonDepth(of: \.scan.path).map(\.scan.path.parentFolder))
+    images.removeAll { !folders.contains($0.scan.path.parentFolder) }
   }
 
-  /// Removes the figures and examples that a downloaded dataset has next to the folder with nearly all images.
+  /// Removes the figures and examples that a downloaded dataset has in top-level folders next to its images.
   private mutating func removeOutlierFolders() {
-    let paths = images.map(\.scan.path)
-    let level = depth(of: paths.reduce(paths.first ?? "") { $0.commonPrefix(with: $1) })
-    let outerFolders = paths.map { $0.split(separator: "/")[level] }
-    let imagesByFolder = Dictionary(grouping: zip(outerFolders, images), by: \.0).mapValues { $0.map(\.1) }
-    let largest = imagesByFolder.values.max { $0.count < $1.count } ?? []
-    let areOthersRare = (images.count - largest.count) * PatternProposal.minImagesPerOutlier < images.count
-    let depths = Set(largest.map { depth(of: $0.scan.path) })
-    if areOthersRare, paths.contains(where: { !depths.contains(depth(of: $0)) }) {
+    let level = depth(of: images.reduce(images.first?.scan.path ?? "") { $0.commonPrefix(with: $1.scan.path) })
+    let folders = Dictionary(grouping: images) { $0.scan.path.split(separator: "/")[level] }.values
+    let largest = folders.max { $0.count < $1.count } ?? []
+    if isOnlyDataFolder(largest) {
       images = largest
-    } else if largest.count > PatternProposal.minImagesPerOutlier * SplitFractions.minFolds {
-      // Outliers that are too small to be a class would only distort the pattern.
-      let largeFolders = imagesByFolder.filter { $0.value.count >= SplitFractions.minFolds }.keys
-      images = zip(outerFolders, images).filter { largeFolders.contains($0.0) }.map(\.1)
+    } else if largest.count > PatternProposal.minImagesPerOutlier * FieldValues.minClassSize {
+      // Next to so large a folder, those that are too small to be a class are outliers.
+      let outliers = Set(folders.filter { $0.count < FieldValues.minClassSize }.joined().map(\.scan.path))
+      images.removeAll { outliers.contains($0.scan.path) }
     }
+  }
+
+  /// Whether a folder has nearly all images, and some of the others are at a depth at which it has none.
+  private func isOnlyDataFolder(_ folder: [Image]) -> Bool {
+    let areOthersRare = (images.count - folder.count) * PatternProposal.minImagesPerOutlier < images.count
+    let depths = Set(folder.map { depth(of: $0.scan.path) })
+    return areOthersRare && images.contains { !depths.contains(depth(of: $0.scan.path)) }
   }
 }
 

@@ -1,6 +1,6 @@
 import Documents
 
-/// The masks that `MaskFinder` has recognized among the files of a dataset.
+/// The masks that `MaskFinder` has detected among the files of a dataset.
 struct FoundMasks {
   /// The paths of all masks, also of those without an image.
   private(set) var paths: Set<String> = []
@@ -41,6 +41,6 @@ struct FoundMasks {
   /// Returns a sentence that counts the images with several masks; `nil` if there are none.
   static func mergeNote(for masksOfImages: some Sequence<some Collection>) -> String? {
     let count = masksOfImages.count { $0.count > 1 }
-    return count > 0 ? "Several masks of an image are merged, for \(count.counted("image"))." : nil
+    return count > 0 ? "Merged the masks of \(count.counted("image")) with more than one mask." : nil
   }
 }

@@ -6,8 +6,8 @@ struct JoinColumn {
   /// The maximum number of tables that are tried. A folder with more, such as one per image, is not searched.
   static let maxTables = 20
 
-  /// The minimum number of cells that must match paths. Fewer could match by chance.
-  private static let minMatches = 4
+  /// The average number of images per cell above which the cells are patients. A few repeats may be accidental.
+  private static let maxImagesPerID = 1.5
 
   let table: CSVTable
   let column: Int
@@ -15,42 +15,42 @@ struct JoinColumn {
   /// The part of each path that occurs in the column; `nil` if the table has no such row.
   let values: [String?]
 
-  private let matchCount: Int
+  /// The number of distinct cells that occur in the paths, by which columns are ranked.
+  private let distinctMatchCount: Int
 
   var name: String { table.columns[column] }
 
   var matchedValues: [String] { values.compactMap(\.self) }
 
-  /// Finds the column that joins the most images to a table which may have their classes.
-  static func find(for paths: [String], in files: [String]) -> JoinColumn? {
+  /// Finds the column with the most matches in the paths, among tables that could have a label column.
+  static func find(for paths: [String], inTables files: [String]) -> JoinColumn? {
     guard (1...maxTables).contains(files.count) else { return nil }
     let parts = PathPart.all(in: paths)
-    let tables = files.compactMap { try? CSVTable.read($0) }
-    let best: JoinColumn? = tables.reduce(nil) { bestColumn(in: $1, betterThan: $0, parts: parts, paths: paths) }
+    let all = files.compactMap { try? CSVTable.read($0) }.flatMap { candidates(in: $0, parts: parts, paths: paths) }
+    guard let best = strongest(of: all) else { return nil }
     // If the first row matches an image as well, the table has no header.
-    guard let best, let table = try? CSVTable.read(best.table.file, isHeader: { _ in false }) else { return best }
-    return bestColumn(in: table, betterThan: best, parts: parts, paths: paths)
+    guard let table = try? CSVTable.read(best.table.file, isHeader: { _ in false }) else { return best }
+    return strongest(of: [best] + candidates(in: table, parts: parts, paths: paths))
   }
 
-  /// Returns the column whose cells match one of the `parts` of the paths most often, or `previous` if none beats it.
-  private static func bestColumn(
-    in table: CSVTable, betterThan previous: JoinColumn?, parts: [PathPart], paths: [String]
-  ) -> JoinColumn? {
-    var best = previous
+  /// Returns the candidate with the most matches whose table could have a label column. In a tie, the first wins.
+  private static func strongest(of candidates: [JoinColumn]) -> JoinColumn? {
+    candidates.sorted { $0.distinctMatchCount > $1.distinctMatchCount }.first { !$0.labelCandidates.isEmpty }
+  }
+
+  /// Returns a candidate for each column and each of the `parts` of the paths that matches its cells.
+  private static func candidates(in table: CSVTable, parts: [PathPart], paths: [String]) -> [JoinColumn] {
     let isCovered = pathsCovered(by: table.file, among: paths)
-    for column in table.columns.indices where !table.columns[column].isEmpty {
+    return table.namedColumns.flatMap { column in
       let cells = Set(table.rows.map { Spelling.normalizedID(trimmed($0.cells[column])) })
-      for part in parts {
-        let minCount = best.map { $0.matchCount + 1 } ?? minMatches
-        guard let matchCount = part.matchCount(with: cells, atLeast: minCount) else { continue }
+      return parts.compactMap { part -> JoinColumn? in
+        guard let count = part.matchCount(with: cells) else { return nil }
         let values = zip(part.values, isCovered).map { value, isCovered in
           value.flatMap { isCovered && cells.contains(Spelling.normalizedID($0)) ? $0 : nil }
         }
-        let candidate = JoinColumn(table: table, column: column, values: values, matchCount: matchCount)
-        if !candidate.classColumns.isEmpty { best = candidate }
+        return JoinColumn(table: table, column: column, values: values, distinctMatchCount: count)
       }
     }
-    return best
   }
 
   /// Returns whether a table applies to each path. For example, `labels of set 1.csv` applies only to `set 1/`.
@@ -60,37 +60,38 @@ struct JoinColumn {
     return isMentioned.contains(true) ? isMentioned : paths.map { _ in true }
   }
 
-  /// The names of the columns that can be the class of the joined images.
-  private var classColumns: [String] {
+  /// The names of the columns that could be the label of the joined images.
+  private var labelCandidates: [String] {
     let keys = Set(matchedValues.map(Spelling.normalizedID))
     let rows = table.rows.filter { keys.contains(Spelling.normalizedID(trimmed($0.cells[column]))) }
     let patients = rows.map { $0.cells[column] }
-    return table.columns.enumerated().filter { index, name in
-      guard index != column, !name.isEmpty else { return false }
+    return table.namedColumns.filter { $0 != column }.compactMap { index in
       let values = FieldValues(values: rows.map { trimmed($0.cells[index]) })
-      return values.canBeClass(patients: patients, allowsManyNumbers: TableColumns.isAlias(name, for: "label"))
-    }.map(\.element)
+      let isAlias = TableColumns.isAlias(table.columns[index], for: FieldName.label)
+      return values.canBeClass(patients: patients, allowsManyNumbers: isAlias) ? table.columns[index] : nil
+    }
   }
 
-  /// Returns `patient` or `id` as the role of the path field that this column matches.
-  func role(isInFolder: Bool, hasVolumes: Bool) -> FieldRoles.Role {
+  /// Returns the role of the matched path field: `patient` if its name, volumes or repeats suggest so, or else `id`.
+  func role(isInFolder: Bool, hasVolumes: Bool) -> String {
     let imagesPerValue = Double(matchedValues.count) / Double(Set(matchedValues).count)
     // The whole name of a file is never proposed as its patient.
-    guard isInFolder || imagesPerValue > 1 else { return .id }
-    return TableColumns.isAlias(name, for: "patient") || hasVolumes || imagesPerValue > 1.5 ? .patient : .id
+    guard isInFolder || imagesPerValue > 1 else { return FieldName.id }
+    if TableColumns.isAlias(name, for: FieldName.patient) { return FieldName.patient }
+    return hasVolumes || imagesPerValue > Self.maxImagesPerID ? FieldName.patient : FieldName.id
   }
 
   /// Returns the table, joined on a field. It supplies the patient and the site unless the paths have them, and the
   /// label if one column clearly is the class: the only other column, or the only one with a name such as `label`.
-  func tableSource(joinedOn field: String, pathFields: Set<String>) -> TableSource {
-    var columns = [field: name]
-    let patient = TableColumns.suggestion(for: "patient", among: table.columns)
+  func tableSource(joinedOn key: String, pathFields: Set<String>) -> TableSource {
+    var columns = [key: name]
+    let patient = TableColumns.suggestion(for: FieldName.patient, among: table.columns)
     let site = table.columns.firstIndex { PatientWords.sites.contains($0.lowercased()) }
-    for (field, index) in [("patient", patient), ("site", site)] where !pathFields.contains(field) && index != column {
-      columns[field] = index.map { table.columns[$0] }
+    for (field, index) in [FieldName.patient: patient, FieldName.site: site] where !pathFields.contains(field) {
+      if index != column { columns[field] = index.map { table.columns[$0] } }
     }
-    let labels = classColumns.filter { table.columns.count == 2 || TableColumns.isAlias($0, for: "label") }
-    if labels.count == 1 { columns["label"] = labels[0] }
+    let labels = labelCandidates.filter { table.columns.count == 2 || TableColumns.isAlias($0, for: FieldName.label) }
+    if labels.count == 1 { columns[FieldName.label] = labels[0] }
     return TableSource(.csv(table.file), columns: columns)
   }
 }
@@ -105,12 +106,15 @@ private struct PathPart {
     var lastWord: Int
 
     /// A key that sorts outer folders first, then from left to right, and then longer texts first.
-    var priority: (Int, Int, Int) { (level, firstWord, -lastWord) }
+    var sortKey: (Int, Int, Int) { (level, firstWord, -lastWord) }
   }
 
   /// Identifiers start within the first words of a name, and have only a few words or extend to the end of the name.
   private static let maxStartWords = 8
   private static let maxWords = 6
+
+  /// The minimum number of cells that must match paths. Fewer could match by chance.
+  private static let minMatches = 4
 
   /// The text in each path; `nil` if the path is too short.
   let values: [String?]
@@ -119,7 +123,7 @@ private struct PathPart {
 
   static func all(in paths: [String]) -> [PathPart] {
     let texts = paths.map(texts(in:))
-    return Set(texts.flatMap(\.keys)).sorted { $0.priority < $1.priority }.map { position in
+    return Set(texts.flatMap(\.keys)).sorted { $0.sortKey < $1.sortKey }.map { position in
       let values = texts.map { $0[position] }
       return PathPart(values: values, keys: Set(values.compactMap { $0.map(Spelling.normalizedID) }))
     }
@@ -143,10 +147,10 @@ private struct PathPart {
   }
 
   /// Returns the number of distinct texts that are among some cells. A numeric column can match a few by accident, so
-  /// the result is `nil` unless they are half of the texts or 90 % of the cells.
-  func matchCount(with cells: Set<String>, atLeast minCount: Int) -> Int? {
-    guard min(keys.count, cells.count) >= minCount else { return nil }
-    let count = keys.count(where: cells.contains)
-    return count >= minCount && (2 * count >= keys.count || 10 * count >= 9 * cells.count) ? count : nil
+  /// the result is `nil` unless at least half of the distinct texts, or 90 % of the cells, match.
+  func matchCount(with cells: Set<String>) -> Int? {
+    let count = keys.intersection(cells).count
+    let isSubstantial = 2 * count >= keys.count || 10 * count >= 9 * cells.count
+    return count >= Self.minMatches && isSubstantial ? count : nil
   }
 }

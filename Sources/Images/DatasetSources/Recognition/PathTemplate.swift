@@ -1,8 +1,11 @@
 /// The common structure of some paths of the same depth, and the fields in which they differ.
+///
+/// For example, `cat/img_01.png` and `dog/img_02.png` give a field, the literal `/img_`, a field, and `.png`. A word is
+/// the text between separators, such as `cat01`, and a token is a run of digits or of letters in it, such as `cat`.
 struct PathTemplate {
-  /// A part of the paths that differs between them.
+  /// A segment of the paths. It is kept as a field if it differs between them, and otherwise becomes a literal.
   struct Field {
-    /// The value of the field for each path.
+    /// One value per path.
     var values: [String]
 
     /// A regular expression, if the text after the field does not delimit it.
@@ -22,7 +25,7 @@ struct PathTemplate {
     var distinctValues: Set<String> { Set(values) }
 
     /// The last word before the first number of the field, such as `case` for `case_07` and `Case07`.
-    var keyword: String {
+    var precedingWord: String {
       let starts = Set(values.map { $0.prefix { !$0.isNumber }.lowercased() })
       let text = prefix + (starts.count == 1 ? starts.joined() : "")
       return String(text.split { !$0.isLetter }.last ?? "")
@@ -106,13 +109,13 @@ struct PathTemplate {
     let hasKnownField = fields.contains { field in zip(names, field.values).allSatisfy { $0.contains($1) } }
     // The name of a folder is not split into words, unless it contains a known field.
     if isFolder, !hasKnownField, !names.contains(where: \.isEmpty) {
-      addPart(Field(Self.withoutStopWordSuffix(names)), consuming: &remainders, isFolder: true)
+      addPart(Field(Self.withoutTypeWordSuffix(names)), consuming: &remainders, isFolder: true)
     }
     while !remainders.contains(where: \.isEmpty) {
       if let index = knownField(atStartOf: remainders) {
         addField(at: index, consuming: &remainders, isFolder: isFolder)
       } else {
-        addPart(Self.nextPart(of: remainders), consuming: &remainders, isFolder: isFolder)
+        addPart(Self.nextSegment(of: remainders), consuming: &remainders, isFolder: isFolder)
       }
     }
     if !remainders.allSatisfy(\.isEmpty) { parts.append(.anything) }
@@ -155,46 +158,48 @@ struct PathTemplate {
   }
 
   /// Returns the names of folders without a common suffix such as `_images`.
-  private static func withoutStopWordSuffix(_ names: [Substring]) -> [Substring] {
+  private static func withoutTypeWordSuffix(_ names: [Substring]) -> [Substring] {
     guard let index = names[0].lastIndex(where: separators.contains) else { return names }
     let suffix = names[0][index...]
-    let isStopWord = PathWords.isStopWord(suffix.dropFirst().lowercased())
-    guard isStopWord, names.allSatisfy({ $0.hasSuffix(suffix) && $0 != suffix }) else { return names }
+    let isTypeWord = PathWords.isTypeWord(suffix.dropFirst().lowercased())
+    guard isTypeWord, names.allSatisfy({ $0.hasSuffix(suffix) && $0 != suffix }) else { return names }
     return names.map { $0.dropLast(suffix.count) }
   }
 
-  /// Returns the prefixes of some texts that form the next literal or field. None of them is empty.
-  private static func nextPart(of texts: [Substring]) -> Field {
-    // For `cat01_a`, the first token is `cat`, and the first word is `cat01`.
+  /// Returns the non-empty prefixes of some texts that form the next literal or field: the first tokens if they are
+  /// constant, could be class labels or have a constant suffix, and otherwise whole words.
+  private static func nextSegment(of texts: [Substring]) -> Field {
     let tokens = texts.map(firstToken)
     let words = texts.map { $0.prefix { !separators.contains($0) } }
     if tokens.allSatisfy({ $0 == tokens[0] }) {
       // The ID of a patient is `case07` rather than `07`, since another dataset may have `patient07`.
-      return Field(PatientWords.patientKeywords.contains(tokens[0].lowercased()) ? words : tokens)
+      return Field(PatientWords.patients.contains(tokens[0].lowercased()) ? words : tokens)
     }
     guard !words.contains(where: \.isEmpty) else { return Field(texts) }
     let suffixes = zip(words, tokens).map { $0.dropFirst($1.count) }
     // The field may be the letters before a number, as in `cat01` and `dog01`.
     let areNumbered = suffixes.allSatisfy { !$0.isEmpty && $0.allSatisfy(\.isNumber) }
-    if areNumbered, tokens.joined().allSatisfy(\.isLetter), canBeClass(tokens) {
+    if areNumbered, tokens.joined().allSatisfy(\.isLetter), couldBeLabels(tokens) {
       return Field(tokens, constraint: "[^0-9/]+")
     }
     // All words may have the same suffix, as in `01mask`.
     if Set(suffixes).count == 1, !suffixes[0].isEmpty { return Field(tokens) }
-    return nextField(of: texts, firstWords: words)
+    return multiWordSegment(of: texts, firstWords: words)
   }
 
   /// Returns the first word of each text, or several words if the texts differ in their numbers of words.
-  private static func nextField(of texts: [Substring], firstWords: [Substring]) -> Field {
+  private static func multiWordSegment(of texts: [Substring], firstWords: [Substring]) -> Field {
     let separatorPatterns = Set(texts.map { $0.filter(separators.contains) })
     guard separatorPatterns.count > 1 else { return Field(firstWords) }
     let prefixes = withoutTrailingWords(texts, separatorPatterns: separatorPatterns)
-    let areClassNames = !prefixes.joined().contains(where: \.isNumber) && canBeClass(prefixes)
-    // Otherwise, the first word may be the class, and the rest an ID with a varying number of words.
-    guard !areClassNames, let separator = separatorPatterns.first?.first,
-      separatorPatterns.allSatisfy({ $0.count > 1 && $0.first == separator }), canBeClass(firstWords)
-    else { return Field(prefixes) }
-    let escape = "_ ".contains(separator) ? "" : #"\"#
+    // The class may have several words, as in `pit_bull_7` and `pug_8`.
+    if !prefixes.joined().contains(where: \.isNumber), couldBeLabels(prefixes) { return Field(prefixes) }
+    // The class may be followed by an ID with a varying number of words, as in `cat_a_7` and `dog_a_b_8`.
+    let separator = separatorPatterns.first?.first
+    let haveSameFirstSeparator = separatorPatterns.allSatisfy { $0.count > 1 && $0.first == separator }
+    guard let separator, haveSameFirstSeparator, couldBeLabels(firstWords) else { return Field(prefixes) }
+    // Separators other than the underscore and the space are escaped in the regular expression.
+    let escape = separator == "_" || separator == " " ? "" : #"\"#
     return Field(firstWords, constraint: "[^/\(escape)\(separator)]+")
   }
 
@@ -216,7 +221,7 @@ struct PathTemplate {
     return prefixes.contains(where: \.isEmpty) ? texts : prefixes
   }
 
-  private static func canBeClass(_ texts: [Substring]) -> Bool {
+  private static func couldBeLabels(_ texts: [Substring]) -> Bool {
     FieldValues(values: texts.map(String.init)).canBeClass()
   }
 }

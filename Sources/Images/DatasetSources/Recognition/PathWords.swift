@@ -1,6 +1,6 @@
 /// The words and numbers in the path of an image file, by which masks are paired with images.
 ///
-/// Stop words, such as `mask` and `img`, describe the type of a file, but do not identify an image.
+/// Type words, such as `mask` and `img`, describe the type of a file, but do not identify an image.
 struct PathWords {
   /// Words that are evidence of a mask.
   private static let maskWords: Set = [
@@ -8,8 +8,8 @@ struct PathWords {
     "segmentationobject", "segmentations", "segs", "truth",
   ]
 
-  /// Stop words that are no evidence of a mask. `lesion` can also be a class.
-  private static let otherStopWords: Set = [
+  /// Type words that are no evidence of a mask. `lesion` can also be a class.
+  private static let otherTypeWords: Set = [
     "ground", "image", "images", "img", "imgs", "jpegimages", "lesion", "lesions",
   ]
 
@@ -22,7 +22,7 @@ struct PathWords {
   /// The words of the file's name, without the extension.
   let name: [String]
 
-  /// The words that identify the image: `name` without stop words. They are equal for `img_07.png` and `07_mask.png`.
+  /// The words that identify the image: `name` without type words. They are equal for `img_07.png` and `07_mask.png`.
   let key: [String]
 
   let fileExtension: String
@@ -32,14 +32,14 @@ struct PathWords {
     let fileName = ImageFileName(String(components.last ?? ""))
     folders = components.dropLast().map(Self.words)
     name = Self.words(in: fileName.stem)
-    key = name.filter { !Self.isStopWord($0) }
+    key = name.filter { !Self.isTypeWord($0) }
     fileExtension = fileName.fileExtension ?? ""
   }
 
   /// Whether the file's name or one of its folders has a word such as `mask`.
   var mentionsMask: Bool { (name + folders.joined()).contains(where: Self.isMaskWord) }
 
-  /// The prefixes of `key`, longest first: `case7` for `case7_tumor`.
+  /// The proper prefixes of `key`, longest first: `[case, 7]` and `[case]` for `case7_tumor`.
   var keyPrefixes: [[String]] {
     key.indices.dropFirst().suffix(Self.maxSuffixLength).reversed().map { Array(key[..<$0]) }
   }
@@ -53,19 +53,25 @@ struct PathWords {
     return [Array(key.dropLast())] + keys
   }
 
-  /// The folders without stop words: equal for `p7/p7_image` and `p7/p7_mask`, or for `cat` and `masks/cat`.
+  /// The folders without type words: equal for `p7/p7_image` and `p7/p7_mask`, or for `cat` and `masks/cat`.
   var identifyingFolders: [[String]] {
-    folders.map { $0.filter { !Self.isStopWord($0) } }.filter { !$0.isEmpty }
+    folders.map { $0.filter { !Self.isTypeWord($0) } }.filter { !$0.isEmpty }
   }
 
+  /// The folders, each with and without its type words.
   var folderKeys: Set<[String]> { Set(folders + identifyingFolders) }
 
-  /// The folders without their numbers and identifiers: equal for the folders of all patients.
+  /// The folders without numbers and the hex digits of hashes or UUIDs: equal for the folders of all patients.
   var foldersWithoutIDs: [[String]] {
     folders.map { words in
       guard words.contains(where: Self.isNumber) else { return words }
       return words.filter { !$0.allSatisfy(\.isHexDigit) }
     }
+  }
+
+  /// Returns the last word of `key` that is not a number, ignoring its first `count` words.
+  func lastWord(after count: Int) -> String? {
+    key.dropFirst(count).last { !Self.isNumber($0) }
   }
 
   static func isNumber(_ word: String) -> Bool {
@@ -76,22 +82,15 @@ struct PathWords {
     maskWords.contains(word) || word.hasSuffix("mask") || word.hasSuffix("masks")
   }
 
-  static func isStopWord(_ word: String) -> Bool {
-    isMaskWord(word) || otherStopWords.contains(word)
+  static func isTypeWord(_ word: String) -> Bool {
+    isMaskWord(word) || otherTypeWords.contains(word)
   }
 
   /// Returns the runs of letters and the runs of digits, in lower case.
   private static func words(in text: Substring) -> [String] {
-    var words: [String] = []
-    var word = ""
-    for character in text.lowercased() {
-      let isWordCharacter = character.isLetter || character.isNumber
-      if !word.isEmpty, !isWordCharacter || character.isNumber != isNumber(word) {
-        words.append(word)
-        word = ""
-      }
-      if isWordCharacter { word.append(character) }
+    text.lowercased().split { !$0.isLetter && !$0.isNumber }.flatMap { run -> [String] in
+      let breaks = run.indices.dropFirst().filter { run[$0].isNumber != run[run.index(before: $0)].isNumber }
+      return zip([run.startIndex] + breaks, breaks + [run.endIndex]).map { String(run[$0..<$1]) }
     }
-    return word.isEmpty ? words : words + [word]
   }
 }

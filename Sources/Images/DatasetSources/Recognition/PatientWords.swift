@@ -1,34 +1,32 @@
-/// The words that precede the ID of a patient, or of another unit that groups images, as in `patient07` and `video_3`.
+/// The words that tell what the following number in a path identifies, as in `patient07`, `video_3` and `slice12`.
 package enum PatientWords {
-  static let patientKeywords: Set = [
+  static let patients: Set = [
     "patient", "pat", "pt", "subject", "subj", "sub", "person", "participant", "donor", "volunteer", "case",
   ]
 
-  package static let all = patientKeywords.union([
+  /// The words for patients and for other units whose images must stay in one split.
+  package static let patientsAndGroups = patients.union([
     "animal", "mouse", "rat", "specimen", "biopsy", "study", "session", "video", "vid", "clip", "movie", "series",
     "sequence", "seq", "slide", "track",
   ])
 
-  /// The words that precede the number of a slice.
   package static let slices = ["slice", "slc", "frame", "z"]
 
   package static let sites = ["site", "center", "centre", "hospital", "institution", "clinic"]
 
-  /// Returns the last word before the first number in a text, in lower case: `case` for `CT_Case_07`.
+  /// Returns the last word before the first number in a text, in lower case: `case` for `CT_Case_07`. It may be empty.
   package static func wordBeforeNumber(in text: some StringProtocol) -> String {
     guard text.contains(where: \.isNumber) else { return "" }
     return text.prefix { !$0.isNumber }.split { !$0.isLetter }.last?.lowercased() ?? ""
   }
 
-  /// Whether the first number in a text follows a word in `all`.
+  /// Whether the first number in a text follows a word in `patientsAndGroups`.
   static func hasKeywordBeforeNumber(_ text: some StringProtocol) -> Bool {
-    all.contains(wordBeforeNumber(in: text))
+    patientsAndGroups.contains(wordBeforeNumber(in: text))
   }
 
   /// Whether a folder has the name of a patient, such as `patient07`, `p07` or `007`, rather than the name of a class.
   static func isPatient(folder: some StringProtocol) -> Bool {
-    let number = folder.drop { !$0.isNumber }
-    let isNumbered = folder.count - number.count <= 2 && number.count > 1 && number.allSatisfy(\.isNumber)
-    return isNumbered || hasKeywordBeforeNumber(folder)
+    String(folder).wholeMatch(of: /\D{0,2}\d{2,}/) != nil || hasKeywordBeforeNumber(folder)
   }
 }

@@ -2,7 +2,7 @@ import Foundation
 
 /// Patterns that describe a folder, derived from the names of its files and the pixels of a few of them.
 package struct PatternProposal {
-  /// A top-level folder with less than one in this many images is an outlier, such as the figures of a paper.
+  /// A folder is an outlier, such as the figures of a paper, if the dataset is more than this many times as large.
   package static let minImagesPerOutlier = 50
 
   package fileprivate(set) var layout: DatasetLayout
@@ -15,8 +15,9 @@ package struct PatternProposal {
 }
 
 /// Derives a proposal from a sample of images, and from the table column that matches their paths, if there is one.
+/// For example, `cat/7.png` and `masks/7.png` give the patterns `{label}/{id}.png` and `masks/{id}.png`.
 package struct PatternProposer {
-  /// The index of the field that has the values of `joinColumn`. Known fields come first in a template.
+  /// The index of the field that has the values of `joinColumn`. The template is given it as its first field.
   private static let joinField = 0
 
   private let root: String
@@ -35,9 +36,9 @@ package struct PatternProposer {
     root = folder
     tables = files.filter(TableSuggestion.isTable).map { "\(folder)/\($0)" }
     unpairedMasks = sample.unpairedMasks
-    let column = JoinColumn.find(for: sample.images.map(\.path), in: tables)
+    let column = JoinColumn.find(for: sample.images.map(\.scan.globPath), inTables: tables)
     images = column.map { zip(sample.images, $0.values).filter { $1 != nil }.map(\.0) } ?? sample.images
-    template = PathTemplate(images.map(\.path), known: column.map { [PathTemplate.Field($0.matchedValues)] } ?? [])
+    template = PathTemplate(images.map(\.scan.globPath), known: column.map { [.init($0.matchedValues)] } ?? [])
     joinColumn = template.parts.contains(.field(Self.joinField)) ? column : nil
   }
 
@@ -47,45 +48,46 @@ package struct PatternProposer {
   /// Returns a proposal in which a table pairs the masks of one folder with the images; `nil` if no table lists both.
   private func withMaskTable() -> PatternProposal? {
     let folders = Set(unpairedMasks.map(\.parentFolder))
-    guard let joinColumn, 2 * unpairedMasks.count > images.flatMap(\.maskPaths).count, folders.count == 1,
-      let folder = folders.first, !folder.isEmpty
+    // Names have failed to pair the masks if more than a third of them are left over.
+    let areManyUnpaired = 2 * unpairedMasks.count > images.flatMap(\.maskPaths).count
+    guard let joinColumn, areManyUnpaired, folders.count == 1, let folder = folders.first, !folder.isEmpty
     else { return nil }
     var result = makeProposal(masksOfImages: [])
     guard let field = result.layout.imageFields.first(where: { result.layout.table?.columns[$0] == joinColumn.name }),
       let table = TableSource.find(among: tables, field: field, values: joinColumn.matchedValues, masks: unpairedMasks)
     else { return nil }
-    result.layout.masks = WildcardPattern(parts: [.literal(folder + "/"), .field("mask"), .literal("."), .anything])
+    let fileName: [WildcardPattern.Part] = [.field(FieldName.mask), .literal("."), .anything]
+    result.layout.masks = WildcardPattern(parts: [.literal(folder + "/")] + fileName)
     result.layout.maskTable = table
     return result
   }
 
   private func withMaskPattern() -> PatternProposal {
     var result = makeProposal(masksOfImages: images.map(\.maskPaths))
-    // DICOM segmentations that the image patterns match are paired by their references, and need no pattern.
+    // DICOM segmentations that the image patterns match name their images by UID, and need no pattern.
     let areSegmentations = images.allSatisfy { $0.maskPaths.count == $0.scan.segmentations.count }
-    if areSegmentations, !result.layout.images.firstValues(in: images.flatMap(\.maskPaths)).contains(nil) {
-      result.layout.masks = nil
-    }
+    let matchImagePatterns = !result.layout.images.firstValues(in: images.flatMap(\.maskPaths)).contains(nil)
+    if areSegmentations, matchImagePatterns { result.layout.masks = nil }
     return result
   }
 
   private func makeProposal(masksOfImages: [[String]]) -> PatternProposal {
     let roles = roles(hasMasks: !masksOfImages.joined().isEmpty)
     let masks = MaskTemplate(masksOfImages, images: template, patients: roles.patient?.values)
-    var names = Dictionary(uniqueKeysWithValues: roles.indices.map { role, index in (index, role.rawValue) })
-    var table = joinColumn?.tableSource(joinedOn: names[Self.joinField, default: ""], pathFields: Set(names.values))
-    // Without a label column, the table is probably unrelated to the classes.
-    if table?.columns["label"] == nil, masks?.hasClassFolders != true, let classFolder = roles.classFolder {
-      names[classFolder] = "label"
-      table = nil
-    }
-    let hasClass = table?.columns["label"] != nil || names.values.contains("label")
+    var names = Dictionary(uniqueKeysWithValues: roles.indices.map { role, index in (index, role) })
+    let table = names[Self.joinField].flatMap { joinColumn?.tableSource(joinedOn: $0, pathFields: Set(names.values)) }
+    let hasLabelColumn = table?.columns[FieldName.label] != nil
+    let masksHaveClassFolders = masks?.hasClassFolders ?? false
+    let classFolder = hasLabelColumn || masksHaveClassFolders ? nil : roles.classFolder
+    if let classFolder { names[classFolder] = FieldName.label }
+    let hasClass = hasLabelColumn || classFolder != nil
     let candidates = hasClass ? [] : roles.classCandidates + (masks?.classCandidates ?? [])
     nameRemainingFields(in: &names, classCandidates: candidates, masks: masks)
     var layout = DatasetLayout(
       root: root, images: [template.pattern(names: names)], masks: masks?.paths.pattern(names: names))
-    layout.table = table
-    let areMasksAmbiguous = masks.map { $0.hasClassFolders || !roles.classCandidates.isEmpty } ?? false
+    // If folders are the classes, the table is probably unrelated to them.
+    if classFolder == nil { layout.table = table }
+    let areMasksAmbiguous = masksHaveClassFolders || (masks != nil && !roles.classCandidates.isEmpty)
     return PatternProposal(
       layout: layout, hasClass: hasClass, hasAmbiguousFolders: roles.hasAmbiguousFolders || areMasksAmbiguous)
   }
@@ -103,9 +105,9 @@ package struct PatternProposer {
       names[index] = "field\(number)"
     }
     let pairing = template.fields.indices.filter { names[$0] == nil && masks?.paths.parts.contains(.field($0)) == true }
-    let firstNumber = names.values.contains("id") ? 2 : 1
+    let firstNumber = names.values.contains(FieldName.id) ? 2 : 1
     for (index, number) in zip(pairing, firstNumber...) {
-      names[index] = number == 1 ? "id" : "id\(number)"
+      names[index] = number == 1 ? FieldName.id : "id\(number)"
     }
   }
 }
@@ -132,10 +134,10 @@ private struct MaskTemplate {
     let maskPatients = pairs.map { patients?[$0.image] ?? "\($0.image)" }
     let masksByImage = Dictionary(grouping: pairs.indices) { pairs[$0].image }.values
     let candidates = paths.fields.enumerated().dropFirst(known.count).filter { _, field in
-      // A field that varies among the masks of an image is a structure or an annotator, not the class of the image.
+      // A field that varies among the masks of an image is an organ or an annotator, not the class of the image.
       let valueCounts = masksByImage.map { masks in Set(masks.map { field.values[$0] }).count }
-      let isPerImage = valueCounts.reduce(0, +) < 2 * valueCounts.count
-      return isPerImage && FieldValues(values: field.values).canBeClass(patients: maskPatients)
+      let meanValuesPerImage = Double(valueCounts.reduce(0, +)) / Double(valueCounts.count)
+      return meanValuesPerImage < 2 && FieldValues(values: field.values).canBeClass(patients: maskPatients)
     }
     classCandidates = candidates.map(\.offset)
   }

@@ -9,6 +9,7 @@ package struct TableSuggestion {
   /// The table, with the first row among its rows, since it may not be a header.
   private let table: CSVTable
 
+  /// The finder builds its index on first use, so the queries below are mutating.
   private var files: TableFileFinder
 
   /// Fails if the file is not a table.
@@ -24,19 +25,19 @@ package struct TableSuggestion {
     return !name.lastPathComponent.hasPrefix(".") && ["csv", "tab", "tsv"].contains(name.pathExtension.lowercased())
   }
 
-  /// Returns the setting `columns` from headers such as `filename` and `class`, or `nil`. It looks for no image files.
+  /// Returns the `columns` key from well-known names such as `filename` and `class`, or `nil`. It checks no cells.
   package static func commonColumns(in path: String) -> [String: String]? {
     guard var table = try? CSVTable.read(path) else { return nil }
     table.mergeBoxColumns()
     table.mergeOneHotColumns()
     let names = table.columns
-    guard let image = TableColumns.suggestion(for: "image", among: names),
-      names.count == 2 || TableColumns.suggestion(for: "label", among: names) != nil
+    guard let image = TableColumns.suggestion(for: FieldName.image, among: names),
+      names.count == 2 || TableColumns.suggestion(for: FieldName.label, among: names) != nil
     else { return nil }
     return TableColumns.suggestions(for: names, image: image)
   }
 
-  /// Returns the layout of a table with common column names; `nil` if the image in its first row does not exist.
+  /// Returns the layout of a table with well-known column names; `nil` if the image in its first row does not exist.
   package static func layout(withCommonNamesIn path: String) -> DatasetLayout? {
     guard var suggestion = TableSuggestion(path: path), let columns = suggestion.columnsByName() else { return nil }
     return .table(path, columns: columns)
@@ -45,35 +46,35 @@ package struct TableSuggestion {
   /// The cells of the first row.
   package var header: [String] { table.rows[0].cells.map(trimmed) }
 
-  /// Returns the field `columns` of a study file: by common names, or else with the image column inferred from the
-  /// cells. It is `nil` if no column lists images, and may lack the label.
+  /// Returns the `columns` key of a study file: by well-known names, or else with the image column inferred from
+  /// the cells. It is `nil` if no column lists images, and may lack the label.
   package mutating func columns() -> [String: String]? {
     if let columns = columnsByName() { return columns }
-    let counts = header.indices.map { fileCount(inColumn: $0, kind: .image) }
+    let counts = header.indices.map { sample(ofColumn: $0).count { cell in refersToFile(cell, kind: .image) } }
     guard let maxCount = counts.max(), maxCount > 0, let image = counts.firstIndex(of: maxCount) else { return nil }
-    guard CSVTable.containsImageName(header) || refersToFile(header[image], kind: .image) else {
-      return addingMaskColumn(to: TableColumns.suggestions(for: header, image: image))
-    }
-    // Without a header, a study file numbers the columns from 1. Of two columns, the other one has the labels.
-    return header.count == 2 ? ["image": "\(image + 1)", "label": "\(2 - image)"] : ["image": "\(image + 1)"]
+    let hasHeader = !CSVTable.containsImageName(header) && !refersToFile(header[image], kind: .image)
+    if hasHeader { return addingMaskColumn(to: TableColumns.suggestions(for: header, image: image)) }
+    // Without a header, the columns are named by their numbers. Of two columns, the other one has the labels.
+    var columns = [FieldName.image: table.columns[image]]
+    if header.count == 2 { columns[FieldName.label] = table.columns.first { $0 != table.columns[image] } }
+    return columns
   }
 
+  /// Returns the columns with well-known names, if the image in the first row below the header exists.
   private mutating func columnsByName() -> [String: String]? {
-    guard let columns = Self.commonColumns(in: table.file), table.rows.count > 1,
-      let image = TableColumns.index(of: columns["image"] ?? "image", among: header),
-      (try? files.findScan(trimmed(table.rows[1].cells[image]), kind: .image, location: table.file)) != nil
-    else { return nil }
-    return addingMaskColumn(to: columns)
+    guard table.rows.count > 1, let columns = Self.commonColumns(in: table.file) else { return nil }
+    guard let image = TableColumns.index(of: columns[FieldName.image] ?? "image", among: header) else { return nil }
+    let firstImage = try? files.findScan(trimmed(table.rows[1].cells[image]), kind: .image, location: table.file)
+    return firstImage == nil ? nil : addingMaskColumn(to: columns)
   }
 
   /// Adds a column such as `mask_filename` if the table has no other masks, and all its sampled cells refer to files.
   private mutating func addingMaskColumn(to columns: [String: String]) -> [String: String] {
-    guard !header.contains(where: { ["mask", "box"].contains($0.lowercased()) }) else { return columns }
+    guard !header.contains(where: { [FieldName.mask, FieldName.box].contains($0.lowercased()) }) else { return columns }
     for (index, name) in header.enumerated() where name.lowercased().contains("mask") {
-      if columns.values.contains(name) { continue }
-      let cellCount = sample(ofColumn: index).count
-      guard cellCount > 1, fileCount(inColumn: index, kind: .mask) == cellCount else { continue }
-      return columns.merging(["mask": name]) { $1 }
+      let cells = sample(ofColumn: index)
+      guard !columns.values.contains(name), cells.count > 1 else { continue }
+      if cells.allSatisfy({ refersToFile($0, kind: .mask) }) { return columns.merging([FieldName.mask: name]) { $1 } }
     }
     return columns
   }
@@ -84,13 +85,11 @@ package struct TableSuggestion {
     return Set(rows.map { trimmed($0.cells[index]) }).subtracting([""])
   }
 
-  private mutating func fileCount(inColumn index: Int, kind: TableFileFinder.FileKind) -> Int {
-    sample(ofColumn: index).count { refersToFile($0, kind: kind) }
-  }
-
   /// Whether a cell refers to a file of some kind. A mask never counts as an image, even if its exact path is listed.
   private mutating func refersToFile(_ cell: String, kind: TableFileFinder.FileKind) -> Bool {
     guard let scan = try? files.findScan(cell, kind: kind, location: table.file) else { return false }
-    return kind == .mask || (try? files.index().masks.paths.contains(scan.name)) == false
+    if kind == .mask { return true }
+    guard let masks = try? files.index().masks else { return false }
+    return !masks.paths.contains(scan.name)
   }
 }

@@ -22,7 +22,7 @@ struct PathField {
   private static let maxFolders = 3
 
   /// Whether a word such as `patient` or `video` says what the field is.
-  var isAnnounced: Bool { PatientWords.all.contains(word) }
+  var isAnnounced: Bool { PatientWords.patientsAndGroups.contains(word) }
 
   /// Whether a word such as `slice` or `site` says that the field is no patient.
   var hasOtherMeaning: Bool { (PatientWords.slices + PatientWords.sites).contains(word) }
