@@ -130,6 +130,12 @@ import Testing
     }
   }
 
+  @Test func `folder whose name begins with a combining mark is sampled`() throws {
+    try inFolder(["a/\u{301}b"], 8) { folder in
+      #expect(PatternProposer(folder: folder.url.path) != nil)
+    }
+  }
+
   @Test func `conventions of boxes are stated`() throws {
     try LesionFolder.with { set in
       try set.write(images: "C/N.png")
@@ -139,6 +145,23 @@ import Testing
         try set.writeTable(header: "image,label,\(columns)", row: "C/N.png,C,4,4,20,20", to: "boxes.csv")
         #expect(try set.folder.prepare("table: boxes.csv").hasWarning("top left corner") == (columns == "x,y,w,h"))
       }
+    }
+  }
+
+  @Test func `size of a box is never read as a corner`() throws {
+    try inFolder(["cat", "dog"]) { folder in
+      func write(box: String) throws {
+        let rows = ["cat", "dog"].flatMap { name in (0..<4).map { "\(name)/\($0).jpg,\(name),\(box)\n" } }
+        try folder.write("image,label,x,y,width,height\n" + rows.joined(), to: "boxes.csv")
+      }
+
+      for box in ["2,3,10,5", " 2, 3, 10, 5", #""2,0","3,0","10,0","5,0""#] {
+        try write(box: box)
+        let mask = try folder.prepare("table: boxes.csv").byName["cat/1.jpg"]?.mask
+        #expect(mask?.count { $0 != 0 } == 50, "\(box)")
+      }
+      try write(box: "[2,3,10,5]")
+      #expect(folder.message("table: boxes.csv")?.contains("found `[2 / 3 / 10 / 5]`") == true)
     }
   }
 
