@@ -89,7 +89,7 @@ struct ChoiceTests {
     let optimizers = search.trials().map(\.arm.optimizer)
     #expect(experiment.arms.map(\.name) == ["a-epochs_1", "a-epochs_2"])
     #expect(
-      optimizers.prefix(16) == optimizers.suffix(16) && experiment.areMatched(experiment.arms[0], experiment.arms[1]))
+      optimizers.prefix(16) == optimizers.suffix(16) && experiment.arms[0].isMatched(with: experiment.arms[1]))
   }
 
   @Test func `edit of any choice changes all trials of a Bayesian search`() throws {

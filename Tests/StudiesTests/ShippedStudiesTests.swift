@@ -155,7 +155,7 @@ import Testing
   @Test func `arms of the markers study differ only in their losses`() throws {
     for experiment in try load("markers").experiments {
       for var arm in experiment.arms {
-        #expect(experiment.areMatched(arm, experiment.arms[0]))
+        #expect(arm.isMatched(with: experiment.arms[0]))
         arm.name = "cce"
         arm.mitigation = nil
         arm.recommendation = nil

@@ -85,7 +85,7 @@ struct SweepTests {
     let epochs = Set(trials.suffix(5).map(\.arm.epochs))
     #expect(epochs.count > 1 && epochs.allSatisfy((2...9).contains))
     let experiment = sampled.experiments[0]
-    #expect(experiment.areMatched(experiment.arms[0], experiment.arms[1]))
+    #expect(experiment.arms[0].isMatched(with: experiment.arms[1]))
     // A stored study gives the same trials.
     #expect(try JSONDecoder().decode(Study.self, from: JSONEncoder().encode(sampled)).trials() == trials)
   }
@@ -96,13 +96,13 @@ struct SweepTests {
     let sampled = try study("sampler: \(sampler)\nlearning_rate: {low: 1e-4, high: 1e-2}", arms: arms)
     let rates = sampled.trials().map(\.arm.learningRate)
     let experiment = sampled.experiments[0]
-    #expect(rates.prefix(3) == rates.suffix(3) && experiment.areMatched(experiment.arms[0], experiment.arms[1]))
+    #expect(rates.prefix(3) == rates.suffix(3) && experiment.arms[0].isMatched(with: experiment.arms[1]))
   }
 
   @Test func `arms with different ranges of a setting are not matched`() throws {
     let arms = "[{name: a, ema_decay: {low: 0.5, high: 0.9}}, {name: b, ema_decay: {low: 0.6, high: 0.9}}]"
     let experiment = try study("", arms: arms).experiments[0]
-    #expect(!experiment.areMatched(experiment.arms[0], experiment.arms[1]))
+    #expect(!experiment.arms[0].isMatched(with: experiment.arms[1]))
     #expect(experiment.arms[0].differingSettings(from: experiment.arms[1]) == ["ema_decay"])
   }
 

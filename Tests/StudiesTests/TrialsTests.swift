@@ -80,7 +80,7 @@ import Testing
     let trials = try study(replacing: "{low: 1e-4, high: 1e-2}", by: "0.001").trials()
     #expect(trials.allSatisfy { $0.arm.learningRate == 0.001 })
     #expect(Set(trials.prefix(3).map(\.seed)).count == 3)
-    #expect(trials[0].seed == trials[3].seed && trials[0].experiment.areMatched(trials[0].arm, trials[3].arm))
+    #expect(trials[0].seed == trials[3].seed && trials[0].arm.isMatched(with: trials[3].arm))
   }
 
   /// Equal replicates have the same position in their ranges.

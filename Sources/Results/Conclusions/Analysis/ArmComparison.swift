@@ -94,7 +94,7 @@ package struct ArmComparison: Sendable {
     let replicates = [arm, reference].map { Set($0.records.map(\.trial.replicate)) }
     let areOfOtherRounds =
       arm.counts.pending + reference.counts.pending == 0 && replicates[0].isDisjoint(with: replicates[1])
-    isMatched = experiment.areMatched(arm.settings, reference.settings) && !areOfOtherRounds
+    isMatched = arm.settings.isMatched(with: reference.settings) && !areOfOtherRounds
     unreliability = arm.unreliability(of: metric) ?? reference.unreliability(of: metric)
     guard unreliability == nil else { return }
     guard !experiment.source.countsPatients(in: metric) else {
@@ -146,7 +146,7 @@ package struct ArmComparison: Sendable {
       scores.range = metric.quantity.range
       return scores
     }
-    let isMatched = experiment.areMatched(arm.settings, reference.settings)
+    let isMatched = arm.settings.isMatched(with: reference.settings)
     let means =
       PooledDifference(scores[0], minus: scores[1], isMatched: isMatched)
       ?? PooledDifference(scores[0], minus: scores[1], isMatched: false)

@@ -84,7 +84,7 @@ extension Study {
           let reference = experiment.arms.first(where: { $0.name == comparison.reference })
         else { return true }
         let count = trialsPerArm(experiment)
-        let smallestP = smallestPossibleP((count, count), isMatched: experiment.areMatched(arm, reference)) ?? 0
+        let smallestP = smallestPossibleP((count, count), isMatched: arm.isMatched(with: reference)) ?? 0
         // Holm's correction multiplies the smallest p-value by the number of comparisons.
         return smallestP * Double(planned.count) < GroupComparison.significanceLevel
       }

@@ -71,9 +71,9 @@ package struct ResultsTable: Sendable {
     var firstTrials: [String: [Trial]] = [:]
     var matchIDs: [Int: String] = [:]
     // An arm with an adaptive search is not matched with any arm, not even with itself.
-    for trial in records.map(\.trial) where trial.experiment.areMatched(trial.arm, trial.arm) {
+    for trial in records.map(\.trial) where trial.arm.isMatched(with: trial.arm) {
       let key = "\(trial.replicate) \(trial.experiment.name)"
-      let first = firstTrials[key, default: []].first { trial.experiment.areMatched($0.arm, trial.arm) }
+      let first = firstTrials[key, default: []].first { $0.arm.isMatched(with: trial.arm) }
       if first == nil { firstTrials[key, default: []].append(trial) }
       matchIDs[trial.number] = (first ?? trial).id
     }

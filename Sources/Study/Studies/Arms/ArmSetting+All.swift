@@ -175,7 +175,7 @@ extension ArmSetting {
       columns: [.number("patience") { Double($0.patience ?? 0) }],
       numericSettings: [
         NumericSetting(
-          name: "patience", isInteger: true, read: { Double(try $0.integer(in: StudyLimits.epochs)) },
+          name: "patience", isInteger: true, parseBound: { Double(try $0.integer(in: StudyLimits.epochs)) },
           rangeError: { arm in arm.patience.flatMap { StudyLimits.epochs.error(for: $0, of: "patience") } },
           apply: { $0.patience = Int($1) })
       ], parsedBy: { try $0.node.text == "none" ? nil : $0.integer(in: StudyLimits.epochs) }),

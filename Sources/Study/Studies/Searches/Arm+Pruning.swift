@@ -9,8 +9,8 @@ package enum PrunerKind: String, Codable, Sendable, CaseIterable {
 }
 
 extension Arm {
-  /// The first epoch, counted from 1, after which the warm-up has ended and all mitigations have begun. It
-  /// is `nil` without a pruner, and if a mitigation or a member of an ensemble is trained only after the last epoch.
+  /// The first epoch, counted from 1, after which the warm-up has ended and all mitigations have begun. It is `nil`
+  /// without a pruner, for a linear probe, and if a part of the model is trained only after the last epoch.
   package var firstComparableEpoch: Int? {
     let trainsAfterLastEpoch = usesCounterexamples || mitigations.contains(where: \.isEnsemble)
     guard pruner != .none, !isLinearProbe, !trainsAfterLastEpoch else { return nil }
@@ -27,14 +27,14 @@ extension Arm {
 
 extension Experiment {
   /// Returns an error message if pruning the trials of an arm would bias the results; otherwise `nil`.
-  func pruningError(_ arm: Arm) -> String? {
+  func pruningError(for arm: Arm) -> String? {
     guard arms.count == 1 else {
       return """
         the trials of the \(arms.count) arms of experiment `\(name)` are the replicates of a comparison, which \
         pruning would bias; remove `pruner`, or search in a single arm with `{choice: [...]}`
         """
     }
-    guard !searches(arm) else { return nil }
+    guard !tunesBySampling(arm) else { return nil }
     return """
       the trials of arm `\(arm.name)` are replicates, and pruning would bias their mean; remove `pruner`, \
       or give a setting a range or a `{choice: [...]}`

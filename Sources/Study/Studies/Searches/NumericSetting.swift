@@ -9,8 +9,7 @@ package struct NumericSetting: Sendable {
 
   let isInteger: Bool
 
-  /// Reads a bound of a range.
-  let read: @Sendable (DocumentField) throws -> Double
+  let parseBound: @Sendable (DocumentField) throws -> Double
 
   /// Returns an error message if the value in an arm is outside the limits; otherwise `nil`.
   let rangeError: @Sendable (Arm) -> String?
@@ -25,18 +24,20 @@ extension NumericSetting {
 
   init(_ name: String, _ property: ArmSetting.WritableProperty<Double>, in limits: ClosedRange<Double>) {
     self.init(
-      name: name, isInteger: false, read: { try $0.number(in: limits) },
+      name: name, isInteger: false, parseBound: { try $0.number(in: limits) },
       rangeError: { limits.error(for: $0[keyPath: property], of: name) },
       apply: { $0[keyPath: property] = $1 })
   }
 
   init(_ name: String, _ property: ArmSetting.WritableProperty<Int>, in limits: ClosedRange<Int>) {
     self.init(
-      name: name, isInteger: true, read: { Double(try $0.integer(in: limits)) },
-      rangeError: { limits.error(for: $0[keyPath: property], of: name) }, apply: { $0[keyPath: property] = Int($1) })
+      name: name, isInteger: true, parseBound: { Double(try $0.integer(in: limits)) },
+      rangeError: { limits.error(for: $0[keyPath: property], of: name) },
+      apply: { $0[keyPath: property] = Int($1) })
   }
 
-  /// Looks up the numeric setting at a `SettingPath`; `nil` if there is none.
+  /// Looks up the numeric setting at a `SettingPath`; `nil` if there is none. If the path is that of a
+  /// mitigation, `apply` and `rangeError` require an arm that has a mitigation at its position.
   init?(named name: String) {
     let path = SettingPath(name)
     let candidates = path.index == 0 ? Self.all : MitigationSettings.numericSettings(at: path.index)

@@ -1,10 +1,11 @@
-/// A question of a running trial to the coordinator's `SearchService`. Repeating it gives the same answer, so that a
+/// A request from a running trial to the coordinator's `SearchService`. Repeating it gives the same answer, so that a
 /// trial can be resumed.
 package enum SearchQuery: Equatable, Sendable {
   /// Asks for the `Trial` with the values that the sampler chooses for it.
   case trial
 
   /// Reports `EpochResult.selectionAccuracy` after an epoch, counted from 1, and asks whether the trial is pruned.
+  /// `isLast` says whether that was its last epoch.
   case shouldPrune(epoch: Int, value: Double, isLast: Bool)
 
   /// Returns the text that is sent. It names the trial, so that a delayed answer is not taken for that of the next one.
@@ -15,7 +16,7 @@ package enum SearchQuery: Equatable, Sendable {
     }
   }
 
-  /// Parses the text of a trial's query; `nil` if it is none, or that of another trial.
+  /// Parses the text of a trial's query; `nil` if the text is malformed or names another trial.
   package init?(_ text: String, trialID: String) {
     let words = text.split(separator: " ").map(String.init)
     if words.count == 5, let epoch = Int(words[2]), let value = Double(words[3]), let isLast = Bool(words[4]) {

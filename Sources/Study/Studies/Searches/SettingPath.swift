@@ -1,10 +1,10 @@
 /// The path of a setting or of a field within it, such as `mitigation.weight`. In a list of several mitigations, these
-/// are numbered from 1: `mitigation2.weight`.
+/// are numbered from 1: `mitigation2.weight`. The names of settings themselves contain no digits.
 struct SettingPath {
   /// The name of the arm's setting, such as `mitigation`.
   let root: String
 
-  /// The position in a list, from 0.
+  /// The position in a list, from 0; also 0 if the path has no number.
   let index: Int
 
   /// The path without the position, such as `mitigation.weight`.

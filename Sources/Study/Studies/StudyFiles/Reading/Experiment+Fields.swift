@@ -154,7 +154,7 @@ extension Experiment {
 
   private func checkPruners(readFrom armFields: [ArmFields]) throws {
     for (arm, armFields) in zip(arms, armFields) where arm.pruner != .none {
-      if let error = pruningError(arm) { throw try armFields.fields.required("pruner").error(error) }
+      if let error = pruningError(for: arm) { throw try armFields.fields.required("pruner").error(error) }
     }
   }
 

@@ -1,0 +1,43 @@
+import Documents
+import Search
+
+extension Experiment {
+  /// The hyperparameters that vary, those of grids before the sampled ones, each with its values in all arms together.
+  /// They are the columns of the trials, and the axes of plots.
+  package var sweptSettings: [SearchDimension] {
+    let gridSettings = arms.flatMap { $0.sweep?.values ?? [] }.map(\.setting)
+    let sampledSettings = arms.flatMap(\.searchSpace.dimensions).map(\.name)
+    return (gridSettings + sampledSettings).uniqued().map { SearchDimension($0, combinedDistribution(of: $0)) }
+  }
+
+  /// Returns the range that covers the values of a setting in all arms or, if no arm samples a range, these values.
+  private func combinedDistribution(of setting: String) -> Distribution {
+    let distributions = arms.flatMap(\.searchSpace.dimensions).filter { $0.name == setting }.map(\.distribution)
+    let choices = arms.compactMap { $0.gridValue(of: setting) } + distributions.flatMap(\.choices)
+    let bounds = distributions.compactMap(\.bounds).flatMap { [$0.lowerBound, $0.upperBound] }
+    let numbers = bounds + choices.compactMap(\.number)
+    guard !bounds.isEmpty, let low = numbers.min(), let high = numbers.max() else {
+      return Distribution(choices: choices.uniqued())
+    }
+    return .float(low: low, high: high)
+  }
+}
+
+extension Arm {
+  /// Returns the arm's value of a setting with a grid; `nil` if it has none, or samples it.
+  fileprivate func gridValue(of setting: String) -> SettingValue? {
+    guard let value = sweep?.values.first(where: { $0.setting == setting }), !searchSpace.contains(setting) else {
+      return nil
+    }
+    guard let column = SettingColumn(field: setting), column.isNumeric else { return .text(value.text) }
+    return column.valueInArm(self)
+  }
+}
+
+extension Trial {
+  /// Returns the trial's value of one of `Experiment.sweptSettings`; `nil` if its arm does not vary the setting, if it
+  /// does not apply to the sampled categorical values, or if the sampler has yet to choose it.
+  package func value(of dimension: SearchDimension) -> SettingValue? {
+    sampledValues[dimension.name] ?? arm.gridValue(of: dimension.name)
+  }
+}

@@ -1,0 +1,17 @@
+import Documents
+
+extension Study {
+  /// A note for each cross-validation whose trial count was rounded up, or which a search repeats per configuration.
+  package var foldNotes: [String] {
+    fullExperiments.compactMap { experiment -> String? in
+      guard let foldCount = experiment.source.foldCount else { return nil }
+      let trials = "\(experiment.trialsPerArm.counted("trial")) per arm"
+      let roundedUp = experiment.requestedTrialsPerArm.map { "\(trials) instead of \($0)" }
+      guard experiment.arms.contains(where: experiment.tunesBySampling) else {
+        return roundedUp.map { "\($0), so that all \(foldCount) folds are tested equally often." }
+      }
+      let rounds = (experiment.trialsPerArm / foldCount).counted("round")
+      return "\(roundedUp ?? trials): \(rounds), each of which trains one configuration on all \(foldCount) folds."
+    }.uniqued()
+  }
+}
