@@ -113,10 +113,10 @@ struct ChoiceTests {
     ("epochs: {low: 1, high: 5}\nmitigation: {type: energy, delay_epochs: 2}", "would never start"),
     ("sampler: {choice: [random, sobol]}", "sampler: applies to all trials of an arm, and cannot be sampled"),
     ("sampler: grid", "sampler: expected `random`, `sobol` or `bayesian`, found `grid`"),
-    ("learning_rate: {values: [0.1, 0.2]}", "learning_rate: write the values as a list, for an arm each, or as"),
+    ("learning_rate: {values: [0.1, 0.2]}", "learning_rate: write the values as a list, for one arm per value, or"),
     (
       "ema_decay: {sampler: sobol, low: 0.5, high: 0.9}",
-      "ema_decay: `sampler` is a setting of arms; write `sampler: sobol` beside"
+      "ema_decay: `sampler` is a setting of arms; write `sampler: sobol` at the level"
     ),
     ("pruner: asha", "s.yaml:4: pruner: the trials of arm `a` are replicates"),
     (

@@ -4,11 +4,13 @@ import Files
 /// The fields of one arm, including the inherited ones. Each list of values is replaced by one of them, so that an item
 /// of `arms` yields one arm per grid point.
 struct ArmFields {
-  /// Trial IDs add the name of the experiment and a number, and have at most 128 bytes.
+  /// Trial IDs add the name of the experiment and a number, and have at most 128 bytes. Names are ASCII.
   private static let maxNameLength = 80
 
   let name: String
   let fields: DocumentFields
+
+  /// The grid point; `nil` if the arm has no grid.
   let sweep: ArmSweep?
 
   /// Throws if an item of `arms` is invalid, even if no experiment uses it.
@@ -25,12 +27,12 @@ struct ArmFields {
     }
   }
 
-  /// Throws if a setting of arms has an invalid value, also within a grid or a `{choice: [...]}`.
+  /// Throws if an arm-level setting has an invalid value, also within a grid or a `{choice: [...]}`.
   static func check(_ fields: DocumentFields) throws {
     for setting in ArmSetting.all {
       guard let field = fields[setting.name] else { continue }
-      for gridPoint in try GridValue.variants(of: field, setting: setting.name) {
-        for variant in try SampledField.variants(of: gridPoint.field, setting: setting.name) {
+      for gridPoint in try GridValue.variants(of: field, at: setting.name) {
+        for variant in try SampledValue.variants(of: gridPoint.field, at: setting.name) {
           try setting.check(variant.field)
         }
       }
@@ -51,14 +53,12 @@ struct ArmFields {
       }
     } else {
       arms = try gridPoints(of: experiment, baseName: nil)
-      guard arms[0].sweep != nil else { throw experiment.missingSettingError("arms") }
+      let hasGrid = arms[0].sweep != nil
+      guard hasGrid else { throw experiment.missingSettingError("arms") }
     }
     if let duplicate = arms.firstDuplicate(by: { $0.name.lowercased() }) {
-      throw duplicate.fields.mapping.error(
-        """
-        two arms would be named \(DocumentField.quoted(duplicate.name)) after their values; remove one if they are \
-        equal, or write them as arms with names
-        """)
+      let name = DocumentField.quoted(duplicate.name)
+      throw duplicate.fields.mapping.error("two grid points are named \(name); remove one, or list them under `arms`")
     }
     return arms
   }
@@ -67,18 +67,13 @@ struct ArmFields {
   private static func gridPoints(of fields: DocumentFields, baseName: String?) throws -> [ArmFields] {
     var arms: [ArmFields] = []
     var seen: Set<[ArmSweep.Value]> = []
-    for (fields, selections) in try GridValue.variants(ofArm: fields) {
-      var gridValues = selections
-      // A linear probe ignores a grid such as `epochs: [5, 10]` if other arms or optimizers may use it. Its grid points
-      // then have equal values, and only the first is kept.
-      let mayHaveOtherOptimizers = baseName != nil || selections.contains { $0.settingName == "optimizer" }
-      if mayHaveOtherOptimizers, try fields.requestsLinearProbe() {
-        gridValues.removeAll { ArmSetting.forGradientDescent.map(\.name).contains($0.settingName) }
-      }
+    for variant in try GridValue.armVariants(of: fields) {
+      let gridValues = try variant.fields.effectiveValues(among: variant.sweptValues, isListedArm: baseName != nil)
       let values = gridValues.map(\.value)
+      // Grid points that differ only in values without an effect are the same arm.
       guard seen.insert(values).inserted else { continue }
       let sweep = values.isEmpty ? nil : ArmSweep(baseName: baseName ?? "", values: values)
-      arms.append(ArmFields(name: name(of: [baseName] + gridValues.map(\.label)), fields: fields, sweep: sweep))
+      arms.append(ArmFields(name: name(of: [baseName] + gridValues.map(\.label)), fields: variant.fields, sweep: sweep))
     }
     return arms
   }
@@ -93,11 +88,21 @@ struct ArmFields {
 }
 
 extension DocumentFields {
-  /// Returns whether the fields of an arm name L-BFGS, or a mitigation that needs it, whichever values are sampled.
-  fileprivate func requestsLinearProbe() throws -> Bool {
+  /// Returns the values of a grid point without those that its optimizer ignores: L-BFGS has no `epochs`, for example.
+  ///
+  /// They are dropped only if the grid may be meant for others, namely for other items of `arms` or other optimizers.
+  /// Otherwise the grid has no effect at all, and the values are kept so that its arms are reported as duplicates.
+  fileprivate func effectiveValues(among values: [GridValue], isListedArm: Bool) throws -> [GridValue] {
+    let mayBeShared = isListedArm || values.contains { $0.settingName == "optimizer" }
+    guard mayBeShared, try requiresLBFGS() else { return values }
+    return values.filter { !ArmSetting.forGradientDescent.map(\.name).contains($0.settingName) }
+  }
+
+  /// Returns whether the fields name L-BFGS or, in all sampled variants, a penalty on the head, which only it supports.
+  private func requiresLBFGS() throws -> Bool {
     if let optimizer = self["optimizer"] { return optimizer.node.text == OptimizerKind.lbfgs.rawValue }
     guard let field = self[ArmSetting.mitigationName] else { return false }
-    return try SampledField.variants(of: field, setting: ArmSetting.mitigationName).allSatisfy {
+    return try SampledValue.variants(of: field, at: ArmSetting.mitigationName).allSatisfy {
       try RequestedMitigation.list($0.field).contains { $0.settings?.type.penalizesHead == true }
     }
   }

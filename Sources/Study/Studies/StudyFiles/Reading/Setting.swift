@@ -5,9 +5,8 @@ struct Setting<Root>: Sendable {
   let definition: FieldDefinition
   let read: @Sendable (inout Root, DocumentField) throws -> Void
 
-  /// - Parameter text: the description in the manual.
-  init(_ name: String, _ text: String, read: @escaping @Sendable (inout Root, DocumentField) throws -> Void) {
-    definition = FieldDefinition(name, text)
+  init(_ name: String, _ documentation: String, read: @escaping @Sendable (inout Root, DocumentField) throws -> Void) {
+    definition = FieldDefinition(name, documentation)
     self.read = read
   }
 }
@@ -23,15 +22,5 @@ extension DocumentFields {
   /// Returns the error for a required field that an experiment neither sets nor inherits.
   func missingSettingError(_ name: String) -> DocumentError {
     mapping.error("missing field `\(name)`; set it for the experiment or the study")
-  }
-}
-
-extension [DocumentField] {
-  /// Reads items that each name another case of an enumeration.
-  func distinctChoices<Choice: RawRepresentable<String> & CaseIterable>(called noun: String) throws -> [Choice] {
-    if let item = try firstDuplicate(by: { try $0.choice(Choice.self).rawValue }) {
-      throw item.error("duplicate \(noun) `\(item.node.valueText)`")
-    }
-    return try map { try $0.choice(Choice.self) }
   }
 }

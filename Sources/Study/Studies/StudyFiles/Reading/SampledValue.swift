@@ -1,0 +1,103 @@
+import Documents
+import Mitigations
+import Search
+
+/// A value that is sampled for each trial: one item of a `{choice: [...]}`, or a range such as `{low: 1, high: 10}`.
+struct SampledValue: SweptValue {
+  /// The location in the study file. It distinguishes ranges of the same setting in different items of a choice.
+  let location: String?
+
+  let dimension: SearchDimension
+
+  /// The item of the choice; `nil` for a range.
+  let choice: SettingValue?
+
+  var settingName: String { SettingPath(dimension.name).root }
+
+  /// Returns whether a field looks like a distribution, valid or not.
+  static func isDistribution(_ node: YAMLNode, at path: String) -> Bool {
+    if node[entry: "choice"] != nil { return true }
+    return node.fields != nil && node[entry: "grid"] == nil && NumericSetting(named: path) != nil
+  }
+
+  /// Returns a variant per item of a choice, such as `adam` and `sgd` for `{choice: [adam, sgd]}`. A range has one
+  /// variant, whose field is the upper bound: a valid placeholder until a trial samples the value.
+  /// - Precondition: the field has no grids; see `GridValue`.
+  static func ownVariants(of field: DocumentField, at path: String) throws -> [FieldVariant<SampledValue>]? {
+    if field.node[entry: "choice"] != nil { return try variants(ofChoice: field, at: path) }
+    if field.node.fields != nil, let numericSetting = NumericSetting(named: path) {
+      return [try variant(ofRange: field, of: numericSetting, at: path)]
+    }
+    // In a mitigation such as `{type: {choice: [...]}, fill: noise}`, a field may suit only some of the types.
+    guard field.node[entry: "type"]?[entry: "choice"] != nil else { return nil }
+    return try nestedVariants(of: field, at: path).map { removingUnusedFields(of: $0, at: path) }
+  }
+
+  /// Returns a mitigation without the fields that have no effect on its sampled type.
+  private static func removingUnusedFields(
+    of mitigation: FieldVariant<SampledValue>, at path: String
+  ) -> FieldVariant<SampledValue> {
+    guard let type = mitigation.field.node[entry: "type"]?.text.flatMap(MitigationKind.init(rawValue:)) else {
+      return mitigation
+    }
+    let unused = MitigationSettings.Field.allCases.filter { $0.reasonForNoEffect(on: type) != nil }.map(\.rawValue)
+    let unusedPaths = unused.map { "\(path).\($0)" }
+    return FieldVariant(
+      field: mitigation.field.removingEntries(named: unused),
+      sweptValues: mitigation.sweptValues.filter { !unusedPaths.contains($0.dimension.name) })
+  }
+
+  private static func variant(
+    ofRange field: DocumentField, of numericSetting: NumericSetting, at path: String
+  ) throws -> FieldVariant<SampledValue> {
+    if field.node[entry: "values"] != nil {
+      throw field.error("write the values as a list, for one arm per value, or as `{choice: [...]}`, to sample one per trial")
+    }
+    if let sampler = field.node[entry: "sampler"] {
+      throw field.error("`sampler` is a setting of arms; write `sampler: \(sampler.flowText)` at the level of this setting")
+    }
+    let fields = try field.fields(known: ["low", "high"])
+    let lowField = try fields.required("low")
+    let highField = try fields.required("high")
+    let low = try numericSetting.parseBound(lowField)
+    let high = try numericSetting.parseBound(highField)
+    guard low <= high else { throw highField.error(expected: "a number of at least `low`, \(low)") }
+    guard low < high else { return FieldVariant(field: highField) }
+    let range: Distribution = numericSetting.isInteger ? .integer(low: Int(low), high: Int(high)) : .float(low: low, high: high)
+    let value = SampledValue(location: field.path, dimension: SearchDimension(path, range), choice: nil)
+    return FieldVariant(field: highField, sweptValues: [value])
+  }
+
+  private static func variants(ofChoice field: DocumentField, at path: String) throws -> [FieldVariant<SampledValue>] {
+    guard path != "sampler", path != "pruner" else {
+      throw field.error("applies to all trials of an arm, and cannot be sampled; set one value")
+    }
+    let items = try field.fields(known: ["choice"]).required("choice").items(expected: "values")
+    let values = try labels(of: items, at: path)
+    let dimension = SearchDimension(path, Distribution(choices: values))
+    return try zip(items, values).flatMap { item, value in
+      let itemValue = items.count > 1 ? [SampledValue(location: field.path, dimension: dimension, choice: value)] : []
+      return try variants(of: item, at: path).map {
+        FieldVariant(field: $0.field, sweptValues: itemValue + $0.sweptValues)
+      }
+    }
+  }
+
+  /// Returns the labels of the items of a choice, such as `{type: dice}` for `{type: dice, weight: {low: 1, high: 5}}`.
+  /// Nested distributions are kept only if the labels would otherwise be empty or ambiguous.
+  private static func labels(of items: [DocumentField], at path: String) throws -> [SettingValue] {
+    if let item = items.first(where: { isDistribution($0.node, at: path) }) {
+      throw item.error("a choice cannot be a range or another choice; write single values")
+    }
+    try items.checkValuesAreDistinct()
+    let shortened = items.map { item in
+      let entries = item.node.fields ?? []
+      let nested = entries.filter { isDistribution($0.value, at: "\(path).\($0.name.text ?? "")") }
+      return item.removingEntries(named: nested.compactMap(\.name.text)).node
+    }
+    let shortLabels = shortened.map { SettingValue(parsing: $0.valueText) }
+    let isAnyEmpty = shortened.contains { $0.fields?.isEmpty == true }
+    guard isAnyEmpty || Set(shortLabels).count < shortLabels.count else { return shortLabels }
+    return items.map { SettingValue(parsing: $0.node.valueText) }
+  }
+}
