@@ -8,12 +8,18 @@ import Search
 extension Arm {
   package static let fields = ArmSetting.all.map(\.definition)
 
+  /// The weight decay of AdamW for a head on a frozen backbone, at its default learning rate.
+  private static let headWeightDecay = 0.1
+
   /// Reads the settings of an arm, resolves its defaults, and validates it against its network and images.
-  /// - Parameter ranges: the ranges of the search space, which `fields` has replaced by their upper bounds.
+  ///
+  /// A study is read twice: first without any other file, so that `model.network` may be `nil` and what depends on it
+  /// is provisional, and then with its files. Each step needs the one before: model, mitigations, optimizer, the rest.
+  /// - Parameter ranges: the ranges of the search space. In `fields`, each is replaced by its upper bound.
   init(name: String, _ fields: DocumentFields, ranges: [SearchDimension], model: ArmModel, in experiment: Experiment)
     throws
   {
-    // The settings of gradient descent keep these values only in a linear probe, which does not use them.
+    // These placeholders remain only in a linear probe, which L-BFGS fits without minibatches, epochs or a rate.
     self.init(name: name, learningRate: 0, epochs: 1, batchSize: 1)
     self.model = model.kind
     targetLayers = model.targetLayers
@@ -24,7 +30,7 @@ extension Arm {
 
     let format = experiment.source.format
     if fields["optimizer"] == nil { optimizer = defaultOptimizer(fields, network: model.network, format: format) }
-    // Until the network has been read, a linear probe may prove impossible, so all settings are read.
+    // Without the network, it is unknown whether a linear probe is supported, so that all settings are read.
     if isLinearProbe, model.network != nil {
       classWeights = .balanced
     } else {
@@ -32,27 +38,34 @@ extension Arm {
     }
     if let field = fields["class_weights"] { classWeights = try ClassWeights(field, classes: format.classes) }
     try validate(fields, network: model.network, in: experiment)
-    // The lower bound of an integer range is validated too, since it is sampled with a nonzero probability.
-    for range in ranges where !isLinearProbe {
-      guard case .integer(let low, _) = range.distribution else { continue }
-      var lowest = self
-      NumericSetting(named: range.name)?.apply(&lowest, Double(low))
-      try lowest.validate(fields, network: model.network, in: experiment)
+    for arm in variants(atLowerBoundsOf: ranges) {
+      try arm.validate(fields, network: model.network, in: experiment)
+    }
+  }
+
+  /// Returns the arm at the lower bound of each integer range, which trials can sample; none for a linear probe.
+  private func variants(atLowerBoundsOf ranges: [SearchDimension]) -> [Arm] {
+    guard !isLinearProbe else { return [] }
+    return ranges.compactMap { range in
+      guard case .integer(let low, _) = range.distribution else { return nil }
+      var arm = self
+      NumericSetting(named: range.name)?.apply(&arm, Double(low))
+      return arm
     }
   }
 
   /// Reads the field `mitigation`. The meaning of `recommended` depends on the masks and the network.
   private mutating func readMitigations(_ fields: DocumentFields, network: Network?, source: ImageSource) throws {
     let requested = try fields[ArmSetting.mitigationName].map(RequestedMitigation.list) ?? []
-    let attentionFindsObjects = isPretrained && network?.hasAttentionOverFeatureMap == true
-    let recommended = MitigationKind.recommended(
-      masksMarkObjects: source.mayHaveMasks ? !source.format.masksMarkIrrelevantRegion : attentionFindsObjects,
-      isBackboneFrozen: trainsPretrainedHead)
+    let canDeriveMasksFromAttention = isPretrained && network?.hasAttentionOverFeatureMap == true
+    let hasObjectMasks = source.mayHaveMasks ? !source.format.masksMarkIrrelevantRegion : canDeriveMasksFromAttention
+    let recommended = MitigationKind.recommended(masksMarkObjects: hasObjectMasks, isBackboneFrozen: trainsPretrainedHead)
     mitigations = requested.map { $0.settings ?? MitigationSettings(recommended) }
     if requested.contains(.recommended) { recommendation = recommended }
   }
 
-  /// Returns L-BFGS if a mitigation needs it, or if a linear probe is possible and no field asks for gradient descent.
+  /// Returns L-BFGS if a mitigation needs it, or if a linear probe is possible and no field implies minibatches.
+  /// Otherwise returns Adam or AdamW; see `usesPyTorchDefaults`.
   private func defaultOptimizer(_ fields: DocumentFields, network: Network?, format: ImageFormat) -> OptimizerKind {
     guard mitigationRequiringLinearProbe == nil else { return .lbfgs }
     // `last_layer_init` does not count: studies set it for all arms, of which only some use gradient descent.
@@ -64,25 +77,21 @@ extension Arm {
     if let network, !setsHyperparameter, !setsAugmentation, linearProbeError(on: network, format: format) == nil {
       return .lbfgs
     }
-    return fields[ArmSetting.learningRateName] == nil ? .adamw : .adam
+    return fields.usesPyTorchDefaults ? .adam : .adamw
   }
 
-  /// Sets the defaults of gradient descent, and reads its settings.
+  /// Sets the defaults of minibatch training, and reads its settings.
   private mutating func configureGradientDescent(_ fields: DocumentFields, in experiment: Experiment) throws {
     applyTrainingDefaults(imageCount: experiment.images.training)
     batchSize = min(batchSize, experiment.minTrainingImageCount)
-    // With a learning rate in the file, the default is that of PyTorch: a constant rate.
-    let hasDefaultRate = fields[ArmSetting.learningRateName] == nil
-    learningRateSchedule = hasDefaultRate ? .warmupLinearDecay : .constant
-    weightDecay =
-      hasDefaultRate && optimizer == .adamw && trainsPretrainedHead
-      ? Self.headWeightDecay : optimizer.defaultWeightDecay
+    learningRateSchedule = fields.usesPyTorchDefaults ? .constant : .warmupLinearDecay
+    let usesHeadWeightDecay = !fields.usesPyTorchDefaults && optimizer == .adamw && trainsPretrainedHead
+    weightDecay = usesHeadWeightDecay ? Self.headWeightDecay : optimizer.defaultWeightDecay
     if mitigations.contains(where: \.type.needsUniformLastLayer) { lastLayerInit = .uniform }
     try fields.read(ArmSetting.forGradientDescent.compactMap(\.reader), into: &self)
   }
 
   /// Throws if the settings do not fit each other, the network or the images.
-  /// - Parameter network: `nil` if it is unknown, since the files that define it have not been read.
   private func validate(_ fields: DocumentFields, network: Network?, in experiment: Experiment) throws {
     let format = experiment.source.format
     var errors = [datasetError(in: experiment), network.flatMap { networkError(in: $0, for: format) }]
@@ -95,4 +104,10 @@ extension Arm {
       throw fields.mapping.error("mitigation: \(error)")
     }
   }
+}
+
+extension DocumentFields {
+  /// Whether the defaults are Adam at a constant rate, as in plain PyTorch, since the user has chosen a learning rate.
+  /// Otherwise they are those that were tuned together with the default rate: AdamW with warm-up and decay.
+  fileprivate var usesPyTorchDefaults: Bool { self[ArmSetting.learningRateName] != nil }
 }

@@ -1,7 +1,4 @@
 extension Arm {
-  /// The weight decay of AdamW for the head of a pretrained network at its default learning rate.
-  static let headWeightDecay = 0.1
-
   /// Sets the defaults that depend on the trained layers and on the number of training images.
   mutating func applyTrainingDefaults(imageCount: Int) {
     /// Returns the number of epochs in which a model sees about `total` images.

@@ -24,37 +24,53 @@ struct ArmModel {
   }
 
   let targetLayers: [String]
-  private(set) var kind = ModelKind.compact
-  private(set) var weights: WeightsFile?
-  private(set) var inputNormalization: InputNormalization?
+  let kind: ModelKind
+  let weights: WeightsFile?
+  let inputNormalization: InputNormalization?
 
   /// The network; `nil` if it depends on files that are not read.
-  private(set) var network: Network?
+  let network: Network?
 
   private init(_ fields: DocumentFields, in experiment: Experiment, directory: URL?) throws {
-    inputNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
-    targetLayers = try fields["target_layers"]?.layerNames() ?? []
-    try readNetwork(fields, format: experiment.source.format, directory: directory)
-    try validateNetwork(fields, evaluation: experiment.evaluation)
-    let onnxWeights = weights
+    let format = experiment.source.format
+    let explicitNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
+    let layers = try fields["target_layers"]?.layerNames() ?? []
+    let (kind, network, embeddedWeights) = try Self.readModel(fields, for: format, layers: layers, directory: directory)
+    try network?.validate(against: fields, normalization: explicitNormalization, evaluation: experiment.evaluation)
+    var weights = embeddedWeights
     if let field = fields["weights"], try field.weightsName() != "auto" {
       weights = try field.weights(for: kind, network: network, directory: directory)
     }
-    guard let network else { return }
-    // The input size, normalization and classes of a third-party ONNX model apply only to the weights in its own file.
-    let ownWeights = weights == onnxWeights ? weights : nil
-    let thirdParty = try ownWeights?.thirdPartyNetwork(for: experiment.source.format, normalization: inputNormalization)
-    inputNormalization = inputNormalization ?? weights?.declaredNormalization(for: network)
-    if let thirdParty { try applyInferenceSettings(of: thirdParty, fields, source: experiment.source) }
+
+    // An ONNX file that heatsweep has not exported may leave its input size, normalization and classes to be guessed.
+    // They matter only with the weights in that file.
+    let usesEmbeddedWeights = network != nil && weights == embeddedWeights
+    let thirdParty =
+      usesEmbeddedWeights ? try weights?.thirdPartyNetwork(for: format, normalization: explicitNormalization) : nil
+    let knownNormalization = explicitNormalization ?? network.flatMap { weights?.declaredNormalization(for: $0) }
+    if let thirdParty {
+      if let error = thirdParty.trainingError(for: format) { throw try fields.required("model").error(error) }
+      weights?.assumptions = thirdParty.assumptions(
+        for: experiment.source, isNormalizationKnown: knownNormalization != nil,
+        isLossKnown: fields["classification_loss"] != nil)
+    }
+
+    self.kind = kind
+    self.network = network
+    self.weights = weights
+    targetLayers = layers
+    inputNormalization = knownNormalization ?? thirdParty?.inference.normalization
   }
 
-  /// Reads the field `model`. For an ONNX file, this also sets `weights` to those in the file.
-  private mutating func readNetwork(_ fields: DocumentFields, format: ImageFormat, directory: URL?) throws {
+  /// Reads the field `model`. Only an ONNX file has embedded weights.
+  private static func readModel(
+    _ fields: DocumentFields, for format: ImageFormat, layers: [String], directory: URL?
+  ) throws -> (kind: ModelKind, network: Network?, embeddedWeights: WeightsFile?) {
     do {
-      if let field = fields["model"] {
-        (kind, weights) = try ModelField(field).model(for: format, directory: directory)
-      }
-      if kind.isResolved, format.isResolved { network = try kind.network(for: format, layers: targetLayers) }
+      let model = try fields["model"].map { try ModelField($0).model(for: format, directory: directory) }
+      let kind = model?.model ?? .compact
+      let network = kind.isResolved && format.isResolved ? try kind.network(for: format, layers: layers) : nil
+      return (kind, network, model?.weights)
     } catch let error as LayerNameError {
       throw (fields["target_layers"] ?? fields.mapping).error("\(error)")
     } catch let error where error is NetworkError || error is WeightsError {
@@ -65,29 +81,21 @@ struct ArmModel {
       throw (fields["model"] ?? fields.mapping).error("\(problem)\(error)\(advice)")
     }
   }
+}
 
+extension Network {
   /// Throws for the errors that do not depend on the weights, so that users see them before downloading any.
-  private func validateNetwork(_ fields: DocumentFields, evaluation: EvaluationPlan) throws {
-    guard let network else { return }
-    if let error = evaluation.unsupportedMethod(of: network) { throw fields.mapping.error("evaluation: \(error)") }
-    if let field = fields["target_layers"], let error = network.emptyMapError(ofLayers: network.attributionLayers) {
+  fileprivate func validate(
+    against fields: DocumentFields, normalization: InputNormalization?, evaluation: EvaluationPlan
+  ) throws {
+    if let error = evaluation.unsupportedMethod(of: self) { throw fields.mapping.error("evaluation: \(error)") }
+    if let field = fields["target_layers"], let error = emptyMapError(ofLayers: attributionLayers) {
       throw field.error(error)
     }
-    if let field = fields["preprocessing"], inputNormalization?.isValid(channels: network.imageChannels) == false {
-      let channels = "\(network.imageChannels) channels of \(network.name)"
+    if let field = fields["preprocessing"], normalization?.isValid(channels: imageChannels) == false {
+      let channels = "\(imageChannels) channels of \(name)"
       throw field.error("expected one mean and one standard deviation, or one for each of the \(channels)")
     }
-  }
-
-  /// Records which inference settings of a third-party model, such as its input size, are guessed, and sets its
-  /// normalization.
-  private mutating func applyInferenceSettings(
-    of model: ThirdPartyNetwork, _ fields: DocumentFields, source: ImageSource
-  ) throws {
-    if let error = model.trainingError(for: source.format) { throw try fields.required("model").error(error) }
-    weights?.assumptions = model.assumptions(
-      for: source, isNormalizationKnown: inputNormalization != nil, isLossKnown: fields["classification_loss"] != nil)
-    inputNormalization = inputNormalization ?? model.inference.normalization
   }
 }
 
