@@ -106,7 +106,7 @@ import Testing
       "mitigation: {type: cam_variance, weight: \(weight)}",
       settings: "epochs: [2, 3]\nlearning_rate: 0.1\nsampler: bayesian"
     ).trials()
-    #expect(trials.allSatisfy { $0.arm.isLinearProbe && $0.rejectionReason == nil && !$0.mitigationsAffectFeatures })
+    #expect(trials.allSatisfy { $0.arm.isLinearProbe && $0.rejectionReason == nil && $0.hasHeadOnlyMitigation })
     #expect(Set(trials.map(\.arm.mitigationWeight)).count == count)
     #expect(trials.count == (weight.hasPrefix("[") ? 15 : 5))
     #expect(trials[0].arm.isAdaptive == weight.hasPrefix("{"))

@@ -11,12 +11,13 @@ package struct Study: Codable, Sendable, Equatable {
   /// The experiments, of which there is at least one. Their names are unique.
   package var experiments: [Experiment]
 
+  /// The research question, which the report shows at the top.
   package var question: String?
 
   /// The comparisons in the study file; empty for the default ones (see `plannedComparisons`).
   package var comparisons: [PlannedComparison] = []
 
-  /// The difference below which arms count as equivalent, in the unit of `results.csv`.
+  /// The difference below which arms count as equivalent, as a fraction: 0.03 is three percentage points.
   package var equivalenceMargin = 0.03
 
   /// The published results that the study replicates.
@@ -31,11 +32,9 @@ package struct Study: Codable, Sendable, Equatable {
   package var instructionSet: InstructionSet?
 
   package var device = StudyDevice.auto
-
   package var maxTime: MaxTime?
 
-  /// Creates a study. Unlike `StudyFile`, this initializer and the initializers of the study's parts do not validate
-  /// values.
+  /// Creates a study. Unlike `StudyFile`, this initializer and those of the study's parts do not validate values.
   package init(name: String, seed: UInt64, experiments: [Experiment]) {
     self.name = name
     self.seed = seed
@@ -45,11 +44,20 @@ package struct Study: Codable, Sendable, Equatable {
 
 /// The devices that train a study: the value of the field `device`.
 package enum StudyDevice: String, Codable, Sendable, CaseIterable {
-  /// Trials use the devices of the workers, but the same kind if they are compared with each other.
+  /// Any device, but trials that are compared with each other all run on CPUs or all on GPUs.
   case auto
 
   case cpu, gpu
 
   /// Each trial uses the device of its worker, even if trials that are compared then run on different kinds.
   case any
+
+  /// The device that each trial must use; `nil` if either will do.
+  var requirement: RequiredDevice? {
+    switch self {
+    case .cpu: .cpu
+    case .gpu: .gpu
+    case .auto, .any: nil
+    }
+  }
 }

@@ -12,7 +12,7 @@ package enum FeaturePlan: Sendable {
   /// The features of the images are cached, and the loss computes heatmaps from them.
   case cachedForHeatmaps
 
-  /// The features of a few versions of each training image, as edited by a mitigation, are cached for all epochs.
+  /// The features of a few views of each training image (copies that a mitigation has edited) are cached for all epochs.
   case cachedViews
 
   /// Creates the plan that the settings of an arm allow.
@@ -34,7 +34,7 @@ package enum FeaturePlan: Sendable {
 extension Trial {
   package var featurePlan: FeaturePlan {
     let plan = FeaturePlan(arm)
-    // If the first layer is trained, there are no frozen layers whose outputs could be cached.
+    // The first condition avoids building the network. The second holds if no layer is frozen.
     return plan == .recomputed || networkForTraining.featureLayerIndex == Network.imagesIndex ? .recomputed : plan
   }
 }
@@ -50,7 +50,7 @@ extension Arm {
     return inputs.count > 1 || (input == .changedImages && startsLater) ? .allLayers : input
   }
 
-  /// The plan if the arm trains only the head of a pretrained network without augmentation; otherwise `nil`.
+  /// The plan if the arm trains only a head on a frozen backbone without augmentation; otherwise `nil`.
   var frozenBackbonePlan: FeaturePlan? {
     trainsPretrainedHead && !augmentation.changesImages ? FeaturePlan(self) : nil
   }

@@ -10,7 +10,10 @@ package struct SettingChange: Hashable, CustomStringConvertible {
     case contents(String)
   }
 
-  /// The path of the field in the study file, such as `data.size`.
+  /// A change within an item of a `{choice: [...]}` from which a Bayesian sampler chooses. Its field is not known.
+  static var withinChoice: SettingChange { SettingChange("a setting of one of its choices") }
+
+  /// The path of the field in the study file, such as `data.size`; in `withinChoice`, a phrase in its place.
   package let field: String
 
   package let detail: Detail

@@ -25,27 +25,29 @@ extension Study {
     return trials
   }
 
-  /// Returns all trials. Unedited ones keep their stored values, even if this version would sample other ones.
+  /// Returns all trials. Those whose settings have not changed in the study file keep their stored values, even if the
+  /// samplers of this version would give other ones.
   /// - Parameters:
   ///   - stored: the trials of the output directory.
   ///   - storedStudy: the study of the output directory, of which this one may be an edited version.
   package func trials(keepingValuesOf stored: [Trial], of storedStudy: Study) -> [Trial] {
     let storedValues = Dictionary(uniqueKeysWithValues: stored.map { ($0.id, $0.sampledValues) })
-    // `Trial.identity` hashes the sampled values. Sampling the stored study again with this version's samplers
-    // therefore gives the identities by which the unedited trials of this study are recognized.
-    var valuesByIdentity: [String: SettingValues] = [:]
-    for trial in storedStudy.trials() where storedValues[trial.id] != trial.sampledValues {
-      valuesByIdentity[trial.identity] = storedValues[trial.id]
+    // The identity (the hash of a trial's settings) covers sampled values. The stored study is therefore sampled again,
+    // which gives its trials the same identities as the unchanged ones of this study.
+    var overrides: [String: SettingValues] = [:]
+    for resampled in storedStudy.trials() {
+      guard let values = storedValues[resampled.id], values != resampled.sampledValues else { continue }
+      overrides[resampled.identity] = values
     }
-    guard !valuesByIdentity.isEmpty else { return trials() }
+    guard !overrides.isEmpty else { return trials() }
     return trials().map { trial in
-      guard let values = valuesByIdentity[trial.identity] else { return trial }
+      guard let values = overrides[trial.identity] else { return trial }
+      // If an edited search space excludes the stored values, the trial keeps its new ones.
       return applying(values, to: trial) ?? trial
     }
   }
 
-  /// Returns one of the trials with the values that an adaptive sampler has chosen for it; `nil` unless they are those
-  /// of a point in the search space of its arm.
+  /// Returns one of the trials with other sampled values; `nil` if they are not in the search space of its arm.
   package func applying(_ values: SettingValues, to trial: Trial) -> Trial? {
     let arms = experiments.first { $0.name == trial.experiment.name }?.arms
     guard let arm = arms?.first(where: { $0.name == trial.arm.name })?.applying(values) else { return nil }
@@ -63,31 +65,33 @@ extension Study {
   private func trial(number: Int, id: String, replicate: Int, of arm: Arm, in experiment: Experiment) -> Trial {
     let values = arm.searchSpace.values(at: point(replicate: replicate, of: arm, in: experiment))
     let trainingSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "training", "\(replicate)")
-    var experiment = experiment
-    experiment.arms = []
+    guard let sampledArm = arm.applying(values) else { preconditionFailure("\(id): sampled outside its search space") }
+    // A worker needs only the trial's own arm, and the numbers of images in its fold.
+    var trialExperiment = experiment
+    trialExperiment.arms = []
     if let folds = experiment.source.foldCounts {
-      experiment.images = folds[replicate % folds.count].limited(to: subset?.imagesPerSplit ?? .max)
+      trialExperiment.images = folds[replicate % folds.count].limited(to: subset?.imagesPerSplit ?? .max)
     }
     var trial = Trial(
       number: number, id: id, replicate: replicate, seed: trainingSeed, imageSeed: imageSeed(of: experiment),
-      experiment: experiment, arm: arm.applying(values) ?? arm)
+      experiment: trialExperiment, arm: sampledArm)
     trial.instructionSet = instructionSet
-    trial.requiredDevice = [.cpu: .cpu, .gpu: .gpu][device]
+    trial.requiredDevice = device.requirement
     if !arm.isAdaptive { trial.sampledValues = values }
     return trial
   }
 
   /// Returns a trial's point in the search space, as coordinates in 0...1. A Bayesian sampler may replace it later.
   private func point(replicate: Int, of arm: Arm, in experiment: Experiment) -> [Double] {
-    // This is `Trial.round`: all folds of one repetition of a cross-validation get the same point.
-    let round = replicate / (experiment.source.foldCount ?? 1)
+    // All folds of one repetition of a cross-validation get the same point, except in nuisance hyperparameters.
+    let repetition = replicate / (experiment.source.foldCount ?? 1)
     let dimensions = arm.searchSpace.dimensions
     guard arm.sampler == .random else {
-      return SobolSampler(dimensions: dimensions.count, seed: searchSeed(of: experiment)).point(round)
+      return SobolSampler(dimensions: dimensions.count, seed: searchSeed(of: experiment)).point(repetition)
     }
     // Each setting has its own random numbers, so that all arms with the same distribution get the same value.
     return dimensions.map { dimension in
-      let index = experiment.isJitter(dimension, of: arm) ? replicate : round
+      let index = experiment.isNuisance(dimension, of: arm) ? replicate : repetition
       // Seeds depend on the spelling of this label, which therefore must not change.
       let label = dimension.name.replacing("_", with: " ")
       return RandomSampler.position(
@@ -98,25 +102,5 @@ extension Study {
   /// Returns the seed of the images that all trials of an experiment share.
   package func imageSeed(of experiment: Experiment) -> UInt64 {
     RandomGenerator.derive(seed, "experiment", experiment.name, "images")
-  }
-
-  /// Returns the study with the floating-point precision with which it began, unless its file sets one. The default
-  /// depends on the CPU, and a change would make all results incomparable.
-  /// - Parameter storedStudy: the study of the output directory.
-  package func keepingPrecision(of storedStudy: Study) -> Study {
-    func keeping(_ experiment: Experiment) -> Experiment {
-      guard experiment.precision == .auto,
-        let earlier = storedStudy.experiments.first(where: { $0.name == experiment.name }),
-        experiment.arms.first?.model == earlier.arms.first?.model
-      else { return experiment }
-      var experiment = experiment
-      experiment.usesBFloat16 = earlier.usesBFloat16
-      return experiment
-    }
-
-    var study = self
-    study.experiments = experiments.map(keeping)
-    study.subset?.fullExperiments = fullExperiments.map(keeping)
-    return study
   }
 }

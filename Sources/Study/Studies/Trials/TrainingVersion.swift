@@ -2,6 +2,6 @@
 ///
 /// Results of different versions are not comparable. It says nothing about how they are stored; see `StoreFormat`.
 package enum TrainingVersion {
-  /// It must be raised if a study would get other results, apart from rounding. `VersionTests` notices most such cases.
+  /// Incremented whenever a change alters a study's results, apart from rounding. `VersionTests` notices most cases.
   package static let current = 1
 }

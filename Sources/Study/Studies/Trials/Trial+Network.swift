@@ -8,15 +8,16 @@ extension Trial {
     arm.network(from: backbone, for: experiment.source.format)
   }
 
-  /// The base network, including its original head, before any mitigation replaces that.
+  /// The whole network before any mitigation replaces its head. Its frozen layers may compute in bfloat16.
   /// - Precondition: the trial has no `rejectionReason`.
   package var backbone: Network {
     guard var network = try? arm.backbone(for: experiment.source.format) else {
       preconditionFailure("trial \(id) has not been validated: \(rejectionReason ?? "")")
     }
     guard experiment.usesBFloat16, arm.isPretrained, network.gainsFromBFloat16 else { return network }
-    // Only frozen layers before the head compute in bfloat16.
-    network.bfloat16LayerCount = min(arm.trainableLayers.firstIndex(in: network) ?? .max, network.featureLayerIndex + 1)
+    let layerCountBeforeHead = network.featureLayerIndex + 1
+    let frozenLayerCount = arm.trainableLayers.firstIndex(in: network) ?? layerCountBeforeHead
+    network.bfloat16LayerCount = min(frozenLayerCount, layerCountBeforeHead)
     return network
   }
 
@@ -37,20 +38,23 @@ extension Trial {
     }
   }
 
-  /// Whether all mitigations affect the features, so that a new head would benefit from them too. That is not so if
-  /// one changes only the weights of the head. Group logit adjustment is applied to a new head again.
-  package var mitigationsAffectFeatures: Bool {
-    !arm.usesCounterexamples && arm.mitigationRequiringLinearProbe == nil
-      && (arm.trainableLayers != .head || arm.mitigationInput == .nothing)
+  /// Whether a mitigation changes only the weights of the head, so that a classifier that is fitted to the features
+  /// afterwards would not benefit from it. Group logit adjustment does not count, since that classifier repeats it.
+  package var hasHeadOnlyMitigation: Bool {
+    let retrainsHead = arm.usesCounterexamples
+    let penalizesHead = arm.mitigationRequiringLinearProbe != nil
+    // Group logit adjustment needs nothing but the logits, unlike losses on heatmaps or edited images.
+    let needsMoreThanLogits = arm.mitigationInput != .nothing
+    return retrainsHead || penalizesHead || (arm.trainableLayers == .head && needsMoreThanLogits)
   }
 }
 
 extension Arm {
-  /// Returns whether the pretrained layers can predict masks: by a small head trained on masks, or else by attention.
+  /// Returns whether the pretrained layers can predict masks: by a segmentation head trained on masks, or else by attention.
   package func canPredictRegions(with backbone: Network, in format: ImageFormat) -> Bool {
     guard isPretrained else { return false }
-    return format.segments.isEmpty
-      ? backbone.hasAttentionOverFeatureMap : (try? backbone.locating(regionCount: 1)) != nil
+    let hasMasks = !format.segments.isEmpty
+    return hasMasks ? (try? backbone.locating(regionCount: 1)) != nil : backbone.hasAttentionOverFeatureMap
   }
 
   /// Returns a network with the head that the mitigations need.

@@ -22,13 +22,13 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The experiment, without its arms. In a cross-validation, its numbers of images are those of `fold`.
   package var experiment: Experiment
 
-  /// The arm, with `sampledValues` applied. While the trial `hasUnsampledValues`, provisional ones estimate its cost.
+  /// The arm, with `sampledValues` applied. If `hasUnsampledValues`, it has placeholders for cost estimates.
   package var arm: Arm
 
   /// The sampled hyperparameters, except conditional ones that do not apply to the sampled categorical values.
   package var sampledValues: SettingValues = [:]
 
-  /// The SHA-256 digest of the settings of all `Arm.alternatives`; `nil` unless a Bayesian sampler chooses among them.
+  /// The SHA-256 digest of all categorical variants of the arm; `nil` unless a Bayesian sampler chooses among them.
   var alternativesDigest: String?
 
   /// The SIMD instruction set that the worker must use; `nil` for the widest one that its CPU has.
@@ -53,7 +53,7 @@ package struct Trial: Codable, Sendable, Equatable {
   package var fold: Int? { experiment.source.foldCount.map { replicate % $0 } }
 
   /// The repetition of a repeated k-fold cross-validation, from 0; without folds, the replicate. Samplers choose one
-  /// point per round, so that each configuration is trained on all folds.
+  /// hyperparameter configuration per repetition, so that it is trained on all folds.
   package var round: Int { replicate / (experiment.source.foldCount ?? 1) }
 
   /// The number of training steps over all epochs. The last batch of an epoch may be smaller than the others.

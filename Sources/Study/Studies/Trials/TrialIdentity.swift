@@ -19,16 +19,16 @@ extension Trial {
   package func trainingChanges(since old: Trial) -> [SettingChange] {
     // All random numbers and sampled values depend on the seed.
     guard seed == old.seed else { return [SettingChange("seed")] }
-    let changes = zip(old.trainingInputs, trainingInputs).filter { $0.json != $1.json }
-    let fields = changes.flatMap { $1.changes(since: $0) }.uniqued()
-    guard fields.isEmpty, alternativesDigest != old.alternativesDigest else { return fields }
-    return [SettingChange("a setting of one of its choices")]
+    let changedInputs = zip(old.trainingInputs, trainingInputs).filter { $0.json != $1.json }
+    let changes = changedInputs.flatMap { $1.changes(since: $0) }.uniqued()
+    if changes.isEmpty, alternativesDigest != old.alternativesDigest { return [.withinChoice] }
+    return changes
   }
 
-  /// Everything that determines the trained model. All trials have the same inputs, in the same order.
+  /// The inputs of `identity`, except `alternativesDigest`, which belongs to no single field of the study file.
   ///
-  /// Identities are saved with results, so these inputs and their order are frozen, which `CompatibilityTests` checks.
-  /// A setting that is added after 1.0 must be left out of `identity` while it has its default value.
+  /// Identities are saved with results, so these inputs, their order and their `Codable` forms are frozen, which
+  /// `CompatibilityTests` checks. A setting that is added after 1.0 must be left out while it has its default value.
   private var trainingInputs: [TrainingInput] {
     let images = experiment.images
     let counts = [("training", images.training), ("validation", images.validation), ("test", images.test)]
@@ -57,11 +57,11 @@ extension Trial {
 
   /// The digest of the images' subgroup labels; `nil` unless the model depends on them.
   private var groupDigest: String? {
-    // A Bayesian sampler may still choose a mitigation with group logit adjustment.
-    let mayAdjust = arm.adjustsForGroups || alternativesDigest != nil
-    // Counterexamples are excluded from ordinary training, so that these groups affect every arm.
+    let samplerChoosesLater = alternativesDigest != nil
+    let mayUseGroups = arm.adjustsForGroups || samplerChoosesLater
+    // Counterexamples (bias-conflicting samples) are excluded from ordinary training, which affects every arm.
     let hasCounterexamples = experiment.source.format.groups == CounterexampleGroup.names
-    return mayAdjust || hasCounterexamples ? experiment.source.customDataset?.group?.digest : nil
+    return mayUseGroups || hasCounterexamples ? experiment.source.customDataset?.group?.digest : nil
   }
 
   /// The images, identified by their contents and not by their location.
@@ -71,7 +71,7 @@ extension Trial {
       return TrainingInput("scenario", generator.mappingPath { _ in "" })
     case .custom(let dataset):
       var format = dataset.format
-      format.groups = nil
+      format.groups = nil  // `groupDigest` covers them if they matter.
       return TrainingInput(
         "data", DatasetContents(digest: dataset.digest, format: format, folds: dataset.foldCounts, fold: fold))
     }
@@ -79,7 +79,7 @@ extension Trial {
 }
 
 extension Arm {
-  /// See `Trial.alternativesDigest`.
+  /// The digest of the settings of all categorical variants; `nil` unless a Bayesian sampler chooses among them.
   var alternativesDigest: String? {
     guard isAdaptive, !otherAlternatives.isEmpty else { return nil }
     let inputs = alternatives.flatMap { arm in ArmSetting.all.map { TrainingInput($0.name, $0.hashedValue(arm)) } }
@@ -89,20 +89,22 @@ extension Arm {
 
 /// A setting or dataset that determines a trained model, and is therefore hashed into `Trial.identity`.
 private struct TrainingInput {
+  typealias DisplayValue = (field: String, text: String)
+
   /// The field of the study file that the value comes from.
   let field: String
 
   private let value: any Encodable
 
-  /// Returns the nested values as texts for messages, by the paths of their fields; empty if it has no such texts.
-  private let texts: () -> [(field: String, text: String)]
+  /// Returns the nested values as they are shown in messages; empty if they cannot be shown.
+  private let displayValues: () -> [DisplayValue]
 
   private static let maxTextLength = 24
 
-  init(_ field: String, _ value: any Encodable, texts: @escaping () -> [(field: String, text: String)] = { [] }) {
+  init(_ field: String, _ value: any Encodable, displayValues: @escaping () -> [DisplayValue] = { [] }) {
     self.field = field
     self.value = value
-    self.texts = texts
+    self.displayValues = displayValues
   }
 
   /// The value in a form that is equal for equal values.
@@ -114,14 +116,15 @@ private struct TrainingInput {
     do {
       return String(decoding: try encoder.encode(value), as: UTF8.self)
     } catch {
-      preconditionFailure("`\(field)` cannot be encoded, although every trial is stored: \(error)")
+      preconditionFailure("all settings must be encodable, but `\(field)` is not: \(error)")
     }
   }
 
-  /// Returns the nested fields whose texts differ from those of an earlier value, or else the name of the whole field.
+  /// Returns the nested fields that differ from those of an earlier value, or else the name of the whole field.
   func changes(since old: TrainingInput) -> [SettingChange] {
-    let changes = texts().compactMap { field, text -> SettingChange? in
-      guard let oldText = old.texts().first(where: { $0.field == field })?.text, oldText != text else { return nil }
+    let oldValues = old.displayValues()
+    let changes = displayValues().compactMap { field, text -> SettingChange? in
+      guard let oldText = oldValues.first(where: { $0.field == field })?.text, oldText != text else { return nil }
       let isShort = max(oldText.count, text.count) <= Self.maxTextLength
       return SettingChange(field, isShort ? .values(old: oldText, new: text) : .unknown)
     }

@@ -7,6 +7,7 @@ extension Trial {
   /// The first error in the trial, or `nil` if it is valid. Trials may come from another machine, and their numbers
   /// become the sizes of buffers.
   package var rejectionReason: String? {
+    // The order matters: later checks would trap on invalid numbers of images.
     imagesError ?? settingsError ?? networkError
   }
 
@@ -24,7 +25,6 @@ extension Trial {
     return (errors + countErrors).firstError
   }
 
-  /// - Precondition: there is no `imagesError`.
   private var settingsError: String? {
     let evaluation = experiment.evaluation
     let classCount = experiment.source.format.classes.count
@@ -52,7 +52,6 @@ extension Trial {
     return errors.firstError ?? arm.conflictingSettingsError
   }
 
-  /// - Precondition: there is no `imagesError`.
   private var networkError: String? {
     do {
       let network = try arm.backbone(for: experiment.source.format)
