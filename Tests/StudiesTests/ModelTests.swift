@@ -96,7 +96,7 @@ import TrialResults
     var dataset = try #require(study.experiments[0].source.customDataset)
     dataset.settings.maskFolder = "/missing/masks"
     study.experiments[0].source = .custom(dataset)
-    let moved = FileRelocation(near: folder.directory.url, namedFolder: folder.directory.url).relocated(study)
+    let moved = FileRelocation(near: folder.directory.url, dataFolder: folder.directory.url).relocated(study)
     #expect(moved.experiments[0].source.customDataset?.settings.maskFolder == "/missing/masks")
   }
 
@@ -107,7 +107,7 @@ import TrialResults
     dataset.settings.source = .files(DatasetLayout(root: "/missing/scans.v2", images: []))
     study.experiments[0].source = .custom(dataset)
     let url = folder.directory.url.standardizedFileURL
-    let moved = FileRelocation(near: url, namedFolder: url).relocated(study)
+    let moved = FileRelocation(near: url, dataFolder: url).relocated(study)
     #expect(moved.experiments[0].source.customDataset?.settings.source.layout?.root == url.path)
   }
 

@@ -67,7 +67,7 @@ package struct StudyRun: Sendable {
   ///   pretrained weights are missing or have changed.
   package init(resuming directory: URL, dataFolder: URL? = nil, datasets: DatasetStore = DatasetStore()) throws {
     try self.init(storedIn: directory, datasets: datasets)
-    let relocation = FileRelocation(near: directory, namedFolder: dataFolder)
+    let relocation = FileRelocation(near: directory, dataFolder: dataFolder)
     let storedTrials = trials
     study = relocation.relocated(study)
     trials = storedTrials.map(relocation.relocated)

@@ -12,16 +12,16 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// Whether frozen layers compute in bfloat16, on every host. Fixed when the study begins.
   package var usesBFloat16 = false
 
-  /// The number of replicates. Replicate k has the same random initial weights and order of images in every arm.
+  /// The number of trials (replicates) per arm. Trial k has the same seed in every arm.
   package var trialsPerArm: Int
 
   /// The study file's `trials_per_arm` if it was rounded up to a multiple of the number of folds; otherwise `nil`.
   package var requestedTrialsPerArm: Int?
 
-  /// The validation accuracy below which models are excluded from comparisons.
+  /// The validation accuracy below which models are excluded from comparisons; 0 excludes none.
   package var minValidationAccuracy: Double
 
-  /// The `EpochResult.selectionAccuracy` below which models are excluded; `nil` for no minimum.
+  /// A second minimum, for the model-selection metric (`EpochResult.selectionAccuracy`); `nil` for none.
   package var minSelectionAccuracy: Double?
 
   package var evaluation = EvaluationPlan.activationMaps

@@ -2,8 +2,8 @@ import DatasetSources
 import Datasets
 import Foundation
 
-/// Finds the images and weights of a stored study that were moved. It only proposes paths: the files are compared with
-/// their digests when they are read.
+/// Finds images and weights that were moved since a study was saved. It only proposes paths: the files are compared
+/// with their digests when they are read.
 package struct FileRelocation: Sendable {
   /// The maximum number of levels above the output directory at which files are searched for.
   private static let maxLevels = 3
@@ -16,11 +16,11 @@ package struct FileRelocation: Sendable {
 
   /// - Parameters:
   ///   - output: the output directory, which was usually moved together with the study file and its images.
-  ///   - namedFolder: the value of `--data`: a folder that contains the files, or the folder of the images itself.
-  package init(near output: URL, namedFolder: URL? = nil) {
-    dataFolder = namedFolder?.absoluteURL.standardizedFileURL
+  ///   - dataFolder: the value of `--data`: a folder that contains the files, or the folder of the images itself.
+  package init(near output: URL, dataFolder: URL? = nil) {
+    self.dataFolder = dataFolder?.absoluteURL.standardizedFileURL
     let parents = sequence(first: output.absoluteURL.standardizedFileURL) { $0.deletingLastPathComponent() }
-    folders = dataFolder.map { [$0] } ?? Array(parents.dropFirst().prefix(Self.maxLevels))
+    folders = self.dataFolder.map { [$0] } ?? Array(parents.dropFirst().prefix(Self.maxLevels))
   }
 
   package func relocated(_ trial: Trial) -> Trial {
@@ -80,8 +80,8 @@ package struct FileRelocation: Sendable {
     return paths.first(where: isMissing)
   }
 
-  /// Returns, for a missing path, the existing one in `folders` with the longest common suffix, or else `fallback`.
-  /// Otherwise, the path is returned unchanged.
+  /// Returns `path` if it exists. Otherwise returns the first that there is of: the file in `folders` that shares the
+  /// longest suffix with it, `fallback`, and `path`.
   private func location(of path: String, fallback: URL? = nil) -> String {
     guard Self.isMissing(path) else { return path }
     let components = path.split(separator: "/")
@@ -91,6 +91,7 @@ package struct FileRelocation: Sendable {
     return candidates.first { FileManager.default.fileExists(atPath: $0) } ?? fallback?.path ?? path
   }
 
+  /// Only absolute paths can be missing, since resolving a study makes the paths of all its files absolute.
   private static func isMissing(_ path: String) -> Bool {
     path.hasPrefix("/") && !FileManager.default.fileExists(atPath: path)
   }

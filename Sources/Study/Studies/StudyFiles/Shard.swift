@@ -1,7 +1,7 @@
 import Files
 
-/// One of several parts of a study that are run independently and merged afterwards. Trial k of every arm is in the
-/// same shard, so that the trials that are compared in pairs are trained in the same run.
+/// One of several parts of a study that are run independently and merged afterwards. Replicate k of every arm is in
+/// the same shard, so that the trials that are compared in pairs are trained in the same run.
 package struct Shard: Sendable, Equatable, CustomStringConvertible {
   /// The number of the shard, from 1.
   private let number: Int
@@ -27,7 +27,7 @@ package struct Shard: Sendable, Equatable, CustomStringConvertible {
     guard others.count < trials.count else {
       let replicates = Set(trials.map(\.replicate)).count
       throw HeatsweepError(
-        "--shard \(self): has no trials; with \(replicates) per arm, use at most \(replicates) shards")
+        "--shard \(self): the shard is empty; with \(replicates) trials per arm, use at most \(replicates) shards")
     }
     return Set(others.map(\.number))
   }

@@ -19,7 +19,7 @@ package struct StudyFile {
   /// The directory against which relative paths are resolved.
   package let directory: URL
 
-  /// The study as far as it is known without reading other files. The formats of the user's datasets, ONNX models and
+  /// The study as far as it is known without reading other files. The metadata of the user's datasets, ONNX models and
   /// weights are placeholders whose `isResolved` is `false`, and checks that depend on them are skipped.
   package let unresolved: Study
 
@@ -54,9 +54,9 @@ package struct StudyFile {
       directory: URL(fileURLWithPath: path).deletingLastPathComponent())
   }
 
-  /// Returns the study with the formats and digests of its images and weights, and with the defaults that depend on
+  /// Returns the study with the metadata and digests of its images and weights, and with the defaults that depend on
   /// them. Reading images can take minutes.
-  /// - Parameter skipsDamagedFiles: whether unreadable image files are left out, also of external test sets.
+  /// - Parameter skipsDamagedFiles: whether unreadable image files are skipped, including in external test sets.
   /// - Throws: `DocumentError` if a setting does not fit the files; `DatasetError`.
   package func resolved(with datasets: DatasetStore, skippingDamagedFiles skipsDamagedFiles: Bool = false) throws
     -> Study
@@ -64,7 +64,7 @@ package struct StudyFile {
     try Study(root, context: Context(directory: directory, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles))
   }
 
-  /// Returns an experiment with the format and digest of its images, but without its arms, which may need masks or
+  /// Returns an experiment with the metadata and digest of its images, but without its arms, which may need masks or
   /// weights that do not exist yet.
   /// - Parameter experiment: the name of the experiment; `nil` for the first one.
   /// - Throws: `DocumentError` if there is no such experiment; `DatasetError`.

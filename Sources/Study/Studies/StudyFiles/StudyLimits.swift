@@ -3,7 +3,7 @@ enum StudyLimits {
   static let epochs = 1...10_000
   static let delayEpochs = 0...epochs.upperBound
   static let batchSize = 1...1024
-  static let mitigationWeight = 0...1_000_000.0
+  static let mitigationWeight = 0...1e6
 
   /// The learning rates with which training in single precision makes progress.
   static let learningRate = 1e-12...10.0
@@ -18,6 +18,6 @@ enum StudyLimits {
   static let weightDecay = 0...1000.0
   static let gradientNorm = 0...1e6
 
-  /// The maximum number of combinations of the grid or choice values of an arm. More are probably a mistake.
+  /// The maximum number of combinations of an arm's grid values or categorical values. More are probably a mistake.
   static let maxCombinations = 1000
 }

@@ -1,7 +1,7 @@
 import Documents
 
-/// A subset of a study: the first trials of each arm, on the first images.
-package struct StudySubset: Codable, Sendable, Equatable {
+/// A subset of a study: the first trials of each arm, on the first images. A limit of `nil` means all.
+package struct StudySubset: Codable, Sendable, Equatable, CustomStringConvertible {
   package var trialsPerArm: Int?
   package var imagesPerSplit: Int?
   package var fullExperiments: [Experiment]
@@ -71,6 +71,7 @@ extension StudyFile {
       limit.map { (name: name, value: YAMLValue.number($0)) }
     }
     let entries: [YAMLEntry] = [.emptyLine, .comment("A subset of the study."), .field("subset", .mapping(limits))]
+    // Appending text, instead of writing the study again, preserves the user's comments and line numbers.
     let extended = text + entries.yaml
     // A file in flow style, or with an end marker, cannot take another field at its end.
     guard (try? DocumentField(document: extended, file: name, expected: "a study")) != nil else {

@@ -29,7 +29,7 @@ extension Experiment {
       "min_selection_accuracy",
       """
       Models with a lower accuracy on validation images are excluded from comparisons; none by default. With masks, \
-      this is the robust accuracy, for which irrelevant regions are replaced with those of a misleading class.
+      this is the robust accuracy, for which irrelevant regions are replaced with those of an image of another class.
       """
     ) { $0.minSelectionAccuracy = try $1.number(in: StudyLimits.fraction) },
     Setting(
@@ -74,8 +74,8 @@ extension Experiment {
       "shortcut_strength",
       """
       The probability, 0 to 1, that the shortcut of a `scenario` encodes the class. By default, `marker` encodes the \
-      sex instead, `decoy` has 1, and timestamps have 0.9, which puts them on 95 % of the defective and 5 % of the \
-      intact solar cells.
+      sex instead. The default is 1 for `decoy` and 0.9 for timestamps, which puts them on 95 % of the defective and \
+      5 % of the intact solar cells.
       """),
     FieldDefinition(
       "dataset",
@@ -110,7 +110,7 @@ extension Experiment {
     let armFields = try ArmFields.all(of: Self.ownFields(of: field).inheriting(study))
     var models = ArmModel.Cache(directory: context?.directory)
     arms = try armFields.map { try arm(from: $0, models: &models) }
-    try checkGridPointsDiffer(readFrom: armFields)
+    try checkForDuplicateGridPoints(readFrom: armFields)
     try checkPruners(readFrom: armFields)
     enableRefitByDefault(armFields)
     usesBFloat16 = alternatives.contains(where: gainsFromBFloat16) && precision.usesBFloat16
@@ -128,17 +128,18 @@ extension Experiment {
     try Self.check(ownFields)
     let fields = ownFields.inheriting(study)
     try fields.read(Self.settings, into: &self)
-    try readImages(ownFields, fields, seed: seed, context: context)
+    try readImages(own: ownFields, all: fields, seed: seed, context: context)
     if evaluation.sensitivity != nil, source.format.classes.count > 2, let field = fields["evaluation"] {
       throw field.error("`sensitivity` needs two classes, found \(source.format.classes.count); remove it")
     }
   }
 
   private mutating func readImages(
-    _ ownFields: DocumentFields, _ fields: DocumentFields, seed: UInt64, context: StudyFile.Context?
+    own ownFields: DocumentFields, all fields: DocumentFields, seed: UInt64, context: StudyFile.Context?
   ) throws {
     if let data = ownFields["data"] {
-      if let other = ["scenario", "shortcut_strength", "dataset", "images"].compactMap({ ownFields[$0] }).first {
+      let scenarioFields = Self.sourceFields.names.filter { $0 != "data" } + ["images"]
+      if let other = scenarioFields.compactMap({ ownFields[$0] }).first {
         throw other.error("cannot be combined with `data`; remove one of them")
       }
       let dataset = try CustomDataset(data, seed: seed, context: context)

@@ -16,8 +16,10 @@ enum ModelField {
   /// A list of layers in the syntax of `Network.sequential`.
   case layers([String])
 
+  /// The side lengths of images with which layers are validated until the real size is known.
   private static let typicalSide = 224
   private static let candidateSides = [28, 56, 112, ImageFormat.allowedSides.upperBound]
+  private static let maxLayerLength = 99
 
   init(_ field: DocumentField) throws {
     guard field.node.fields != nil else {
@@ -32,7 +34,7 @@ enum ModelField {
       self = .file(try file.nonEmptyText(expected: "the path of an ONNX file"))
     case (nil, let layers?):
       let texts = try layers.items(expected: "layers").map { item in
-        try item.text(expected: Network.layerSyntax) { !$0.isEmpty && $0.count < 100 }
+        try item.text(expected: Network.layerSyntax) { !$0.isEmpty && $0.count <= Self.maxLayerLength }
       }
       self = .layers(texts)
     default: throw field.error(expected: "a model's name, `onnx` or `layers`")
@@ -66,16 +68,16 @@ enum ModelField {
   }
 
   private static func network(of layers: [String], for format: ImageFormat) throws -> Network {
-    func network(height: Int, width: Int) throws -> Network {
+    func build(height: Int, width: Int) throws -> Network {
       try Network.sequential("layers", inputShape: [height, width, format.channels], layers: layers)
     }
 
     guard format.isResolved else {
-      // Until the size of the images is known, one fitting size suffices. If none fits, the error is for `typicalSide`.
-      let firstValid = candidateSides.lazy.compactMap { try? network(height: $0, width: $0) }.first
-      return try firstValid ?? network(height: typicalSide, width: typicalSide)
+      // The layers need only be valid for one input size. If there is none, the error is for `typicalSide`.
+      let firstValid = candidateSides.lazy.compactMap { try? build(height: $0, width: $0) }.first
+      return try firstValid ?? build(height: typicalSide, width: typicalSide)
     }
-    let result = try network(height: format.height, width: format.width)
+    let result = try build(height: format.height, width: format.width)
     guard result.classCount == format.classes.count else {
       throw NetworkError(
         "the last layer has \(result.classCount) units for \(format.classes.count) classes; use one unit per class")

@@ -8,9 +8,10 @@ enum RequestedMitigation: Equatable {
 
   case explicit(MitigationSettings)
 
-  /// Reads the field `mitigation`: one mitigation, a list, or `none`, which overrides an outer setting.
+  /// Reads the field `mitigation`: one mitigation, a list, or `none`, which overrides an inherited setting.
   static func list(_ field: DocumentField) throws -> [RequestedMitigation] {
-    guard field.node.list != nil else { return field.node.text == "none" ? [] : [try RequestedMitigation(field)] }
+    if field.node.text == "none" { return [] }
+    guard field.node.list != nil else { return [try RequestedMitigation(field)] }
     let items = try field.items(expected: "mitigations")
     if let none = items.first(where: { $0.node.text == "none" }) {
       throw none.error(

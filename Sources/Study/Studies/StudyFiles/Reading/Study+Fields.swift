@@ -10,19 +10,18 @@ extension Study {
     FieldDefinition("name", "The name of the study. The output directory is `heatsweep-output-NAME` by default."),
     FieldDefinition("question", "The research question, in one line. The report shows it at the top."),
     FieldDefinition("seed", "Determines all randomness; 1 by default."),
-    FieldDefinition("experiments", "A list of experiments, each with a `name`, and with `data` or a `scenario`."),
+    FieldDefinition("experiments", "A list of experiments, each with a `name`, and with `data` or a `scenario` (demo dataset)."),
     FieldDefinition(
       "comparisons",
       """
       The planned comparisons, a list of `{reference: ARM, arms: [...], metrics: [...], experiment: NAME}`. Without \
       `experiment`, one applies to every experiment that has the arms. p-values are corrected over all of them. By \
-      default, the first arm is compared with all others by `test_accuracy`, \
-      or `balanced_accuracy` if a class is rare, and with masks by `robust_accuracy` and \
-      `hirescam_inside`.
+      default, the first arm is compared with all others by `test_accuracy`, or by `balanced_accuracy` if a class is \
+      rare. If there are masks, it is also compared by `robust_accuracy` and `hirescam_inside`.
       """),
     FieldDefinition(
       "equivalence_margin",
-      "Arms are equivalent if their difference is shown to be smaller; 0.03, three percentage points, by default."),
+      "Arms are equivalent if the confidence interval of their difference is within this margin; 0.03 by default."),
     FieldDefinition(
       "published",
       """
@@ -41,8 +40,8 @@ extension Study {
     FieldDefinition(
       "device",
       """
-      `auto` (default) is a GPU or the CPU, but the same for models that are compared in pairs. Or `cpu`, `gpu` or \
-      `any`.
+      `cpu`, `gpu`, `any`, or `auto` (default), which is like `any` except that models that are compared in pairs use \
+      the same kind of device.
       """),
     FieldDefinition(
       "max_time",
@@ -62,7 +61,7 @@ extension Study {
     try Experiment.check(fields)
     try readOptions(fields)
     try readExperiments(fields.required("experiments"), inheriting: fields, context: context)
-    comparisons = try fields["comparisons"].map { try PlannedComparison.list($0, in: experiments) } ?? []
+    comparisons = try fields["comparisons"].map { try PlannedComparison.parseList($0, in: experiments) } ?? []
     let publishedItems = try fields["published"]?.items(expected: "published comparisons") ?? []
     published = try publishedItems.map { try PublishedComparison($0, in: experiments) }
     if let field = fields["external"] { try readExternalTestSets(field, context: context) }
@@ -70,7 +69,8 @@ extension Study {
   }
 
   private mutating func readExternalTestSets(_ field: DocumentField, context: StudyFile.Context?) throws {
-    for item in field.node.list == nil ? [field] : try field.items(expected: "folders of images") {
+    let items = field.node.list == nil ? [field] : try field.items(expected: "folders of images")
+    for item in items {
       var dataset = try ExternalDataset(item, directory: context?.directory)
       dataset.skipsDamagedFiles = context?.skipsDamagedFiles == true
       external.append(dataset)

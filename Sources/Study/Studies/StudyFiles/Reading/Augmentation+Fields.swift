@@ -9,8 +9,8 @@ extension Augmentation {
     Setting(
       "shift",
       """
-      The maximum fraction of a side, 0 to 0.5. An image whose masked region is shifted out has no heatmap loss in \
-      that step.
+      The maximum translation as a fraction of a side, 0 to 0.5. An image whose masked region is shifted out has no \
+      heatmap loss in that step.
       """
     ) { $0.shift = try $1.number(in: StudyLimits.shift) },
     Setting("rotation", "The maximum angle in degrees.") { $0.rotation = try $1.number(in: StudyLimits.rotation) },

@@ -13,7 +13,7 @@ extension InputNormalization {
   init(_ field: DocumentField) throws {
     guard field.node.fields != nil else {
       let name = try field.choice(among: Self.named.map(\.key))
-      self = Self.named.first { $0.key == name }?.value ?? .inception
+      self = Self.named.filter { $0.key == name }[0].value
       return
     }
     let fields = try field.fields(known: ["mean", "std"])

@@ -5,7 +5,7 @@ extension PlannedComparison {
   private static let maxCount = 200
 
   /// Reads the list `comparisons`.
-  static func list(_ field: DocumentField, in experiments: [Experiment]) throws -> [PlannedComparison] {
+  static func parseList(_ field: DocumentField, in experiments: [Experiment]) throws -> [PlannedComparison] {
     var all: [PlannedComparison] = []
     for item in try field.items(expected: "comparisons") {
       all += try comparisons(item, in: experiments)
@@ -26,6 +26,7 @@ extension PlannedComparison {
     let experiment = try fields["experiment"]?.choice(
       among: experiments.map(\.name), expected: "an experiment of the study")
     let candidates = experiments.filter { experiment == nil || $0.name == experiment }
+    // An arm is named either as a single grid point, or by its name before grid expansion.
     let armNames = candidates.flatMap(\.arms).flatMap { [$0.name, $0.baseName] }.filter { !$0.isEmpty }
     let reference = try fields.required("reference").choice(among: armNames, expected: "an arm of the study")
     let arms = try fields.required("arms").items(expected: "arms").map { field in
@@ -40,9 +41,8 @@ extension PlannedComparison {
     }
     let metrics = try fields.required("metrics").items(expected: "metrics").map { field in
       let metric = try Metric(field)
-      let errors = compared.compactMap { $0.source.missingMasksError(for: metric.name) }
-      let noExperimentHasMasks = errors.count == compared.count
-      if metric.quantity.needsMask, noExperimentHasMasks, let error = errors.first { throw field.error(error) }
+      guard metric.quantity.needsMask, !compared.contains(where: \.source.mayHaveMasks) else { return metric }
+      if let error = compared.first?.source.missingMasksError(for: metric.name) { throw field.error(error) }
       return metric
     }
     return arms.flatMap { arm in

@@ -5,7 +5,8 @@ import Foundation
 
 /// A demo dataset: the value of the field `scenario`.
 private enum Scenario: String, CaseIterable {
-  /// Synthetic cardiac MRI images, named after what reveals the class; see `SyntheticDataset`.
+  /// Synthetic cardiac MRI images, whose class shows in the size of the heart, or in the position of a white box: in a
+  /// corner, at an edge, or near the heart. `marker` adds a marker that may be a shortcut.
   case size, marker, corner, edge, near
 
   /// Images with a patch whose gray level encodes the class, and images without any shortcut.
@@ -28,14 +29,14 @@ private enum Scenario: String, CaseIterable {
     }
   }
 
-  func generator(dataset: String?, strength: Double?, images: ImageCounts, folder: URL?) throws -> StoredGenerator {
+  func generator(dataset: String?, strength: Double?, images: ImageCounts, directory: URL?) throws -> StoredGenerator {
     let counts = (images.training, images.validation, images.test)
 
     func solarCells(timestampPosition: SolarCellImages.TimestampPosition?) throws -> StoredGenerator {
-      let images = try SolarCellImages(
+      let cells = try SolarCellImages(
         dataset: dataset ?? SolarCells.name, timestampPosition: timestampPosition,
-        shortcutStrength: strength ?? Self.defaultTimestampStrength, folder: folder, images: counts)
-      return .solarCells(images)
+        shortcutStrength: strength ?? Self.defaultTimestampStrength, folder: directory, images: counts)
+      return .solarCells(cells)
     }
 
     switch self {
@@ -48,10 +49,10 @@ private enum Scenario: String, CaseIterable {
     case .movingStamp: return try solarCells(timestampPosition: .moving)
     case .clean where dataset == SolarCells.name: return try solarCells(timestampPosition: nil)
     case .decoy, .clean:
-      let images = try DecoyImages(
+      let decoys = try DecoyImages(
         dataset: dataset ?? BuiltInDataset.all[0].name, hasDecoys: self == .decoy, shortcutStrength: strength ?? 1,
-        folder: folder, images: counts)
-      return .decoys(images)
+        folder: directory, images: counts)
+      return .decoys(decoys)
     }
   }
 }
@@ -71,7 +72,7 @@ extension ImageSource {
     let dataset = try fields["dataset"]?.nonEmptyText(expected: expected)
     do {
       self = .generated(
-        try scenario.generator(dataset: dataset, strength: strength, images: images, folder: directory))
+        try scenario.generator(dataset: dataset, strength: strength, images: images, directory: directory))
     } catch let error as DatasetError {
       // A misspelled name has been interpreted as the path of a folder.
       throw (fields["dataset"] ?? field).error("\(error)" + SpellingSuggestion.text(for: dataset ?? "", among: names))

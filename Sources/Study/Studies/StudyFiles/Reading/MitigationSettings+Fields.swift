@@ -9,9 +9,9 @@ extension MitigationSettings {
     let formula = try MitigationKind.formula(in: field)
     let fields = try field.fields(known: Self.fields.names)
     let type = try formula ?? fields.required("type").choice(MitigationKind.self)
-    for name in Field.allCases {
-      guard let field = fields[name.rawValue], let reason = name.reasonForNoEffect(on: type) else { continue }
-      throw field.error("does not apply to `\(type.name)`, which \(reason); remove it")
+    for option in Field.allCases {
+      guard let value = fields[option.rawValue], let reason = option.reasonForNoEffect(on: type) else { continue }
+      throw value.error("does not apply to `\(type.name)`, which \(reason); remove it")
     }
     self.init(type)
     try fields.read(Self.settings, into: &self)
@@ -43,13 +43,13 @@ extension MitigationSettings {
     Setting(
       Field.mask.rawValue,
       """
-      `inside` (default) is the image's own mask, and `object` the same without the background, for masks that mark an \
-      artifact. Controls are `permuted` (the mask's values in random order), `other_image` (another image's mask), \
-      `whole` (the whole image), `shifted` (by half the image) and `half` (covers half of the irrelevant region).
+      `inside` (default) is the image's own mask. If masks mark an artifact, that is all other pixels, and `object` is \
+      only the object. Controls are `permuted` (the mask's values in random order), `other_image` (another image's), \
+      `whole` (the whole image), `shifted` (by half the image) and `half` (the mask and half of the irrelevant region).
       """
     ) { $0.mask = try $1.choice(MaskKind.self) },
     Setting(
-      Field.weight.rawValue, "The factor of the loss or, for `background_exchange`, the fraction of the images."
+      Field.weight.rawValue, "The factor of the loss or, for `background_exchange`, the fraction of the images that are edited."
     ) { try $0.readWeight($1) },
     Setting(
       Field.scale.rawValue,
@@ -97,6 +97,7 @@ extension MitigationSettings {
 
     /// Returns a clause such as `changes no images` if the field has no effect on a kind of mitigation, else `nil`.
     func reasonForNoEffect(on kind: MitigationKind) -> String? {
+      // The first matching case applies, so that `headCorrection` covers only the fields below it.
       switch (self, kind.mechanism) {
       case (.targetClass, _) where kind.explainsContrast:
         "compares the maps of all classes"
