@@ -174,7 +174,7 @@ struct SweepTests {
     ("epochs: {grid: [2, 3, 02]}", "epochs.grid[2]: duplicate value `02`, which equals `2`"),
     ("ema_decay: [0, -0.0]", "ema_decay[1]: duplicate value `-0.0`"),
     ("mitigation: {type: energy, weight: [1, 1.0]}", "mitigation.weight[1]: duplicate value `1.0`"),
-    ("mitigation: {grid: [energy, {type: energy}]}", "two grid points are named `a-energy`; remove"),
+    ("mitigation: {grid: [energy, {type: energy}]}", "two arms get the name `a-energy`; remove"),
     ("mitigation: {grid: [dice, {type: dice, mask: inside}]}", "grid[1]: `{type: dice, mask: inside}` gives the same"),
     ("augmentation: {grid: [none, {rotation: 0}]}", "gives the same arm as `none`"),
     ("augmentation: {flip: {grid: [[horizontal, vertical], [vertical, horizontal]]}}", "gives the same arm"),

@@ -68,7 +68,8 @@ extension ExperimentAnalysis {
   }
 
   private var tradeOffs: [TradeOff] {
-    let sweptNames = Set(arms.map(\.settings).filter { $0.sweep != nil || settings.tunesBySampling($0) }.map(\.baseName))
+    let sweptNames = Set(
+      arms.map(\.settings).filter { $0.sweep != nil || settings.tunesBySampling($0) }.map(\.baseName))
     let byArm = Dictionary(grouping: leaderboard.ranking.configurations, by: \.arm.name)
     let all = arms.flatMap { arm -> [TradeOff] in
       let isSearched = settings.tunesBySampling(arm.settings)

@@ -140,7 +140,7 @@ extension CustomDataset {
 extension ImageFormat {
   /// The format of a `CustomDataset` that has not been read. Unlike any real format, it has no classes.
   fileprivate static let placeholder = ImageFormat(
-    height: allowedSides.lowerBound, width: allowedSides.lowerBound, classes: [], segments: [])
+    height: PixelSize.allowedSides.lowerBound, width: PixelSize.allowedSides.lowerBound, classes: [], segments: [])
 
   /// Whether this is the format of real images, and not the `placeholder`.
   var isResolved: Bool { !classes.isEmpty }

@@ -28,6 +28,7 @@ extension Arm {
 extension Experiment {
   /// Returns an error message if pruning the trials of an arm would bias the results; otherwise `nil`.
   func pruningError(for arm: Arm) -> String? {
+    guard arm.pruner != .none else { return nil }
     guard arms.count == 1 else {
       return """
         the trials of the \(arms.count) arms of experiment `\(name)` are the replicates of a comparison, which \

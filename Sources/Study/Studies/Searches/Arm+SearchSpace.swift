@@ -7,9 +7,15 @@ extension Arm {
   package var isAdaptive: Bool { sampler == .bayesian && !searchSpace.isEmpty }
 
   /// One arm for each combination of categorical values; only the arm itself if it has none.
-  package var alternatives: [Arm] { ([self] + otherAlternatives).map(standalone) }
+  package var alternatives: [Arm] {
+    ([self] + otherAlternatives).map { alternative in
+      var arm = alternative
+      arm.searchSpace = searchSpace
+      arm.otherAlternatives = []
+      return arm
+    }
+  }
 
-  /// Makes the same change to all `alternatives`.
   mutating func updateAlternatives(_ update: (inout Arm) -> Void) {
     update(&self)
     for index in otherAlternatives.indices {
@@ -20,22 +26,13 @@ extension Arm {
   /// Returns the arm of a trial with some sampled values; `nil` if the values are not in `searchSpace`.
   /// - Precondition: the arm has all its alternatives, which `Trial.arm` does not.
   func applying(_ values: SettingValues) -> Arm? {
-    let variants = [self] + otherAlternatives
-    precondition(variants.count == searchSpace.subspaces.count, "arm \(name) needs one alternative per subspace")
+    precondition(otherAlternatives.count + 1 == searchSpace.subspaces.count, "expected one alternative per subspace")
     guard let index = searchSpace.subspaceIndex(of: values) else { return nil }
     // The alternative already has the categorical values, so that only numeric settings remain.
-    var arm = standalone(variants[index])
+    var arm = alternatives[index]
     for (setting, value) in values {
       if let number = value.number { NumericSetting(named: setting)?.apply(&arm, number) }
     }
-    return arm
-  }
-
-  /// Returns an alternative with the search space of this arm, and without alternatives of its own.
-  private func standalone(_ alternative: Arm) -> Arm {
-    var arm = alternative
-    arm.searchSpace = searchSpace
-    arm.otherAlternatives = []
     return arm
   }
 

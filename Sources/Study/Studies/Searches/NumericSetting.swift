@@ -14,7 +14,6 @@ package struct NumericSetting: Sendable {
   /// Returns an error message if the value in an arm is outside the limits; otherwise `nil`.
   let rangeError: @Sendable (Arm) -> String?
 
-  /// Stores a sampled value in an arm.
   let apply: @Sendable (inout Arm, Double) -> Void
 }
 

@@ -8,19 +8,16 @@ package struct FileRelocation: Sendable {
   /// The maximum number of levels above the output directory at which files are searched for.
   private static let maxLevels = 3
 
-  /// The folders that are searched.
-  private let folders: [URL]
+  private let searchedFolders: [URL]
 
-  /// The folder that the user has given with `--data`; `nil` if there is none.
+  /// The value of `--data`, if any: a folder that contains the files, or the folder of the images itself.
   private let dataFolder: URL?
 
-  /// - Parameters:
-  ///   - output: the output directory, which was usually moved together with the study file and its images.
-  ///   - dataFolder: the value of `--data`: a folder that contains the files, or the folder of the images itself.
+  /// - Parameter output: the output directory, which was usually moved together with the study file and its images.
   package init(near output: URL, dataFolder: URL? = nil) {
     self.dataFolder = dataFolder?.absoluteURL.standardizedFileURL
     let parents = sequence(first: output.absoluteURL.standardizedFileURL) { $0.deletingLastPathComponent() }
-    folders = self.dataFolder.map { [$0] } ?? Array(parents.dropFirst().prefix(Self.maxLevels))
+    searchedFolders = self.dataFolder.map { [$0] } ?? Array(parents.dropFirst().prefix(Self.maxLevels))
   }
 
   package func relocated(_ trial: Trial) -> Trial {
@@ -80,13 +77,13 @@ package struct FileRelocation: Sendable {
     return paths.first(where: isMissing)
   }
 
-  /// Returns `path` if it exists. Otherwise returns the first that there is of: the file in `folders` that shares the
-  /// longest suffix with it, `fallback`, and `path`.
+  /// Returns `path` if it exists. Otherwise returns, in order of preference, the file in `searchedFolders` that shares
+  /// the longest suffix with it, `fallback`, or `path`.
   private func location(of path: String, fallback: URL? = nil) -> String {
     guard Self.isMissing(path) else { return path }
     let components = path.split(separator: "/")
     let candidates = components.indices.lazy.flatMap { start in
-      folders.map { $0.appending(path: components[start...].joined(separator: "/")).path }
+      searchedFolders.map { $0.appending(path: components[start...].joined(separator: "/")).path }
     }
     return candidates.first { FileManager.default.fileExists(atPath: $0) } ?? fallback?.path ?? path
   }

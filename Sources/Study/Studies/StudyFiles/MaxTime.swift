@@ -1,11 +1,8 @@
 import Documents
 
-/// The field `max_time`: the times after which unfinished trials are cancelled.
+/// The field `max_time`: the times in seconds after which unfinished trials are cancelled; `nil` for no limit.
 package struct MaxTime: Codable, Sendable, Equatable {
-  /// The limit for each trial in seconds; `nil` for no limit.
   package var trial: Int?
-
-  /// The limit for the whole study in seconds; `nil` for no limit.
   package var study: Int?
 
   private static let secondsPerUnit: [Substring: Double] = ["s": 1, "min": 60, "h": 3600, "d": 86_400]

@@ -51,13 +51,4 @@ package enum StudyDevice: String, Codable, Sendable, CaseIterable {
 
   /// Each trial uses the device of its worker, even if trials that are compared then run on different kinds.
   case any
-
-  /// The device that each trial must use; `nil` if either will do.
-  var requirement: RequiredDevice? {
-    switch self {
-    case .cpu: .cpu
-    case .gpu: .gpu
-    case .auto, .any: nil
-    }
-  }
 }

@@ -23,7 +23,6 @@ package struct StudyFile {
   /// weights are placeholders whose `isResolved` is `false`, and checks that depend on them are skipped.
   package let unresolved: Study
 
-  /// The parsed YAML document.
   package let root: DocumentField
 
   /// What is needed to resolve a study by reading the images and weights that it names.

@@ -54,10 +54,7 @@ extension Study {
 }
 
 extension StudyFile {
-  /// Returns the file with the field `subset`, or unchanged if both limits are `nil`.
-  /// - Parameters:
-  ///   - trials: the maximum number of trials per arm.
-  ///   - images: the maximum number of images per split.
+  /// Returns the file with a `subset` of at most `trials` per arm and `images` per split; unchanged if both are `nil`.
   package func subset(trials: Int?, images: Int?) throws -> StudyFile {
     guard trials != nil || images != nil else { return self }
     guard unresolved.subset == nil else {

@@ -12,34 +12,31 @@ package enum FeaturePlan: Sendable {
   /// The features of the images are cached, and the loss computes heatmaps from them.
   case cachedForHeatmaps
 
-  /// The features of a few views of each training image (copies that a mitigation has edited) are cached for all epochs.
+  /// The features of a few views of each training image (copies that a mitigation has edited) are cached for all
+  /// epochs.
   case cachedViews
-
-  /// Creates the plan that the settings of an arm allow.
-  init(_ arm: Arm) {
-    guard arm.trainableLayers != .all, !arm.augmentation.changesImages else {
-      self = .recomputed
-      return
-    }
-    self =
-      switch arm.mitigationInput {
-      case .nothing: .cached
-      case .targetLayers: .cachedForHeatmaps
-      case .changedImages where arm.trainsPretrainedHead: .cachedViews
-      case .changedImages, .allLayers: .recomputed
-      }
-  }
 }
 
 extension Trial {
   package var featurePlan: FeaturePlan {
-    let plan = FeaturePlan(arm)
-    // The first condition avoids building the network. The second holds if no layer is frozen.
-    return plan == .recomputed || networkForTraining.featureLayerIndex == Network.imagesIndex ? .recomputed : plan
+    guard arm.allowedPlan != .recomputed else { return .recomputed }
+    let hasFrozenLayers = networkForTraining.featureLayerIndex != Network.imagesIndex
+    return hasFrozenLayers ? arm.allowedPlan : .recomputed
   }
 }
 
 extension Arm {
+  /// The plan that the settings allow, whatever the network.
+  fileprivate var allowedPlan: FeaturePlan {
+    guard trainableLayers != .all, !augmentation.changesImages else { return .recomputed }
+    switch mitigationInput {
+    case .nothing: return .cached
+    case .targetLayers: return .cachedForHeatmaps
+    case .changedImages where trainsPretrainedHead: return .cachedViews
+    case .changedImages, .allLayers: return .recomputed
+    }
+  }
+
   /// What a training step needs besides the logits for all mitigations together, such as feature maps or edited images.
   ///
   /// A step runs all layers if the mitigations need different inputs, or need edited images only after a delay.
@@ -52,6 +49,6 @@ extension Arm {
 
   /// The plan if the arm trains only a head on a frozen backbone without augmentation; otherwise `nil`.
   var frozenBackbonePlan: FeaturePlan? {
-    trainsPretrainedHead && !augmentation.changesImages ? FeaturePlan(self) : nil
+    trainsPretrainedHead && !augmentation.changesImages ? allowedPlan : nil
   }
 }

@@ -23,7 +23,6 @@ package struct SettingChange: Hashable, CustomStringConvertible {
     self.detail = detail
   }
 
-  /// The first component of `field`.
   package var topLevelField: String { String(field.prefix { $0 != "." }) }
 
   package var isSeed: Bool { field == "seed" }

@@ -27,9 +27,7 @@ extension Study {
 
   /// Returns all trials. Those whose settings have not changed in the study file keep their stored values, even if the
   /// samplers of this version would give other ones.
-  /// - Parameters:
-  ///   - stored: the trials of the output directory.
-  ///   - storedStudy: the study of the output directory, of which this one may be an edited version.
+  /// - Parameter storedStudy: the study of the output directory, of which this one may be an edited version.
   package func trials(keepingValuesOf stored: [Trial], of storedStudy: Study) -> [Trial] {
     let storedValues = Dictionary(uniqueKeysWithValues: stored.map { ($0.id, $0.sampledValues) })
     // The identity (the hash of a trial's settings) covers sampled values. The stored study is therefore sampled again,
@@ -76,7 +74,7 @@ extension Study {
       number: number, id: id, replicate: replicate, seed: trainingSeed, imageSeed: imageSeed(of: experiment),
       experiment: trialExperiment, arm: sampledArm)
     trial.instructionSet = instructionSet
-    trial.requiredDevice = device.requirement
+    trial.requiredDevice = RequiredDevice(rawValue: device.rawValue)  // `nil` for `auto` and `any`.
     if !arm.isAdaptive { trial.sampledValues = values }
     return trial
   }

@@ -41,23 +41,22 @@ extension Trial {
   /// Whether a mitigation changes only the weights of the head, so that a classifier that is fitted to the features
   /// afterwards would not benefit from it. Group logit adjustment does not count, since that classifier repeats it.
   package var hasHeadOnlyMitigation: Bool {
-    let retrainsHead = arm.usesCounterexamples
-    let penalizesHead = arm.mitigationRequiringLinearProbe != nil
+    let retrainsOrPenalizesHead = arm.usesCounterexamples || arm.mitigationRequiringLinearProbe != nil
     // Group logit adjustment needs nothing but the logits, unlike losses on heatmaps or edited images.
     let needsMoreThanLogits = arm.mitigationInput != .nothing
-    return retrainsHead || penalizesHead || (arm.trainableLayers == .head && needsMoreThanLogits)
+    return retrainsOrPenalizesHead || (arm.trainableLayers == .head && needsMoreThanLogits)
   }
 }
 
 extension Arm {
-  /// Returns whether the pretrained layers can predict masks: by a segmentation head trained on masks, or else by attention.
+  /// Returns whether the pretrained layers can predict masks: by a segmentation head trained on masks, or else by
+  /// attention.
   package func canPredictRegions(with backbone: Network, in format: ImageFormat) -> Bool {
     guard isPretrained else { return false }
     let hasMasks = !format.segments.isEmpty
     return hasMasks ? (try? backbone.locating(regionCount: 1)) != nil : backbone.hasAttentionOverFeatureMap
   }
 
-  /// Returns a network with the head that the mitigations need.
   func network(from backbone: Network, for format: ImageFormat) -> Network {
     mitigations.reduce(backbone) { $1.implementation.replacingHead(of: $0, for: format) }
   }

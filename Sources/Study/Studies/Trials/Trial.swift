@@ -63,7 +63,6 @@ package struct Trial: Codable, Sendable, Equatable {
   package var hasUnsampledValues: Bool { arm.isAdaptive && sampledValues.isEmpty }
 }
 
-/// The kind of device on which a trial has to run.
 package enum RequiredDevice: String, Codable, Sendable {
   case cpu, gpu
 }

@@ -32,27 +32,21 @@ extension Trial {
   private var trainingInputs: [TrainingInput] {
     let images = experiment.images
     let counts = [("training", images.training), ("validation", images.validation), ("test", images.test)]
-    let settings = ArmSetting.all.map { setting in
-      TrainingInput(setting.name, setting.hashedValue(arm)) {
-        setting.columns.compactMap { column in column.valueInArm(arm).map { (column.field, "\($0)") } }
-      }
-    }
-    let others = [
-      TrainingInput("seed", [seed, imageSeed]),
+    return [
+      TrainingInput(field: "seed", value: [seed, imageSeed]),
       imageSourceInput,
-      TrainingInput("group", groupDigest),
-      TrainingInput("images", images) { counts.map { ("images.\($0)", "\($1)") } },
-      TrainingInput("precision", experiment.usesBFloat16),
-      TrainingInput("instruction_set", instructionSet),
+      TrainingInput(field: "group", value: groupDigest),
+      TrainingInput(field: "images", value: images) { counts.map { ("images.\($0)", "\($1)") } },
+      TrainingInput(field: "precision", value: experiment.usesBFloat16),
+      TrainingInput(field: "instruction_set", value: instructionSet),
       searchSpaceInput,
-    ]
-    return others + settings
+    ] + arm.settingInputs
   }
 
   /// The search space of a Bayesian sampler. It is hashed, since the trial's values are unknown until it begins.
   private var searchSpaceInput: TrainingInput {
     let space = arm.isAdaptive ? arm.searchSpace : SearchSpace()
-    return TrainingInput("sampler", space) { space.dimensions.map { ($0.name, "\($0)") } }
+    return TrainingInput(field: "sampler", value: space) { space.dimensions.map { ($0.name, "\($0)") } }
   }
 
   /// The digest of the images' subgroup labels; `nil` unless the model depends on them.
@@ -68,44 +62,44 @@ extension Trial {
   private var imageSourceInput: TrainingInput {
     switch experiment.source {
     case .generated(let generator):
-      return TrainingInput("scenario", generator.mappingPath { _ in "" })
+      return TrainingInput(field: "scenario", value: generator.mappingPath { _ in "" })
     case .custom(let dataset):
       var format = dataset.format
       format.groups = nil  // `groupDigest` covers them if they matter.
-      return TrainingInput(
-        "data", DatasetContents(digest: dataset.digest, format: format, folds: dataset.foldCounts, fold: fold))
+      let contents = DatasetContents(digest: dataset.digest, format: format, folds: dataset.foldCounts, fold: fold)
+      return TrainingInput(field: "data", value: contents)
     }
   }
 }
 
 extension Arm {
+  fileprivate var settingInputs: [TrainingInput] {
+    ArmSetting.all.map { setting in
+      TrainingInput(field: setting.name, value: setting.hashedValue(self)) {
+        setting.columns.compactMap { column in column.valueInArm(self).map { (column.field, "\($0)") } }
+      }
+    }
+  }
+
   /// The digest of the settings of all categorical variants; `nil` unless a Bayesian sampler chooses among them.
   var alternativesDigest: String? {
     guard isAdaptive, !otherAlternatives.isEmpty else { return nil }
-    let inputs = alternatives.flatMap { arm in ArmSetting.all.map { TrainingInput($0.name, $0.hashedValue(arm)) } }
+    let inputs = alternatives.flatMap(\.settingInputs)
     return sha256(inputs.map(\.json).joined(separator: "\n").utf8)
   }
 }
 
 /// A setting or dataset that determines a trained model, and is therefore hashed into `Trial.identity`.
 private struct TrainingInput {
-  typealias DisplayValue = (field: String, text: String)
-
   /// The field of the study file that the value comes from.
   let field: String
 
-  private let value: any Encodable
+  let value: any Encodable
 
   /// Returns the nested values as they are shown in messages; empty if they cannot be shown.
-  private let displayValues: () -> [DisplayValue]
+  var displayValues: () -> [(field: String, text: String)] = { [] }
 
   private static let maxTextLength = 24
-
-  init(_ field: String, _ value: any Encodable, displayValues: @escaping () -> [DisplayValue] = { [] }) {
-    self.field = field
-    self.value = value
-    self.displayValues = displayValues
-  }
 
   /// The value in a form that is equal for equal values.
   var json: String {

@@ -15,8 +15,8 @@ extension Trial {
     let format = experiment.source.format
     let counts = 1...ImageCounts.maxCount
     let errors = [
-      ImageFormat.allowedSides.error(for: format.height, of: "height"),
-      ImageFormat.allowedSides.error(for: format.width, of: "width"),
+      PixelSize.allowedSides.error(for: format.height, of: "height"),
+      PixelSize.allowedSides.error(for: format.width, of: "width"),
       format.rejectionReason,
       ClassName.allowedCount.error(for: format.classes.count, of: "classes"),
       Set(format.classes).count == format.classes.count ? nil : "classes: expected unique names",
@@ -75,9 +75,4 @@ extension MitigationSettings {
     }
     return type.weightMeaning == .fractionOfImages ? StudyLimits.fraction.error(for: weight, of: "weight") : nil
   }
-}
-
-extension ImageFormat {
-  /// The numbers of rows and of columns that images may have. Larger images need too much memory.
-  package static let allowedSides = 28...512
 }

@@ -37,20 +37,8 @@ extension Arm {
       try configureGradientDescent(fields, in: experiment)
     }
     if let field = fields["class_weights"] { classWeights = try ClassWeights(field, classes: format.classes) }
-    try validate(fields, network: model.network, in: experiment)
-    for arm in variants(atLowerBoundsOf: ranges) {
+    for arm in [self] + variants(atLowerBoundsOf: ranges) {
       try arm.validate(fields, network: model.network, in: experiment)
-    }
-  }
-
-  /// Returns the arm at the lower bound of each integer range, which trials can sample; none for a linear probe.
-  private func variants(atLowerBoundsOf ranges: [SearchDimension]) -> [Arm] {
-    guard !isLinearProbe else { return [] }
-    return ranges.compactMap { range in
-      guard case .integer(let low, _) = range.distribution else { return nil }
-      var arm = self
-      NumericSetting(named: range.name)?.apply(&arm, Double(low))
-      return arm
     }
   }
 
@@ -59,7 +47,8 @@ extension Arm {
     let requested = try fields[ArmSetting.mitigationName].map(RequestedMitigation.list) ?? []
     let canDeriveMasksFromAttention = isPretrained && network?.hasAttentionOverFeatureMap == true
     let hasObjectMasks = source.mayHaveMasks ? !source.format.masksMarkIrrelevantRegion : canDeriveMasksFromAttention
-    let recommended = MitigationKind.recommended(masksMarkObjects: hasObjectMasks, isBackboneFrozen: trainsPretrainedHead)
+    let recommended = MitigationKind.recommended(
+      masksMarkObjects: hasObjectMasks, isBackboneFrozen: trainsPretrainedHead)
     mitigations = requested.map { $0.settings ?? MitigationSettings(recommended) }
     if requested.contains(.recommended) { recommendation = recommended }
   }
@@ -89,6 +78,16 @@ extension Arm {
     weightDecay = usesHeadWeightDecay ? Self.headWeightDecay : optimizer.defaultWeightDecay
     if mitigations.contains(where: \.type.needsUniformLastLayer) { lastLayerInit = .uniform }
     try fields.read(ArmSetting.forGradientDescent.compactMap(\.reader), into: &self)
+  }
+
+  /// Returns the arm at the lower bound of each integer range, which trials can sample; none for a linear probe.
+  private func variants(atLowerBoundsOf ranges: [SearchDimension]) -> [Arm] {
+    ranges.compactMap { range in
+      guard !isLinearProbe, case .integer(let low, _) = range.distribution else { return nil }
+      var arm = self
+      NumericSetting(named: range.name)?.apply(&arm, Double(low))
+      return arm
+    }
   }
 
   /// Throws if the settings do not fit each other, the network or the images.

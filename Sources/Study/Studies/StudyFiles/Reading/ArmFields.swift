@@ -58,7 +58,7 @@ struct ArmFields {
     }
     if let duplicate = arms.firstDuplicate(by: { $0.name.lowercased() }) {
       let name = DocumentField.quoted(duplicate.name)
-      throw duplicate.fields.mapping.error("two grid points are named \(name); remove one, or list them under `arms`")
+      throw duplicate.fields.mapping.error("two arms get the name \(name); remove one, or name them in `arms`")
     }
     return arms
   }

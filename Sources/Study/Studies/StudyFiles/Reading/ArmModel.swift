@@ -34,8 +34,8 @@ struct ArmModel {
   private init(_ fields: DocumentFields, in experiment: Experiment, directory: URL?) throws {
     let format = experiment.source.format
     let explicitNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
-    let layers = try fields["target_layers"]?.layerNames() ?? []
-    let (kind, network, embeddedWeights) = try Self.readModel(fields, for: format, layers: layers, directory: directory)
+    targetLayers = try fields["target_layers"]?.layerNames() ?? []
+    let (kind, network, embeddedWeights) = try Self.readModel(fields, for: format, layers: targetLayers, in: directory)
     try network?.validate(against: fields, normalization: explicitNormalization, evaluation: experiment.evaluation)
     var weights = embeddedWeights
     if let field = fields["weights"], try field.weightsName() != "auto" {
@@ -58,13 +58,12 @@ struct ArmModel {
     self.kind = kind
     self.network = network
     self.weights = weights
-    targetLayers = layers
     inputNormalization = knownNormalization ?? thirdParty?.inference.normalization
   }
 
   /// Reads the field `model`. Only an ONNX file has embedded weights.
   private static func readModel(
-    _ fields: DocumentFields, for format: ImageFormat, layers: [String], directory: URL?
+    _ fields: DocumentFields, for format: ImageFormat, layers: [String], in directory: URL?
   ) throws -> (kind: ModelKind, network: Network?, embeddedWeights: WeightsFile?) {
     do {
       let model = try fields["model"].map { try ModelField($0).model(for: format, directory: directory) }

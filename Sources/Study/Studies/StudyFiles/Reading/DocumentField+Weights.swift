@@ -4,7 +4,6 @@ import Foundation
 import Networks
 
 extension DocumentField {
-  /// Reads `auto`, `none`, a path, or a name on the Hugging Face Hub.
   func weightsName() throws -> String {
     try nonEmptyText(
       expected: "`auto`, `none`, the path of a safetensors file, or weights such as timm/resnet18.a1_in1k")
@@ -38,7 +37,10 @@ extension DocumentField {
   /// Throws if a file is known to be for another architecture. Related architectures have weights of the same names and
   /// shapes, but compute something else.
   private func checkWeights(at url: URL, belongTo architecture: Architecture) throws {
-    guard let found = Self.architectureName(ofWeights: url), found != architecture.timmName else { return }
+    let name = url.deletingPathExtension().lastPathComponent
+    // Only timm's prefix `tf_` is reliable in a file name. It marks TensorFlow ports, which need another padding.
+    let declared = WeightsConfiguration(beside: url)?.architecture ?? (name.hasPrefix("tf_") ? name : nil)
+    guard let found = declared, found != architecture.timmName else { return }
     let problem = "these are weights of \(found), and the model is \(architecture.name)"
     if let other = Architecture.all.first(where: { $0.timmName == found }) {
       throw error("\(problem); set `model: \(other.name)`")
@@ -48,13 +50,6 @@ extension DocumentField {
       \(problem); to train \(found), run `heatsweep-export-model timm:\(found) \(found).onnx` and set \
       `model: {onnx: \(found).onnx}`
       """)
-  }
-
-  /// Returns the name in timm of a file's architecture; `nil` unless its configuration or its name declares it.
-  private static func architectureName(ofWeights file: URL) -> String? {
-    let name = file.deletingPathExtension().lastPathComponent
-    // Only timm's prefix `tf_` is reliable in a file name. It marks TensorFlow ports, which need another padding.
-    return WeightsConfiguration(beside: file)?.architecture ?? (name.hasPrefix("tf_") ? name : nil)
   }
 
   /// Returns the URL of a file, of the file `model.safetensors` in a folder, or of downloaded weights.

@@ -102,16 +102,16 @@ extension Experiment {
     try ArmFields.check(fields)
   }
 
-  /// - Parameters:
-  ///   - study: the fields of the study, which the experiment inherits.
-  ///   - context: the access to images and weights; `nil` to parse the study file without reading them.
-  init(_ field: DocumentField, in study: DocumentFields, seed: UInt64, context: StudyFile.Context?) throws {
+  /// - Parameter context: the access to images and weights; `nil` to parse the study file without reading them.
+  init(_ field: DocumentField, inheriting study: DocumentFields, seed: UInt64, context: StudyFile.Context?) throws {
     try self.init(withoutArms: field, in: study, seed: seed, context: context)
     let armFields = try ArmFields.all(of: Self.ownFields(of: field).inheriting(study))
     var models = ArmModel.Cache(directory: context?.directory)
     arms = try armFields.map { try arm(from: $0, models: &models) }
     try checkForDuplicateGridPoints(readFrom: armFields)
-    try checkPruners(readFrom: armFields)
+    for (arm, armFields) in zip(arms, armFields) {
+      if let error = pruningError(for: arm) { throw try armFields.fields.required("pruner").error(error) }
+    }
     enableRefitByDefault(armFields)
     usesBFloat16 = alternatives.contains(where: gainsFromBFloat16) && precision.usesBFloat16
     roundTrialsUpToFolds()
@@ -150,12 +150,6 @@ extension Experiment {
       source = try ImageSource(scenarioIn: ownFields, images: images, directory: context?.directory)
       // Reads the field again, to check it against the number of classes, which depends on the source.
       images = try ImageCounts(field, divisor: source.imageCountDivisor)
-    }
-  }
-
-  private func checkPruners(readFrom armFields: [ArmFields]) throws {
-    for (arm, armFields) in zip(arms, armFields) where arm.pruner != .none {
-      if let error = pruningError(for: arm) { throw try armFields.fields.required("pruner").error(error) }
     }
   }
 

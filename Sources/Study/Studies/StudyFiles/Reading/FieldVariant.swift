@@ -16,23 +16,25 @@ struct FieldVariant<Value: SweptValue> {
 /// The conforming type expands its own syntax in `ownVariants`. The extension finds that syntax in nested fields, and
 /// combines the results. Each `path` is that of a setting or of a field within it, such as `mitigation.weight`.
 protocol SweptValue {
+  typealias Variant = FieldVariant<Self>
+
   /// The name of the arm's setting that contains the value, such as `mitigation`.
   var settingName: String { get }
 
   /// Returns the variants of a field that has this type's syntax, such as a list for a grid; `nil` for other fields.
-  static func ownVariants(of field: DocumentField, at path: String) throws -> [FieldVariant<Self>]?
+  static func ownVariants(of field: DocumentField, at path: String) throws -> [Variant]?
 }
 
 private typealias FieldAtPath = (field: DocumentField, path: String)
 
 extension SweptValue {
   /// Returns all variants of a field; only the field itself if nothing in it is swept.
-  static func variants(of field: DocumentField, at path: String) throws -> [FieldVariant<Self>] {
+  static func variants(of field: DocumentField, at path: String) throws -> [Variant] {
     try ownVariants(of: field, at: path) ?? nestedVariants(of: field, at: path)
   }
 
   /// Returns a variant for each combination of the variants of the fields within a field.
-  static func nestedVariants(of field: DocumentField, at path: String) throws -> [FieldVariant<Self>] {
+  static func nestedVariants(of field: DocumentField, at path: String) throws -> [Variant] {
     let children = try field.children(at: path)
     guard !children.isEmpty else { return [FieldVariant(field: field)] }
     return try combinations(of: children, in: field).map { parts in
@@ -58,7 +60,7 @@ extension SweptValue {
   }
 
   /// Returns the Cartesian product of the variants of some fields. The last field varies fastest.
-  private static func combinations(of fields: [FieldAtPath], in parent: DocumentField) throws -> [[FieldVariant<Self>]] {
+  private static func combinations(of fields: [FieldAtPath], in parent: DocumentField) throws -> [[Variant]] {
     let limit = StudyLimits.maxCombinations
     return try fields.map(variants(of:at:)).reduce([[]]) { combinations, variants in
       guard combinations.count * variants.count <= limit else {

@@ -17,7 +17,7 @@ struct GridValue: SweptValue {
     "class_weights", "mitigation", "target_layers", "flip", "mean", "std", "layers",
   ]
 
-  static func ownVariants(of field: DocumentField, at path: String) throws -> [FieldVariant<GridValue>]? {
+  static func ownVariants(of field: DocumentField, at path: String) throws -> [Variant]? {
     guard !SampledValue.isDistribution(field.node, at: path) else { return [FieldVariant(field: field)] }
     guard let items = try items(of: field, at: path) else { return nil }
     let values = try items.flatMap { try variants(of: $0, at: path) }.map(\.field)

@@ -17,11 +17,8 @@ extension InputNormalization {
       return
     }
     let fields = try field.fields(known: ["mean", "std"])
-
-    func numbers(_ name: String, in range: ClosedRange<Double>) throws -> [Double] {
-      try fields.required(name).itemOrItems(expected: "numbers").map { try $0.number(in: range) }
-    }
-
-    self.init(mean: try numbers("mean", in: 0...1), standardDeviation: try numbers("std", in: 1e-3...10))
+    let mean = try fields.required("mean").itemOrItems(expected: "numbers").map { try $0.number(in: 0...1) }
+    let deviation = try fields.required("std").itemOrItems(expected: "numbers").map { try $0.number(in: 1e-3...10) }
+    self.init(mean: mean, standardDeviation: deviation)
   }
 }

@@ -3,7 +3,6 @@ import Documents
 import Mitigations
 
 extension MitigationSettings {
-  /// Reads a mapping with the fields of a mitigation.
   init(_ field: DocumentField) throws {
     // The formula is read first, since YAML splits an unquoted one at commas into what look like unknown fields.
     let formula = try MitigationKind.formula(in: field)
@@ -48,9 +47,12 @@ extension MitigationSettings {
       `whole` (the whole image), `shifted` (by half the image) and `half` (the mask and half of the irrelevant region).
       """
     ) { $0.mask = try $1.choice(MaskKind.self) },
-    Setting(
-      Field.weight.rawValue, "The factor of the loss or, for `background_exchange`, the fraction of the images that are edited."
-    ) { try $0.readWeight($1) },
+    Setting(Field.weight.rawValue, "The loss factor or, for `background_exchange`, the fraction of edited images.") {
+      $0.weight = try $1.number(in: StudyLimits.mitigationWeight)
+      guard $0.type.weightMeaning != .fractionOfImages || $0.weight <= 1 else {
+        throw $1.error(expected: "a fraction of the images from 0 to 1", found: "\($0.weight)")
+      }
+    },
     Setting(
       Field.scale.rawValue,
       """
@@ -77,13 +79,6 @@ extension MitigationSettings {
       $0.delayEpochs = try $1.integer(in: StudyLimits.delayEpochs)
     },
   ]
-
-  private mutating func readWeight(_ field: DocumentField) throws {
-    weight = try field.number(in: StudyLimits.mitigationWeight)
-    guard type.weightMeaning != .fractionOfImages || weight <= 1 else {
-      throw field.error(expected: "a fraction of the images from 0 to 1", found: "\(weight)")
-    }
-  }
 
   /// A field of a mitigation besides `type` and `formula`.
   enum Field: String, CaseIterable {

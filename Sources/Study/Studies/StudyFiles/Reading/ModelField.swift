@@ -7,31 +7,28 @@ import Networks
 
 /// The field `model` of a study file.
 enum ModelField {
-  /// The name of a built-in architecture.
-  case builtIn(String)
-
-  /// The path of an ONNX file.
-  case file(String)
+  case builtIn(name: String)
+  case onnxFile(path: String)
 
   /// A list of layers in the syntax of `Network.sequential`.
   case layers([String])
 
   /// The side lengths of images with which layers are validated until the real size is known.
   private static let typicalSide = 224
-  private static let candidateSides = [28, 56, 112, ImageFormat.allowedSides.upperBound]
+  private static let candidateSides = [28, 56, 112, PixelSize.allowedSides.upperBound]
   private static let maxLayerLength = 99
 
   init(_ field: DocumentField) throws {
     guard field.node.fields != nil else {
       if let advice = field.node.text.flatMap(Self.advice(forName:)) { throw field.error(advice) }
-      self = .builtIn(try field.choice(among: Architecture.all.map(\.name)))
+      self = .builtIn(name: try field.choice(among: Architecture.all.map(\.name)))
       return
     }
     let fields = try field.fields(known: ["onnx", "layers"])
     switch (fields["onnx"], fields["layers"]) {
     case (let file?, nil):
       if let advice = file.node.text.flatMap(ImportedNetwork.exportAdvice) { throw file.error(advice) }
-      self = .file(try file.nonEmptyText(expected: "the path of an ONNX file"))
+      self = .onnxFile(path: try file.nonEmptyText(expected: "the path of an ONNX file"))
     case (nil, let layers?):
       let texts = try layers.items(expected: "layers").map { item in
         try item.text(expected: Network.layerSyntax) { !$0.isEmpty && $0.count <= Self.maxLayerLength }
@@ -61,7 +58,7 @@ enum ModelField {
     switch self {
     case .builtIn(let name): return (.named(name), nil)
     case .layers(let layers): return (.described(Network.Description(try Self.network(of: layers, for: format))), nil)
-    case .file(let path):
+    case .onnxFile(let path):
       guard let directory else { return (.file(path), WeightsFile(path: path)) }
       return try Self.model(at: URL(fileURLWithPath: path, relativeTo: directory).standardizedFileURL, for: format)
     }

@@ -4,7 +4,6 @@ extension PlannedComparison {
   /// The maximum number of comparisons. With more, the correction of p-values would leave hardly any statistical power.
   private static let maxCount = 200
 
-  /// Reads the list `comparisons`.
   static func parseList(_ field: DocumentField, in experiments: [Experiment]) throws -> [PlannedComparison] {
     var all: [PlannedComparison] = []
     for item in try field.items(expected: "comparisons") {

@@ -9,7 +9,7 @@ struct SampledValue: SweptValue {
 
   let dimension: SearchDimension
 
-  /// The item of the choice; `nil` for a range.
+  /// The label of the item of the choice; `nil` for a range.
   let choice: SettingValue?
 
   var settingName: String { SettingPath(dimension.name).root }
@@ -23,23 +23,18 @@ struct SampledValue: SweptValue {
   /// Returns a variant per item of a choice, such as `adam` and `sgd` for `{choice: [adam, sgd]}`. A range has one
   /// variant, whose field is the upper bound: a valid placeholder until a trial samples the value.
   /// - Precondition: the field has no grids; see `GridValue`.
-  static func ownVariants(of field: DocumentField, at path: String) throws -> [FieldVariant<SampledValue>]? {
+  static func ownVariants(of field: DocumentField, at path: String) throws -> [Variant]? {
     if field.node[entry: "choice"] != nil { return try variants(ofChoice: field, at: path) }
-    if field.node.fields != nil, let numericSetting = NumericSetting(named: path) {
-      return [try variant(ofRange: field, of: numericSetting, at: path)]
-    }
+    if let variant = try variant(ofRange: field, at: path) { return [variant] }
     // In a mitigation such as `{type: {choice: [...]}, fill: noise}`, a field may suit only some of the types.
     guard field.node[entry: "type"]?[entry: "choice"] != nil else { return nil }
     return try nestedVariants(of: field, at: path).map { removingUnusedFields(of: $0, at: path) }
   }
 
   /// Returns a mitigation without the fields that have no effect on its sampled type.
-  private static func removingUnusedFields(
-    of mitigation: FieldVariant<SampledValue>, at path: String
-  ) -> FieldVariant<SampledValue> {
-    guard let type = mitigation.field.node[entry: "type"]?.text.flatMap(MitigationKind.init(rawValue:)) else {
-      return mitigation
-    }
+  private static func removingUnusedFields(of mitigation: Variant, at path: String) -> Variant {
+    let typeName = mitigation.field.node[entry: "type"]?.text
+    guard let type = typeName.flatMap(MitigationKind.init(rawValue:)) else { return mitigation }
     let unused = MitigationSettings.Field.allCases.filter { $0.reasonForNoEffect(on: type) != nil }.map(\.rawValue)
     let unusedPaths = unused.map { "\(path).\($0)" }
     return FieldVariant(
@@ -47,36 +42,37 @@ struct SampledValue: SweptValue {
       sweptValues: mitigation.sweptValues.filter { !unusedPaths.contains($0.dimension.name) })
   }
 
-  private static func variant(
-    ofRange field: DocumentField, of numericSetting: NumericSetting, at path: String
-  ) throws -> FieldVariant<SampledValue> {
+  /// Returns `nil` unless the field is a mapping in place of a number.
+  private static func variant(ofRange field: DocumentField, at path: String) throws -> Variant? {
+    guard field.node.fields != nil, let setting = NumericSetting(named: path) else { return nil }
     if field.node[entry: "values"] != nil {
-      throw field.error("write the values as a list, for one arm per value, or as `{choice: [...]}`, to sample one per trial")
+      throw field.error("write the values as a list, for one arm per value, or as `{choice: [...]}`, to sample them")
     }
     if let sampler = field.node[entry: "sampler"] {
-      throw field.error("`sampler` is a setting of arms; write `sampler: \(sampler.flowText)` at the level of this setting")
+      throw field.error("`sampler` is a setting of arms; write `sampler: \(sampler.flowText)` one level further out")
     }
     let fields = try field.fields(known: ["low", "high"])
     let lowField = try fields.required("low")
     let highField = try fields.required("high")
-    let low = try numericSetting.parseBound(lowField)
-    let high = try numericSetting.parseBound(highField)
+    let low = try setting.parseBound(lowField)
+    let high = try setting.parseBound(highField)
     guard low <= high else { throw highField.error(expected: "a number of at least `low`, \(low)") }
     guard low < high else { return FieldVariant(field: highField) }
-    let range: Distribution = numericSetting.isInteger ? .integer(low: Int(low), high: Int(high)) : .float(low: low, high: high)
+    let range: Distribution =
+      setting.isInteger ? .integer(low: Int(low), high: Int(high)) : .float(low: low, high: high)
     let value = SampledValue(location: field.path, dimension: SearchDimension(path, range), choice: nil)
     return FieldVariant(field: highField, sweptValues: [value])
   }
 
-  private static func variants(ofChoice field: DocumentField, at path: String) throws -> [FieldVariant<SampledValue>] {
+  private static func variants(ofChoice field: DocumentField, at path: String) throws -> [Variant] {
     guard path != "sampler", path != "pruner" else {
       throw field.error("applies to all trials of an arm, and cannot be sampled; set one value")
     }
     let items = try field.fields(known: ["choice"]).required("choice").items(expected: "values")
-    let values = try labels(of: items, at: path)
-    let dimension = SearchDimension(path, Distribution(choices: values))
-    return try zip(items, values).flatMap { item, value in
-      let itemValue = items.count > 1 ? [SampledValue(location: field.path, dimension: dimension, choice: value)] : []
+    let labels = try labels(of: items, at: path)
+    let dimension = SearchDimension(path, Distribution(choices: labels))
+    return try zip(items, labels).flatMap { item, label in
+      let itemValue = items.count > 1 ? [SampledValue(location: field.path, dimension: dimension, choice: label)] : []
       return try variants(of: item, at: path).map {
         FieldVariant(field: $0.field, sweptValues: itemValue + $0.sweptValues)
       }

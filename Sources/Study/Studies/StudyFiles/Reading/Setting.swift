@@ -12,7 +12,6 @@ struct Setting<Root>: Sendable {
 }
 
 extension DocumentFields {
-  /// Reads the fields that are set.
   func read<Root>(_ settings: [Setting<Root>], into value: inout Root) throws {
     for setting in settings {
       if let field = self[setting.definition.name] { try setting.read(&value, field) }

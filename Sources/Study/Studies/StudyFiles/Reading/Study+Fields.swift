@@ -10,7 +10,8 @@ extension Study {
     FieldDefinition("name", "The name of the study. The output directory is `heatsweep-output-NAME` by default."),
     FieldDefinition("question", "The research question, in one line. The report shows it at the top."),
     FieldDefinition("seed", "Determines all randomness; 1 by default."),
-    FieldDefinition("experiments", "A list of experiments, each with a `name`, and with `data` or a `scenario` (demo dataset)."),
+    FieldDefinition(
+      "experiments", "A list of experiments, each with a `name`, and with `data` or a `scenario` (demo dataset)."),
     FieldDefinition(
       "comparisons",
       """
@@ -39,10 +40,7 @@ extension Study {
       "`native` (default), `avx2` or `avx512`. With one of the latter two, different CPUs give identical results."),
     FieldDefinition(
       "device",
-      """
-      `cpu`, `gpu`, `any`, or `auto` (default), which is like `any` except that models that are compared in pairs use \
-      the same kind of device.
-      """),
+      "`cpu`, `gpu`, `any`, or `auto` (default): any, but the same kind for models that are compared in pairs."),
     FieldDefinition(
       "max_time",
       "`{trial: 30 min, study: 8 h}` or one of them, in `s`, `min`, `h` or `d`. Unfinished trials are cancelled then."),
@@ -93,7 +91,7 @@ extension Study {
     _ list: DocumentField, inheriting fields: DocumentFields, context: StudyFile.Context?
   ) throws {
     for item in try list.items(expected: "experiments") {
-      let experiment = try Experiment(item, in: fields, seed: seed, context: context)
+      let experiment = try Experiment(item, inheriting: fields, seed: seed, context: context)
       experiments.append(experiment)
       guard fullTrialCount <= Self.maxTrials else {
         throw list.error("too many trials; the limit is \(Self.maxTrials) per study")
