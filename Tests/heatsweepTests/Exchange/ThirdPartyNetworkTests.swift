@@ -139,6 +139,19 @@ extension EndToEndTests {
       #expect(output.contains("assuming outputs in the order dark, light (`classes`); ImageNet normalization"))
     }
 
+    @Test func `guessed activation is reported even if the first arm sets its loss`() throws {
+      try writeNetwork(kernel: kernel([1]), threshold: 0.3)
+      try writePhotos(["dark", "light"]) { classIndex, _, _ in Array(repeating: 40 + 100 * classIndex, count: 3) }
+      let study = """
+        {name: mine, model: {onnx: mine.onnx}, trials_per_arm: 1,
+         arms: [{name: stated, classification_loss: sigmoid_cross_entropy}, {name: guessed}],
+         experiments: [{name: photos, data: {folder: photos}}]}
+        """
+      try sandbox.write(study, to: "study.yaml")
+      let output = try sandbox.succeed("check", "study.yaml").output
+      #expect(output.contains("logits for a softmax (`classification_loss`)"), "\(output)")
+    }
+
     /// The object is red or not, and the background green or not. The network reads one of the two.
     @Test(arguments: [true, false]) func `audit reports a shortcut only if there is one`(readsBackground: Bool) throws {
       try writePhotos(["cat", "dog"]) { classIndex, row, column in

@@ -12,12 +12,15 @@ struct ArmModel {
     /// The base of relative paths; `nil` to read no files.
     let directory: URL?
 
+    /// Whether all arms set `classification_loss`, which tells how the outputs of an ONNX model are meant.
+    let isLossKnown: Bool
+
     /// The models by the YAML texts of the four fields that define them; a text is `nil` if its field is not set.
     var models: [[String?]: ArmModel] = [:]
 
     mutating func model(_ fields: DocumentFields, in experiment: Experiment) throws -> ArmModel {
       let key = ["model", "target_layers", "weights", "preprocessing"].map { fields[$0]?.node.flowText }
-      let model = try models[key] ?? ArmModel(fields, in: experiment, directory: directory)
+      let model = try models[key] ?? ArmModel(fields, in: experiment, directory: directory, isLossKnown: isLossKnown)
       models[key] = model
       return model
     }
@@ -31,7 +34,7 @@ struct ArmModel {
   /// The network; `nil` if it depends on files that are not read.
   let network: Network?
 
-  private init(_ fields: DocumentFields, in experiment: Experiment, directory: URL?) throws {
+  private init(_ fields: DocumentFields, in experiment: Experiment, directory: URL?, isLossKnown: Bool) throws {
     let format = experiment.source.format
     let explicitNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
     targetLayers = try fields["target_layers"]?.layerNames() ?? []
@@ -51,8 +54,7 @@ struct ArmModel {
     if let thirdParty {
       if let error = thirdParty.trainingError(for: format) { throw try fields.required("model").error(error) }
       weights?.assumptions = thirdParty.assumptions(
-        for: experiment.source, isNormalizationKnown: knownNormalization != nil,
-        isLossKnown: fields["classification_loss"] != nil)
+        for: experiment.source, isNormalizationKnown: knownNormalization != nil, isLossKnown: isLossKnown)
     }
 
     self.kind = kind

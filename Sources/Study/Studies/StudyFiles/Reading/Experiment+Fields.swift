@@ -106,7 +106,8 @@ extension Experiment {
   init(_ field: DocumentField, inheriting study: DocumentFields, seed: UInt64, context: StudyFile.Context?) throws {
     try self.init(withoutArms: field, in: study, seed: seed, context: context)
     let armFields = try ArmFields.all(of: Self.ownFields(of: field).inheriting(study))
-    var models = ArmModel.Cache(directory: context?.directory)
+    let isLossKnown = armFields.allSatisfy { $0.fields["classification_loss"] != nil }
+    var models = ArmModel.Cache(directory: context?.directory, isLossKnown: isLossKnown)
     arms = try armFields.map { try arm(from: $0, models: &models) }
     try checkForDuplicateGridPoints(readFrom: armFields)
     for (arm, armFields) in zip(arms, armFields) {
