@@ -21,12 +21,14 @@ extension Experiment {
   /// Returns whether a dimension is a nuisance hyperparameter, which is sampled only to vary the replicates of an arm.
   ///
   /// Study files have no field for this. The rule, which the manual states in `searching.md`, is that a narrow range of
-  /// random learning rates is a nuisance if several arms are compared.
+  /// random learning rates is a nuisance if several arms are compared, and in every cross-validation: there, the rule
+  /// decides which rates trials get, which must not depend on the other arms.
   func isNuisance(_ dimension: SearchDimension, of arm: Arm) -> Bool {
     guard dimension.name == ArmSetting.learningRateName, arm.sampler == .random,
       let rates = dimension.distribution.bounds
     else { return false }
-    return rates.upperBound < Self.maxNuisanceRatio * rates.lowerBound && comparedArms.count > 1
+    let isNarrow = rates.upperBound < Self.maxNuisanceRatio * rates.lowerBound
+    return isNarrow && (comparedArms.count > 1 || source.foldCount != nil)
   }
 
   /// Returns the sampled settings in which the configurations of an arm differ. Without folds, each trial is a
