@@ -85,7 +85,7 @@ struct SweepTests {
     let epochs = Set(trials.suffix(5).map(\.arm.epochs))
     #expect(epochs.count > 1 && epochs.allSatisfy((2...9).contains))
     let experiment = sampled.experiments[0]
-    #expect(experiment.areMatched(experiment.arms[0], experiment.arms[1]))
+    #expect(experiment.arms[0].isMatched(with: experiment.arms[1]))
     // A stored study gives the same trials.
     #expect(try JSONDecoder().decode(Study.self, from: JSONEncoder().encode(sampled)).trials() == trials)
   }
@@ -96,13 +96,13 @@ struct SweepTests {
     let sampled = try study("sampler: \(sampler)\nlearning_rate: {low: 1e-4, high: 1e-2}", arms: arms)
     let rates = sampled.trials().map(\.arm.learningRate)
     let experiment = sampled.experiments[0]
-    #expect(rates.prefix(3) == rates.suffix(3) && experiment.areMatched(experiment.arms[0], experiment.arms[1]))
+    #expect(rates.prefix(3) == rates.suffix(3) && experiment.arms[0].isMatched(with: experiment.arms[1]))
   }
 
   @Test func `arms with different ranges of a setting are not matched`() throws {
     let arms = "[{name: a, ema_decay: {low: 0.5, high: 0.9}}, {name: b, ema_decay: {low: 0.6, high: 0.9}}]"
     let experiment = try study("", arms: arms).experiments[0]
-    #expect(!experiment.areMatched(experiment.arms[0], experiment.arms[1]))
+    #expect(!experiment.arms[0].isMatched(with: experiment.arms[1]))
     #expect(experiment.arms[0].differingSettings(from: experiment.arms[1]) == ["ema_decay"])
   }
 
@@ -174,7 +174,7 @@ struct SweepTests {
     ("epochs: {grid: [2, 3, 02]}", "epochs.grid[2]: duplicate value `02`, which equals `2`"),
     ("ema_decay: [0, -0.0]", "ema_decay[1]: duplicate value `-0.0`"),
     ("mitigation: {type: energy, weight: [1, 1.0]}", "mitigation.weight[1]: duplicate value `1.0`"),
-    ("mitigation: {grid: [energy, {type: energy}]}", "two arms would be named `a-energy` after their values; remove"),
+    ("mitigation: {grid: [energy, {type: energy}]}", "two arms get the name `a-energy`; remove"),
     ("mitigation: {grid: [dice, {type: dice, mask: inside}]}", "grid[1]: `{type: dice, mask: inside}` gives the same"),
     ("augmentation: {grid: [none, {rotation: 0}]}", "gives the same arm as `none`"),
     ("augmentation: {flip: {grid: [[horizontal, vertical], [vertical, horizontal]]}}", "gives the same arm"),

@@ -2,25 +2,22 @@ import DatasetSources
 import Datasets
 import Foundation
 
-/// Finds the images and weights of a stored study that were moved. It only proposes paths: the files are compared with
-/// their digests when they are read.
+/// Finds images and weights that were moved since a study was saved. It only proposes paths: the files are compared
+/// with their digests when they are read.
 package struct FileRelocation: Sendable {
   /// The maximum number of levels above the output directory at which files are searched for.
   private static let maxLevels = 3
 
-  /// The folders that are searched.
-  private let folders: [URL]
+  private let searchedFolders: [URL]
 
-  /// The folder that the user has given with `--data`; `nil` if there is none.
+  /// The value of `--data`, if any: a folder that contains the files, or the folder of the images itself.
   private let dataFolder: URL?
 
-  /// - Parameters:
-  ///   - output: the output directory, which was usually moved together with the study file and its images.
-  ///   - namedFolder: the value of `--data`: a folder that contains the files, or the folder of the images itself.
-  package init(near output: URL, namedFolder: URL? = nil) {
-    dataFolder = namedFolder?.absoluteURL.standardizedFileURL
+  /// - Parameter output: the output directory, which was usually moved together with the study file and its images.
+  package init(near output: URL, dataFolder: URL? = nil) {
+    self.dataFolder = dataFolder?.absoluteURL.standardizedFileURL
     let parents = sequence(first: output.absoluteURL.standardizedFileURL) { $0.deletingLastPathComponent() }
-    folders = dataFolder.map { [$0] } ?? Array(parents.dropFirst().prefix(Self.maxLevels))
+    searchedFolders = self.dataFolder.map { [$0] } ?? Array(parents.dropFirst().prefix(Self.maxLevels))
   }
 
   package func relocated(_ trial: Trial) -> Trial {
@@ -80,17 +77,18 @@ package struct FileRelocation: Sendable {
     return paths.first(where: isMissing)
   }
 
-  /// Returns, for a missing path, the existing one in `folders` with the longest common suffix, or else `fallback`.
-  /// Otherwise, the path is returned unchanged.
+  /// Returns `path` if it exists. Otherwise returns, in order of preference, the file in `searchedFolders` that shares
+  /// the longest suffix with it, `fallback`, or `path`.
   private func location(of path: String, fallback: URL? = nil) -> String {
     guard Self.isMissing(path) else { return path }
     let components = path.split(separator: "/")
     let candidates = components.indices.lazy.flatMap { start in
-      folders.map { $0.appending(path: components[start...].joined(separator: "/")).path }
+      searchedFolders.map { $0.appending(path: components[start...].joined(separator: "/")).path }
     }
     return candidates.first { FileManager.default.fileExists(atPath: $0) } ?? fallback?.path ?? path
   }
 
+  /// Only absolute paths can be missing, since resolving a study makes the paths of all its files absolute.
   private static func isMissing(_ path: String) -> Bool {
     path.hasPrefix("/") && !FileManager.default.fileExists(atPath: path)
   }

@@ -1,7 +1,7 @@
 import Documents
 
-/// A subset of a study: the first trials of each arm, on the first images.
-package struct StudySubset: Codable, Sendable, Equatable {
+/// A subset of a study: the first trials of each arm, on the first images. A limit of `nil` means all.
+package struct StudySubset: Codable, Sendable, Equatable, CustomStringConvertible {
   package var trialsPerArm: Int?
   package var imagesPerSplit: Int?
   package var fullExperiments: [Experiment]
@@ -54,10 +54,7 @@ extension Study {
 }
 
 extension StudyFile {
-  /// Returns the file with the field `subset`, or unchanged if both limits are `nil`.
-  /// - Parameters:
-  ///   - trials: the maximum number of trials per arm.
-  ///   - images: the maximum number of images per split.
+  /// Returns the file with a `subset` of at most `trials` per arm and `images` per split; unchanged if both are `nil`.
   package func subset(trials: Int?, images: Int?) throws -> StudyFile {
     guard trials != nil || images != nil else { return self }
     guard unresolved.subset == nil else {
@@ -71,6 +68,7 @@ extension StudyFile {
       limit.map { (name: name, value: YAMLValue.number($0)) }
     }
     let entries: [YAMLEntry] = [.emptyLine, .comment("A subset of the study."), .field("subset", .mapping(limits))]
+    // Appending text, instead of writing the study again, preserves the user's comments and line numbers.
     let extended = text + entries.yaml
     // A file in flow style, or with an end marker, cannot take another field at its end.
     guard (try? DocumentField(document: extended, file: name, expected: "a study")) != nil else {

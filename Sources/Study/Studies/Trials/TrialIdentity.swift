@@ -19,70 +19,72 @@ extension Trial {
   package func trainingChanges(since old: Trial) -> [SettingChange] {
     // All random numbers and sampled values depend on the seed.
     guard seed == old.seed else { return [SettingChange("seed")] }
-    let changes = zip(old.trainingInputs, trainingInputs).filter { $0.json != $1.json }
-    let fields = changes.flatMap { $1.changes(since: $0) }.uniqued()
-    guard fields.isEmpty, alternativesDigest != old.alternativesDigest else { return fields }
-    return [SettingChange("a setting of one of its choices")]
+    let changedInputs = zip(old.trainingInputs, trainingInputs).filter { $0.json != $1.json }
+    let changes = changedInputs.flatMap { $1.changes(since: $0) }.uniqued()
+    if changes.isEmpty, alternativesDigest != old.alternativesDigest { return [.withinChoice] }
+    return changes
   }
 
-  /// Everything that determines the trained model. All trials have the same inputs, in the same order.
+  /// The inputs of `identity`, except `alternativesDigest`, which belongs to no single field of the study file.
   ///
-  /// Identities are saved with results, so these inputs and their order are frozen, which `CompatibilityTests` checks.
-  /// A setting that is added after 1.0 must be left out of `identity` while it has its default value.
+  /// Identities are saved with results, so these inputs, their order and their `Codable` forms are frozen, which
+  /// `CompatibilityTests` checks. A setting that is added after 1.0 must be left out while it has its default value.
   private var trainingInputs: [TrainingInput] {
     let images = experiment.images
     let counts = [("training", images.training), ("validation", images.validation), ("test", images.test)]
-    let settings = ArmSetting.all.map { setting in
-      TrainingInput(setting.name, setting.hashedValue(arm)) {
-        setting.columns.compactMap { column in column.valueInArm(arm).map { (column.field, "\($0)") } }
-      }
-    }
-    let others = [
-      TrainingInput("seed", [seed, imageSeed]),
+    return [
+      TrainingInput(field: "seed", value: [seed, imageSeed]),
       imageSourceInput,
-      TrainingInput("group", groupDigest),
-      TrainingInput("images", images) { counts.map { ("images.\($0)", "\($1)") } },
-      TrainingInput("precision", experiment.usesBFloat16),
-      TrainingInput("instruction_set", instructionSet),
+      TrainingInput(field: "group", value: groupDigest),
+      TrainingInput(field: "images", value: images) { counts.map { ("images.\($0)", "\($1)") } },
+      TrainingInput(field: "precision", value: experiment.usesBFloat16),
+      TrainingInput(field: "instruction_set", value: instructionSet),
       searchSpaceInput,
-    ]
-    return others + settings
+    ] + arm.settingInputs
   }
 
   /// The search space of a Bayesian sampler. It is hashed, since the trial's values are unknown until it begins.
   private var searchSpaceInput: TrainingInput {
     let space = arm.isAdaptive ? arm.searchSpace : SearchSpace()
-    return TrainingInput("sampler", space) { space.dimensions.map { ($0.name, "\($0)") } }
+    return TrainingInput(field: "sampler", value: space) { space.dimensions.map { ($0.name, "\($0)") } }
   }
 
   /// The digest of the images' subgroup labels; `nil` unless the model depends on them.
   private var groupDigest: String? {
-    // A Bayesian sampler may still choose a mitigation with group logit adjustment.
-    let mayAdjust = arm.adjustsForGroups || alternativesDigest != nil
-    // Counterexamples are excluded from ordinary training, so that these groups affect every arm.
+    let samplerChoosesLater = alternativesDigest != nil
+    let mayUseGroups = arm.adjustsForGroups || samplerChoosesLater
+    // Counterexamples (bias-conflicting samples) are excluded from ordinary training, which affects every arm.
     let hasCounterexamples = experiment.source.format.groups == CounterexampleGroup.names
-    return mayAdjust || hasCounterexamples ? experiment.source.customDataset?.group?.digest : nil
+    return mayUseGroups || hasCounterexamples ? experiment.source.customDataset?.group?.digest : nil
   }
 
   /// The images, identified by their contents and not by their location.
   private var imageSourceInput: TrainingInput {
     switch experiment.source {
     case .generated(let generator):
-      return TrainingInput("scenario", generator.mappingPath { _ in "" })
+      return TrainingInput(field: "scenario", value: generator.mappingPath { _ in "" })
     case .custom(let dataset):
       var format = dataset.format
-      format.groups = nil
-      return TrainingInput(
-        "data", DatasetContents(digest: dataset.digest, format: format, folds: dataset.foldCounts, fold: fold))
+      format.groups = nil  // `groupDigest` covers them if they matter.
+      let contents = DatasetContents(digest: dataset.digest, format: format, folds: dataset.foldCounts, fold: fold)
+      return TrainingInput(field: "data", value: contents)
     }
   }
 }
 
 extension Arm {
-  /// See `Trial.alternativesDigest`.
+  fileprivate var settingInputs: [TrainingInput] {
+    ArmSetting.all.map { setting in
+      TrainingInput(field: setting.name, value: setting.hashedValue(self)) {
+        setting.columns.compactMap { column in column.valueInArm(self).map { (column.field, "\($0)") } }
+      }
+    }
+  }
+
+  /// The digest of the settings of all categorical variants; `nil` unless a Bayesian sampler chooses among them.
   var alternativesDigest: String? {
     guard isAdaptive, !otherAlternatives.isEmpty else { return nil }
-    let inputs = alternatives.flatMap { arm in ArmSetting.all.map { TrainingInput($0.name, $0.hashedValue(arm)) } }
+    let inputs = alternatives.flatMap(\.settingInputs)
     return sha256(inputs.map(\.json).joined(separator: "\n").utf8)
   }
 }
@@ -92,18 +94,12 @@ private struct TrainingInput {
   /// The field of the study file that the value comes from.
   let field: String
 
-  private let value: any Encodable
+  let value: any Encodable
 
-  /// Returns the nested values as texts for messages, by the paths of their fields; empty if it has no such texts.
-  private let texts: () -> [(field: String, text: String)]
+  /// Returns the nested values as they are shown in messages; empty if they cannot be shown.
+  var displayValues: () -> [(field: String, text: String)] = { [] }
 
   private static let maxTextLength = 24
-
-  init(_ field: String, _ value: any Encodable, texts: @escaping () -> [(field: String, text: String)] = { [] }) {
-    self.field = field
-    self.value = value
-    self.texts = texts
-  }
 
   /// The value in a form that is equal for equal values.
   var json: String {
@@ -114,14 +110,15 @@ private struct TrainingInput {
     do {
       return String(decoding: try encoder.encode(value), as: UTF8.self)
     } catch {
-      preconditionFailure("`\(field)` cannot be encoded, although every trial is stored: \(error)")
+      preconditionFailure("all settings must be encodable, but `\(field)` is not: \(error)")
     }
   }
 
-  /// Returns the nested fields whose texts differ from those of an earlier value, or else the name of the whole field.
+  /// Returns the nested fields that differ from those of an earlier value, or else the name of the whole field.
   func changes(since old: TrainingInput) -> [SettingChange] {
-    let changes = texts().compactMap { field, text -> SettingChange? in
-      guard let oldText = old.texts().first(where: { $0.field == field })?.text, oldText != text else { return nil }
+    let oldValues = old.displayValues()
+    let changes = displayValues().compactMap { field, text -> SettingChange? in
+      guard let oldText = oldValues.first(where: { $0.field == field })?.text, oldText != text else { return nil }
       let isShort = max(oldText.count, text.count) <= Self.maxTextLength
       return SettingChange(field, isShort ? .values(old: oldText, new: text) : .unknown)
     }

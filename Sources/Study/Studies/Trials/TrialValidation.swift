@@ -7,6 +7,7 @@ extension Trial {
   /// The first error in the trial, or `nil` if it is valid. Trials may come from another machine, and their numbers
   /// become the sizes of buffers.
   package var rejectionReason: String? {
+    // The order matters: later checks would trap on invalid numbers of images.
     imagesError ?? settingsError ?? networkError
   }
 
@@ -14,8 +15,8 @@ extension Trial {
     let format = experiment.source.format
     let counts = 1...ImageCounts.maxCount
     let errors = [
-      ImageFormat.allowedSides.error(for: format.height, of: "height"),
-      ImageFormat.allowedSides.error(for: format.width, of: "width"),
+      PixelSize.allowedSides.error(for: format.height, of: "height"),
+      PixelSize.allowedSides.error(for: format.width, of: "width"),
       format.rejectionReason,
       ClassName.allowedCount.error(for: format.classes.count, of: "classes"),
       Set(format.classes).count == format.classes.count ? nil : "classes: expected unique names",
@@ -24,7 +25,6 @@ extension Trial {
     return (errors + countErrors).firstError
   }
 
-  /// - Precondition: there is no `imagesError`.
   private var settingsError: String? {
     let evaluation = experiment.evaluation
     let classCount = experiment.source.format.classes.count
@@ -52,7 +52,6 @@ extension Trial {
     return errors.firstError ?? arm.conflictingSettingsError
   }
 
-  /// - Precondition: there is no `imagesError`.
   private var networkError: String? {
     do {
       let network = try arm.backbone(for: experiment.source.format)
@@ -76,9 +75,4 @@ extension MitigationSettings {
     }
     return type.weightMeaning == .fractionOfImages ? StudyLimits.fraction.error(for: weight, of: "weight") : nil
   }
-}
-
-extension ImageFormat {
-  /// The numbers of rows and of columns that images may have. Larger images need too much memory.
-  package static let allowedSides = 28...512
 }

@@ -29,7 +29,7 @@ extension Experiment {
       "min_selection_accuracy",
       """
       Models with a lower accuracy on validation images are excluded from comparisons; none by default. With masks, \
-      this is the robust accuracy, for which irrelevant regions are replaced with those of a misleading class.
+      this is the robust accuracy, for which irrelevant regions are replaced with those of an image of another class.
       """
     ) { $0.minSelectionAccuracy = try $1.number(in: StudyLimits.fraction) },
     Setting(
@@ -74,8 +74,8 @@ extension Experiment {
       "shortcut_strength",
       """
       The probability, 0 to 1, that the shortcut of a `scenario` encodes the class. By default, `marker` encodes the \
-      sex instead, `decoy` has 1, and timestamps have 0.9, which puts them on 95 % of the defective and 5 % of the \
-      intact solar cells.
+      sex instead. The default is 1 for `decoy` and 0.9 for timestamps, which puts them on 95 % of the defective and \
+      5 % of the intact solar cells.
       """),
     FieldDefinition(
       "dataset",
@@ -102,16 +102,17 @@ extension Experiment {
     try ArmFields.check(fields)
   }
 
-  /// - Parameters:
-  ///   - study: the fields of the study, which the experiment inherits.
-  ///   - context: the access to images and weights; `nil` to parse the study file without reading them.
-  init(_ field: DocumentField, in study: DocumentFields, seed: UInt64, context: StudyFile.Context?) throws {
+  /// - Parameter context: the access to images and weights; `nil` to parse the study file without reading them.
+  init(_ field: DocumentField, inheriting study: DocumentFields, seed: UInt64, context: StudyFile.Context?) throws {
     try self.init(withoutArms: field, in: study, seed: seed, context: context)
     let armFields = try ArmFields.all(of: Self.ownFields(of: field).inheriting(study))
-    var models = ArmModel.Cache(directory: context?.directory)
+    let isLossKnown = armFields.allSatisfy { $0.fields["classification_loss"] != nil }
+    var models = ArmModel.Cache(directory: context?.directory, isLossKnown: isLossKnown)
     arms = try armFields.map { try arm(from: $0, models: &models) }
-    try checkGridPointsDiffer(readFrom: armFields)
-    try checkPruners(readFrom: armFields)
+    try checkForDuplicateGridPoints(readFrom: armFields)
+    for (arm, armFields) in zip(arms, armFields) {
+      if let error = pruningError(for: arm) { throw try armFields.fields.required("pruner").error(error) }
+    }
     enableRefitByDefault(armFields)
     usesBFloat16 = alternatives.contains(where: gainsFromBFloat16) && precision.usesBFloat16
     roundTrialsUpToFolds()
@@ -128,17 +129,18 @@ extension Experiment {
     try Self.check(ownFields)
     let fields = ownFields.inheriting(study)
     try fields.read(Self.settings, into: &self)
-    try readImages(ownFields, fields, seed: seed, context: context)
+    try readImages(own: ownFields, all: fields, seed: seed, context: context)
     if evaluation.sensitivity != nil, source.format.classes.count > 2, let field = fields["evaluation"] {
       throw field.error("`sensitivity` needs two classes, found \(source.format.classes.count); remove it")
     }
   }
 
   private mutating func readImages(
-    _ ownFields: DocumentFields, _ fields: DocumentFields, seed: UInt64, context: StudyFile.Context?
+    own ownFields: DocumentFields, all fields: DocumentFields, seed: UInt64, context: StudyFile.Context?
   ) throws {
     if let data = ownFields["data"] {
-      if let other = ["scenario", "shortcut_strength", "dataset", "images"].compactMap({ ownFields[$0] }).first {
+      let scenarioFields = Self.sourceFields.names.filter { $0 != "data" } + ["images"]
+      if let other = scenarioFields.compactMap({ ownFields[$0] }).first {
         throw other.error("cannot be combined with `data`; remove one of them")
       }
       let dataset = try CustomDataset(data, seed: seed, context: context)
@@ -149,12 +151,6 @@ extension Experiment {
       source = try ImageSource(scenarioIn: ownFields, images: images, directory: context?.directory)
       // Reads the field again, to check it against the number of classes, which depends on the source.
       images = try ImageCounts(field, divisor: source.imageCountDivisor)
-    }
-  }
-
-  private func checkPruners(readFrom armFields: [ArmFields]) throws {
-    for (arm, armFields) in zip(arms, armFields) where arm.pruner != .none {
-      if let error = pruningError(arm) { throw try armFields.fields.required("pruner").error(error) }
     }
   }
 

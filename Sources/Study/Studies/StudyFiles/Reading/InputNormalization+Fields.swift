@@ -13,15 +13,12 @@ extension InputNormalization {
   init(_ field: DocumentField) throws {
     guard field.node.fields != nil else {
       let name = try field.choice(among: Self.named.map(\.key))
-      self = Self.named.first { $0.key == name }?.value ?? .inception
+      self = Self.named.filter { $0.key == name }[0].value
       return
     }
     let fields = try field.fields(known: ["mean", "std"])
-
-    func numbers(_ name: String, in range: ClosedRange<Double>) throws -> [Double] {
-      try fields.required(name).itemOrItems(expected: "numbers").map { try $0.number(in: range) }
-    }
-
-    self.init(mean: try numbers("mean", in: 0...1), standardDeviation: try numbers("std", in: 1e-3...10))
+    let mean = try fields.required("mean").itemOrItems(expected: "numbers").map { try $0.number(in: 0...1) }
+    let deviation = try fields.required("std").itemOrItems(expected: "numbers").map { try $0.number(in: 1e-3...10) }
+    self.init(mean: mean, standardDeviation: deviation)
   }
 }

@@ -3,15 +3,14 @@ import Documents
 import Mitigations
 
 extension MitigationSettings {
-  /// Reads a mapping with the fields of a mitigation.
   init(_ field: DocumentField) throws {
     // The formula is read first, since YAML splits an unquoted one at commas into what look like unknown fields.
     let formula = try MitigationKind.formula(in: field)
     let fields = try field.fields(known: Self.fields.names)
     let type = try formula ?? fields.required("type").choice(MitigationKind.self)
-    for name in Field.allCases {
-      guard let field = fields[name.rawValue], let reason = name.reasonForNoEffect(on: type) else { continue }
-      throw field.error("does not apply to `\(type.name)`, which \(reason); remove it")
+    for option in Field.allCases {
+      guard let value = fields[option.rawValue], let reason = option.reasonForNoEffect(on: type) else { continue }
+      throw value.error("does not apply to `\(type.name)`, which \(reason); remove it")
     }
     self.init(type)
     try fields.read(Self.settings, into: &self)
@@ -43,14 +42,17 @@ extension MitigationSettings {
     Setting(
       Field.mask.rawValue,
       """
-      `inside` (default) is the image's own mask, and `object` the same without the background, for masks that mark an \
-      artifact. Controls are `permuted` (the mask's values in random order), `other_image` (another image's mask), \
-      `whole` (the whole image), `shifted` (by half the image) and `half` (covers half of the irrelevant region).
+      `inside` (default) is the image's own mask. If masks mark an artifact, that is all other pixels, and `object` is \
+      only the object. Controls are `permuted` (the mask's values in random order), `other_image` (another image's), \
+      `whole` (the whole image), `shifted` (by half the image) and `half` (the mask and half of the irrelevant region).
       """
     ) { $0.mask = try $1.choice(MaskKind.self) },
-    Setting(
-      Field.weight.rawValue, "The factor of the loss or, for `background_exchange`, the fraction of the images."
-    ) { try $0.readWeight($1) },
+    Setting(Field.weight.rawValue, "The loss factor or, for `background_exchange`, the fraction of edited images.") {
+      $0.weight = try $1.number(in: StudyLimits.mitigationWeight)
+      guard $0.type.weightMeaning != .fractionOfImages || $0.weight <= 1 else {
+        throw $1.error(expected: "a fraction of the images from 0 to 1", found: "\($0.weight)")
+      }
+    },
     Setting(
       Field.scale.rawValue,
       """
@@ -78,13 +80,6 @@ extension MitigationSettings {
     },
   ]
 
-  private mutating func readWeight(_ field: DocumentField) throws {
-    weight = try field.number(in: StudyLimits.mitigationWeight)
-    guard type.weightMeaning != .fractionOfImages || weight <= 1 else {
-      throw field.error(expected: "a fraction of the images from 0 to 1", found: "\(weight)")
-    }
-  }
-
   /// A field of a mitigation besides `type` and `formula`.
   enum Field: String, CaseIterable {
     case method
@@ -97,6 +92,7 @@ extension MitigationSettings {
 
     /// Returns a clause such as `changes no images` if the field has no effect on a kind of mitigation, else `nil`.
     func reasonForNoEffect(on kind: MitigationKind) -> String? {
+      // The first matching case applies, so that `headCorrection` covers only the fields below it.
       switch (self, kind.mechanism) {
       case (.targetClass, _) where kind.explainsContrast:
         "compares the maps of all classes"
