@@ -25,6 +25,16 @@ struct ChoiceTests {
     trainable_layers: head
     """
 
+  @Test(arguments: ["recommended, [recommended, group_adjustment]", "[recommended, group_adjustment], recommended"])
+  func `arm that may adjust for groups is not recommended`(choices: String) throws {
+    let text = """
+      name: s
+      mitigation: {choice: [\(choices)]}
+      experiments: [{name: e, data: {folder: photos}, arms: [{name: a}]}]
+      """
+    #expect(try !StudyFile(text: text, name: "s.yaml").unresolved.experiments[0].arms[0].isRecommended)
+  }
+
   /// Defaults follow the choice, as do those of the last layer, of the weight decay and of the learning rate.
   @Test(arguments: [
     ("optimizer", ["adam", "adamw", "sgd"]), ("model", ["compact", "resnet18"]), ("batch_size", ["16", "4"]),

@@ -121,11 +121,12 @@ extension Arm {
   /// Whether training needs no random numbers, so that all seeds give the same model on the same images.
   package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !usesCounterexamples }
 
-  /// Whether the arm has the mitigation that heatsweep recommends, as `recommended` or `region_ensemble`. Group
-  /// logit adjustment is never recommended, since the group may be a genuine feature of the class.
+  /// Whether all `alternatives` have the mitigation that heatsweep recommends, as `recommended` or `region_ensemble`.
+  /// Group logit adjustment is never recommended, since the group may be a genuine feature of the class.
   package var isRecommended: Bool {
-    let usesRecommendedMitigation = recommendation != nil || mitigations.map(\.type) == [.regionEnsemble]
-    return usesRecommendedMitigation && !adjustsForGroups && otherAlternatives.allSatisfy(\.isRecommended)
+    alternatives.allSatisfy { arm in
+      (arm.recommendation != nil || arm.mitigations.map(\.type) == [.regionEnsemble]) && !arm.adjustsForGroups
+    }
   }
 
   /// Whether the models pool or crop a predicted region, which confines their heatmaps to it without a heatmap loss.
