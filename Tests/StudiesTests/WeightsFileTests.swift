@@ -1,6 +1,7 @@
 import Documents
 import Files
 import Foundation
+import ModelExchange
 import Networks
 import Studies
 import StudyTestKit
@@ -46,6 +47,21 @@ import TrialResults
       try Data(#"{"image_mean": [\#(mean)], "image_std": [0.5]}"#.utf8).write(to: directory.appending(path: name))
     }
     #expect(try load(file.path).experiments[0].arms[0].inputNormalization?.mean == [0.25])
+  }
+
+  @Test func `ONNX weights may differ in the number of classes, but not in the width of a layer`() throws {
+    func onnx(width: Int, classes: [String]) throws -> Data {
+      let layers = ["conv 3x3x\(width)", "pool", "global average", "dense \(classes.count)"]
+      let network = try Network.sequential("small", inputShape: [32, 32, 3], layers: layers)
+      return try ONNXModel(network, network.initialParameters(seed: 1), classNames: classes, preprocessing: "pixels")
+        .encoded()
+    }
+
+    let network = try ImportedNetwork(onnx: onnx(width: 8, classes: ["a", "b"]), name: "small").network
+    let file = WeightsFile(path: "other.onnx")
+    _ = try file.weights(for: network, in: onnx(width: 8, classes: ["a", "b", "c"]))
+    let wider = try onnx(width: 16, classes: ["a", "b"])
+    #expect(throws: WeightsError.self) { try file.weights(for: network, in: wider) }
   }
 
   @Test func `unsupported attribution method is reported before missing weights`() {

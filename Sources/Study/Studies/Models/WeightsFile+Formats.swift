@@ -1,4 +1,5 @@
 import Foundation
+import Kernels
 import ModelExchange
 import Networks
 
@@ -41,17 +42,25 @@ extension WeightsFile {
 
   private func onnxWeights(for network: Network, in data: Data) throws -> PretrainedWeights {
     let model: ImportedNetwork
+    let adapted: Network
     do {
       model = try ImportedNetwork(
         onnx: data, name: path, inputShape: network.inputShape, classCount: network.classCount)
+      adapted = try model.network.replacingClassifier(classCount: network.classCount)
     } catch let error as NetworkError {
       throw WeightsError(error.description)
     }
-    let shapes = Dictionary(uniqueKeysWithValues: network.parameterDeclarations.map { ($0.name, $0.shape) })
-    guard Set(shapes.keys) == Set(model.network.parameterDeclarations.map(\.name)) else {
+    let shapes = network.parameterShapes
+    guard adapted.parameterShapes == shapes else {
       throw WeightsError("\(path): its layers are not those of \(network.name); set `model: {onnx: FILE}` to use them")
     }
-    // The weights of the classifier are omitted if the number of classes differs, and are then initialized randomly.
+    // Only the classifier can still differ, by its number of classes. It is then initialized randomly.
     return PretrainedWeights(model.weights.filter { shapes[$0.key] == $0.value.shape })
+  }
+}
+
+extension Network {
+  fileprivate var parameterShapes: [String: Shape] {
+    Dictionary(uniqueKeysWithValues: parameterDeclarations.map { ($0.name, $0.shape) })
   }
 }
