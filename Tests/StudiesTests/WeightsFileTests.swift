@@ -49,6 +49,13 @@ import TrialResults
     #expect(try load(file.path).experiments[0].arms[0].inputNormalization?.mean == [0.25])
   }
 
+  @Test func `configuration that switches the normalization off gives images from 0 to 1`() throws {
+    let json = #"{"do_normalize": false, "image_mean": [0.5], "image_std": [0.5]}"#
+    try Data(json.utf8).write(to: directory.appending(path: "preprocessor_config.json"))
+    let normalization = try load(file.path).experiments[0].arms[0].inputNormalization
+    #expect(normalization?.mean == [0] && normalization?.standardDeviation == [1])
+  }
+
   @Test func `ONNX weights may differ in the number of classes, but not in the width of a layer`() throws {
     func onnx(width: Int, classes: [String]) throws -> Data {
       let layers = ["conv 3x3x\(width)", "pool", "global average", "dense \(classes.count)"]

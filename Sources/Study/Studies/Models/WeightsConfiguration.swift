@@ -16,6 +16,7 @@ struct WeightsConfiguration {
   private struct TransformersFile: Decodable {
     let imageMean: [Double]
     let imageStd: [Double]
+    let doNormalize: Bool?
   }
 
   static let timmFileName = "config.json"
@@ -40,7 +41,11 @@ struct WeightsConfiguration {
       normalization = InputNormalization(mean: file.pretrainedCfg.mean, standardDeviation: file.pretrainedCfg.std)
     } else if let file = decode(TransformersFile.self, from: Self.transformersFileName) {
       architecture = nil
-      normalization = InputNormalization(mean: file.imageMean, standardDeviation: file.imageStd)
+      // Files often list a mean and a standard deviation although they switch the normalization off.
+      normalization =
+        file.doNormalize == false
+        ? InputNormalization(mean: [0], standardDeviation: [1])
+        : InputNormalization(mean: file.imageMean, standardDeviation: file.imageStd)
     } else {
       return nil
     }
