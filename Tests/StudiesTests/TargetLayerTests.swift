@@ -52,6 +52,20 @@ import Training
     #expect(try warnings("model: resnet18", mitigation: "recommended").isEmpty)
   }
 
+  @Test func `warning for a frozen network with augmentation does not advise a trained layer`() throws {
+    let text = """
+      name: layers
+      images: {training: 32, validation: 16, test: 8}
+      model: resnet18
+      weights: w.safetensors
+      trainable_layers: head
+      augmentation: {flip: [horizontal]}
+      experiments: [{name: one, scenario: size, arms: [{name: guided, mitigation: energy}]}]
+      """
+    let warnings = try StudyFile(text: text, name: "study.yaml").unresolved.experiments[0].receptiveFieldWarnings
+    #expect(warnings.map { $0.contains("Set `mitigation: cam_variance`") } == [true])
+  }
+
   @Test func `warning about many arms of a sweep is given once`() throws {
     let sweep = try experiment("model: resnet18", mitigation: "{type: energy, weight: [1, 2, 3, 4, 5]}")
     let warnings = Study(name: "layers", seed: 1, experiments: [sweep]).modelWarnings

@@ -99,8 +99,7 @@ extension Experiment {
       layers.allSatisfy({ network.mapGeometry(ofLayer: $0)?.receptiveFieldCoversImage == true })
     else { return nil }
     let remedy =
-      arm.frozenBackbonePlan == nil
-      ? "`target_layers` to an earlier layer that is trained" : "`mitigation: cam_variance`"
+      arm.trainsPretrainedHead ? "`mitigation: cam_variance`" : "`target_layers` to an earlier layer that is trained"
     return """
       the receptive field of layer `\(layer)` is the whole image, so that a heatmap loss may move the map while the \
       model still relies on a shortcut. Set \(remedy), or compare the arm with `mitigation: recommended`
