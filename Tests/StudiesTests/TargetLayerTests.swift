@@ -48,6 +48,7 @@ import Training
       try warnings("model: dinov2_small").map { $0.hasPrefix("arm guided: the receptive field of layer `patches`") }
         == [true])
     #expect(try warnings("model: resnet18").count == 1)
+    #expect(try warnings("model: resnet18", mitigation: "{choice: [none, energy]}").count == 1)
     #expect(try warnings("model: resnet18", mitigation: "{type: energy, target_layers: [layer1]}").isEmpty)
     #expect(try warnings("model: resnet18", mitigation: "recommended").isEmpty)
   }

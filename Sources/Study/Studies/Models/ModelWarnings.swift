@@ -84,7 +84,7 @@ extension Experiment {
   /// The warnings about receptive fields, each once, with the arms to which it applies.
   package var receptiveFieldWarnings: [String] {
     var warnings = ArmWarnings()
-    for arm in arms {
+    for arm in alternatives {
       warnings.add(receptiveFieldWarning(for: arm), about: arm)
     }
     return warnings.lines
