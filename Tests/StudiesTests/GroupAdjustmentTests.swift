@@ -60,7 +60,7 @@ import Training
   }
 
   @Test(arguments: [
-    ("color: gray", "needs groups: set `group`"), ("group: dx", "needs training images that contradict the group"),
+    ("color: gray", "needs groups: set `group`"), ("group: dx", "whose group does not predict their class"),
   ])
   func `adjustment needs a group that some images contradict`(data: String, message: String) throws {
     let folder = try NoiseFolder()

@@ -22,7 +22,7 @@ import Training
 
   @Test(arguments: [
     ("model: dinov2_small\ntarget_layers: encoder.layer.11", "{type: energy}", "HiResCAM maps of layer"),
-    ("model: resnet18", "{type: contrastive, target_layers: [layer3, avgpool]}", "`avgpool` have a single cell"),
+    ("model: resnet18", "{type: contrastive, target_layers: [layer3, avgpool]}", "`avgpool` have the size 1 x 1"),
     ("", "{type: paper, delay_epochs: 2}", "would never start, since `delay_epochs` is 2 and `epochs` is 2"),
     ("", "{type: contrastive, target_class: predicted}", "compares the maps of all classes"),
   ])

@@ -209,7 +209,7 @@ extension EndToEndTests {
         """
       try sandbox.write(study, to: "tiny.yaml")
       try expectSingleLineError(
-        try sandbox.start(["check", "tiny.yaml"]), ["target_layers: all maps of layer `norm` would be empty"])
+        try sandbox.start(["check", "tiny.yaml"]), ["target_layers: all maps of layer `norm` would be zero"])
     }
 
     /// Recreates the database with other results.

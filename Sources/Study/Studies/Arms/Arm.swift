@@ -5,9 +5,8 @@ import Search
 
 /// A group of models that are trained with the same settings. An experiment compares its arms with each other.
 ///
-/// All defaults are resolved when the study file is read. Each property from `model` on is a setting, and has an entry
-/// in `ArmSetting.all`. That entry reads it from the study file, shows it in tables and reports, and makes it a part
-/// of `Trial.identity`.
+/// A value always holds one complete configuration, with all defaults resolved. Each property from `model` on is a
+/// setting, whose entry in `ArmSetting.all` parses it, shows it in tables, and makes it a part of `Trial.identity`.
 package struct Arm: Codable, Sendable, Equatable {
   /// The name, which is unique within the experiment.
   package var name: String
@@ -19,7 +18,8 @@ package struct Arm: Codable, Sendable, Equatable {
   /// the first value of their `choice`, or the upper bound of their range.
   package var searchSpace = SearchSpace()
 
-  /// The arm with each combination of categorical values except the first; see `alternatives`. Empty in `Trial.arm`.
+  /// The configurations for the remaining values of each `choice`, which `alternatives` lists after this one. It is
+  /// empty in these themselves, and in `Trial.arm`.
   var otherAlternatives: [Arm] = []
 
   /// The mitigation that `recommended` resolves to; `nil` if the study file does not ask for it.
@@ -69,18 +69,16 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The norm to which larger gradients are scaled down; 0 for no limit.
   package var maxGradientNorm = 0.0
 
-  /// The decay of an exponential moving average of the weights, 0...1. The averaged weights are evaluated and saved;
-  /// 0 switches the averaging off.
+  /// The decay of an exponential moving average (EMA) of the weights, which is evaluated and saved; 0 for none.
   package var averageDecay = 0.0
 
   /// The number of epochs, unless `patience` ends the training earlier.
   package var epochs: Int
 
-  /// The number of epochs without a higher `EpochResult.selectionAccuracy` after which training ends; `nil` if it never
-  /// ends early.
+  /// The number of epochs without a higher `EpochResult.selectionAccuracy` before stopping early; `nil` to never stop.
   package var patience: Int?
 
-  /// The epoch whose checkpoint is tested and saved.
+  /// The rule that selects the checkpoint that is tested and saved.
   package var keep = SelectedEpoch.last
   package var batchSize: Int
 
@@ -109,6 +107,7 @@ package struct Arm: Codable, Sendable, Equatable {
   }
 }
 
+/// Properties of this configuration alone, regardless of `otherAlternatives`.
 extension Arm {
   package var isPretrained: Bool { weights != nil }
 
@@ -118,25 +117,14 @@ extension Arm {
   /// Learning rates and epochs then have no effect; for seeds, see `isDeterministic`.
   package var isLinearProbe: Bool { optimizer == .lbfgs }
 
-  /// Whether training needs no random numbers, so that all seeds give the same model on the same images.
+  /// Whether all seeds give the same model: it is a linear probe, and no mitigation edits or samples its images.
   package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !usesCounterexamples }
-
-  /// Whether all `alternatives` have the mitigation that heatsweep recommends, as `recommended` or `region_ensemble`.
-  /// Group logit adjustment is never recommended, since the group may be a genuine feature of the class.
-  package var isRecommended: Bool {
-    alternatives.allSatisfy { arm in
-      (arm.recommendation != nil || arm.mitigations.map(\.type) == [.regionEnsemble]) && !arm.adjustsForGroups
-    }
-  }
 
   /// Whether the models pool or crop a predicted region, which confines their heatmaps to it without a heatmap loss.
   package var usesPredictedRegion: Bool { mitigations.contains(where: \.type.predictsRegions) }
 
-  /// Whether all `alternatives` use group logit adjustment, which offsets the logits by each group's class priors.
-  package var adjustsForGroups: Bool {
-    mitigations.contains { $0.implementation.requirement == .groups }
-      && otherAlternatives.allSatisfy(\.adjustsForGroups)
-  }
+  /// Whether a mitigation is group logit adjustment, which offsets the logits by each group's class priors.
+  var usesGroupAdjustment: Bool { mitigations.contains { $0.implementation.requirement == .groups } }
 
   /// The mitigations that do not use the groups of the images (the values of a metadata column, such as the scanner).
   package var mitigationsExceptGroupAdjustment: [MitigationSettings] {
@@ -149,6 +137,19 @@ extension Arm {
   /// Whether a mitigation retrains the head on the dataset's counterexamples (bias-conflicting samples).
   var usesCounterexamples: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }
 
-  /// The mitigation that needs a linear probe; `nil` if none does.
+  /// The mitigation that adds a penalty to the objective of L-BFGS, and so needs a linear probe; `nil` if none does.
   var mitigationRequiringLinearProbe: MitigationKind? { mitigations.map(\.type).first(where: \.penalizesHead) }
+}
+
+/// Properties that hold for all `alternatives`.
+extension Arm {
+  package var adjustsForGroups: Bool { alternatives.allSatisfy(\.usesGroupAdjustment) }
+
+  /// Whether the mitigation is the one that heatsweep recommends, as `recommended` or `region_ensemble`. Group logit
+  /// adjustment is never recommended, since the group may be a genuine feature of the class.
+  package var isRecommended: Bool {
+    alternatives.allSatisfy { arm in
+      (arm.recommendation != nil || arm.mitigations.map(\.type) == [.regionEnsemble]) && !arm.usesGroupAdjustment
+    }
+  }
 }

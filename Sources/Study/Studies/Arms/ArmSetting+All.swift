@@ -45,8 +45,8 @@ extension ArmSetting {
       """
       The normalization that the weights were trained with: `imagenet` (torchvision and most of timm), `inception` \
       (from -1 to 1), `unit` (from 0 to 1), `raw` (from 0 to 255), or `{mean: [0.5, 0.4, 0.3], std: [0.2, 0.2, 0.2]}` \
-      for images from 0 to 1. By default, it is read from the metadata or the first layers of the weights; \
-      otherwise it is `imagenet` for a third-party ONNX model that takes color images, and else from -1 to 1.
+      for images from 0 to 1. By default, it comes from the checkpoint's metadata, or from normalization layers in the \
+      model. Without either, third-party ONNX models for color images get `imagenet`, and all others `inception`.
       """,
       columns: [
         .list("preprocessing.mean") { ($0.inputNormalization ?? .inception).mean.map { "\($0)" } },
@@ -116,8 +116,8 @@ extension ArmSetting {
     .choice(
       "optimizer", \.optimizer,
       """
-      `adam`, `adamw`, `sgd` (with momentum 0.9), or `lbfgs`, which fits a linear probe on frozen features. That \
-      is the default on a frozen network, unless a field for gradient descent, such as `epochs`, is set. Otherwise, \
+      `adam`, `adamw`, `sgd` (with momentum 0.9), or `lbfgs`, which fits a linear probe on frozen features. On a \
+      frozen network, `lbfgs` is the default, unless an option of SGD or Adam, such as `epochs`, is set. Otherwise, \
       the default is `adam` if `learning_rate` is set, or else `adamw`.
       """),
     .hyperparameter(
@@ -170,7 +170,7 @@ extension ArmSetting {
       "patience", \.patience, requiresGradientDescent: true,
       """
       Ends the training after this number of epochs without a higher validation accuracy (the one that `keep: best` \
-      maximizes); `none` by default. `lr_schedule` still spans all `epochs`.
+      maximizes); `none` (0 in tables) by default. `lr_schedule` still spans all `epochs`.
       """,
       columns: [.number("patience") { Double($0.patience ?? 0) }],
       numericSettings: [
@@ -184,7 +184,7 @@ extension ArmSetting {
       """
       The epoch whose weights are tested and saved: `last` (default), or `best`, the one with the highest accuracy on \
       validation images. With masks, this is the robust accuracy: the accuracy after the irrelevant region of each \
-      image is replaced with that of an image from the most misleading class.
+      image is replaced with that of an image from another class, in the worst case over these classes.
       """),
     .hyperparameter(
       "batch_size", \.batchSize, in: StudyLimits.batchSize,

@@ -8,7 +8,7 @@ package struct ArmSetting: Sendable {
   typealias Property<Value> = KeyPath<Arm, Value> & Sendable
   typealias WritableProperty<Value> = WritableKeyPath<Arm, Value> & Sendable
   typealias PropertyValue = Encodable & Equatable & Sendable
-  typealias HashedValue = @Sendable (Arm) -> any PropertyValue
+  typealias HashInput = @Sendable (Arm) -> any PropertyValue
 
   package let definition: FieldDefinition
   package let property: any PartialKeyPath<Arm> & Sendable
@@ -16,7 +16,7 @@ package struct ArmSetting: Sendable {
   /// The name in reports, such as `weight decay`.
   package let title: String
 
-  /// Whether the setting has no effect on linear probes; see `Arm.isLinearProbe`.
+  /// Whether the setting applies only to SGD and Adam, and not to linear probes, which are fitted by L-BFGS.
   let requiresGradientDescent: Bool
 
   /// The columns that show the value: one, or one for each nested field, such as `augmentation.shift`.
@@ -28,11 +28,11 @@ package struct ArmSetting: Sendable {
   /// Throws if a field is not a value of this setting.
   let check: @Sendable (DocumentField) throws -> Void
 
-  /// The parser that stores the field in an arm; `nil` if the value also depends on other fields or on files.
+  /// Parses the field, and stores its value in an arm; `nil` if the value also depends on other fields or on files.
   private(set) var reader: Setting<Arm>?
 
   /// Returns the value that is hashed into `Trial.identity`. By default, that is the whole property.
-  let hashedValue: HashedValue
+  let hashedValue: HashInput
 
   /// Returns whether two arms have the same value.
   fileprivate let areEqual: @Sendable (Arm, Arm) -> Bool
@@ -41,14 +41,14 @@ package struct ArmSetting: Sendable {
   package var name: String { definition.name }
 
   /// Creates a setting whose field is only checked here, since `Arm.init` resolves it against other fields or files.
-  /// - Parameter text: the description in the manual.
+  /// - Parameter documentation: the description in the manual.
   init(
     _ name: String, _ property: Property<some PropertyValue>, title: String? = nil,
-    requiresGradientDescent: Bool = false, _ text: String, columns: [SettingColumn],
-    numericSettings: [NumericSetting] = [], hashedValue: HashedValue? = nil,
+    requiresGradientDescent: Bool = false, _ documentation: String, columns: [SettingColumn],
+    numericSettings: [NumericSetting] = [], hashedValue: HashInput? = nil,
     checkedBy check: @escaping @Sendable (DocumentField) throws -> Void
   ) {
-    definition = FieldDefinition(name, text)
+    definition = FieldDefinition(name, documentation)
     self.property = property
     self.title = title ?? name.replacing("_", with: " ")
     self.requiresGradientDescent = requiresGradientDescent
@@ -62,13 +62,13 @@ package struct ArmSetting: Sendable {
   /// Creates a setting whose value is read from its field alone.
   init<Parsed: PropertyValue>(
     _ name: String, _ property: WritableProperty<Parsed>, title: String? = nil, requiresGradientDescent: Bool = false,
-    _ text: String, columns: [SettingColumn], numericSettings: [NumericSetting] = [], hashedValue: HashedValue? = nil,
+    _ documentation: String, columns: [SettingColumn], numericSettings: [NumericSetting] = [], hashedValue: HashInput? = nil,
     parsedBy parse: @escaping @Sendable (DocumentField) throws -> Parsed
   ) {
     self.init(
-      name, property, title: title, requiresGradientDescent: requiresGradientDescent, text, columns: columns,
+      name, property, title: title, requiresGradientDescent: requiresGradientDescent, documentation, columns: columns,
       numericSettings: numericSettings, hashedValue: hashedValue, checkedBy: { _ = try parse($0) })
-    reader = Setting(name, text) { $0[keyPath: property] = try parse($1) }
+    reader = Setting(name, documentation) { $0[keyPath: property] = try parse($1) }
   }
 }
 
@@ -78,30 +78,30 @@ extension ArmSetting {
   /// Returns a real-valued hyperparameter of gradient descent.
   static func hyperparameter(
     _ name: String, _ property: WritableProperty<Double>, in limits: ClosedRange<Double>, title: String? = nil,
-    _ text: String
+    _ documentation: String
   ) -> ArmSetting {
     ArmSetting(
-      name, property, title: title, requiresGradientDescent: true, text,
+      name, property, title: title, requiresGradientDescent: true, documentation,
       columns: [.number(name) { $0[keyPath: property] }], numericSettings: [NumericSetting(name, property, in: limits)],
       parsedBy: { try $0.number(in: limits) })
   }
 
   /// Returns an integer hyperparameter of gradient descent.
   static func hyperparameter(
-    _ name: String, _ property: WritableProperty<Int>, in limits: ClosedRange<Int>, _ text: String
+    _ name: String, _ property: WritableProperty<Int>, in limits: ClosedRange<Int>, _ documentation: String
   ) -> ArmSetting {
     ArmSetting(
-      name, property, requiresGradientDescent: true, text, columns: [.number(name) { Double($0[keyPath: property]) }],
+      name, property, requiresGradientDescent: true, documentation, columns: [.number(name) { Double($0[keyPath: property]) }],
       numericSettings: [NumericSetting(name, property, in: limits)], parsedBy: { try $0.integer(in: limits) })
   }
 
   /// Returns a setting whose value is a case of an enumeration.
   static func choice<Choice: PropertyValue & RawRepresentable<String> & CaseIterable>(
     _ name: String, _ property: WritableProperty<Choice>, title: String? = nil, requiresGradientDescent: Bool = false,
-    _ text: String, hashedValue: HashedValue? = nil
+    _ documentation: String, hashedValue: HashInput? = nil
   ) -> ArmSetting {
     ArmSetting(
-      name, property, title: title, requiresGradientDescent: requiresGradientDescent, text,
+      name, property, title: title, requiresGradientDescent: requiresGradientDescent, documentation,
       columns: [.text(name) { $0[keyPath: property].rawValue }], hashedValue: hashedValue,
       parsedBy: { try $0.choice(Choice.self) })
   }

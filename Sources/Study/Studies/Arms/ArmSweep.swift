@@ -32,7 +32,7 @@ extension Arm {
   package var baseName: String { sweep?.baseName ?? name }
 
   /// Whether the settings that the grids of both arms vary have the same values.
-  func agreesInSweptValues(with other: Arm) -> Bool {
+  func hasSameGridValues(as other: Arm) -> Bool {
     (sweep?.values ?? []).allSatisfy { value in
       guard let otherValue = other.sweep?.values.first(where: { $0.setting == value.setting }) else { return true }
       return otherValue == value
@@ -41,7 +41,7 @@ extension Arm {
 }
 
 extension SettingValue {
-  /// Creates a number if the text is a finite one, and otherwise a text.
+  /// Creates a number if the text is a finite one, and otherwise a string.
   init(parsing text: String) {
     // Adding 0 turns -0 into 0.
     self = Double(text).flatMap { $0.isFinite ? .number($0 + 0) : nil } ?? .text(text)

@@ -12,13 +12,13 @@ package enum ClassWeights: Codable, Sendable, Equatable {
   /// An explicit weight for each class, in the order of the classes.
   case values([Double])
 
-  package static let range = 1e-6...1e6
+  package static let allowedRange = 1e-6...1e6
 
   /// - Parameter classIndices: the class of each training image.
   package func values(classIndices: [Int], classCount: Int) -> [Double] {
     switch self {
     case .equal: return Array(repeating: 1, count: classCount)
-    case .values(let values): return values
+    case .values(let weights): return weights
     case .balanced:
       let counts = Dictionary(grouping: classIndices, by: \.self).mapValues(\.count)
       // The weight of a class without training images is never used.
@@ -31,7 +31,7 @@ package enum ClassWeights: Codable, Sendable, Equatable {
     switch self {
     case .equal: ["none"]
     case .balanced: ["balanced"]
-    case .values(let values): values.map { "\($0)" }
+    case .values(let weights): weights.map { "\($0)" }
     }
   }
 
@@ -44,14 +44,14 @@ package enum ClassWeights: Codable, Sendable, Equatable {
     case _ where field.node.fields != nil:
       let names = classes.isEmpty ? try field.entries(expected: "classes").compactMap(\.name.node.text) : classes
       let fields = try field.fields(known: names)
-      self = .values(try names.map { try fields[$0]?.number(in: Self.range) ?? 1 })
+      self = .values(try names.map { try fields[$0]?.number(in: Self.allowedRange) ?? 1 })
     default:
       guard field.node.list != nil else {
         throw field.error(
           expected: "`balanced`, `none` or a number per class, such as `{abnormal: 3}` or `[3, 1]`",
           suggestion: SpellingSuggestion.text(for: field.node.text ?? "", among: ["balanced", "none"]))
       }
-      self = .values(try field.items(expected: "numbers").map { try $0.number(in: Self.range) })
+      self = .values(try field.items(expected: "numbers").map { try $0.number(in: Self.allowedRange) })
     }
   }
 
@@ -60,10 +60,10 @@ package enum ClassWeights: Codable, Sendable, Equatable {
   ///   - classCount: `nil` if it is unknown, since the files that define it have not been read.
   ///   - batchSize: `nil` if the loss is computed over all images at once.
   func check(_ field: DocumentField, classCount: Int?, batchSize: Int?) throws {
-    if case .values(let values) = self, let classCount, values.count != classCount {
-      throw field.error(expected: "one number for each of the \(classCount) classes", found: "\(values.count)")
+    if case .values(let weights) = self, let classCount, weights.count != classCount {
+      throw field.error(expected: "one number for each of the \(classCount) classes", found: "\(weights.count)")
     }
-    if batchSize == 1 {
+    if self != .equal, batchSize == 1 {
       throw field.error(
         """
         class weights have no effect with `batch_size: 1`, since they weight the images of a batch; set a larger \

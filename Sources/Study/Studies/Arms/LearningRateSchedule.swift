@@ -1,7 +1,7 @@
 import Documents
 import Foundation
 
-/// A linear warm-up, in which the moment estimates of Adam improve, then a constant learning rate or a decay to zero.
+/// A linear warm-up, followed by a constant learning rate or a decay to zero.
 package struct LearningRateSchedule: Codable, Sendable, Equatable {
   package enum Decay: String, Codable, Sendable, CaseIterable {
     case none
@@ -26,7 +26,7 @@ package struct LearningRateSchedule: Codable, Sendable, Equatable {
   /// A short warm-up and a linear decay, for which the default learning rates were chosen.
   package static let warmupLinearDecay = LearningRateSchedule(warmupRatio: 0.1, decay: .linear)
 
-  /// Returns the factor of the learning rate in a step, above 0 and at most 1. Steps are counted over all epochs.
+  /// Returns the factor of the learning rate in a step of `0..<stepCount`, over all epochs: above 0 and at most 1.
   package func factor(step: Int, of stepCount: Int) -> Double {
     let warmupSteps = Int((warmupRatio * Double(stepCount)).rounded())
     if step < warmupSteps { return Double(step + 1) / Double(warmupSteps + 1) }

@@ -1,4 +1,4 @@
-/// The checkpoint whose weights are tested and saved: the field `keep`.
+/// The rule that selects the checkpoint to test and save, set by `keep` in the study file.
 package enum SelectedEpoch: String, Codable, Sendable, CaseIterable {
   case last
 

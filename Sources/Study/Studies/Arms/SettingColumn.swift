@@ -1,6 +1,6 @@
 import Search
 
-/// A setting, or a field nested in one, as a column of tables with a row per trial.
+/// A column of the trial table that shows one setting, or one nested field of a setting.
 package struct SettingColumn: Sendable {
   /// The path of the field in a study file, such as `mitigation.weight`.
   package let field: String

@@ -44,7 +44,7 @@ package enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns the index of the first layer; `nil` for the head.
+  /// Returns the index of the first layer; `nil` for the head, and for a layer that the network lacks.
   func firstIndex(in network: Network) -> Int? {
     switch self {
     case .all: 0
@@ -54,7 +54,7 @@ package enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
   }
 
   /// Returns an error message if a network has no such layers; otherwise `nil`.
-  package func error(for network: Network) -> String? {
+  package func missingLayerError(in network: Network) -> String? {
     guard parameterNames(of: network).isEmpty else { return nil }
     guard case .from(let layer) = self else { return "\(network.name) has no dense layers at its end; set `all`" }
     // Blocks are the first components of the layers' names, such as `layer1` to `layer4`.
@@ -76,11 +76,11 @@ package struct LearningRateMultiplier: Codable, Sendable, Equatable {
     self.factor = factor
   }
 
-  package static let range = 1e-6...1e6
+  package static let allowedFactors = 1e-6...1e6
 
   package static func list(_ field: DocumentField) throws -> [LearningRateMultiplier] {
     try field.entries(expected: "multipliers by layer, such as `{all: 0.1, head: 1}`").map { name, factor in
-      LearningRateMultiplier(layers: try TrainableLayers(name), factor: try factor.number(in: range))
+      LearningRateMultiplier(layers: try TrainableLayers(name), factor: try factor.number(in: allowedFactors))
     }
   }
 }

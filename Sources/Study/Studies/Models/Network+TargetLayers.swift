@@ -6,7 +6,7 @@ import Networks
 extension Network {
   /// Returns an error message if a name is listed twice, or is not that of a layer with a feature map.
   func layerNameError(in names: [String]) -> String? {
-    if let name = names.firstDuplicate(by: \.self) { return "duplicate layer `\(name)`" }
+    if let duplicate = names.firstDuplicate(by: \.self) { return "duplicate layer `\(duplicate)`" }
     guard let unknown = names.first(where: { mapSize(ofLayer: $0) == nil }) else { return nil }
     let maxCount = 24
     let listed = availableAttributionLayers.prefix(maxCount).joined(separator: ", ")
@@ -18,7 +18,7 @@ extension Network {
   func emptyMapError(ofLayers layers: [String]) -> String? {
     layers.first { !logitsDepend(onPixelsOf: $0) }.map { layer in
       """
-      all maps of layer `\(layer)` would be empty, since the logits of \(name) depend only on its class token; choose \
+      all maps of layer `\(layer)` would be zero, since the logits of \(name) depend only on its class token; choose \
       an earlier layer, or remove `target_layers`
       """
     }
@@ -26,8 +26,11 @@ extension Network {
 }
 
 extension MitigationSettings {
-  /// Returns the layers whose maps the loss is computed from; empty if it uses no class activation map.
-  func mapLayers(in network: Network) -> [String] {
+  /// Whether the mitigation trains several models (its `branches`), whose logits are averaged.
+  var isEnsemble: Bool { !type.branches.isEmpty }
+
+  /// Returns the layers whose class activation maps the loss is computed from; empty if it uses none.
+  func lossTargetLayers(in network: Network) -> [String] {
     guard type.usesActivationMaps else { return [] }
     return targetLayers.isEmpty ? network.attributionLayers : targetLayers
   }

@@ -41,11 +41,11 @@ extension Trial {
       evaluation.sensitivity.flatMap { StudyLimits.fraction.error(for: $0, of: "sensitivity") },
     ]
     errors += arm.learningRateMultipliers.map {
-      LearningRateMultiplier.range.error(for: $0.factor, of: "lr_multipliers")
+      LearningRateMultiplier.allowedFactors.error(for: $0.factor, of: "lr_multipliers")
     }
     errors += arm.mitigations.map(\.typeMismatchError)
     if case .values(let weights) = arm.classWeights,
-      weights.count != classCount || !weights.allSatisfy(ClassWeights.range.contains)
+      weights.count != classCount || !weights.allSatisfy(ClassWeights.allowedRange.contains)
     {
       errors.append("class_weights: expected \(classCount) positive numbers")
     }

@@ -84,15 +84,12 @@ extension Arm {
   /// Throws if the settings do not fit each other, the network or the images.
   /// - Parameter network: `nil` if it is unknown, since the files that define it have not been read.
   private func validate(_ fields: DocumentFields, network: Network?, in experiment: Experiment) throws {
-    let format = experiment.source.format
-    var errors = [datasetError(in: experiment), network.flatMap { networkError(in: $0, for: format) }]
-    errors += [conflictingSettingsError] + mitigations.map { requirementError(of: $0, in: experiment) }
-    if let error = errors.firstError { throw fields.mapping.error(error) }
-    if let field = fields["class_weights"], classWeights != .equal {
+    if let error = validationError(in: experiment, network: network) { throw fields.mapping.error(error) }
+    if let field = fields["class_weights"] {
       try classWeights.check(field, classCount: network?.classCount, batchSize: isLinearProbe ? nil : batchSize)
     }
     if let network, let error = mitigations.map({ noEffectError(of: $0, in: network) }).firstError {
-      throw fields.mapping.error("mitigation: \(error)")
+      throw fields.mapping.error(error)
     }
   }
 }

@@ -13,6 +13,7 @@ extension MitigationSettings {
     column("mask") { $0.mask.rawValue },
     column("scale") { $0.type.penalizesInputGradients ? ($0.scalesWeight ? "automatic" : "none") : nil },
     column("fill") { $0.fill?.rawValue },
+    // Of several mitigations, these show the value that is farthest from the default: all masks, and no delay.
     .number("mitigation.mask_fraction") { $0.mitigations.map(\.maskFraction).min() },
     .number("mitigation.delay_epochs") { $0.mitigations.map { Double($0.delayEpochs) }.max() },
   ]
@@ -26,7 +27,7 @@ extension MitigationSettings {
     ]
   }
 
-  /// Returns a column with the texts of all mitigations of an arm to which a field applies.
+  /// Returns a column with the field's value for each of the arm's mitigations that has it.
   private static func column(
     _ field: String, _ text: @escaping @Sendable (MitigationSettings) -> String?
   ) -> SettingColumn {

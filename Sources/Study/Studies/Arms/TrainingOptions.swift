@@ -4,14 +4,14 @@
 package enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
   case crossEntropy = "cross_entropy"
 
-  /// Cross-entropy of sigmoid(logits) divided by their sum. The paper in `README.md` uses it without a heatmap loss.
+  /// Cross-entropy of sigmoid(logits) divided by their sum, as in the baseline of the paper that heatsweep replicates.
   case sigmoidCrossEntropy = "sigmoid_cross_entropy"
 
-  /// Mean squared error between sigmoid(logits) and the one-hot label: that paper uses it with a heatmap loss.
+  /// Mean squared error between sigmoid(logits) and the one-hot label, which the heatmap loss `paper` was published with.
   case meanSquaredError = "mse"
 }
 
-/// The initial weights of the layer that computes the logits. Both kinds are the same random numbers, on another scale.
+/// The initial weights of the layer that computes the logits. Both use the same random draws, and differ in scale.
 package enum LastLayerInit: String, Codable, Sendable, CaseIterable {
   /// Weights within ±0.0001. A heatmap loss that ignores the scale of CAMs then has a far larger gradient than the
   /// classification loss at first, and aligns the CAMs with the masks before the classes are learned.
