@@ -108,7 +108,7 @@ extension Experiment {
       requiredAccuracy.map { "included with \($0)" } ?? "included regardless of accuracy",
       "heatmaps by \(evaluation.methods.map(\.title).joined(separator: ", "))",
     ]
-    return [source.description.title, images.title(in: source)] + model + others
+    return [source.description.title, images.summary(for: source)] + model + others
   }
 
   /// The requirement as text, such as "validation accuracy of at least 95 %"; `nil` if there is no minimum.

@@ -1,10 +1,10 @@
-/// The comparisons and inclusion criteria of a study at its first results, so that the report can list post hoc edits.
+/// A study's comparisons and criteria as they were when its first results arrived, to report post hoc edits.
 package struct AnalysisPlan: Codable, Sendable, Equatable {
   /// A comparison of the study file, or one that was removed from the file when its result was known.
   struct Entry: Codable, Sendable, Equatable {
     var comparison: PlannedComparison
 
-    /// The time, in seconds since 1970, at which it was added although both arms had results; `nil` if it was planned.
+    /// The time, in seconds since 1970, at which it was added post hoc, when both arms had results; otherwise `nil`.
     var lateAddition: Double?
   }
 
@@ -12,6 +12,8 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
   package struct Criteria: Codable, Sendable, Equatable {
     package var trialsPerArm: Int
     package var minValidationAccuracy: Double
+
+    /// The minimum of `EpochResult.selectionAccuracy`, which is measured on the validation images.
     package var minSelectionAccuracy: Double?
 
     /// - Parameter experiment: the experiment of the full study, since running a subset is not a change of plans.
@@ -24,18 +26,19 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
 
   private var entries: [Entry]
 
-  /// The criteria for including models, by experiment name.
+  /// The sample size and inclusion criteria, by experiment name.
   private var criteria: [String: Criteria]
 
   package init(_ study: Study) {
     entries = study.plannedComparisons.map { Entry(comparison: $0) }
-    criteria = study.plannedCriteria
+    criteria = study.currentCriteria
   }
 
   /// Records the changes in an edited study.
   /// - Parameters:
   ///   - newName: returns the new name of an arm, given its experiment and its old name.
   ///   - hasResults: whether any trial of an arm has a result, given its experiment and its new name.
+  ///   - time: the time of the edit, in seconds since 1970.
   package mutating func update(
     to study: Study, newName: (_ experiment: String, _ arm: String) -> String,
     hasResults: (_ experiment: String, _ arm: String) -> Bool, time: Double
@@ -56,7 +59,7 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
       entries.append(Entry(comparison: comparison, lateAddition: hasKnownResult(comparison) ? time : nil))
     }
     // The criteria of an experiment follow the study file until its first result arrives.
-    for (name, newCriteria) in study.plannedCriteria {
+    for (name, newCriteria) in study.currentCriteria {
       let arms = study.experiments.first { $0.name == name }?.arms ?? []
       if criteria[name] == nil || !arms.contains(where: { hasResults(name, $0.name) }) { criteria[name] = newCriteria }
     }
@@ -75,13 +78,13 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
 
   /// Returns the criteria at the time of the first result; `nil` unless they have changed since then.
   package func earlierCriteria(of experiment: String, in study: Study) -> Criteria? {
-    guard let earlier = criteria[experiment], earlier != study.plannedCriteria[experiment] else { return nil }
+    guard let earlier = criteria[experiment], earlier != study.currentCriteria[experiment] else { return nil }
     return earlier
   }
 }
 
 extension Study {
-  fileprivate var plannedCriteria: [String: AnalysisPlan.Criteria] {
+  fileprivate var currentCriteria: [String: AnalysisPlan.Criteria] {
     Dictionary(uniqueKeysWithValues: fullExperiments.map { ($0.name, AnalysisPlan.Criteria($0)) })
   }
 }

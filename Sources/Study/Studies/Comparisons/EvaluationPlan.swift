@@ -4,18 +4,6 @@ import Networks
 
 /// The attribution methods and tests with which the trained models of an experiment are evaluated.
 package struct EvaluationPlan: Codable, Sendable, Equatable {
-  package var methods: [AttributionMethodKind]
-
-  /// Test images per class for slow methods, such as occlusion, and for `deletion` and `insertion`; 0 to skip them.
-  package var slowMethodImages: Int
-
-  /// Whether to skip the tests that replace, remove or add the irrelevant region of the test images. They take longer
-  /// than the other tests together.
-  package var skipsRobustness = false
-
-  /// Whether to skip the tests on edited versions of a demo dataset's test images, such as without the shortcut.
-  package var skipsVariants = false
-
   /// The datasets on which the background swap test runs, which pastes objects into the backgrounds of other images.
   package enum SwapPolicy: String, Codable, Sendable, CaseIterable {
     /// Photographs, unless they seem to show a patient's body.
@@ -23,6 +11,18 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
 
     case always, never
   }
+
+  package var methods: [AttributionMethodKind]
+
+  /// Test images per class for slow methods, such as occlusion, and the deletion and insertion metrics; 0 to skip them.
+  package var slowMethodImages: Int
+
+  /// Whether to skip the tests that replace, remove or add the region that masks mark as irrelevant. They take longer
+  /// than the other tests together.
+  package var skipsRobustness = false
+
+  /// Whether to skip the variants: counterfactual test sets of a built-in dataset, such as without the shortcut.
+  package var skipsVariants = false
 
   package var swapTest = SwapPolicy.auto
 
@@ -36,12 +36,6 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
 
   /// The default: these methods reuse the forward pass of the classification.
   package static let activationMaps = EvaluationPlan(methods: [.hirescam, .gradcam], slowMethodImages: 0)
-
-  /// Returns an error message about the first method that a network does not support; `nil` if it supports all.
-  package func unsupportedMethod(of network: Network) -> String? {
-    methods.first { !$0.type.isSupported(by: network) }
-      .map { "`\($0.rawValue)` needs \($0.type.requirement ?? "another network"), which \(network.name) is not" }
-  }
 
   package init(_ field: DocumentField) throws {
     let fields = try field.fields(known: [
@@ -59,6 +53,12 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
     }
   }
 
+  /// Returns an error message about the first method that a network does not support; `nil` if it supports all.
+  package func unsupportedMethod(of network: Network) -> String? {
+    methods.first { !$0.type.isSupported(by: network) }
+      .map { "`\($0.rawValue)` needs \($0.type.requirement ?? "another network"), which \(network.name) is not" }
+  }
+
   private static func methods(in field: DocumentField) throws -> [AttributionMethodKind] {
     if let text = field.node.text {
       guard text == "all" else { throw field.error(expected: "`all` or a list of methods") }
@@ -69,7 +69,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
 }
 
 extension Experiment {
-  /// Returns whether the trials of the experiment compute a metric.
+  /// Returns whether the trials of the experiment may compute a metric.
   package func evaluates(_ metric: Metric) -> Bool {
     guard metric.isDefined(for: source) else { return false }
     let quantity = metric.quantity
@@ -80,6 +80,7 @@ extension Experiment {
     if quantity.variant != nil { return !evaluation.skipsVariants }
     if quantity.changesMaskedRegions { return !evaluation.skipsRobustness }
     guard quantity.isSwapTestMetric else { return true }
+    // Color stands in for "photograph" here. The trial decides by the images themselves.
     let mayBeInColor = source.format.channels == 3 || !source.format.isResolved
     return evaluation.swapTest == .always || (evaluation.swapTest == .auto && mayBeInColor)
   }

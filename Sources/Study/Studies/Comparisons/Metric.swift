@@ -10,7 +10,7 @@ package struct Metric: Sendable, Hashable {
 
   package let scope: Scope
 
-  /// The data that a metric of predictions is computed from, instead of the study's own test images.
+  /// The test set and the unit of a metric of predictions. If empty, it counts each of the study's own test images.
   package struct Scope: OptionSet, Sendable, Hashable {
     package let rawValue: Int
 
@@ -26,7 +26,7 @@ package struct Metric: Sendable, Hashable {
   }
 
   package init(_ method: AttributionMethodKind, _ quantity: Quantity) {
-    precondition(quantity.needsMap, "\(quantity.rawValue) is not a quantity of maps")
+    precondition(quantity.needsMap, "\(quantity.rawValue) is not a heatmap metric")
     self.method = method
     scope = []
     self.quantity = quantity
@@ -34,13 +34,13 @@ package struct Metric: Sendable, Hashable {
 
   package init(_ quantity: Quantity, scope: Scope = []) {
     precondition(scope.isEmpty || Quantity.predictionQuantities.contains(quantity), "expected a metric of predictions")
-    precondition(!quantity.needsMap, "\(quantity.rawValue) is a quantity of maps")
+    precondition(!quantity.needsMap, "\(quantity.rawValue) is a heatmap metric")
     method = nil
     self.scope = scope
     self.quantity = quantity
   }
 
-  /// The fraction of the HiResCAM heatmap inside the mask: the metric of the paper that `README.md` cites.
+  /// The fraction of the HiResCAM heatmap inside the mask: the metric of the paper that heatsweep replicates.
   package static let hirescamInside = Metric(.hirescam, .inside)
 
   package static let testAccuracy = Metric(.testAccuracy)
@@ -93,7 +93,7 @@ package struct Metric: Sendable, Hashable {
     // so that a study file can plan the same comparisons for several demo datasets.
     if quantity.variant != nil { return !source.variants.isEmpty }
     return switch quantity {
-    // These also count as defined if the images have not been read, since the format then has no classes.
+    // Before the images are read, `classes` is empty, so that these count as defined.
     case .sensitivity, .specificity: source.format.classes.count <= 2
     case .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded: source.mayHaveIrrelevantRegions
     case .swapAccuracy, .swapControlAccuracy: source.customDataset != nil && !source.format.masksMarkIrrelevantRegion

@@ -2,7 +2,7 @@ import Documents
 
 /// A comparison of two arms by one metric. p-values are corrected for multiple testing over all planned comparisons.
 package struct PlannedComparison: Codable, Sendable, Hashable {
-  /// The name of the experiment. It is `nil` only in `Study.comparisons`, for all experiments that have both arms.
+  /// The name of the experiment. In `Study.comparisons`, `nil` stands for every experiment that has both arms.
   package var experiment: String?
 
   package var metric: Metric
@@ -25,7 +25,7 @@ extension Study {
     [.robustAccuracy, source.accuracyMetric, .hirescamInside]
   }
 
-  /// The planned comparisons of each experiment, with `experiment` set, except those by metrics that it does not have.
+  /// The comparisons of all experiments, with `experiment` set. Metrics that an experiment lacks are left out.
   /// Without a plan in the study file, the first arm of each experiment is compared with all others.
   package var plannedComparisons: [PlannedComparison] {
     experiments.flatMap { experiment -> [PlannedComparison] in
@@ -34,7 +34,7 @@ extension Study {
         ? experiment.defaultComparisons
         : comparisons.filter { $0.experiment == nil || $0.experiment == experiment.name }
       // Different items of the plan may expand to the same comparison, which must be tested only once.
-      return planned.filter { experiment.evaluates($0.metric) }.flatMap(experiment.comparisons).uniqued()
+      return planned.filter { experiment.evaluates($0.metric) }.flatMap(experiment.expand).uniqued()
     }
   }
 }
@@ -45,8 +45,8 @@ extension Experiment {
     arms.first { $0.name == name }.map { [$0] } ?? arms.filter { $0.baseName == name }
   }
 
-  /// Returns whether an arm is exploratory: left out of the conclusion unless `comparisons` names it. That holds if it
-  /// adds group logit adjustment, since only the user knows whether the group is a shortcut or a genuine feature.
+  /// Returns whether an arm is exploratory: not compared by default, but only if `comparisons` names it. That holds if
+  /// it adds group logit adjustment, since only the user knows whether the group is a shortcut or a genuine feature.
   package func isExploratory(_ arm: Arm) -> Bool {
     arm.adjustsForGroups && arms.first?.adjustsForGroups == false
   }
@@ -63,7 +63,7 @@ extension Experiment {
 
   /// Returns the comparisons of single arms that a comparison expands to. If it names arms with grids, each grid point
   /// is compared with the other arm's grid point that has the same values.
-  fileprivate func comparisons(for planned: PlannedComparison) -> [PlannedComparison] {
+  fileprivate func expand(_ planned: PlannedComparison) -> [PlannedComparison] {
     let references = arms(named: planned.reference)
     let compared = arms(named: planned.arm)
     // A grid point that is named explicitly is compared regardless of its values.
@@ -71,7 +71,7 @@ extension Experiment {
       $0.sweep != nil && ($0.name == planned.reference || $0.name == planned.arm)
     }
     return compared.flatMap { arm in
-      references.filter { $0.name != arm.name && (refersToGridPoint || $0.agreesInSweptValues(with: arm)) }.map {
+      references.filter { $0.name != arm.name && (refersToGridPoint || $0.hasSameGridValues(as: arm)) }.map {
         PlannedComparison(experiment: name, metric: planned.metric, reference: $0.name, arm: arm.name)
       }
     }

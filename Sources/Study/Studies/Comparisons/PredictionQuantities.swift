@@ -5,7 +5,7 @@ extension Metric {
   package typealias Quantity = Attribution.Quantity
 }
 
-/// The quantities, or kinds of metrics, that are computed from predictions instead of heatmaps.
+/// The list of all quantities (kinds of metrics), and the definitions of those that are computed from predictions.
 extension Quantity {
   package static let all =
     predictionQuantities + robustnessQuantities + quantities(for: ImageVariant.builtIn) + mapQuantities
@@ -22,8 +22,8 @@ extension Quantity {
     .worstClassAccuracy, .worstGroupAccuracy,
   ]
 
-  /// Returns the accuracies on variants (edited versions) of the test images and, for the bias-conflicting ones, the
-  /// flip rates: the fractions of the predictions that change.
+  /// Returns the accuracies on variants (edited versions) of the test images. Misleading variants, whose shortcut
+  /// points to a wrong class, also have a flip rate: the fraction of the predictions that change.
   private static func quantities(for variants: [ImageVariant]) -> [Quantity] {
     variants.map(accuracy) + variants.filter(\.isMisleading).map(flipRate)
   }
@@ -32,7 +32,7 @@ extension Quantity {
   package var variant: ImageVariant? { Self.variantsByQuantity[self] }
 
   /// Whether the quantity is the flip rate on its `variant`, and not the accuracy.
-  package var isFlipRate: Bool { variant.map(Self.flipRate)?.rawValue == rawValue }
+  package var isFlipRate: Bool { variant.map(Self.flipRate) == self }
 
   private static let variantsByQuantity = Dictionary(
     uniqueKeysWithValues: ImageVariant.builtIn.flatMap { variant in quantities(for: [variant]).map { ($0, variant) } })
@@ -43,7 +43,7 @@ extension Quantity {
   /// The name as it follows a prefix such as `external_`, which replaces the `test_` of `test_accuracy`.
   package var nameAfterPrefix: String { self == .testAccuracy ? "accuracy" : rawValue }
 
-  /// Whether the quantity needs masks. All heatmap metrics do, except the slow ones: deletion and insertion.
+  /// Whether the quantity needs masks. All heatmap metrics do, except deletion and insertion, which perturb the images.
   var needsMask: Bool { (needsMap && !isSlow) || changesMaskedRegions }
 
   /// Whether the quantity is measured on images whose irrelevant regions are edited.
@@ -93,6 +93,7 @@ extension Quantity {
     definition: "the Brier score, the mean squared error of the predicted probabilities", range: 0...2,
     isPercentage: false, higherIsBetter: false)
 
+  /// The worst case over the other classes. It is unrelated to adversarial robustness.
   package static let robustAccuracy = Quantity(
     "robust_accuracy", title: "Accuracy with a misleading shortcut",
     definition: "accuracy after replacing the irrelevant region with that of an image from the most misleading class")

@@ -19,8 +19,7 @@ package struct PublishedComparison: Codable, Sendable, Equatable {
   package var reference: Group
   package var treatment: Group
 
-  /// The Mann-Whitney U of `reference`: the number of pairs in which its value is higher; `nil` if it was not
-  /// published.
+  /// The Mann-Whitney U of `reference`: the number of pairs in which its value is higher; `nil` if unpublished.
   package var u: Double?
 
   /// The two-sided p-value.
@@ -32,17 +31,18 @@ extension PublishedComparison {
   init(_ field: DocumentField, in experiments: [Experiment]) throws {
     let fields = try field.fields(known: ["experiment", "metric", "reference", "treatment", "u", "p"])
     let name = try fields.required("experiment").choice(among: experiments.map(\.name))
-    let chosen = experiments.filter { $0.name == name }
-    let arms = chosen.flatMap(\.arms).map(\.name)
+    let chosen = experiments.first { $0.name == name }
+    let arms = chosen?.arms.map(\.name) ?? []
     let metricField = try fields.required("metric")
     let metric = try Metric(metricField)
-    guard chosen.allSatisfy({ $0.evaluates(metric) }) else {
+    guard chosen?.evaluates(metric) == true else {
       throw metricField.error("experiment `\(name)` does not evaluate `\(metric.name)`; choose another metric")
     }
+    let maxPairCount = 1e10
     self.init(
       experiment: name, metric: metric, reference: try Group(fields.required("reference"), among: arms, metric: metric),
       treatment: try Group(fields.required("treatment"), among: arms, metric: metric),
-      u: try fields["u"]?.number(in: 0...1e10),
+      u: try fields["u"]?.number(in: 0...maxPairCount),
       p: try fields.required("p").number(in: StudyLimits.fraction))
   }
 }

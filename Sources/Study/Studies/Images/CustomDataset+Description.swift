@@ -3,7 +3,7 @@ import Datasets
 import Images
 
 extension CustomDataset {
-  var description: DatasetDescription {
+  var datasetDescription: DatasetDescription {
     let size = "\(format.height) x \(format.width) pixels"
     let classes = "\(format.classes.count) classes"
     let color = format.channels == 3 ? " in color" : ""
@@ -19,10 +19,11 @@ extension CustomDataset {
   }
 
   private var maskExplanation: String {
-    guard !format.segments.isEmpty else { return "There are no masks." }
-    guard !format.masksMarkIrrelevantRegion else { return "Masks mark an irrelevant artifact." }
-    guard !format.hasSoftMasks else { return "Masks are soft: their values are weights." }
-    let names = format.segments.filter { $0.region == .inside }.map(\.name)
+    let maskLabels = format.segments
+    if maskLabels.isEmpty { return "There are no masks." }
+    if format.masksMarkIrrelevantRegion { return "Masks mark an irrelevant artifact." }
+    if format.hasSoftMasks { return "Masks are soft: their values are weights." }
+    let names = maskLabels.filter { $0.region == .inside }.map(\.name)
     let maxCount = 10
     let listed = names.prefix(maxCount).joined(separator: ", ")
     let rest = names.count > maxCount ? " and \(names.count - maxCount) more" : ""

@@ -20,16 +20,16 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// The numbers of images in each fold of a cross-validation, of which `counts` is the first; `nil` without folds.
   package var foldCounts: [ImageCounts]?
 
-  /// Whether the classes of the test set are imbalanced, so that accuracy would hide errors in the small ones.
+  /// Whether the (first fold's) test set is imbalanced, so that accuracy would hide errors in the small classes.
   package var hasRareClasses = false
 
   /// Statistics of the image files, with which files are compared before a trained model classifies them.
   package var fingerprint: DatasetFingerprint?
 
-  /// The `ImageSets.digest` of the images.
+  /// The digest of the images alone: `ImageSets.digest`.
   package var digest: String
 
-  /// The `PreparedDataset.fileDigest`, which also covers the columns of a table of metadata.
+  /// The digest of the images and of their metadata columns: `PreparedDataset.fileDigest`.
   package var fileDigest: String
 
   /// The metadata column, such as the scanner, whose values are the groups of the images.
@@ -62,8 +62,8 @@ package struct CustomDataset: Codable, Sendable, Equatable {
       digest: images.digest)
     fileDigest = images.fileDigest
     group = images.group.map { column in
-      let screened = images.summary.screening.columns.first { $0.name == column.name }
-      return Group(name: column.name, digest: column.digest, determinesClass: screened?.determinesClass == true)
+      let shortcutCheck = images.summary.screening.columns.first { $0.name == column.name }
+      return Group(name: column.name, digest: column.digest, determinesClass: shortcutCheck?.determinesClass == true)
     }
     fingerprint = images.summary.fingerprint
     foldCounts = images.foldCount.map { count in (0..<count).map { ImageCounts(of: images.sets.fold($0, of: count)) } }

@@ -26,9 +26,9 @@ package struct ImageCounts: Codable, Sendable, Equatable {
   }
 
   /// Returns the numbers in words, as in `70 training, 15 validation and 15 test images`.
-  package func title(in source: ImageSource) -> String {
-    let title = "\(training) training, \(validation) validation and \(test) test images"
-    return source.foldCounts.map { "\($0.count)-fold cross-validation: \(title) in the first fold" } ?? title
+  package func summary(for source: ImageSource) -> String {
+    let counts = "\(training) training, \(validation) validation and \(test) test images"
+    return source.foldCounts.map { "\($0.count)-fold cross-validation: \(counts) in the first fold" } ?? counts
   }
 
   func limited(to count: Int) -> ImageCounts {
@@ -45,15 +45,10 @@ package struct ImageCounts: Codable, Sendable, Equatable {
     func count(_ name: String) throws -> Int {
       let field = try fields.required(name)
       let count = try field.integer(in: 1...Self.maxCount)
-      guard count.isMultiple(of: divisor) else { throw field.error(expected: Self.requirement(divisor: divisor)) }
-      return count
+      if count.isMultiple(of: divisor) { return count }
+      throw field.error(expected: "a multiple of \(divisor), for balanced classes")
     }
 
     self.init(training: try count("training"), validation: try count("validation"), test: try count("test"))
-  }
-
-  /// Returns what an error message expects of a count that is not a multiple of `divisor`.
-  static func requirement(divisor: Int) -> String {
-    "a multiple of \(divisor), for balanced classes"
   }
 }

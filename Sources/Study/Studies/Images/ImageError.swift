@@ -1,4 +1,4 @@
-/// An error in the images of a trial.
+/// The images of a trial are missing or have changed on this machine: a failure of the worker, and not of the trial.
 package struct ImageError: Error, CustomStringConvertible {
   package let description: String
 

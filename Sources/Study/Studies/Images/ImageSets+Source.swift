@@ -18,10 +18,11 @@ extension ImageSets {
     }
 
     /// The name by which workers request the images from the coordinator, such as `size 2000 600 300 17`.
+    /// It omits the fold, since workers receive the whole prepared file of a custom dataset.
     package var name: String {
       let numbers = "\(counts.training) \(counts.validation) \(counts.test)"
       return switch imageSource {
-      case .generated(let stored): stored.generator.identifier(countsAndSeed: "\(numbers) \(seed)")
+      case .generated(let builtIn): builtIn.generator.identifier(countsAndSeed: "\(numbers) \(seed)")
       case .custom(let dataset): "files \(numbers) \(dataset.fileDigest)"
       }
     }
@@ -37,9 +38,9 @@ extension ImageSets {
   /// - Throws: `DatasetError` or `ImageError` if the images cannot be read or have changed.
   package init(_ source: Source, from store: DatasetStore) throws {
     switch source.imageSource {
-    case .generated(let stored):
+    case .generated(let builtIn):
       let counts = source.counts
-      self = try stored.generator.generate(
+      self = try builtIn.generator.generate(
         training: counts.training, validation: counts.validation, test: counts.test, seed: source.seed)
     case .custom(let dataset): self.init(try dataset.load(from: store), source)
     }
@@ -66,8 +67,7 @@ extension ImageSets {
     var rest = data[...]
 
     func next(_ split: DatasetSplit, _ count: Int) -> ImageDataset? {
-      let size = ImageDataset.encodedSize(
-        generator.format, hasVariants: !generator.variants.isEmpty, count: count)
+      let size = ImageDataset.encodedSize(generator.format, hasVariants: !generator.variants.isEmpty, count: count)
       defer { rest = rest.dropFirst(size) }
       return generator.images(encoded: Data(rest.prefix(size)), count: count, split: split, seed: source.seed)
     }

@@ -6,13 +6,13 @@ import Images
 
 /// The source of an experiment's images.
 package enum ImageSource: Codable, Sendable, Equatable {
-  /// A demo dataset with a known shortcut: the field `scenario`.
+  /// A built-in dataset, synthetic or real, into which a known shortcut is inserted: the field `scenario`.
   case generated(StoredGenerator)
 
   /// The user's own images: the field `data`.
   case custom(CustomDataset)
 
-  /// The user's own dataset; `nil` for generated images.
+  /// The user's own dataset; `nil` for a built-in one.
   package var customDataset: CustomDataset? {
     guard case .custom(let dataset) = self else { return nil }
     return dataset
@@ -34,7 +34,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
   package var description: DatasetDescription {
     switch self {
     case .generated(let stored): stored.generator.description
-    case .custom(let dataset): dataset.description
+    case .custom(let dataset): dataset.datasetDescription
     }
   }
 
@@ -43,7 +43,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
 
   package var foldCount: Int? { foldCounts?.count }
 
-  /// The accuracy of guessing.
+  /// The accuracy of guessing uniformly at random.
   package var chanceAccuracy: Double { 1 / Double(max(format.classes.count, 2)) }
 
   /// The main metric of accuracy: balanced accuracy if the classes are imbalanced.
@@ -63,8 +63,9 @@ package enum ImageSource: Codable, Sendable, Equatable {
   package var mayHaveIrrelevantRegions: Bool {
     guard format.isResolved else { return true }
     // If the background (mask value 0) is relevant, another mask value has to mark an irrelevant region.
-    let isBackgroundInside = format.membership(of: .inside)[0]
-    return !format.segments.isEmpty && !(isBackgroundInside && format.regions == [.inside])
+    let isBackgroundRelevant = format.membership(of: .inside)[0]
+    let isEverythingRelevant = isBackgroundRelevant && format.regions == [.inside]
+    return mayHaveMasks && !isEverythingRelevant
   }
 
   /// The number that the size of each split must be a multiple of, for balanced classes; 1 for the user's own files.
@@ -75,7 +76,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
 
   package var misleadingVariants: [ImageVariant] { variants.filter(\.isMisleading) }
 
-  /// The metric for the fraction of a heatmap that is on the shortcut; `nil` unless the masks mark the shortcut.
+  /// The kind of metric for the fraction of a heatmap on the shortcut; `nil` unless the masks mark the shortcut.
   package var shortcutQuantity: Metric.Quantity? { description.shortcutRegion.map { .onRegion($0.name) } }
 
   /// The steps that turn an image file into the input of a model.
