@@ -29,10 +29,14 @@ import Testing
     try PNGWriter.encode(pixels, width: width, height: pixels.count / width, as: .gray).write(to: file)
   }
 
-  private func study(_ draft: StudyDraft, _ directory: URL) throws -> Study {
-    let study = try StudyFile.parse(text: draft.text, name: "photos.yaml", directory: directory)
+  private func study(_ draft: StudyDraft, _ directory: URL, group: String? = nil) throws -> Study {
+    let column = group.map { StudyDraft.GroupColumn(name: $0, supportsLogitAdjustment: true) }
+    let text = draft.fileText(after: .done(backgroundPredictsClass: false, group: column))
+    let study = try StudyFile.parse(text: text, name: "photos.yaml", directory: directory)
+    var settings = draft.dataset
+    settings.group = group
     // Otherwise, the images would be prepared a second time for the study.
-    #expect(study.experiments[0].source.customDataset?.settings == draft.dataset)
+    #expect(study.experiments[0].source.customDataset?.settings == settings)
     return study
   }
 
@@ -91,7 +95,7 @@ import Testing
 
   @Test func `stamp tells whether the file was edited, and belongs to one command`() throws {
     try withPhotos { directory in
-      var draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
+      let draft = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
 
       func stamp(_ text: String) -> StudyFileChecksum? {
         StudyFileChecksum(in: text, command: "heatsweep run photos")
@@ -103,8 +107,8 @@ import Testing
       }
       #expect(StudyFileChecksum(in: draft.text, command: "heatsweep run photos --epochs 3") == nil)
       #expect(stamp("name: photos\n") == nil)
-      draft.screening = .failed
-      #expect(stamp(draft.text)?.isEdited == false && stamp(draft.text)?.isProvisional == true)
+      let provisional = stamp(draft.fileText(after: .failed))
+      #expect(provisional?.isEdited == false && provisional?.isProvisional == true)
     }
   }
 
@@ -117,7 +121,7 @@ import Testing
         files: .folder(folder.path), irrelevantValues: irrelevantValues, source: photos, studyText: "", time: 1)
       var draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
       #expect(try !masks.areUsed(by: StudyFile(text: draft.text, name: "photos.yaml", directory: directory)))
-      draft.pseudoMasks = masks
+      draft = try StudyDraft(folder: photos, directory: directory, options: Self.options, pseudoMasks: masks)
       #expect(try masks.areUsed(by: StudyFile(text: draft.text, name: "photos.yaml", directory: directory)))
       #expect(try study(draft, directory).experiments[0].arms.map(\.name) == ["baseline", "recommended"])
     }
@@ -175,12 +179,10 @@ import Testing
       for path in paths where hasMasks {
         try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: photos.appending(path: "masks/\(path)"))
       }
-      var draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
+      let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
       #expect(draft.needsColumnCheck)
       let plain = try study(draft, directory)
-      draft.screening = .done(
-        backgroundPredictsClass: false, group: StudyDraft.Group(column: "Marks", canBeAdjustedFor: true))
-      let adjusted = try study(draft, directory)
+      let adjusted = try study(draft, directory, group: "Marks")
       let arm = try #require(adjusted.experiments[0].arms.last)
       #expect(arm.name == "adjusted" && !arm.isRecommended)
       #expect(arm.mitigations.map(\.type) == (hasMasks ? [.backgroundExchange] : []) + [.groupAdjustment])
@@ -240,14 +242,14 @@ import Testing
       #expect(draft.text.contains(#"masks: "masks/{label}/{id}.png""#), "\(draft.text)")
       let study = try study(draft, directory)
       #expect(study.experiments[0].arms.map(\.name) == ["baseline", "recommended"])
-      var frozen = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
-      let harmless = StudyDraft.Screening.done(backgroundPredictsClass: false, group: nil)
-      for screening in [harmless, .done(backgroundPredictsClass: true, group: nil), .failed] {
-        frozen.screening = screening
-        let isRevealed = screening != harmless
-        let experiment = try StudyFile.parse(text: frozen.text, name: "photos.yaml").experiments[0]
+      let frozen = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
+      let harmless = StudyDraft.ConfounderCheck.nothingFound
+      for check in [harmless, .done(backgroundPredictsClass: true, group: nil), .failed] {
+        let text = frozen.fileText(after: check)
+        let isRevealed = check != harmless
+        let experiment = try StudyFile.parse(text: text, name: "photos.yaml").experiments[0]
         let names = ["baseline", "recommended", "heatmap_loss"] + (isRevealed ? ["exchange"] : [])
-        #expect(experiment.arms.map(\.name) == names && frozen.text.contains("background_exchange"))
+        #expect(experiment.arms.map(\.name) == names && text.contains("background_exchange"))
         #expect((!experiment.evaluation.skipsRobustness) == isRevealed)
       }
     }
@@ -390,4 +392,8 @@ import Testing
       }
     }
   }
+}
+
+extension StudyDraft {
+  fileprivate var text: String { fileText(after: .nothingFound) }
 }

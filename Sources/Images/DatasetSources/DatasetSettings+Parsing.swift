@@ -47,9 +47,11 @@ extension DatasetSettings {
     if field.isMaskFolder { maskFolder = try field.path(directory, expected: "a folder of masks", kind: .directory) }
   }
 
+  package static let minResolution = 8
+
   private func checkedResolution(_ field: DocumentField) throws -> Int {
     guard let size else { throw field.error("not allowed without `size`") }
-    let sides = 8...size.longerSide
+    let sides = Self.minResolution...size.longerSide
     if let resolution = try? field.integer(in: sides) { return resolution }
     throw field.error(expected: "an integer from \(sides.lowerBound) to \(sides.upperBound), the longer side of `size`")
   }

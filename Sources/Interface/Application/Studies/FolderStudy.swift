@@ -69,30 +69,29 @@ struct FolderStudy {
   }
 
   private func writeDraft(name: String, to path: String, datasets: DatasetStore) throws {
-    var draft = try ProgressLine.showing("Looking for images") {
-      try StudyDraft(folder: folder, name: name, directory: directory, options: options)
+    let draft = try ProgressLine.showing("Looking for images") {
+      try StudyDraft(folder: folder, name: name, directory: directory, options: options, pseudoMasks: pseudoMasks)
     }
-    draft.pseudoMasks = pseudoMasks
     Logger.console.log(level: .notice, lines: draft.notes)
+    var check = StudyDraft.ConfounderCheck.nothingFound
     if draft.needsConfounderCheck {
       // This fails fast without a network, before the preprocessing takes minutes.
       try WeightsDownload.fetchMissing([draft.architecture.pretrainedWeights].compactMap(\.self))
       do {
-        draft.screening = try screening(for: draft, datasets: datasets)
+        check = try screening(for: draft, datasets: datasets)
       } catch {
         // The file is written anyway, since the fix may be a setting in it.
-        draft.screening = .failed
-        try DurableFile.write(Data(draft.text.utf8), to: path)
+        try DurableFile.write(Data(draft.fileText(after: .failed).utf8), to: path)
         throw error
       }
     }
-    try DurableFile.write(Data(draft.text.utf8), to: path)
+    try DurableFile.write(Data(draft.fileText(after: check).utf8), to: path)
     let subject = pseudoMasks == nil ? "these images" : "these images and the masks of `heatsweep masks`"
     Logger.console.info("study file: \(path), written for \(subject); it explains how to continue")
   }
 
   /// Preprocesses and caches the images, and checks whether their background or a table column predicts the class.
-  private func screening(for draft: StudyDraft, datasets: DatasetStore) throws -> StudyDraft.Screening {
+  private func screening(for draft: StudyDraft, datasets: DatasetStore) throws -> StudyDraft.ConfounderCheck {
     var settings = draft.dataset
     settings.skipsDamagedFiles = skipsDamagedFiles
     let images = try datasets.dataset(settings, seed: StudyDraft.seed, progress: datasets.report)
@@ -113,12 +112,12 @@ struct FolderStudy {
   }
 
   /// Returns the column of the image table that is associated with the class; `nil` if there is none.
-  private func confounder(in images: PreparedDataset) -> StudyDraft.Group? {
+  private func confounder(in images: PreparedDataset) -> StudyDraft.GroupColumn? {
     guard let column = images.summary.screening.proposedGroup else { return nil }
     let consequence =
       column.canBeAdjustedFor
       ? "the arm `adjusted` is trained against it" : "too few training images contradict it for an adjusted arm"
     Logger.console.info("the column \(quoted(column.name)) is associated with the class; \(consequence)")
-    return StudyDraft.Group(column: column.name, canBeAdjustedFor: column.canBeAdjustedFor)
+    return StudyDraft.GroupColumn(name: column.name, supportsLogitAdjustment: column.canBeAdjustedFor)
   }
 }

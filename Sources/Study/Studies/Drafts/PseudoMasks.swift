@@ -11,15 +11,15 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
   package static let directoryPrefix = "heatsweep-masks-"
 
   /// The files that a study reads, by their absolute paths.
-  package enum Files: Codable, Sendable, Equatable {
-    /// A folder with a mask for each file of an image.
+  package enum Location: Codable, Sendable, Equatable {
+    /// A folder with one mask per image file.
     case folder(String)
 
     /// A table that lists masks and exported image files, if the originals are stored in arrays or 3D volumes.
     case table(String)
   }
 
-  package let files: Files
+  package let files: Location
 
   /// The mask values of irrelevant regions; empty if the masks mark objects.
   package let irrelevantValues: [UInt8]
@@ -34,7 +34,7 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
   /// The time at which the masks were written, in seconds since 1970.
   package let time: Double
 
-  package init(files: Files, irrelevantValues: [UInt8], source: URL, studyText: String, time: Double) {
+  package init(files: Location, irrelevantValues: [UInt8], source: URL, studyText: String, time: Double) {
     self.files = files
     self.irrelevantValues = irrelevantValues
     self.source = source.standardizedFileURL.path
@@ -49,8 +49,9 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
       PseudoMasks.self, at: directory.appending(path: fileName), fix: "delete it, and run `heatsweep masks` again")
   }
 
-  /// Returns the latest masks in `directory` that were predicted for `folder`; `nil` if there are none.
-  /// - Throws: `HeatsweepError` if a manifest is damaged.
+  /// Returns the latest folder of masks in `directory` that was predicted for `folder`; `nil` if there is none. Tables
+  /// do not count, since they list exported copies of the images, and not the files in `folder`.
+  /// - Throws: `HeatsweepError` if any manifest is damaged, since it may be the one for `folder`.
   package static func latest(for folder: URL, in directory: URL) throws -> PseudoMasks? {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
     let all = try names.filter { $0.hasPrefix(directoryPrefix) }.compactMap {
@@ -68,7 +69,7 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
   }
 
   /// Returns the fields of `data` for a study file in a directory.
-  package func fields(from directory: URL) -> [YAMLEntry] {
+  package func fields(relativeTo directory: URL) -> [YAMLEntry] {
     let field: YAMLEntry =
       switch files {
       case .folder(let path): .field("masks", .text(directory.abbreviating(path)))
@@ -78,15 +79,15 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
     return [field, .field("irrelevant", .list(irrelevantValues.map { .number(Int($0)) }))]
   }
 
-  /// Returns `fields(from:)` as a phrase, such as `` `masks: masks` and `irrelevant: [255]` ``.
+  /// Returns `fields(relativeTo:)` as a phrase, such as `` `masks: masks` and `irrelevant: [255]` ``.
   package func fieldList(from directory: URL) -> String {
-    fields(from: directory).yaml.split(separator: "\n").map { "`\($0)`" }.joined(separator: " and ")
+    fields(relativeTo: directory).map { "`\([$0].yaml.trimmingCharacters(in: .newlines))`" }.joined(separator: " and ")
   }
 
   /// Returns whether an experiment of a study file reads these masks.
   package func areUsed(by file: StudyFile) -> Bool {
-    func isPath(_ written: String?, of path: String) -> Bool {
-      written.map { URL(filePath: $0, relativeTo: file.directory).standardizedFileURL.path } == path
+    func isPath(_ configuredPath: String?, of path: String) -> Bool {
+      configuredPath.map { URL(filePath: $0, relativeTo: file.directory).standardizedFileURL.path } == path
     }
 
     return file.unresolved.experiments.compactMap(\.source.customDataset?.settings).contains { settings in
@@ -98,15 +99,20 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
   }
 
   /// Returns the settings of a folder's images with these masks instead of their own.
+  /// - Precondition: `files` is a folder, as in the result of `latest`, and `original` is the scan of a folder.
   func replacingMasks(of original: DatasetSettings) -> DatasetSettings {
-    guard case .folder(let path) = files, var layout = original.source.layout?.withoutMasks else { return original }
+    guard case .folder(let path) = files, var layout = original.source.layout?.withoutMasks else {
+      preconditionFailure("expected a folder of masks for a folder of images")
+    }
+    // The settings must equal those parsed from the study file, in which only `folder` implies a search for masks.
     if !layout.isFolder { layout.recognizesMasks = false }
     var settings = original
     settings.source = .files(layout)
     settings.maskFolder = path
     settings.maskSearch = nil
-    // Annotations are kept if the images are given by path patterns, since they may then define the classes.
-    if layout.images.isEmpty { settings.annotations = nil }
+    // With path patterns, annotations are kept, since they may then define the classes.
+    let hasPathPatterns = !layout.images.isEmpty
+    if !hasPathPatterns { settings.annotations = nil }
     settings.maskValues.marker = irrelevantValues
     settings.maskValues.marksIrrelevantRegion = !irrelevantValues.isEmpty
     return settings

@@ -2,6 +2,7 @@ import DatasetSources
 import Foundation
 
 extension StudyDraft {
+  /// The seed of the study, which also determines the splits of `dataset`.
   package static let seed: UInt64 = 1
 
   /// The input size of pretrained networks, as the side of a square.
@@ -13,16 +14,15 @@ extension StudyDraft {
   /// The maximum number of images for a cross-validation. Larger datasets get a single holdout split.
   private static let maxCrossValidationImages = 5_000
 
-  /// The settings that the field `data` of the study file describes.
+  /// The settings in the field `data` of the study file, except the `group`, which a `ConfounderCheck` finds.
   package var dataset: DatasetSettings {
     var settings = pseudoMasks?.replacingMasks(of: survey.settings) ?? survey.settings
     settings.size = size
-    settings.maxResolution = commonResolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
+    settings.maxResolution = equalizingResolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
     settings.folds = foldCount.map(Folds.random)
     settings.counterexampleFolder = options.counterexamples.map {
       ($0.hasPrefix("/") ? URL(filePath: $0) : directory.appending(path: $0)).standardizedFileURL.path
     }
-    settings.group = screening.group?.column
     return settings
   }
 
@@ -39,7 +39,7 @@ extension StudyDraft {
     let scale = Self.maxSideFromScratch / Double(max(survey.size.rows, survey.size.columns))
 
     func side(_ length: Int) -> Int {
-      // Sides are rounded to multiples of 4. The network `compact` halves images five times, and so needs 32 pixels.
+      // Reduced sides are rounded to multiples of 4. The network `compact` halves images five times: it needs 32.
       max(scale >= 1 ? length : Int((Double(length) * scale / 4).rounded()) * 4, 32)
     }
 
@@ -62,12 +62,12 @@ extension StudyDraft {
   /// The ratio between the image sizes of two classes above which their difference in blur is noticeable.
   private static let visibleSizeRatio = 1.25
 
-  /// The side in pixels to which all images should be downsampled, so that the blur of a class with smaller images
-  /// does not reveal it; `nil` if no class has such images.
-  var commonResolution: Int? {
+  /// The side in pixels to which all images should be downsampled, so that a class with smaller images cannot be
+  /// recognized by its blur; `nil` if no class has such images.
+  var equalizingResolution: Int? {
+    // These are the extremes, over the classes, of the median longer side.
     let (smallest, largest) = survey.sides
-    let minResolution = 8
-    let isUpsampled = (minResolution..<size.longerSide).contains(smallest)
+    let isUpsampled = (DatasetSettings.minResolution..<size.longerSide).contains(smallest)
     return isUpsampled && Double(largest) > Self.visibleSizeRatio * Double(smallest) ? smallest : nil
   }
 
@@ -80,10 +80,10 @@ extension StudyDraft {
   package var notes: [String] { survey.notes + [resolutionNote, downsamplingNote].compactMap(\.self) }
 
   private var resolutionNote: String? {
-    guard let resolution = commonResolution else { return nil }
+    guard let resolution = equalizingResolution else { return nil }
     let consequence =
       keepsEnoughDetail(resolution)
-      ? "so that blur cannot reveal it, `max_resolution` reduces all images to this size"
+      ? "so that blur cannot reveal the class, `max_resolution` reduces all images to this size"
       : """
       models may recognize it by its blur. `max_resolution: \(resolution)` would prevent that, but remove most details
       """

@@ -7,8 +7,7 @@ import Networks
 
 /// The study that heatsweep proposes for a folder of images. It trains a few models within minutes.
 ///
-/// A draft begins with a scan of the folder (`survey`), and `text` is its study file. If it `needsConfounderCheck`, the
-/// caller prepares the images of `dataset`, checks them for confounders, and stores the result in `screening`.
+/// A draft follows from a scan of the folder. Its study file, `fileText(after:)`, also depends on a `ConfounderCheck`.
 package struct StudyDraft: Sendable {
   package struct Options: Sendable, Equatable {
     /// The name of an architecture, or one of `StudyDraft.modelAliases`; `nil` for `best`.
@@ -27,37 +26,48 @@ package struct StudyDraft: Sendable {
     }
   }
 
-  /// The result of checking the prepared images for confounders, on which the arms depend.
-  package enum Screening: Sendable, Equatable {
-    /// The images have not been read and resized yet.
-    case notRun
-
-    /// - Parameters:
-    ///   - backgroundPredictsClass: whether the pixels outside the masks predict the class so well that a model will
-    ///     use them.
-    ///   - group: the metadata column that is associated with the class; `nil` if none is.
-    case done(backgroundPredictsClass: Bool, group: Group?)
+  /// The result of checking the images of `dataset` for confounders, on which the arms depend.
+  package enum ConfounderCheck: Sendable, Equatable {
+    /// Says whether the pixels outside the masks predict the class, and which column is associated with it, if any.
+    case done(backgroundPredictsClass: Bool, group: GroupColumn?)
 
     /// The images could not be read. The study gets all arms that it may need.
     case failed
 
-    var group: Group? { if case .done(_, let group) = self { group } else { nil } }
+    /// The result for a draft without `needsConfounderCheck`.
+    package static let nothingFound = ConfounderCheck.done(backgroundPredictsClass: false, group: nil)
 
-    /// Whether the background predicts the class, or the check has failed to rule that out.
-    var needsBackgroundExchange: Bool { if case .done(let predicts, _) = self { predicts } else { self == .failed } }
+    var group: GroupColumn? {
+      guard case .done(_, let group) = self else { return nil }
+      return group
+    }
   }
 
   /// A metadata column, such as the scanner, whose values become the groups of the images.
-  package struct Group: Sendable, Equatable {
-    package let column: String
+  package struct GroupColumn: Sendable, Equatable {
+    let name: String
 
-    /// Whether the minority groups have enough training images for a logit adjustment.
-    package let canBeAdjustedFor: Bool
+    /// Whether the minority groups have enough training images.
+    let supportsLogitAdjustment: Bool
 
-    package init(column: String, canBeAdjustedFor: Bool) {
-      self.column = column
-      self.canBeAdjustedFor = canBeAdjustedFor
+    package init(name: String, supportsLogitAdjustment: Bool) {
+      self.name = name
+      self.supportsLogitAdjustment = supportsLogitAdjustment
     }
+  }
+
+  /// The source of the relevant regions, which determines the mitigations to propose.
+  enum RegionSource: Equatable {
+    /// Masks of the objects, for a pretrained network.
+    case objectMasks
+
+    /// Masks of artifacts, such as rulers, or any masks for a network that is trained from scratch.
+    case otherMasks
+
+    /// The attention map of a pretrained vision transformer, which is not reliable in grayscale images.
+    case attention(isInColor: Bool)
+
+    case unavailable
   }
 
   /// Aliases of models. `best` is the most accurate one on images of different kinds (see `pretrained.md` in the
@@ -70,8 +80,10 @@ package struct StudyDraft: Sendable {
 
   package let name: String
   package let architecture: Architecture
-  let survey: DatasetSurvey
   let options: Options
+
+  /// The result of scanning the folder.
+  let survey: DatasetSurvey
 
   /// The directory of the study file.
   package let directory: URL
@@ -80,9 +92,9 @@ package struct StudyDraft: Sendable {
   let command: String
 
   /// The masks that `heatsweep masks` has predicted for the folder, which replace its own; `nil` for none.
-  package var pseudoMasks: PseudoMasks?
+  let pseudoMasks: PseudoMasks?
 
-  package var screening = Screening.notRun
+  private(set) var regionSource = RegionSource.unavailable
 
   /// Scans a folder.
   /// - Parameters:
@@ -90,7 +102,9 @@ package struct StudyDraft: Sendable {
   ///   - name: the study's name; `nil` to use the folder's name.
   ///   - directory: the directory for the study file.
   /// - Throws: `DatasetError` if the folder has no usable images; `HeatsweepError` if the model is unknown.
-  package init(folder: URL, name: String? = nil, directory: URL, options: Options = Options()) throws {
+  package init(
+    folder: URL, name: String? = nil, directory: URL, options: Options = Options(), pseudoMasks: PseudoMasks? = nil
+  ) throws {
     guard let architecture = Self.architecture(named: options.model ?? "best") else {
       throw HeatsweepError("--model: unknown model \(quoted(options.model ?? ""))")
     }
@@ -100,6 +114,8 @@ package struct StudyDraft: Sendable {
     self.directory = directory
     self.options = options
     self.architecture = architecture
+    self.pseudoMasks = pseudoMasks
+    regionSource = findRegionSource()
   }
 
   package static func name(of folder: URL) -> String {
@@ -116,11 +132,10 @@ package struct StudyDraft: Sendable {
     return words.map(\.shellWord).joined(separator: " ")
   }
 
-  /// Whether the arms depend on `screening`.
   package var needsConfounderCheck: Bool { needsBackgroundCheck || needsColumnCheck }
 
-  /// Whether to check if the background predicts the class, since the study has an arm that helps only then.
-  package var needsBackgroundCheck: Bool { hasMasks && !marksArtifacts && isPretrained }
+  /// Whether to check if the background predicts the class, since only then does the arm `exchange` help.
+  package var needsBackgroundCheck: Bool { regionSource == .objectMasks }
 
   /// Whether to check the metadata columns for a confounder. With `--counterexamples`, those images define the groups.
   package var needsColumnCheck: Bool { survey.hasColumns && options.counterexamples == nil }
@@ -129,16 +144,17 @@ package struct StudyDraft: Sendable {
 
   var hasMasks: Bool { survey.hasMasks || pseudoMasks != nil }
 
-  private var marksArtifacts: Bool { pseudoMasks?.irrelevantValues.isEmpty == false }
+  var usesAttention: Bool { regionSource == .attention(isInColor: true) }
 
-  /// Whether the attention of a pretrained network can find the objects in images without masks.
-  var canFindObjects: Bool {
-    guard !hasMasks, isPretrained else { return false }
+  private func findRegionSource() -> RegionSource {
+    if hasMasks {
+      let masksMarkArtifacts = pseudoMasks?.irrelevantValues.isEmpty == false
+      return isPretrained && !masksMarkArtifacts ? .objectMasks : .otherMasks
+    }
+    guard isPretrained else { return .unavailable }
+    // Attention depends on neither channels nor classes. Errors in the network are reported when the file is read.
     let network = try? architecture.network(
       imageHeight: size.rows, imageWidth: size.columns, imageChannels: 3, classCount: 2)
-    return network?.hasAttentionOverFeatureMap == true
+    return network?.hasAttentionOverFeatureMap == true ? .attention(isInColor: survey.isInColor) : .unavailable
   }
-
-  /// Whether the study finds objects by the network's attention, which is not reliable in gray images.
-  var usesAttention: Bool { canFindObjects && survey.isInColor }
 }

@@ -1,0 +1,61 @@
+import Documents
+
+/// The arms of a generated study file. Those that are slow or unlikely to help are commented out.
+extension StudyDraft {
+  func armEntries(after check: ConfounderCheck) -> [YAMLEntry] {
+    var arms: [YAMLEntry] = [.item(["name": "baseline"])]
+    if options.counterexamples != nil {
+      arms.append(.item(["name": "retrained", "mitigation": "last_layer_retraining"]))
+    }
+    arms += regionArms(after: check)
+    guard check.group?.supportsLogitAdjustment == true else { return arms }
+    let mitigation: YAMLValue = hasMasks ? ["recommended", "group_adjustment"] : "group_adjustment"
+    return arms + [
+      .comment("Group logit adjustment; selected only if models rely on the group and this arm is clearly better:"),
+      .item(["name": "adjusted", "mitigation": mitigation]),
+    ]
+  }
+
+  /// The comparison of last-layer retraining on counterexamples (bias-conflicting samples) with the baseline.
+  var comparisonEntries: [YAMLEntry] {
+    guard options.counterexamples != nil else { return [] }
+    let comparison: YAMLValue = [
+      "reference": "baseline", "arms": ["retrained"], "metrics": ["worst_group_accuracy", "test_accuracy"],
+    ]
+    return [.field("comparisons", .block([.item(comparison)]))]
+  }
+
+  /// Returns the arms whose mitigations need to know the relevant region of each image.
+  private func regionArms(after check: ConfounderCheck) -> [YAMLEntry] {
+    let recommended = YAMLEntry.item(["name": "recommended", "mitigation": "recommended"])
+    let loss = YAMLEntry.item(["name": "heatmap_loss", "mitigation": "cam_variance"])
+    let swap = YAMLEntry.item(["name": "exchange", "mitigation": "background_exchange"])
+    let swapNote = YAMLEntry.comment("`background_exchange` trains on objects pasted into other images’ backgrounds.")
+    switch regionSource {
+    case .objectMasks: return [recommended, loss, swapNote] + entries(forBackgroundSwap: swap, after: check)
+    // Here, `recommended` already swaps the irrelevant regions.
+    case .otherMasks: return [recommended]
+    case .unavailable: return [.disabled(recommended)]
+    case .attention(let isInColor):
+      let lossNote =
+        isInColor
+        ? "Classifies the foreground in the ViT’s attention map, and penalizes the heatmap’s variance elsewhere:"
+        : "Left out for grayscale images, since the network’s attention has found nothing useful in X-rays:"
+      return [
+        .comment(lossNote), isInColor ? loss : .disabled(loss), swapNote,
+        .comment("These use the same regions, but send the images through the network again, which is slow:"),
+        .disabled(recommended), .disabled(swap),
+      ]
+    }
+  }
+
+  /// Returns the arm, enabled or commented out, after a comment that says why.
+  private func entries(forBackgroundSwap arm: YAMLEntry, after check: ConfounderCheck) -> [YAMLEntry] {
+    switch check {
+    case .done(backgroundPredictsClass: true, _): [.comment("The area outside the masks predicts the class:"), arm]
+    case .done:
+      [.comment("Left out, since it is slow, and helps only if the background predicts the class:"), .disabled(arm)]
+    case .failed: [.comment("Needed if the area outside the masks predicts the class, which is not known:"), arm]
+    }
+  }
+}
