@@ -96,7 +96,7 @@ extension Study {
       record.unusableFiles = prepared.summary.unusableFiles
       record.screening = screening
       record.weightWarnings = try experiment.conventionWarnings(on: setsByFold[0].training)
-      record.weightWarnings += try experiment.leaks(
+      record.weightWarnings += try experiment.leakageWarnings(
         test: setsByFold.map { used($0.test) }, validation: setsByFold.map { used($0.validation) })
       return record
     }

@@ -6,62 +6,16 @@ import Models
 import Networks
 import PixelProcessing
 
-extension WeightsFile {
-  /// Returns the network for images of a format; `nil` unless this is an ONNX file that heatsweep has not exported.
-  func thirdPartyNetwork(for format: ImageFormat, normalization: InputNormalization?) throws -> ThirdPartyNetwork? {
-    guard isONNX, isResolved else { return nil }
-    let data = try contents()
-    guard !Pipeline.isExport(onnx: data) else { return nil }
-    var options = InferenceSettings.Options()
-    options.size = PixelSize(rows: format.height, columns: format.width)
-    options.normalization = normalization
-    let classifier = try? ThirdPartyNetwork(data, name: path, options: options) { format.classes }
-    // If that fails, the network may be a pretrained backbone, whose outputs are not the classes of these images.
-    return try classifier ?? ThirdPartyNetwork(data, name: path, options: options)
-  }
-}
-
-extension ThirdPartyNetwork {
-  /// Returns an error message if the network cannot be trained on images of a format; otherwise `nil`.
-  func trainingError(for format: ImageFormat) -> String? {
-    guard inference.activation != .identity else {
-      return "the network computes probabilities, but training needs logits; export it without that step"
-    }
-    guard inference.classes.count == format.classes.count, let statedClasses else { return nil }
-    let isPermuted = statedClasses != format.classes && Set(statedClasses) == Set(format.classes)
-    return isPermuted ? "its outputs are in another order; set `\(inference.field(of: .classes))` in `data`" : nil
-  }
-
-  /// Returns the inference settings (input size, normalization, order of classes, output activation) that are guessed,
-  /// since neither the file of the third-party network nor the study file declares them.
-  func assumptions(for source: ImageSource, isNormalizationKnown: Bool, isLossKnown: Bool) -> [InferenceSettings.Kind] {
-    let settings = source.customDataset?.settings
-    // The outputs matter only if the classifier is kept, which needs one for each class.
-    let keepsUnnamedOutputs = inference.classes.count == source.format.classes.count && statedClasses == nil
-    return InferenceSettings.Kind.allCases.filter { kind in
-      switch kind {
-      case .classes: keepsUnnamedOutputs && settings?.classes == nil
-      case .size: statedSize != inference.size && settings != nil && settings?.size == nil
-      case .preprocessing: !isNormalizationKnown
-      case .activation: keepsUnnamedOutputs && !isLossKnown
-      }
-    }
-  }
-}
-
+/// Warnings about the inference settings of third-party networks, such as their input size, that no file declares.
 extension Experiment {
-  /// Returns a warning that lists the guessed inference settings of an arm's network; `nil` if there are none.
-  func assumptionsWarning(for arm: Arm) -> String? {
+  /// Returns a warning that lists the assumed inference settings of an arm's network; `nil` if there are none.
+  func assumedInferenceSettingsWarning(for arm: Arm) -> String? {
     guard let file = arm.weights, !file.assumptions.isEmpty else { return nil }
     let inference = InferenceSettings(
       classes: source.format.classes, size: PixelSize(rows: source.format.height, columns: source.format.width),
       normalization: arm.inputNormalization ?? .inception,
       activation: arm.classificationLoss == .crossEntropy ? .softmax : .sigmoid)
-    let phrases = file.assumptions.map { kind in
-      // `field(of:)` returns YAML such as `size: [224, 224]`, of which only the key is shown.
-      let fieldName = inference.field(of: kind).prefix { $0 != ":" }
-      return "\(inference.phrase(of: kind)) (`\(fieldName)`)"
-    }
+    let phrases = file.assumptions.map { "\(inference.phrase(of: $0)) (`\($0.fieldName)`)" }
     return "\(file.title): assuming \(phrases.joined(separator: "; "))"
   }
 

@@ -8,14 +8,15 @@ extension Experiment {
   ///   - test: the test images of each fold.
   ///   - validation: the validation images of each fold.
   /// - Throws: `WeightsError` if such a file is missing or has changed.
-  package func leaks(test: [ImageDataset], validation: [ImageDataset]) throws -> [DatasetWarning] {
+  package func leakageWarnings(test: [ImageDataset], validation: [ImageDataset]) throws -> [DatasetWarning] {
     let arms = alternatives
     return try arms.compactMap(\.weights).uniqued().compactMap { file -> DatasetWarning? in
-      let trainingImages = try file.trainingImages()
+      let trainingHashes = try file.trainingImages()
 
       func overlap(with folds: [ImageDataset], noun: String) -> String? {
-        let count = folds.reduce(0) { $0 + trainingImages.indices(in: $1).count }
-        return count > 0 ? "\(count) of the \(folds.reduce(0) { $0 + $1.count }.counted(noun))" : nil
+        let count = folds.reduce(0) { $0 + trainingHashes.indices(in: $1).count }
+        let total = folds.reduce(0) { $0 + $1.count }
+        return count > 0 ? "\(count) of the \(total.counted(noun))" : nil
       }
 
       let armNames = arms.filter { $0.weights == file }.map { $0.baseName.isEmpty ? $0.name : $0.baseName }.uniqued()

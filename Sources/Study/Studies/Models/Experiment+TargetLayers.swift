@@ -2,7 +2,7 @@ import Documents
 import Networks
 
 extension Experiment {
-  /// The networks of the arms, except those that depend on files that have not been read.
+  /// The networks of the arms, except those whose files have not been read. Other errors fail the parsing of a study.
   private var backbones: [Network] { arms.compactMap { try? $0.backbone(for: source.format) } }
 
   /// Whether HiResCAM and Grad-CAM give the same map in all arms.
@@ -11,13 +11,13 @@ extension Experiment {
     return !networks.isEmpty && networks.allSatisfy(\.hasIdenticalCAMs)
   }
 
-  /// The size of class activation maps that are too coarse to localize a region; `nil` if all arms have finer ones.
+  /// The size of the first evaluated CAM that is too coarse to localize a region; `nil` if all arms have finer ones.
   package var coarseMapSize: (rows: Int, columns: Int)? {
     let sizes = backbones.flatMap { network in network.attributionLayers.compactMap { network.mapSize(ofLayer: $0) } }
     return sizes.first { min($0.rows, $0.columns) < Network.minMapSize }
   }
 
-  /// A line for each layer whose CAMs are used, with their number of cells (spatial positions) and receptive field.
+  /// A line for each target layer of the evaluation or of a loss, with its cells (positions) and receptive field.
   package var targetLayerDescriptions: [String] {
     let hasSeveralModels = arms.contains { $0.model != arms[0].model }
     return arms.flatMap { arm in

@@ -3,6 +3,7 @@ import Foundation
 
 /// The directory in which the libraries of Hugging Face keep their downloads. heatsweep only reads it.
 package struct HubCache {
+  /// The cache itself, or the folder of one repository in it.
   package let directory: URL
 
   package init(directory: URL) {
@@ -20,7 +21,7 @@ package struct HubCache {
     directory = path("HF_HUB_CACHE") ?? path("HUGGINGFACE_HUB_CACHE") ?? home.appending(path: "hub")
   }
 
-  /// Returns the folder of the revision `main` or, if none has that name, of the only one; `nil` if there is neither.
+  /// Returns the folder of the revision `main` or, without `refs/main`, of the only one; `nil` if it is missing.
   package func snapshot(of weights: HubWeights) -> URL? {
     let name = "models--" + weights.repository.replacing("/", with: "--")
     let repository = directory.lastPathComponent == name ? directory : directory.appending(path: name)

@@ -8,7 +8,7 @@ package struct HubWeights: Sendable {
   /// The owner and name on the hub, such as `timm/resnet18.a1_in1k`.
   package let repository: String
 
-  /// - Returns: `nil` unless `repository` has the form `OWNER/NAME`, with the characters that the hub allows.
+  /// - Returns: `nil` unless `repository` has the form `OWNER/NAME`, and is not the relative path of a weights file.
   package init?(repository: String) {
     let fileExtensions = [".safetensors", ".pth", ".pt", ".ckpt", ".onnx", ".bin", ".h5", ".tar"]
     guard repository.wholeMatch(of: /[A-Za-z0-9_-][A-Za-z0-9._-]*\/[A-Za-z0-9_-][A-Za-z0-9._-]*/) != nil,
@@ -38,7 +38,7 @@ package struct HubWeights: Sendable {
   package static let weightsFileName = "model.safetensors"
 
   /// Downloads the weights and their configuration. If a download fails or is invalid, the directory is unchanged.
-  /// - Parameter download: saves the file of the repository that has a name at a local URL.
+  /// - Parameter download: downloads the named file of the repository to `target`.
   package func fetch(download: (_ file: String, _ target: URL) throws -> Void) throws {
     let staging = directory.deletingLastPathComponent().appending(path: ".\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: staging, withIntermediateDirectories: true)
@@ -51,17 +51,17 @@ package struct HubWeights: Sendable {
     // The small file is downloaded first, to find wrong names early.
     try stage(WeightsConfiguration.timmFileName)
     let weights = staging.appending(path: Self.weightsFileName)
-    // Repositories of the library transformers declare the preprocessing in a file of its own.
+    // Repositories of transformers declare the preprocessing in an optional file. Without it, studies get a warning.
     if WeightsConfiguration(beside: weights) == nil { try? stage(WeightsConfiguration.transformersFileName) }
     try stage(Self.weightsFileName)
     let name = "\(repository)/\(Self.weightsFileName)"
     // Parsing the header rejects an invalid file.
-    _ = try Safetensors(data: Safetensors.contents(of: weights), name: name) { _ in false }
+    _ = try Safetensors(data: Safetensors.contents(of: weights), name: name, isIncluded: { _ in false })
     try? FileManager.default.removeItem(at: directory)
     try FileManager.default.moveItem(at: staging, to: directory)
   }
 
-  /// Returns a network with these weights, which must have been downloaded.
+  /// Returns a network with these weights, which must have been downloaded, and with a random placeholder as its head.
   package func model(
     _ architecture: Architecture, size: PixelSize, channels: Int
   ) throws -> (network: Network, parameters: Parameters) {

@@ -27,6 +27,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
     }
   }
 
+  /// A phrase for reports, such as `the network vgg`.
   package var title: String { architecture?.summary ?? "the network \(name)" }
 
   /// Whether this is the name of an architecture that the program does not have.
@@ -58,8 +59,9 @@ package enum ModelKind: Codable, Sendable, Equatable {
     case .file(let path): throw NetworkError("\(path): the file has not been read")
     }
     if let error = network.layerNameError(in: layers) { throw LayerNameError(description: error) }
-    // The getter searches for the default layers. Storing its result spares each forward pass that search.
-    network.attributionLayers = layers.isEmpty ? network.attributionLayers : layers
+    // The default layers are stored too, so that no forward pass has to search for them.
+    let targetLayers = layers.isEmpty ? network.attributionLayers : layers
+    network.attributionLayers = targetLayers
     guard network.attributionLayerIndex != nil else {
       throw NetworkError("\(network.name) has no layer with a spatial feature map; add a convolution")
     }

@@ -4,7 +4,7 @@ import ModelExchange
 import Networks
 
 extension Study {
-  /// Warnings about models that would be trained in another way than expected, one line each.
+  /// Warnings about settings that probably do not do what the user intends, one line each.
   package var modelWarnings: [String] {
     var warnings = ArmWarnings()
     for experiment in experiments {
@@ -16,6 +16,11 @@ extension Study {
           experiment.addRandomWeightWarnings(for: arm, to: &warnings)
         }
       }
+    }
+    // Each file is read once. Fused layers do not matter if only the head is trained.
+    let fineTuned = experiments.flatMap(\.alternatives).filter { $0.trainableLayers != .head }.compactMap(\.weights)
+    for weights in fineTuned.uniqued() {
+      warnings.add(weights.fusedNormalizationWarning())
     }
     return warnings.lines + prunerWarnings
   }
@@ -38,10 +43,10 @@ extension Experiment {
     warnings.add(zeroMapWarning(for: arm))
     // The warning advises a comparison with `mitigation: recommended`, so it is omitted if an arm has that already.
     if !arms.contains(where: \.isRecommended) { warnings.add(receptiveFieldWarning(for: arm), about: arm) }
-    // A mitigation that penalizes the head still pools over the predicted region if its weight is 0.
-    let hasZeroWeight = arm.mitigations.contains { $0.weight == 0 && !$0.type.penalizesHead }
-    if hasZeroWeight || arm.mitigations.contains(where: { $0.maskFraction == 0 }) {
-      warnings.add("the mitigation is switched off, since its `weight` or `mask_fraction` is 0", about: arm)
+    // Penalized region pooling stays active at weight 0, since the weight only scales its regularizer.
+    for mitigation in arm.mitigations
+    where mitigation.maskFraction == 0 || (mitigation.weight == 0 && !mitigation.type.penalizesHead) {
+      warnings.add("`\(mitigation.type.name)` is switched off, since its `weight` or `mask_fraction` is 0", about: arm)
     }
   }
 
@@ -51,6 +56,7 @@ extension Experiment {
         "`batch_norm: frozen` without pretrained weights switches the normalization off; set `batch_norm: batch`",
         about: arm)
     }
+    // Beside pretrained arms, `trainable_layers` is probably meant for those. Otherwise, random features are intended.
     if arm.trainableLayers != .all, arms.contains(where: \.isPretrained) {
       warnings.add("the layers that are not trained keep random weights; set `trainable_layers: all`", about: arm)
     }
@@ -58,16 +64,14 @@ extension Experiment {
 
   fileprivate func addWarnings(for weights: WeightsFile, of arm: Arm, to warnings: inout ArmWarnings) {
     guard weights.isResolved else { return }
-    warnings.add(assumptionsWarning(for: arm))
-    if arm.inputNormalization == nil {
-      warnings.add(
-        """
-        \(weights.title) does not state the preprocessing of its images, which range from -1 to 1; set \
-        `preprocessing: imagenet` for weights of torchvision and most of timm, `raw` for pixels from 0 to 255, or \
-        `inception` to keep this range
-        """)
-    }
-    if arm.trainableLayers != .head { warnings.add(weights.foldedNormalizationWarning) }
+    warnings.add(assumedInferenceSettingsWarning(for: arm))
+    guard arm.inputNormalization == nil else { return }
+    warnings.add(
+      """
+      \(weights.title) does not state the preprocessing of its images, which range from -1 to 1; set `preprocessing: \
+      imagenet` for weights of torchvision and most of timm, `raw` for pixels from 0 to 255, or `inception` to keep \
+      this range
+      """)
   }
 
   /// Returns a warning if the HiResCAM maps that metrics and figures use are zero, except for rounding errors.
@@ -76,7 +80,7 @@ extension Experiment {
       let layer = arm.targetLayers.first(where: network.normalizesPixels)
     else { return nil }
     return """
-      the HiResCAM maps of layer `\(layer)` show only rounding errors, since a normalization follows it; use the \
+      the HiResCAM maps of layer `\(layer)` show only rounding errors, since a LayerNorm follows it; use the \
       metrics of `gradcam`, or set `target_layers` to another layer
       """
   }
@@ -94,7 +98,7 @@ extension Experiment {
   /// A model can then satisfy the loss by reading the shortcut from the positions inside the mask.
   private func receptiveFieldWarning(for arm: Arm) -> String? {
     guard let network = try? arm.backbone(for: source.format) else { return nil }
-    let layers = arm.mitigations.flatMap { $0.mapLayers(in: network) }
+    let layers = arm.mitigations.flatMap { $0.lossTargetLayers(in: network) }
     guard let layer = layers.first,
       layers.allSatisfy({ network.mapGeometry(ofLayer: $0)?.receptiveFieldCoversImage == true })
     else { return nil }
@@ -108,12 +112,13 @@ extension Experiment {
 }
 
 extension WeightsFile {
-  fileprivate var foldedNormalizationWarning: String? {
-    guard isONNX, let data = try? Safetensors.contents(of: URL(fileURLWithPath: path)) else { return nil }
+  /// Returns a warning if an ONNX file has fused batch normalizations. Errors in the file are reported when it is used.
+  fileprivate func fusedNormalizationWarning() -> String? {
+    guard isONNX, isResolved, let data = try? Data(contentsOf: URL(filePath: path), options: .mappedIfSafe) else { return nil }
     let count = ONNXMetadata(data).foldedNormalizationCount
     guard count > 0 else { return nil }
     return """
-      \(title): the exporter has merged \(count) batch normalizations into other layers, so that training runs without \
+      \(title): the exporter has fused \(count) batch normalizations into other layers, so that training runs without \
       them, and may fail; export the model with `heatsweep-export-model`, or with `torch.onnx.export(model, (images,), \
       file, dynamo=False, training=torch.onnx.TrainingMode.PRESERVE)`
       """

@@ -7,6 +7,6 @@ package enum Precision: String, Codable, Sendable, CaseIterable {
   /// Whether a study that begins on this machine computes in bfloat16.
   package var usesBFloat16: Bool { self == .bfloat16 || (self == .auto && Self.hasBFloat16Instructions) }
 
-  /// Whether the CPU flags list bfloat16. oneDNN is not queried, since it fixes its instruction set at the first query.
+  /// Whether the CPU flags list bfloat16. oneDNN is not queried, since that would lock in its instruction set.
   private static var hasBFloat16Instructions: Bool { InstructionSet.widest == .avx512 && Processor.hasBFloat16 }
 }

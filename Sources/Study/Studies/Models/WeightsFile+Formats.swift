@@ -1,19 +1,22 @@
+import DatasetSources
 import Foundation
+import Images
 import Kernels
 import ModelExchange
+import Models
 import Networks
 
 /// The formats of weights: ONNX if the path ends with `.onnx`, and otherwise safetensors.
 extension WeightsFile {
-  var isONNX: Bool { path.lowercased().hasSuffix(".onnx") }
+  var isONNX: Bool { Self.isONNX(path: path) }
 
-  /// Reads the file without verifying its digest. For ONNX, that includes the weights stored next to it.
-  func unverifiedContents() throws -> Data {
+  private static func isONNX(path: String) -> Bool { path.lowercased().hasSuffix(".onnx") }
+
+  /// Reads a file without verifying its digest. For ONNX, that includes the weights stored next to it.
+  static func unverifiedContents(atPath path: String) throws -> Data {
     let url = URL(fileURLWithPath: path)
-    do {
-      return try isONNX ? ImportedNetwork.contents(of: url) : Safetensors.contents(of: url)
-    } catch let error as NetworkError {
-      throw WeightsError(error.description)
+    return try throwingWeightsError {
+      try isONNX(path: path) ? ImportedNetwork.contents(of: url) : Safetensors.contents(of: url)
     }
   }
 
@@ -24,10 +27,10 @@ extension WeightsFile {
   /// Returns the weights for a network, given the contents of the file.
   /// - Throws: `WeightsError` if the format is not supported, or the weights do not fit.
   package func weights(for network: Network, in data: Data) throws -> PretrainedWeights {
-    if let advice = ImportedNetwork.exportAdvice(for: path) { throw WeightsError("\(path): \(advice)") }
+    if let kerasError = ImportedNetwork.exportAdvice(for: path) { throw WeightsError("\(path): \(kerasError)") }
     if Self.isPyTorchFile(data) {
       throw WeightsError(
-        "\(path): this is a file of PyTorch; convert it: heatsweep-pth-to-safetensors weights.pth weights.safetensors")
+        "\(path): is a PyTorch checkpoint; convert it: heatsweep-pth-to-safetensors weights.pth weights.safetensors")
     }
     return try isONNX ? onnxWeights(for: network, in: data) : PretrainedWeights(of: network, data: data, name: path)
   }
@@ -41,21 +44,39 @@ extension WeightsFile {
   }
 
   private func onnxWeights(for network: Network, in data: Data) throws -> PretrainedWeights {
-    let model: ImportedNetwork
-    let adapted: Network
-    do {
-      model = try ImportedNetwork(
-        onnx: data, name: path, inputShape: network.inputShape, classCount: network.classCount)
-      adapted = try model.network.replacingClassifier(classCount: network.classCount)
-    } catch let error as NetworkError {
-      throw WeightsError(error.description)
+    let classCount = network.classCount
+    let model = try throwingWeightsError {
+      try ImportedNetwork(onnx: data, name: path, inputShape: network.inputShape, classCount: classCount)
     }
+    let adapted = try throwingWeightsError { try model.network.replacingClassifier(classCount: classCount) }
     let shapes = network.parameterShapes
     guard adapted.parameterShapes == shapes else {
       throw WeightsError("\(path): its layers are not those of \(network.name); set `model: {onnx: FILE}` to use them")
     }
     // Only the classifier can still differ, by its number of classes. It is then initialized randomly.
     return PretrainedWeights(model.weights.filter { shapes[$0.key] == $0.value.shape })
+  }
+
+  /// Returns the network for images of a format; `nil` unless this is an ONNX file that heatsweep has not exported.
+  func thirdPartyNetwork(for format: ImageFormat, normalization: InputNormalization?) throws -> ThirdPartyNetwork? {
+    guard isONNX, isResolved else { return nil }
+    let data = try contents()
+    guard !Pipeline.isExport(onnx: data) else { return nil }
+    var options = InferenceSettings.Options()
+    options.size = PixelSize(rows: format.height, columns: format.width)
+    options.normalization = normalization
+    let classifier = try? ThirdPartyNetwork(data, name: path, options: options) { format.classes }
+    // A pretrained backbone has other outputs than these classes. Any other error recurs here, and is thrown.
+    return try classifier ?? ThirdPartyNetwork(data, name: path, options: options)
+  }
+}
+
+/// Runs `body`, and converts its `NetworkError`.
+private func throwingWeightsError<Value>(_ body: () throws -> Value) throws -> Value {
+  do {
+    return try body()
+  } catch let error as NetworkError {
+    throw WeightsError(error.description)
   }
 }
 
