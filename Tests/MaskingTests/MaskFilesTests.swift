@@ -142,7 +142,7 @@ import Testing
       let sets = try ImageSets(ImageSets.Source(of: study.trials()[0]))
       let (written, _) = try MaskFiles(
         of: .object, directory: folder.appending(path: Self.output), sets: sets,
-        files: study.experiments[0].source.imageFiles()
+        files: study.experiments[0].source.customDataset?.settings.imageFiles()
       ).write(region: { _, _ in (0..<32 * 40).map(Self.isMarked) })
       let masked = try Self.study(with: written, values: [], in: folder)
       let images = try ImageSets(ImageSets.Source(of: masked.trials()[0])).test

@@ -29,12 +29,11 @@ import Testing
     try PNGWriter.encode(pixels, width: width, height: pixels.count / width, as: .gray).write(to: file)
   }
 
-  private func study(_ draft: StudyDraft, _ directory: URL, group: String? = nil) throws -> Study {
-    let column = group.map { StudyDraft.GroupColumn(name: $0, supportsLogitAdjustment: true) }
-    let text = draft.fileText(after: .done(backgroundPredictsClass: false, group: column))
+  private func study(_ draft: StudyDraft, _ directory: URL, group: ScreenedColumn? = nil) throws -> Study {
+    let text = draft.fileText(after: .done(backgroundPredictsClass: false, group: group))
     let study = try StudyFile.parse(text: text, name: "photos.yaml", directory: directory)
     var settings = draft.dataset
-    settings.group = group
+    settings.group = group?.name
     // Otherwise, the images would be prepared a second time for the study.
     #expect(study.experiments[0].source.customDataset?.settings == settings)
     return study
@@ -182,7 +181,12 @@ import Testing
       let draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
       #expect(draft.needsColumnCheck)
       let plain = try study(draft, directory)
-      let adjusted = try study(draft, directory, group: "Marks")
+      let patients = Array(0..<80)
+      let marks = ImageColumn(
+        name: "Marks", kind: .category, values: ["No", "Yes"], indices: patients.map { $0 < 40 ? 0 : 1 })
+      let group = ScreenedColumn(
+        marks, classes: patients.map { $0 % 2 }, classCount: 2, patients: patients, isAssociated: true)
+      let adjusted = try study(draft, directory, group: group)
       let arm = try #require(adjusted.experiments[0].arms.last)
       #expect(arm.name == "adjusted" && !arm.isRecommended)
       #expect(arm.mitigations.map(\.type) == (hasMasks ? [.backgroundExchange] : []) + [.groupAdjustment])

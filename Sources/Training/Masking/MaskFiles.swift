@@ -84,7 +84,8 @@ package struct MaskFiles {
     }
     try writeAnnotations(of: entries)
     let folder = directory.appending(path: subject.folderName).standardizedFileURL
-    let files: PseudoMasks.Location = imageFiles == nil ? .table(try writeTable(of: entries).path) : .folder(folder.path)
+    let files: PseudoMasks.Location =
+      imageFiles == nil ? .table(try writeTable(of: entries).path) : .folder(folder.path)
     return (files, entries.count { $0.region != nil })
   }
 

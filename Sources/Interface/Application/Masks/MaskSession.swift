@@ -85,7 +85,7 @@ package struct MaskSession {
     _ masks: ObjectMasks, of sets: ImageSets, in experiment: Experiment, _ file: StudyFile, to directory: URL
   ) throws -> (record: PseudoMasks, markedCount: Int) {
     let writer = MaskFiles(
-      of: subject, directory: directory, sets: sets, files: try experiment.source.imageFiles(),
+      of: subject, directory: directory, sets: sets, files: try experiment.source.customDataset?.settings.imageFiles(),
       planes: experiment.source.customDataset?.fingerprint?.planes ?? SlicePlanes())
     let progress = ProgressLine()
     defer { progress.update(nil) }

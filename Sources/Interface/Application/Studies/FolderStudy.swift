@@ -112,12 +112,12 @@ struct FolderStudy {
   }
 
   /// Returns the column of the image table that is associated with the class; `nil` if there is none.
-  private func confounder(in images: PreparedDataset) -> StudyDraft.GroupColumn? {
+  private func confounder(in images: PreparedDataset) -> ScreenedColumn? {
     guard let column = images.summary.screening.proposedGroup else { return nil }
     let consequence =
       column.canBeAdjustedFor
       ? "the arm `adjusted` is trained against it" : "too few training images contradict it for an adjusted arm"
     Logger.console.info("the column \(quoted(column.name)) is associated with the class; \(consequence)")
-    return StudyDraft.GroupColumn(name: column.name, supportsLogitAdjustment: column.canBeAdjustedFor)
+    return column
   }
 }

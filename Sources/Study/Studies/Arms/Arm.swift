@@ -120,6 +120,9 @@ extension Arm {
   /// Whether all seeds give the same model: it is a linear probe, and no mitigation edits or samples its images.
   package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !usesCounterexamples }
 
+  /// Whether epochs are compared with each other, so that `EpochResult.selectionAccuracy` is needed after each.
+  package var comparesEpochs: Bool { keep == .best || patience != nil }
+
   /// Whether the models pool or crop a predicted region, which confines their heatmaps to it without a heatmap loss.
   package var usesPredictedRegion: Bool { mitigations.contains(where: \.type.predictsRegions) }
 

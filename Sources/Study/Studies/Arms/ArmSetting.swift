@@ -34,14 +34,12 @@ package struct ArmSetting: Sendable {
   /// Returns the value that is hashed into `Trial.identity`. By default, that is the whole property.
   let hashedValue: HashInput
 
-  /// Returns whether two arms have the same value.
   fileprivate let areEqual: @Sendable (Arm, Arm) -> Bool
 
   /// The name of the field, such as `weight_decay`.
   package var name: String { definition.name }
 
   /// Creates a setting whose field is only checked here, since `Arm.init` resolves it against other fields or files.
-  /// - Parameter documentation: the description in the manual.
   init(
     _ name: String, _ property: Property<some PropertyValue>, title: String? = nil,
     requiresGradientDescent: Bool = false, _ documentation: String, columns: [SettingColumn],
@@ -62,7 +60,8 @@ package struct ArmSetting: Sendable {
   /// Creates a setting whose value is read from its field alone.
   init<Parsed: PropertyValue>(
     _ name: String, _ property: WritableProperty<Parsed>, title: String? = nil, requiresGradientDescent: Bool = false,
-    _ documentation: String, columns: [SettingColumn], numericSettings: [NumericSetting] = [], hashedValue: HashInput? = nil,
+    _ documentation: String, columns: [SettingColumn], numericSettings: [NumericSetting] = [],
+    hashedValue: HashInput? = nil,
     parsedBy parse: @escaping @Sendable (DocumentField) throws -> Parsed
   ) {
     self.init(
@@ -70,11 +69,7 @@ package struct ArmSetting: Sendable {
       numericSettings: numericSettings, hashedValue: hashedValue, checkedBy: { _ = try parse($0) })
     reader = Setting(name, documentation) { $0[keyPath: property] = try parse($1) }
   }
-}
 
-// MARK: Common kinds of settings
-
-extension ArmSetting {
   /// Returns a real-valued hyperparameter of gradient descent.
   static func hyperparameter(
     _ name: String, _ property: WritableProperty<Double>, in limits: ClosedRange<Double>, title: String? = nil,
@@ -91,7 +86,8 @@ extension ArmSetting {
     _ name: String, _ property: WritableProperty<Int>, in limits: ClosedRange<Int>, _ documentation: String
   ) -> ArmSetting {
     ArmSetting(
-      name, property, requiresGradientDescent: true, documentation, columns: [.number(name) { Double($0[keyPath: property]) }],
+      name, property, requiresGradientDescent: true, documentation,
+      columns: [.number(name) { Double($0[keyPath: property]) }],
       numericSettings: [NumericSetting(name, property, in: limits)], parsedBy: { try $0.integer(in: limits) })
   }
 
@@ -106,8 +102,6 @@ extension ArmSetting {
       parsedBy: { try $0.choice(Choice.self) })
   }
 }
-
-// MARK: Comparing arms
 
 extension Arm {
   /// Returns whether a setting has an effect on this arm.

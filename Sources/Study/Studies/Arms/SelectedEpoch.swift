@@ -5,8 +5,3 @@ package enum SelectedEpoch: String, Codable, Sendable, CaseIterable {
   /// The epoch with the highest `EpochResult.selectionAccuracy`, which is measured on the validation images.
   case best
 }
-
-extension Arm {
-  /// Whether epochs are compared with each other, so that `EpochResult.selectionAccuracy` is needed after each.
-  package var comparesEpochs: Bool { keep == .best || patience != nil }
-}

@@ -37,11 +37,8 @@ package enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
 
   /// Returns the names of the parameters that are trained; empty if the network has no such layers.
   package func parameterNames(of network: Network) -> [String] {
-    switch self {
-    case .all: network.trainableParameterNames
-    case .head: network.headParameterNames
-    case .from(let layer): network.firstIndex(ofLayer: layer).map(network.trainableParameterNames(from:)) ?? []
-    }
+    guard self != .head else { return network.headParameterNames }
+    return firstIndex(in: network).map(network.trainableParameterNames(from:)) ?? []
   }
 
   /// Returns the index of the first layer; `nil` for the head, and for a layer that the network lacks.

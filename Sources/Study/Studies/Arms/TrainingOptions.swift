@@ -1,13 +1,13 @@
 // The settings of arms whose value is one of a few names.
 
-/// The classification term of a loss.
 package enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
   case crossEntropy = "cross_entropy"
 
   /// Cross-entropy of sigmoid(logits) divided by their sum, as in the baseline of the paper that heatsweep replicates.
   case sigmoidCrossEntropy = "sigmoid_cross_entropy"
 
-  /// Mean squared error between sigmoid(logits) and the one-hot label, which the heatmap loss `paper` was published with.
+  /// Mean squared error between sigmoid(logits) and the one-hot label, which the heatmap loss `paper` was published
+  /// with.
   case meanSquaredError = "mse"
 }
 

@@ -12,6 +12,14 @@ package struct PublishedComparison: Codable, Sendable, Equatable {
 
     /// The published median; `nil` if it was not published.
     package var median: Double?
+
+    fileprivate init(_ field: DocumentField, among arms: [String], metric: Metric) throws {
+      let fields = try field.fields(known: ["arm", "models", "mean", "median"])
+      arm = try fields.required("arm").choice(among: arms)
+      modelCount = try fields.required("models").integer(in: 1...Study.maxTrials)
+      mean = try fields.required("mean").number(in: metric.quantity.range)
+      median = try fields["median"]?.number(in: metric.quantity.range)
+    }
   }
 
   package var experiment: String
@@ -24,35 +32,23 @@ package struct PublishedComparison: Codable, Sendable, Equatable {
 
   /// The two-sided p-value.
   package var p: Double
-}
 
-extension PublishedComparison {
   /// Reads an item of the list `published`.
   init(_ field: DocumentField, in experiments: [Experiment]) throws {
     let fields = try field.fields(known: ["experiment", "metric", "reference", "treatment", "u", "p"])
     let name = try fields.required("experiment").choice(among: experiments.map(\.name))
     let chosen = experiments.first { $0.name == name }
+    experiment = name
     let arms = chosen?.arms.map(\.name) ?? []
     let metricField = try fields.required("metric")
-    let metric = try Metric(metricField)
+    metric = try Metric(metricField)
     guard chosen?.evaluates(metric) == true else {
       throw metricField.error("experiment `\(name)` does not evaluate `\(metric.name)`; choose another metric")
     }
+    reference = try Group(fields.required("reference"), among: arms, metric: metric)
+    treatment = try Group(fields.required("treatment"), among: arms, metric: metric)
     let maxPairCount = 1e10
-    self.init(
-      experiment: name, metric: metric, reference: try Group(fields.required("reference"), among: arms, metric: metric),
-      treatment: try Group(fields.required("treatment"), among: arms, metric: metric),
-      u: try fields["u"]?.number(in: 0...maxPairCount),
-      p: try fields.required("p").number(in: StudyLimits.fraction))
-  }
-}
-
-extension PublishedComparison.Group {
-  fileprivate init(_ field: DocumentField, among arms: [String], metric: Metric) throws {
-    let fields = try field.fields(known: ["arm", "models", "mean", "median"])
-    arm = try fields.required("arm").choice(among: arms)
-    modelCount = try fields.required("models").integer(in: 1...Study.maxTrials)
-    mean = try fields.required("mean").number(in: metric.quantity.range)
-    median = try fields["median"]?.number(in: metric.quantity.range)
+    u = try fields["u"]?.number(in: 0...maxPairCount)
+    p = try fields.required("p").number(in: StudyLimits.fraction)
   }
 }

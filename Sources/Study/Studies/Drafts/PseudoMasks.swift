@@ -49,8 +49,7 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
       PseudoMasks.self, at: directory.appending(path: fileName), fix: "delete it, and run `heatsweep masks` again")
   }
 
-  /// Returns the latest folder of masks in `directory` that was predicted for `folder`; `nil` if there is none. Tables
-  /// do not count, since they list exported copies of the images, and not the files in `folder`.
+  /// Returns the latest folder of masks in `directory` that was predicted for `folder`; `nil` if there is none.
   /// - Throws: `HeatsweepError` if any manifest is damaged, since it may be the one for `folder`.
   package static func latest(for folder: URL, in directory: URL) throws -> PseudoMasks? {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
@@ -98,12 +97,10 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns the settings of a folder's images with these masks instead of their own.
-  /// - Precondition: `files` is a folder, as in the result of `latest`, and `original` is the scan of a folder.
+  /// Returns the settings of a folder's images with this folder of masks instead of their own. A table of masks changes
+  /// nothing, since it belongs to exported copies of the images; `latest` never returns one.
   func replacingMasks(of original: DatasetSettings) -> DatasetSettings {
-    guard case .folder(let path) = files, var layout = original.source.layout?.withoutMasks else {
-      preconditionFailure("expected a folder of masks for a folder of images")
-    }
+    guard case .folder(let path) = files, var layout = original.source.layout?.withoutMasks else { return original }
     // The settings must equal those parsed from the study file, in which only `folder` implies a search for masks.
     if !layout.isFolder { layout.recognizesMasks = false }
     var settings = original

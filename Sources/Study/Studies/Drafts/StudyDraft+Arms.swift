@@ -8,7 +8,7 @@ extension StudyDraft {
       arms.append(.item(["name": "retrained", "mitigation": "last_layer_retraining"]))
     }
     arms += regionArms(after: check)
-    guard check.group?.supportsLogitAdjustment == true else { return arms }
+    guard case .done(_, let group?) = check, group.canBeAdjustedFor else { return arms }
     let mitigation: YAMLValue = hasMasks ? ["recommended", "group_adjustment"] : "group_adjustment"
     return arms + [
       .comment("Group logit adjustment; selected only if models rely on the group and this arm is clearly better:"),

@@ -55,8 +55,8 @@ extension StudyDraft {
     if survey.hasSites {
       fields.append(.comment("To test each site by models that have not seen it, set instead: split: {folds: site}"))
     }
-    if let group = check.group?.name {
-      fields.append(.field("group", .text(group), comment: "associated with the class"))
+    if case .done(_, let group?) = check {
+      fields.append(.field("group", .text(group.name), comment: "associated with the class"))
     } else if check == .failed, needsColumnCheck {
       fields.append(.comment("The images could not be read, so that no column was chosen as the `group`."))
     }

@@ -28,32 +28,14 @@ package struct StudyDraft: Sendable {
 
   /// The result of checking the images of `dataset` for confounders, on which the arms depend.
   package enum ConfounderCheck: Sendable, Equatable {
-    /// Says whether the pixels outside the masks predict the class, and which column is associated with it, if any.
-    case done(backgroundPredictsClass: Bool, group: GroupColumn?)
+    /// Whether the pixels outside the masks predict the class, and the metadata column that does, such as the scanner.
+    case done(backgroundPredictsClass: Bool, group: ScreenedColumn?)
 
     /// The images could not be read. The study gets all arms that it may need.
     case failed
 
     /// The result for a draft without `needsConfounderCheck`.
     package static let nothingFound = ConfounderCheck.done(backgroundPredictsClass: false, group: nil)
-
-    var group: GroupColumn? {
-      guard case .done(_, let group) = self else { return nil }
-      return group
-    }
-  }
-
-  /// A metadata column, such as the scanner, whose values become the groups of the images.
-  package struct GroupColumn: Sendable, Equatable {
-    let name: String
-
-    /// Whether the minority groups have enough training images.
-    let supportsLogitAdjustment: Bool
-
-    package init(name: String, supportsLogitAdjustment: Bool) {
-      self.name = name
-      self.supportsLogitAdjustment = supportsLogitAdjustment
-    }
   }
 
   /// The source of the relevant regions, which determines the mitigations to propose.
@@ -94,13 +76,13 @@ package struct StudyDraft: Sendable {
   /// The masks that `heatsweep masks` has predicted for the folder, which replace its own; `nil` for none.
   let pseudoMasks: PseudoMasks?
 
+  /// It is stored, since finding it builds a network.
   private(set) var regionSource = RegionSource.unavailable
 
   /// Scans a folder.
   /// - Parameters:
   ///   - folder: contains a folder per class, or a table that lists images.
   ///   - name: the study's name; `nil` to use the folder's name.
-  ///   - directory: the directory for the study file.
   /// - Throws: `DatasetError` if the folder has no usable images; `HeatsweepError` if the model is unknown.
   package init(
     folder: URL, name: String? = nil, directory: URL, options: Options = Options(), pseudoMasks: PseudoMasks? = nil

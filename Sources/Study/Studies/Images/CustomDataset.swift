@@ -35,8 +35,6 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// The metadata column, such as the scanner, whose values are the groups of the images.
   package struct Group: Codable, Sendable, Equatable {
     package var name: String
-
-    /// The `ImageColumn.digest`.
     package var digest: String
 
     /// Whether, in the training images, each value occurs in a single class, or each class has a single value.
@@ -95,16 +93,6 @@ package struct CustomDataset: Codable, Sendable, Equatable {
       throw ImageError("\(path): no longer exists; if the images were moved, run: heatsweep run OUTPUT --data FOLDER")
     }
     let dataset = try store.dataset(settings, seed: seed, progress: progress)
-    try verify(dataset)
-    return dataset
-  }
-
-  /// Returns the prepared images, on a machine that has the study's files.
-  package func load(from store: DatasetStore) throws -> PreparedDataset {
-    try load(from: store, remoteData: { nil }, progress: store.report)
-  }
-
-  private func verify(_ dataset: PreparedDataset) throws {
     guard dataset.digest == digest else {
       throw ImageError(
         """
@@ -116,10 +104,14 @@ package struct CustomDataset: Codable, Sendable, Equatable {
       throw ImageError(
         "the columns of \(settings.name) have changed since the study was last run; run the YAML file again")
     }
+    return dataset
   }
-}
 
-extension CustomDataset {
+  /// Returns the prepared images, on a machine that has the study's files.
+  package func load(from store: DatasetStore) throws -> PreparedDataset {
+    try load(from: store, remoteData: { nil }, progress: store.report)
+  }
+
   /// Reads the field `data`.
   /// - Parameter context: `nil` to read no files. The format and the counts are then placeholders.
   init(_ field: DocumentField, seed: UInt64, context: StudyFile.Context?) throws {

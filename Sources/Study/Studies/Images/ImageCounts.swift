@@ -45,10 +45,15 @@ package struct ImageCounts: Codable, Sendable, Equatable {
     func count(_ name: String) throws -> Int {
       let field = try fields.required(name)
       let count = try field.integer(in: 1...Self.maxCount)
-      if count.isMultiple(of: divisor) { return count }
-      throw field.error(expected: "a multiple of \(divisor), for balanced classes")
+      guard count.isMultiple(of: divisor) else { throw field.error(expected: Self.requirement(divisor: divisor)) }
+      return count
     }
 
     self.init(training: try count("training"), validation: try count("validation"), test: try count("test"))
+  }
+
+  /// Returns what an error message expects of a count that is not a multiple of `divisor`.
+  static func requirement(divisor: Int) -> String {
+    "a multiple of \(divisor), for balanced classes"
   }
 }

@@ -55,9 +55,12 @@ extension ImageSets {
       self = sets
       return
     }
-    self.init(
-      training: sets.training.prefix(counts.training), validation: sets.validation.prefix(counts.validation),
-      test: sets.test.prefix(counts.test))
+
+    func truncated(_ split: DatasetSplit) -> ImageDataset {
+      sets[split].count > counts[split] ? sets[split].subset(0..<counts[split]) : sets[split]
+    }
+
+    self.init(training: truncated(.training), validation: truncated(.validation), test: truncated(.test))
   }
 
   /// Decodes images that another machine has created from the same source.
@@ -77,12 +80,5 @@ extension ImageSets {
       rest.isEmpty
     else { return nil }
     self.init(training: training, validation: validation, test: test)
-  }
-}
-
-extension ImageDataset {
-  /// Returns the first `count` images, or all if there are fewer.
-  fileprivate func prefix(_ count: Int) -> ImageDataset {
-    count >= self.count ? self : subset(0..<count)
   }
 }

@@ -1,10 +1,9 @@
 import DatasetSources
 import Datasets
 import Demos
-import Foundation
 import Images
 
-/// The source of an experiment's images.
+/// The dataset of an experiment.
 package enum ImageSource: Codable, Sendable, Equatable {
   /// A built-in dataset, synthetic or real, into which a known shortcut is inserted: the field `scenario`.
   case generated(StoredGenerator)
@@ -91,10 +90,5 @@ package enum ImageSource: Codable, Sendable, Equatable {
       `\(name)` needs masks, and no image has one. Add `masks` (`auto` or a folder), `annotations` or \
       `irrelevant_boxes` to `data`, or remove `\(name)`
       """
-  }
-
-  /// Returns the file of each image; see `DatasetSettings.imageFiles`.
-  package func imageFiles() throws -> [String: URL]? {
-    try customDataset.flatMap { try $0.settings.imageFiles() }
   }
 }

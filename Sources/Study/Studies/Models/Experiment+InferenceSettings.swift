@@ -3,7 +3,6 @@ import Datasets
 import Documents
 import Images
 import Models
-import Networks
 import PixelProcessing
 
 /// Warnings about the inference settings of third-party networks, such as their input size, that no file declares.

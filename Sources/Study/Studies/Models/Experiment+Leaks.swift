@@ -4,9 +4,7 @@ import Images
 
 extension Experiment {
   /// Returns a data leakage warning for each file of weights that was trained on test or validation images.
-  /// - Parameters:
-  ///   - test: the test images of each fold.
-  ///   - validation: the validation images of each fold.
+  /// Both arguments have one element per fold.
   /// - Throws: `WeightsError` if such a file is missing or has changed.
   package func leakageWarnings(test: [ImageDataset], validation: [ImageDataset]) throws -> [DatasetWarning] {
     let arms = alternatives
@@ -22,22 +20,17 @@ extension Experiment {
       let armNames = arms.filter { $0.weights == file }.map { $0.baseName.isEmpty ? $0.name : $0.baseName }.uniqued()
       let isShared = arms.allSatisfy { $0.weights == file }
       let weights = "the initial weights \(file.title)\(isShared ? "" : " of \(armNames.list("and"))")"
+      let remedy = "on images that the weights have never seen, or start from other weights."
       if let images = overlap(with: test, noun: "test image") {
         return DatasetWarning(
           "The results may be far too good: \(weights) were trained on \(images).",
-          details: """
-            Models may have memorized these images. Test on images that the weights have never seen, or start from \
-            other weights.
-            """, canOverturnConclusion: true)
+          details: "Models may have memorized these images. Test \(remedy)", canOverturnConclusion: true)
       }
-      return overlap(with: validation, noun: "validation image").map { images in
-        DatasetWarning(
-          "Probabilities may be too confident: \(weights) were trained on \(images).",
-          details: """
-            These images also choose thresholds, epochs and settings. Validate on images that the weights have never \
-            seen, or start from other weights.
-            """, canOverturnConclusion: true)
-      }
+      guard let images = overlap(with: validation, noun: "validation image") else { return nil }
+      return DatasetWarning(
+        "Probabilities may be too confident: \(weights) were trained on \(images).",
+        details: "These images also choose thresholds, epochs and settings. Validate \(remedy)",
+        canOverturnConclusion: true)
     }
   }
 }

@@ -29,12 +29,13 @@ extension Experiment {
     guard let network = try? arm.backbone(for: source.format) else { return [] }
     let layers = (network.attributionLayers + arm.mitigations.flatMap(\.targetLayers)).uniqued()
     return layers.compactMap { layer in
-      network.mapGeometry(ofLayer: layer).map { geometry in
-        """
+      guard let geometry = network.mapGeometry(ofLayer: layer) else { return nil }
+      let coverage = geometry.receptiveFieldCoversImage ? ", which covers the image" : ""
+      let receptiveField = geometry.receptiveFieldSize.map { "\($0) pixels\(coverage)" } ?? "the whole image"
+      return """
         Target layer \(layer): \(geometry.rows.cellCount) x \(geometry.columns.cellCount) cells for images of \
-        \(network.imageHeight) x \(network.imageWidth) pixels. A cell sees \(geometry.receptiveFieldText).
+        \(network.imageHeight) x \(network.imageWidth) pixels. A cell sees \(receptiveField).
         """
-      }
     }
   }
 }
@@ -46,10 +47,5 @@ extension MapGeometry {
     let maxSide = 1e9
     guard rows.receptiveField < maxSide, columns.receptiveField < maxSide else { return nil }
     return "\(Int(rows.receptiveField.rounded(.up))) x \(Int(columns.receptiveField.rounded(.up)))"
-  }
-
-  fileprivate var receptiveFieldText: String {
-    guard let size = receptiveFieldSize else { return "the whole image" }
-    return "\(size) pixels" + (receptiveFieldCoversImage ? ", which covers the image" : "")
   }
 }

@@ -59,9 +59,8 @@ package enum ModelKind: Codable, Sendable, Equatable {
     case .file(let path): throw NetworkError("\(path): the file has not been read")
     }
     if let error = network.layerNameError(in: layers) { throw LayerNameError(description: error) }
-    // The default layers are stored too, so that no forward pass has to search for them.
-    let targetLayers = layers.isEmpty ? network.attributionLayers : layers
-    network.attributionLayers = targetLayers
+    // Assigning the default layers, which the getter searches for, spares each forward pass that search.
+    network.attributionLayers = layers.isEmpty ? network.attributionLayers : layers
     guard network.attributionLayerIndex != nil else {
       throw NetworkError("\(network.name) has no layer with a spatial feature map; add a convolution")
     }

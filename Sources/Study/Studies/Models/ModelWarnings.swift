@@ -10,11 +10,8 @@ extension Study {
     for experiment in experiments {
       for arm in experiment.alternatives {
         experiment.addMitigationWarnings(for: arm, to: &warnings)
-        if let weights = arm.weights {
-          experiment.addWarnings(for: weights, of: arm, to: &warnings)
-        } else {
-          experiment.addRandomWeightWarnings(for: arm, to: &warnings)
-        }
+        experiment.addRandomWeightWarnings(for: arm, to: &warnings)
+        experiment.addPretrainedWeightWarnings(for: arm, to: &warnings)
       }
     }
     // Each file is read once. Fused layers do not matter if only the head is trained.
@@ -51,6 +48,7 @@ extension Experiment {
   }
 
   fileprivate func addRandomWeightWarnings(for arm: Arm, to warnings: inout ArmWarnings) {
+    guard !arm.isPretrained else { return }
     if arm.batchNorm == .frozen {
       warnings.add(
         "`batch_norm: frozen` without pretrained weights switches the normalization off; set `batch_norm: batch`",
@@ -62,8 +60,8 @@ extension Experiment {
     }
   }
 
-  fileprivate func addWarnings(for weights: WeightsFile, of arm: Arm, to warnings: inout ArmWarnings) {
-    guard weights.isResolved else { return }
+  fileprivate func addPretrainedWeightWarnings(for arm: Arm, to warnings: inout ArmWarnings) {
+    guard let weights = arm.weights, weights.isResolved else { return }
     warnings.add(assumedInferenceSettingsWarning(for: arm))
     guard arm.inputNormalization == nil else { return }
     warnings.add(
@@ -114,7 +112,8 @@ extension Experiment {
 extension WeightsFile {
   /// Returns a warning if an ONNX file has fused batch normalizations. Errors in the file are reported when it is used.
   fileprivate func fusedNormalizationWarning() -> String? {
-    guard isONNX, isResolved, let data = try? Data(contentsOf: URL(filePath: path), options: .mappedIfSafe) else { return nil }
+    guard isONNX, isResolved, let data = try? Data(contentsOf: URL(filePath: path), options: .mappedIfSafe)
+    else { return nil }
     let count = ONNXMetadata(data).foldedNormalizationCount
     guard count > 0 else { return nil }
     return """

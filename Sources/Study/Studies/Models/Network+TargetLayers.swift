@@ -34,4 +34,10 @@ extension MitigationSettings {
     guard type.usesActivationMaps else { return [] }
     return targetLayers.isEmpty ? network.attributionLayers : targetLayers
   }
+
+  func unsupportedLayerError(in network: Network) -> String? {
+    implementation.unsupportedLayer(of: network).map {
+      "`\(type.name)` does not support layer \($0) of \(network.name)"
+    }
+  }
 }

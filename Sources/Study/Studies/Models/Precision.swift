@@ -5,8 +5,8 @@ package enum Precision: String, Codable, Sendable, CaseIterable {
   case auto, float32, bfloat16
 
   /// Whether a study that begins on this machine computes in bfloat16.
-  package var usesBFloat16: Bool { self == .bfloat16 || (self == .auto && Self.hasBFloat16Instructions) }
-
-  /// Whether the CPU flags list bfloat16. oneDNN is not queried, since that would lock in its instruction set.
-  private static var hasBFloat16Instructions: Bool { InstructionSet.widest == .avx512 && Processor.hasBFloat16 }
+  package var usesBFloat16: Bool {
+    // oneDNN is not queried, since that would lock in its instruction set.
+    self == .bfloat16 || (self == .auto && InstructionSet.widest == .avx512 && Processor.hasBFloat16)
+  }
 }

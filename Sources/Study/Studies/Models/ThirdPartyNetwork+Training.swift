@@ -1,7 +1,5 @@
-import DatasetSources
 import Images
 import Models
-import Networks
 
 extension ThirdPartyNetwork {
   /// Returns an error message if the network cannot be trained on images of a format; otherwise `nil`.

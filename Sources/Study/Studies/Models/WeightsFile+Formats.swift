@@ -30,7 +30,7 @@ extension WeightsFile {
     if let kerasError = ImportedNetwork.exportAdvice(for: path) { throw WeightsError("\(path): \(kerasError)") }
     if Self.isPyTorchFile(data) {
       throw WeightsError(
-        "\(path): is a PyTorch checkpoint; convert it: heatsweep-pth-to-safetensors weights.pth weights.safetensors")
+        "\(path): found a PyTorch checkpoint; convert it: heatsweep-pth-to-safetensors weights.pth weights.safetensors")
     }
     return try isONNX ? onnxWeights(for: network, in: data) : PretrainedWeights(of: network, data: data, name: path)
   }
@@ -44,11 +44,10 @@ extension WeightsFile {
   }
 
   private func onnxWeights(for network: Network, in data: Data) throws -> PretrainedWeights {
-    let classCount = network.classCount
     let model = try throwingWeightsError {
-      try ImportedNetwork(onnx: data, name: path, inputShape: network.inputShape, classCount: classCount)
+      try ImportedNetwork(onnx: data, name: path, inputShape: network.inputShape, classCount: network.classCount)
     }
-    let adapted = try throwingWeightsError { try model.network.replacingClassifier(classCount: classCount) }
+    let adapted = try throwingWeightsError { try model.network.replacingClassifier(classCount: network.classCount) }
     let shapes = network.parameterShapes
     guard adapted.parameterShapes == shapes else {
       throw WeightsError("\(path): its layers are not those of \(network.name); set `model: {onnx: FILE}` to use them")
