@@ -22,7 +22,7 @@ import Training
 
   @Test(arguments: [
     ("model: dinov2_small\ntarget_layers: encoder.layer.11", "{type: energy}", "HiResCAM maps of layer"),
-    ("model: resnet18", "{type: contrastive, target_layers: [layer3, avgpool]}", "`avgpool` have a single cell"),
+    ("model: resnet18", "{type: contrastive, target_layers: [layer3, avgpool]}", "`avgpool` have the size 1 x 1"),
     ("", "{type: paper, delay_epochs: 2}", "would never start, since `delay_epochs` is 2 and `epochs` is 2"),
     ("", "{type: contrastive, target_class: predicted}", "compares the maps of all classes"),
   ])
@@ -48,8 +48,23 @@ import Training
       try warnings("model: dinov2_small").map { $0.hasPrefix("arm guided: the receptive field of layer `patches`") }
         == [true])
     #expect(try warnings("model: resnet18").count == 1)
+    #expect(try warnings("model: resnet18", mitigation: "{choice: [none, energy]}").count == 1)
     #expect(try warnings("model: resnet18", mitigation: "{type: energy, target_layers: [layer1]}").isEmpty)
     #expect(try warnings("model: resnet18", mitigation: "recommended").isEmpty)
+  }
+
+  @Test func `warning for a frozen network with augmentation does not advise a trained layer`() throws {
+    let text = """
+      name: layers
+      images: {training: 32, validation: 16, test: 8}
+      model: resnet18
+      weights: w.safetensors
+      trainable_layers: head
+      augmentation: {flip: [horizontal]}
+      experiments: [{name: one, scenario: size, arms: [{name: guided, mitigation: energy}]}]
+      """
+    let warnings = try StudyFile(text: text, name: "study.yaml").unresolved.experiments[0].receptiveFieldWarnings
+    #expect(warnings.map { $0.contains("Set `mitigation: cam_variance`") } == [true])
   }
 
   @Test func `warning about many arms of a sweep is given once`() throws {

@@ -1,12 +1,7 @@
-/// The checkpoint whose weights are tested and saved: the field `keep`.
+/// The rule that selects the checkpoint to test and save, set by `keep` in the study file.
 package enum SelectedEpoch: String, Codable, Sendable, CaseIterable {
   case last
 
   /// The epoch with the highest `EpochResult.selectionAccuracy`, which is measured on the validation images.
   case best
-}
-
-extension Arm {
-  /// Whether epochs are compared with each other, so that `EpochResult.selectionAccuracy` is needed after each.
-  package var comparesEpochs: Bool { keep == .best || patience != nil }
 }

@@ -20,23 +20,21 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// The numbers of images in each fold of a cross-validation, of which `counts` is the first; `nil` without folds.
   package var foldCounts: [ImageCounts]?
 
-  /// Whether the classes of the test set are imbalanced, so that accuracy would hide errors in the small ones.
+  /// Whether the (first fold's) test set is imbalanced, so that accuracy would hide errors in the small classes.
   package var hasRareClasses = false
 
   /// Statistics of the image files, with which files are compared before a trained model classifies them.
   package var fingerprint: DatasetFingerprint?
 
-  /// The `ImageSets.digest` of the images.
+  /// The digest of the images alone: `ImageSets.digest`.
   package var digest: String
 
-  /// The `PreparedDataset.fileDigest`, which also covers the columns of a table of metadata.
+  /// The digest of the images and of their metadata columns: `PreparedDataset.fileDigest`.
   package var fileDigest: String
 
   /// The metadata column, such as the scanner, whose values are the groups of the images.
   package struct Group: Codable, Sendable, Equatable {
     package var name: String
-
-    /// The `ImageColumn.digest`.
     package var digest: String
 
     /// Whether, in the training images, each value occurs in a single class, or each class has a single value.
@@ -62,8 +60,8 @@ package struct CustomDataset: Codable, Sendable, Equatable {
       digest: images.digest)
     fileDigest = images.fileDigest
     group = images.group.map { column in
-      let screened = images.summary.screening.columns.first { $0.name == column.name }
-      return Group(name: column.name, digest: column.digest, determinesClass: screened?.determinesClass == true)
+      let shortcutCheck = images.summary.screening.columns.first { $0.name == column.name }
+      return Group(name: column.name, digest: column.digest, determinesClass: shortcutCheck?.determinesClass == true)
     }
     fingerprint = images.summary.fingerprint
     foldCounts = images.foldCount.map { count in (0..<count).map { ImageCounts(of: images.sets.fold($0, of: count)) } }
@@ -95,16 +93,6 @@ package struct CustomDataset: Codable, Sendable, Equatable {
       throw ImageError("\(path): no longer exists; if the images were moved, run: heatsweep run OUTPUT --data FOLDER")
     }
     let dataset = try store.dataset(settings, seed: seed, progress: progress)
-    try verify(dataset)
-    return dataset
-  }
-
-  /// Returns the prepared images, on a machine that has the study's files.
-  package func load(from store: DatasetStore) throws -> PreparedDataset {
-    try load(from: store, remoteData: { nil }, progress: store.report)
-  }
-
-  private func verify(_ dataset: PreparedDataset) throws {
     guard dataset.digest == digest else {
       throw ImageError(
         """
@@ -116,10 +104,14 @@ package struct CustomDataset: Codable, Sendable, Equatable {
       throw ImageError(
         "the columns of \(settings.name) have changed since the study was last run; run the YAML file again")
     }
+    return dataset
   }
-}
 
-extension CustomDataset {
+  /// Returns the prepared images, on a machine that has the study's files.
+  package func load(from store: DatasetStore) throws -> PreparedDataset {
+    try load(from: store, remoteData: { nil }, progress: store.report)
+  }
+
   /// Reads the field `data`.
   /// - Parameter context: `nil` to read no files. The format and the counts are then placeholders.
   init(_ field: DocumentField, seed: UInt64, context: StudyFile.Context?) throws {

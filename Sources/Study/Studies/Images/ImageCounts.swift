@@ -26,9 +26,9 @@ package struct ImageCounts: Codable, Sendable, Equatable {
   }
 
   /// Returns the numbers in words, as in `70 training, 15 validation and 15 test images`.
-  package func title(in source: ImageSource) -> String {
-    let title = "\(training) training, \(validation) validation and \(test) test images"
-    return source.foldCounts.map { "\($0.count)-fold cross-validation: \(title) in the first fold" } ?? title
+  package func summary(for source: ImageSource) -> String {
+    let counts = "\(training) training, \(validation) validation and \(test) test images"
+    return source.foldCounts.map { "\($0.count)-fold cross-validation: \(counts) in the first fold" } ?? counts
   }
 
   func limited(to count: Int) -> ImageCounts {

@@ -18,10 +18,11 @@ extension ImageSets {
     }
 
     /// The name by which workers request the images from the coordinator, such as `size 2000 600 300 17`.
+    /// It omits the fold, since workers receive the whole prepared file of a custom dataset.
     package var name: String {
       let numbers = "\(counts.training) \(counts.validation) \(counts.test)"
       return switch imageSource {
-      case .generated(let stored): stored.generator.identifier(countsAndSeed: "\(numbers) \(seed)")
+      case .generated(let builtIn): builtIn.generator.identifier(countsAndSeed: "\(numbers) \(seed)")
       case .custom(let dataset): "files \(numbers) \(dataset.fileDigest)"
       }
     }
@@ -37,9 +38,9 @@ extension ImageSets {
   /// - Throws: `DatasetError` or `ImageError` if the images cannot be read or have changed.
   package init(_ source: Source, from store: DatasetStore) throws {
     switch source.imageSource {
-    case .generated(let stored):
+    case .generated(let builtIn):
       let counts = source.counts
-      self = try stored.generator.generate(
+      self = try builtIn.generator.generate(
         training: counts.training, validation: counts.validation, test: counts.test, seed: source.seed)
     case .custom(let dataset): self.init(try dataset.load(from: store), source)
     }
@@ -54,9 +55,12 @@ extension ImageSets {
       self = sets
       return
     }
-    self.init(
-      training: sets.training.prefix(counts.training), validation: sets.validation.prefix(counts.validation),
-      test: sets.test.prefix(counts.test))
+
+    func truncated(_ split: DatasetSplit) -> ImageDataset {
+      sets[split].count > counts[split] ? sets[split].subset(0..<counts[split]) : sets[split]
+    }
+
+    self.init(training: truncated(.training), validation: truncated(.validation), test: truncated(.test))
   }
 
   /// Decodes images that another machine has created from the same source.
@@ -66,8 +70,7 @@ extension ImageSets {
     var rest = data[...]
 
     func next(_ split: DatasetSplit, _ count: Int) -> ImageDataset? {
-      let size = ImageDataset.encodedSize(
-        generator.format, hasVariants: !generator.variants.isEmpty, count: count)
+      let size = ImageDataset.encodedSize(generator.format, hasVariants: !generator.variants.isEmpty, count: count)
       defer { rest = rest.dropFirst(size) }
       return generator.images(encoded: Data(rest.prefix(size)), count: count, split: split, seed: source.seed)
     }
@@ -77,12 +80,5 @@ extension ImageSets {
       rest.isEmpty
     else { return nil }
     self.init(training: training, validation: validation, test: test)
-  }
-}
-
-extension ImageDataset {
-  /// Returns the first `count` images, or all if there are fewer.
-  fileprivate func prefix(_ count: Int) -> ImageDataset {
-    count >= self.count ? self : subset(0..<count)
   }
 }

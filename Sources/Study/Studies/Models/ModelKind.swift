@@ -27,6 +27,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
     }
   }
 
+  /// A phrase for reports, such as `the network vgg`.
   package var title: String { architecture?.summary ?? "the network \(name)" }
 
   /// Whether this is the name of an architecture that the program does not have.
@@ -58,7 +59,7 @@ package enum ModelKind: Codable, Sendable, Equatable {
     case .file(let path): throw NetworkError("\(path): the file has not been read")
     }
     if let error = network.layerNameError(in: layers) { throw LayerNameError(description: error) }
-    // The getter searches for the default layers. Storing its result spares each forward pass that search.
+    // Assigning the default layers, which the getter searches for, spares each forward pass that search.
     network.attributionLayers = layers.isEmpty ? network.attributionLayers : layers
     guard network.attributionLayerIndex != nil else {
       throw NetworkError("\(network.name) has no layer with a spatial feature map; add a convolution")

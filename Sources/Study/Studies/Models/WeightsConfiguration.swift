@@ -16,6 +16,7 @@ struct WeightsConfiguration {
   private struct TransformersFile: Decodable {
     let imageMean: [Double]
     let imageStd: [Double]
+    let doNormalize: Bool?
   }
 
   static let timmFileName = "config.json"
@@ -26,7 +27,8 @@ struct WeightsConfiguration {
 
   let normalization: InputNormalization
 
-  /// Reads the first of the files that declares a normalization; `nil` if none does.
+  /// Reads the first of the files that declares a normalization; `nil` if none does. Files in other schemas are
+  /// skipped.
   init?(beside weights: URL) {
     func decode<Contents: Decodable>(_ type: Contents.Type, from name: String) -> Contents? {
       let decoder = JSONDecoder()
@@ -40,7 +42,11 @@ struct WeightsConfiguration {
       normalization = InputNormalization(mean: file.pretrainedCfg.mean, standardDeviation: file.pretrainedCfg.std)
     } else if let file = decode(TransformersFile.self, from: Self.transformersFileName) {
       architecture = nil
-      normalization = InputNormalization(mean: file.imageMean, standardDeviation: file.imageStd)
+      // Files often list a mean and a standard deviation although they switch the normalization off.
+      normalization =
+        file.doNormalize == false
+        ? InputNormalization(mean: [0], standardDeviation: [1])
+        : InputNormalization(mean: file.imageMean, standardDeviation: file.imageStd)
     } else {
       return nil
     }
