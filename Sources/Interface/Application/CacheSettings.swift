@@ -5,7 +5,7 @@ import Processes
 import Terminal
 import Training
 
-/// The location and size of the cache for preprocessed images and features of frozen layers.
+/// The location of the cache for preprocessed images and features of frozen layers, and the size limit of the features.
 package struct CacheSettings {
   /// The directory that the user has set; `nil` for the default.
   private let path: String?
@@ -19,22 +19,21 @@ package struct CacheSettings {
     explicitLimit = limit
   }
 
-  /// The maximum size of the cached features in GB.
-  private var limit: Double { explicitLimit ?? Double(FeatureCache.defaultMaxBytes) / 1e9 }
+  private var limitInGB: Double { explicitLimit ?? Double(FeatureCache.defaultMaxBytes) / 1e9 }
 
-  var maxFeatureBytes: Int { Int(limit * 1e9) }
+  var maxFeatureBytes: Int { Int(limitInGB * 1e9) }
 
   /// The cache directory; `nil` if a limit of 0 disables the cache.
   var directory: URL? {
-    guard limit > 0 else { return nil }
+    guard limitInGB > 0 else { return nil }
     let path = path ?? ProcessInfo.processInfo.environment["HEATSWEEP_CACHE"] ?? ""
     return path.isEmpty ? UserDirectory.cache : URL(filePath: path)
   }
 
   /// Throws `UsageError` if the limit is out of range.
   package func validate() throws {
-    guard (0...1_000_000).contains(limit) else {
-      throw UsageError("--cache-limit: expected a number from 0 to 1000000, found \(limit)")
+    guard (0...1_000_000).contains(limitInGB) else {
+      throw UsageError("--cache-limit: expected a number from 0 to 1000000, found \(limitInGB)")
     }
   }
 
@@ -47,14 +46,15 @@ package struct CacheSettings {
   }
 
   /// Returns the settings with which the study of an output directory was last run, so that other commands keep its
-  /// images in the same place. If another user may have stored the cache path, the cache is disabled.
+  /// images in the same place. If another user could have written the saved options, the cache is disabled.
   package static func lastUsed(in directory: URL) throws -> CacheSettings {
     guard let stored = try StoredLaunch.read(in: directory) else { return CacheSettings(path: nil, limit: nil) }
     if stored.settings.contains(.cache), try !stored.isTrusted(in: directory) {
       return CacheSettings(path: nil, limit: 0)
     }
-    try stored.settings.filter { $0.name == .cacheLimit }.validateStoredValues()
-    return stored.settings.cache
+    let cacheOptions = stored.settings.filter { $0.name == .cache || $0.name == .cacheLimit }
+    try cacheOptions.validateStoredValues()
+    return try ParsedOptions(cacheOptions).cache
   }
 
   /// Returns a store that shows its progress on standard error, and keeps images in memory if there is no cache.
@@ -62,17 +62,14 @@ package struct CacheSettings {
   package func makeDatasetStore(warn: (@Sendable (String) -> Void)? = nil) -> DatasetStore {
     let progress = ProgressLine()
     let folder = directory?.perUserFolder("datasets")
+    // Other builds of the program may preprocess images differently.
+    let build = { @Sendable in (try? CurrentExecutable.buildID()) ?? CurrentExecutable.version }
     return DatasetStore(
-      cache: folder.map { DatasetCache(url: $0, build: Self.buildID) },
+      cache: folder.map { DatasetCache(url: $0, build: build) },
       report: { progress.update($0) }, warn: warn ?? { progress.print("warning: \($0)") })
   }
 
-  /// Identifies this version of the program, since other versions may preprocess images differently.
-  private static func buildID() -> String {
-    (try? CurrentExecutable.buildID()) ?? CurrentExecutable.version
-  }
-
-  /// - Parameter warn: called at most once, with one line, if features cannot be stored.
+  /// Returns the cache of features, which calls `warn` at most once, with one line, if it cannot store them.
   package func makeFeatureCache(warn: @escaping @Sendable (String) -> Void) -> FeatureCache {
     FeatureCache(directory: directory?.perUserFolder("features"), maxBytes: maxFeatureBytes, warn: warn)
   }

@@ -1,4 +1,5 @@
 import Cluster
+import Foundation
 import Logging
 
 /// Ends the program with an exit code. Its reason has been printed already.
@@ -9,9 +10,9 @@ package struct ExitRequest: Error {
     self.code = code
   }
 
-  /// Creates the request for the exit code of a study's final state.
+  /// Creates the request for the exit code of a study's state. A state that is not final counts as a failure.
   package init(_ state: StudyState) {
-    code = state.exitCode ?? 1
+    code = state.exitCode ?? EXIT_FAILURE
   }
 
   /// Logs how to resume work that the user has stopped, and returns the request for its exit code.

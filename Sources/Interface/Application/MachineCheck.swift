@@ -12,31 +12,19 @@ import StudyRuns
 import ZeroMQ
 
 /// Checks that this machine can run studies.
-package struct MachineCheck {
-  /// The disk space for the weights, checkpoints and report of a hundred small models.
+package enum MachineCheck {
+  /// The disk space for the weights, checkpoints and report of a hundred small models, with a wide margin.
   private static let minFreeBytes = 500e6
 
-  private let output: URL
-  private let endpoint: Endpoint
-  private let python: String
-  private let cache: CacheSettings
-  private let keys: KeyDirectory
-
   /// - Parameter endpoint: the address on which a coordinator would listen.
-  package init(output: URL, endpoint: Endpoint, python: String, cache: CacheSettings, keys: KeyDirectory) {
-    self.output = output
-    self.endpoint = endpoint
-    self.python = python
-    self.cache = cache
-    self.keys = keys
+  package static func run(
+    output: URL, endpoint: Endpoint, python: String, cache: CacheSettings, keys: KeyDirectory
+  ) -> [CheckResult] {
+    let machine = checkProcessor() + checkGPUs(python: python) + [checkMemory()] + checkLibraries()
+    return machine + [checkOutput(output)] + checkCache(cache) + [checkPort(endpoint), checkKeys(keys)]
   }
 
-  package func run() -> [CheckResult] {
-    [processorChecks, gpuChecks, [memoryCheck], libraryChecks, [outputCheck], cacheChecks, [portCheck, keyCheck]]
-      .flatMap(\.self)
-  }
-
-  private var processorChecks: [CheckResult] {
+  private static func checkProcessor() -> [CheckResult] {
     // `main` has already checked for AVX2.
     let widestInstructionSet = InstructionSet.widest.name
     let cpu: CheckResult
@@ -52,8 +40,8 @@ package struct MachineCheck {
     return [cpu, .ok("cores", available == all ? "\(all)" : "\(available) of \(all)")]
   }
 
-  /// The checks of the GPU. A missing GPU is not a problem, since studies then run on the CPU.
-  private var gpuChecks: [CheckResult] {
+  /// Checks the GPUs and PyTorch. A missing GPU is not a problem, since studies then run on the CPU.
+  private static func checkGPUs(python: String) -> [CheckResult] {
     let installation: TorchInstallation
     do throws(GPUSearch.Failure) {
       installation = try GPUSearch.run(python: python)
@@ -79,11 +67,11 @@ package struct MachineCheck {
     } + [pyTorch]
   }
 
-  private var memoryCheck: CheckResult {
+  private static func checkMemory() -> CheckResult {
     guard let available = AvailableMemory().free.map(Double.init) else {
       return .warning("memory", "/proc/meminfo cannot be read", fix: "mount /proc")
     }
-    // The memory of a worker that trains the architecture `compact`, or VGG16 with batch size 8, images included
+    // The memory of a worker that trains the small CNN `compact`, or VGG16 with batch size 8, images included
     // (`scripts/bench` prints the peak memory use).
     let compactWorkerBytes = 200_000_000.0
     let vgg16WorkerBytes = 1_000_000_000.0
@@ -92,14 +80,14 @@ package struct MachineCheck {
       return .error(
         "memory", message, fix: "close other programs; a worker needs about \(compactWorkerBytes.formattedBytes)")
     }
-    guard available < Double(AvailableCores.count) * vgg16WorkerBytes else { return .ok("memory", message) }
+    if available >= Double(AvailableCores.count) * vgg16WorkerBytes { return .ok("memory", message) }
     let workers = max(1, Int(available / vgg16WorkerBytes))
     return .warning(
       "memory", "\(message) for \(AvailableCores.count.counted("core"))",
       fix: "train VGG16 with --workers \(workers); each worker needs about \(vgg16WorkerBytes.formattedBytes)")
   }
 
-  private var libraryChecks: [CheckResult] {
+  private static func checkLibraries() -> [CheckResult] {
     let versions = SoftwareVersions.current
     // CURVE is ZeroMQ's protocol for authentication and encryption.
     let curve: CheckResult
@@ -117,9 +105,9 @@ package struct MachineCheck {
   }
 
   /// Checks that the output directory is writable, and the disk has enough space.
-  private var outputCheck: CheckResult {
+  private static func checkOutput(_ output: URL) -> CheckResult {
     let disk = DiskSpace(directory: output)
-    let directory = disk.nearestExisting
+    let directory = disk.nearestExistingDirectory
     let testFile = directory.appending(path: ".heatsweep-doctor-\(UUID().uuidString)")
     do {
       try Data("x".utf8).write(to: testFile)
@@ -131,13 +119,13 @@ package struct MachineCheck {
     }
     guard let free = disk.freeBytes else { return .ok("output directory", directory.path) }
     let message = "\(directory.path), \(free.formattedBytes) free"
-    guard free < Self.minFreeBytes else { return .ok("output directory", message) }
+    if free >= minFreeBytes { return .ok("output directory", message) }
     return .error(
       "output directory", message, fix: "free some space; 100 compact models take about 0.1 GB, 100 VGG16 models 6 GB")
   }
 
   /// Checks that the disk has enough space for the feature cache; empty without a cache.
-  private var cacheChecks: [CheckResult] {
+  private static func checkCache(_ cache: CacheSettings) -> [CheckResult] {
     guard let directory = cache.directory else { return [] }
     let limit = Double(cache.maxFeatureBytes)
     guard let free = DiskSpace(directory: directory).freeBytes, free < limit else {
@@ -149,7 +137,7 @@ package struct MachineCheck {
     return [.warning("feature cache", message, fix: fix)]
   }
 
-  private var portCheck: CheckResult {
+  private static func checkPort(_ endpoint: Endpoint) -> CheckResult {
     do {
       let socket = try Socket(.router, in: Context())
       try socket.bind(endpoint.description)
@@ -161,13 +149,11 @@ package struct MachineCheck {
     }
   }
 
-  private var keyCheck: CheckResult {
+  private static func checkKeys(_ keys: KeyDirectory) -> CheckResult {
     do {
       let count = try keys.list().count
-      guard count > 0 else {
-        return .ok("keys", "none in \(keys.url.path); create one for workers on tcp://: heatsweep keys make NAME")
-      }
-      return .ok("keys", "\(count) in \(keys.url.path)")
+      if count > 0 { return .ok("keys", "\(count) in \(keys.url.path)") }
+      return .ok("keys", "none in \(keys.url.path); create one for workers on tcp://: heatsweep keys make NAME")
     } catch {
       return .error("keys", "\(error)", fix: "repair the file, or create new keys: heatsweep keys make NAME")
     }

@@ -11,8 +11,8 @@ package struct TableComparison {
   package static let armColumn = "arm"
 
   private let file: String
-  private let group: String
-  private let pair: String?
+  private let groupColumn: String
+  private let pairColumn: String?
   private let conditions: [RowCondition]
 
   /// - Parameters:
@@ -21,23 +21,22 @@ package struct TableComparison {
   ///   - conditions: the conditions of `--where`, which select the rows.
   package init(file: String, group: String, pair: String?, conditions: [RowCondition]) {
     self.file = file
-    self.group = group
-    self.pair = pair
+    groupColumn = group
+    pairColumn = pair
     self.conditions = conditions
   }
 
   /// Compares all pairs of groups by the values of some columns, with Holm's correction within each experiment.
   package func comparisons(by metrics: [String]) throws -> [CorrectedComparison] {
     let table = try CSVTable(path: file)
-    if group == Self.armColumn, !table.columns.contains(group) {
+    if groupColumn == Self.armColumn, !table.columns.contains(groupColumn) {
       throw HeatsweepError("\(file): has no column `arm`; name the column that contains the groups with --group")
     }
     // This metric is computed over all folds together, so their equal values would make any difference significant.
     let pooled = Metric(.worstGroupAccuracy).name
     if metrics.contains(pooled), Set(["trial_id", "fold"]).isSubset(of: table.columns) {
       throw HeatsweepError(
-        "\(file): \(pooled) is pooled over the folds, whose rows are no separate results; compare the study's directory"
-      )
+        "\(file): \(pooled) is pooled over the folds, so the rows are not independent; compare the study's directory")
     }
     let all = try metrics.uniqued().flatMap { try compareExperiments(in: table, by: $0) }
     return try all.map(\.experiment).uniqued().flatMap { experiment in
@@ -47,10 +46,10 @@ package struct TableComparison {
   }
 
   /// In the `results.csv` of a study, compares only rows whose `included` is true, and only within each experiment,
-  /// since experiments are not comparable. A restriction is lifted if `--group` or `--where` names its column.
+  /// since experiments are not comparable. Either default is dropped if `--group` or `--where` names its column.
   private func compareExperiments(in table: CSVTable, by metric: String) throws -> [Comparison] {
     let isStudy = Set(["experiment", "included"]).isSubset(of: table.columns)
-    let namedColumns = [group] + conditions.map(\.column)
+    let namedColumns = [groupColumn] + conditions.map(\.column)
     var filter = conditions
     if isStudy, !namedColumns.contains("included") { filter.append(RowCondition(column: "included", value: "true")) }
     guard isStudy, !namedColumns.contains("experiment") else {
@@ -79,8 +78,8 @@ package struct TableComparison {
 
   private func groups(of table: CSVTable, by metric: String, where filter: [RowCondition]) throws -> GroupedColumn {
     // In the results of a study, paired trials have the same `match_id`.
-    let matchID = pair ?? table.columns.first { $0 == "match_id" }
-    return try GroupedColumn(table: table, value: metric, group: group, matchID: matchID, where: filter)
+    let matchID = pairColumn ?? table.columns.first { $0 == "match_id" }
+    return try GroupedColumn(table: table, value: metric, group: groupColumn, matchID: matchID, where: filter)
   }
 
   /// Compares all pairs of groups, in the order of the table.
@@ -89,7 +88,7 @@ package struct TableComparison {
     let groups = column.groups
     guard groups.count >= 2 else {
       let found = groups.first.map { "only \(CSVError.quoted($0.name))" } ?? "none"
-      throw CSVError(file: file, column: group, expected: "at least two groups", found: found)
+      throw CSVError(file: file, column: groupColumn, expected: "at least two groups", found: found)
     }
     if let empty = groups.first(where: \.values.isEmpty) {
       let expected = "a number in group \(CSVError.quoted(empty.name))"
@@ -100,9 +99,8 @@ package struct TableComparison {
       Logger.console.info(
         "\(file): skipped \(column.skippedRowCount) of \(column.selectedRowCount) rows\(scope) due to empty cells")
     }
-    return try groups.indices.flatMap { first in
-      try groups[(first + 1)...].map { b in
-        let a = groups[first]
+    return try groups.enumerated().flatMap { index, a in
+      try groups[(index + 1)...].map { b in
         let statistics = try compareGroups(a.values, b.values, pairs: b.pairs(with: a))
         return Comparison(experiment: experiment, metric: metric, a: a.name, b: b.name, statistics: statistics)
       }

@@ -1,4 +1,5 @@
-/// An option with an invalid value, or options that do not fit together.
+/// An option with an invalid value, or options that do not fit together. It stands in for ArgumentParser's
+/// `ValidationError`, since this module does not depend on the command-line parser.
 package struct UsageError: Error, CustomStringConvertible {
   package let description: String
 

@@ -29,10 +29,9 @@ struct DoctorCommand: ParsableCommand {
   @OptionGroup var keys: KeysOption
 
   func run() throws {
-    let check = MachineCheck(
+    let results = MachineCheck.run(
       output: URL(filePath: output), endpoint: try Endpoint(bind), python: python.path ?? TrainingDevice.defaultPython,
       cache: cache.settings, keys: keys.directory)
-    let results = check.run()
     let errorCount = results.count { $0.status == .error }
     if json {
       try printJSON(results)

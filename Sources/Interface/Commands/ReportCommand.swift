@@ -23,7 +23,8 @@ struct ReportCommand: ParsableCommand {
   func run() throws {
     try KubernetesResults(directory: results.url).fetchIfEnded()
     try KubernetesJobs(directory: results.url).fetchSnapshot()
-    print(try StudyDirectory(showingProgress: results.url).writeReportShowingProgress(format: format).file.path)
+    let study = try StudyDirectory.readShowingProgress(at: results.url)
+    print(try study.writeReportShowingProgress(format: format).file.path)
   }
 }
 

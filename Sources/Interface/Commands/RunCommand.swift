@@ -97,7 +97,7 @@ struct RunCommand: ParsableCommand {
       resuming: directory, with: options.settings, without: resumption.removedOptions, mode: options.mode)
     let studyRun = try StudyRun(
       resuming: directory, dataFolder: resumption.data.map { URL(filePath: $0) },
-      datasets: launch.settings.cache.makeDatasetStore())
+      datasets: launch.parsed.cache.makeDatasetStore())
     let session = try SweepSession(
       studyRun: studyRun, launch: launch, mixesTrainingVersions: versions.mixTrainingVersions)
     try session.start(retrying: resumption.trialRetry)

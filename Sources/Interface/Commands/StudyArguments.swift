@@ -23,7 +23,7 @@ struct StudyArgument: ParsableArguments {
   func load(
     _ subset: SubsetOptions? = nil, folderOptions: StudyDraft.Options, output: String? = nil, datasets: DatasetStore
   ) throws -> StudyRun {
-    let whole = try source.file(draft: folderOptions, datasets: datasets)
+    let whole = try source.loadOrCreateFile(draft: folderOptions, datasets: datasets)
     let file = try whole.subset(trials: subset?.trials, images: subset?.images)
     return try source.load(file, shard: subset?.shard, output: output, datasets: datasets)
   }
@@ -33,7 +33,7 @@ struct StudyArgument: ParsableArguments {
     _ launch: Launch, _ subset: SubsetOptions, _ folder: FolderOptions, _ versions: TrainingVersionOption,
     output: String?
   ) throws {
-    let datasets = launch.settings.cache.makeDatasetStore()
+    let datasets = launch.parsed.cache.makeDatasetStore()
     let session = try SweepSession(
       studyRun: load(subset, folderOptions: folder.options, output: output, datasets: datasets), launch: launch,
       archivesOldResults: source.isFolderOfImages, mixesTrainingVersions: versions.mixTrainingVersions)

@@ -13,6 +13,12 @@ package struct PatchFeatures: Sendable {
   /// The name of the repository on the Hugging Face Hub that has the transformer's pretrained weights.
   package static let weightsRepository = "facebook/dinov2-small"
 
+  /// The side of a DINOv2 patch in pixels.
+  private static let patchSize = 14
+
+  /// The range of patches along a side: fewer give no usable outline, and the cost of attention grows quadratically.
+  private static let patchCounts = 4...36
+
   package let sets: ImageSets
 
   /// The transformer, which ends with a localizer that is not fitted.
@@ -20,6 +26,16 @@ package struct PatchFeatures: Sendable {
 
   /// The features by the position of the image; see `ImageSets.positions(of:)`.
   private let features: FeatureSet
+
+  /// Returns the size of about `side` x `side` pixels that has the images' aspect ratio and consists of whole patches.
+  package static func inputSize(for format: ImageFormat, side: Int) -> PixelSize {
+    let scale = Double(side) / Double(format.pixelsPerImage).squareRoot()
+    let sides = [format.height, format.width].map { length in
+      let patchCount = Int((Double(length) * scale / Double(patchSize)).rounded())
+      return min(max(patchCount, patchCounts.lowerBound), patchCounts.upperBound) * patchSize
+    }
+    return PixelSize(rows: sides[0], columns: sides[1])
+  }
 
   /// Computes the features, or finds them in the cache, which shares them with the training of models.
   /// - Parameter transformer: a network that `hasAttentionOverFeatureMap`.

@@ -28,7 +28,7 @@ extension EndToEndTests {
 
       let local = try run(["run", "output", "--retry", "0", "--local", "--device", "cpu", "--without", "web"])
       #expect(local.contains("resuming on this machine with --device cpu --on-finish 'echo "), "\(local)")
-      #expect(local.contains("the last launch had --hosts ") && local.contains(/done in .* on worker-1/), "\(local)")
+      #expect(local.contains("the previous run used --hosts ") && local.contains(/done in .* on worker-1/), "\(local)")
       #expect(!local.contains("http://"), "\(local)")
       let again = try run(["run", "output", "--device", "auto", "--without", "on-finish"])
       #expect(again.contains("resuming on this machine with --device auto\n"), "\(again)")
@@ -44,7 +44,7 @@ extension EndToEndTests {
       {
         try expectSingleLineError(
           try sandbox.start(["run", directory], environment: environment),
-          ["\(directory): was launched with --on-finish '\(hook)', but your home has no record", "--local"])
+          ["\(directory): was launched with --on-finish '\(hook)', but your home directory has no record", "--local"])
       }
 
       try expectRefusal("output", environment: ["XDG_STATE_HOME": sandbox.root.appending(path: "other").path])
@@ -91,7 +91,7 @@ extension EndToEndTests {
       (["--slurm", "2", "--", "--job-name=mine"], "--job-name=mine: this option cannot be passed to sbatch"),
       (["--slurm", "2", "--", "job.sh"], "job.sh: expected an option of sbatch"),
       (["--slurm", "2", "--", "-p", "gpu", "--mem=4G", "job.sh"], "job.sh: expected an option of sbatch"),
-      (["--", "--partition=gpu"], "what follows -- is for sbatch, and requires --slurm"),
+      (["--", "--partition=gpu"], "the arguments after -- are for sbatch, and require --slurm"),
       (["--prologue", "true"], "--prologue requires --slurm"),
       (["--kubernetes", "2"], "--kubernetes requires --image"),
       (["--kubernetes", "2", "--image", "a b"], "--image: expected a name such as"),

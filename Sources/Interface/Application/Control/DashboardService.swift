@@ -32,9 +32,10 @@ package struct DashboardService {
   }
 
   /// Serves the dashboard until the process is ended.
-  /// - Parameter address: `nil` for the dashboard's previous address.
+  /// - Parameter address: `nil` for the address at which it was last served.
   package func serve(at address: WebAddress?) throws -> Never {
-    guard try !StatusReader(directory: directory).statusAfterFetchingResults().isOnKubernetes else {
+    let status = try StatusReader(directory: directory).statusAfterFetchingResults()
+    if status.isOnKubernetes {
       throw HeatsweepError("--web: the study is on Kubernetes; until its results are here, use --watch")
     }
     try waitForOtherServer(at: address)
@@ -49,13 +50,11 @@ package struct DashboardService {
   /// Publishes the status every second. Throws only if the study can no longer be read, as when it was deleted.
   /// - Parameter firstGeneration: the number of coordinators that had run the study when the dashboard was opened.
   private func publishStatus(on dashboard: DashboardObserver, from firstGeneration: Int) throws -> Never {
-    var generation = firstGeneration
     var shown: Snapshot?
     while true {
       let status = try StudyDirectory.status(of: directory)
       // A new coordinator may run an edited study.
-      if status.generation != generation { try dashboard.open() }
-      generation = status.generation
+      if status.generation != (shown?.generation ?? firstGeneration) { try dashboard.open() }
       let snapshot = Snapshot(status, in: directory)
       if status.isRunning || snapshot != shown {
         let conclusion = try status.hasVerdict ? StudyDirectory(directory).updateDashboardConclusion() : nil

@@ -15,23 +15,24 @@ package struct KubernetesResults {
 
   /// Downloads the results if the Jobs have ended while no command was monitoring them, and writes their report.
   package func fetchIfEnded() throws {
-    if try jobs.fetchIfEnded() { try writeReportIfComplete() }
+    if try jobs.fetchIfEnded() { try finishIfComplete() }
   }
 
   /// Runs a command in the coordinator's pod, and prints its output.
   /// - Returns: `false` if the study is not on Kubernetes, or has ended and was downloaded instead.
-  func forward(_ command: String, _ arguments: [String]) throws -> Bool {
+  func runInCoordinatorPod(_ command: String, _ arguments: [String]) throws -> Bool {
     try fetchIfEnded()
     guard try jobs.activeName != nil else { return false }
     print(try jobs.execute([command, PodFiles.study.path] + arguments), terminator: "")
     return true
   }
 
-  func writeReportIfComplete() throws {
+  /// Runs the pending external tests and writes the report, if all trials are finished.
+  func finishIfComplete() throws {
     guard try StudyDirectory.status(of: directory).isComplete else { return }
     let datasets = try CacheSettings.lastUsed(in: directory).makeDatasetStore()
     try withLocks {
-      let results = try StudyDirectory(showingProgress: directory)
+      let results = try StudyDirectory.readShowingProgress(at: directory)
       results.runPendingExternalTests(datasets: datasets)
       try results.writeReportShowingProgress()
     }

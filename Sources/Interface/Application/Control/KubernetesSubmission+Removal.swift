@@ -8,30 +8,38 @@ extension KubernetesSubmission {
   ///   - study: the name of the study on Kubernetes, or its output directory.
   ///   - confirm: asks the user a question, and returns whether they agree.
   package static func remove(_ study: String, confirm: (String) throws -> Bool) throws -> KubernetesSubmission {
-    // The directory that the user names differs from the one that the cluster knows if it was moved or copied.
-    var directories = isName(study) ? [] : [KubernetesJobs(directory: URL(filePath: study))]
-    let found = try directories.isEmpty ? KubernetesInventory().submission(named: study) : directories[0].submission
+    let namedDirectory = isName(study) ? nil : URL(filePath: study)
+    let found =
+      if let namedDirectory {
+        try KubernetesJobs(directory: namedDirectory).submission
+      } else {
+        try KubernetesInventory().submission(named: study)
+      }
     guard let submission = found else {
       throw HeatsweepError("\(study): expected a study on Kubernetes; see 'heatsweep list'")
     }
-    try submission.remove { submittedPath in
-      if let submittedPath { directories.append(KubernetesJobs(directory: URL(filePath: submittedPath))) }
-      guard !directories.isEmpty else {
-        throw HeatsweepError("\(study): is not in \(submission.kubectl); see 'heatsweep list'")
+    let name = submission.name
+    let namespace = submission.kubectl.description
+
+    // The output directory according to the cluster; `nil` if the study is no longer there.
+    var originalDirectory: URL?
+    try submission.remove { originalPath in
+      let question: String
+      if let originalPath {
+        originalDirectory = URL(filePath: originalPath)
+        question = "Delete \(name) (\(originalPath)) in \(namespace), with all results that were not fetched?"
+      } else if namedDirectory != nil {
+        question = "\(name) is not in \(namespace). Discard all results that were not fetched?"
+      } else {
+        throw HeatsweepError("\(study): is not in \(namespace); see 'heatsweep list'")
       }
-      guard try confirm(submission.removalQuestion(submittedPath: submittedPath)) else {
-        throw HeatsweepError("\(submission.name): nothing was deleted; to delete it, answer yes")
-      }
+      guard try confirm(question) else { throw HeatsweepError("\(name): cancelled; nothing was deleted") }
     }
-    for jobs in directories {
-      try jobs.discardRecord(of: submission)
+
+    // The two directories differ if the study was moved or copied after its submission.
+    for case let directory? in [namedDirectory, originalDirectory] {
+      try KubernetesJobs(directory: directory).discardRecord(of: submission)
     }
     return submission
-  }
-
-  /// - Parameter submittedPath: the output directory according to the cluster; `nil` if the study is not there.
-  private func removalQuestion(submittedPath: String?) -> String {
-    guard let submittedPath else { return "\(name) is not in \(kubectl). Give up all results that were not fetched?" }
-    return "Delete \(name) (\(submittedPath)) in \(kubectl), with all results that were not fetched?"
   }
 }

@@ -21,7 +21,7 @@ package struct LogPrinter {
   /// Finds the log, after downloading it if the study has ended on Kubernetes.
   /// - Parameter trial: the ID or number of a trial; `nil` for the whole study.
   package init(directory: URL, trial: String?) throws {
-    let study = try StudyDirectory(showingProgress: directory)
+    let study = try StudyDirectory.readShowingProgress(at: directory)
     let logs = StudyLogs(of: directory)
     self.directory = directory
     self.trial = try trial.map { try study.trial($0).trial }
@@ -38,7 +38,7 @@ package struct LogPrinter {
   /// Prints the log as it is now.
   /// - Throws: `HeatsweepError` if there is none.
   package mutating func printCurrent() throws {
-    printNewLines()
+    fetchAndPrintNewLines()
     guard !hasFoundLog else { return }
     let path = directory.relativePath
     guard try KubernetesJobs(directory: directory).activeName != nil else {
@@ -51,7 +51,7 @@ package struct LogPrinter {
   package mutating func follow() throws {
     var isFinished = false
     while !isFinished {
-      let remote = printNewLines()
+      let remote = fetchAndPrintNewLines()
       isFinished = try hasEnded() || remote?.hasTrialEnded == true
       Thread.sleep(forTimeInterval: remote == nil ? Self.localPollInterval : Self.remotePollInterval)
     }
@@ -60,8 +60,8 @@ package struct LogPrinter {
   }
 
   /// - Returns: the status from the coordinator's pod; `nil` unless the study has a reachable one on Kubernetes.
-  @discardableResult private mutating func printNewLines() -> PodProgress? {
-    // This appends the new lines of the pod's log to the local file.
+  @discardableResult private mutating func fetchAndPrintNewLines() -> PodProgress? {
+    // This appends the new lines of the pod's log to the local file. After an error, the next call catches up.
     let remote = try? KubernetesJobs(directory: directory).fetchStatusAndLog(trial: trial?.id)
     if let bytes = log.newBytes() {
       hasFoundLog = true
@@ -70,9 +70,11 @@ package struct LogPrinter {
     return remote
   }
 
+  /// Returns whether the trial or the study has ended. Results on Kubernetes are then downloaded.
   private func hasEnded() throws -> Bool {
-    let followedTrial = try store.changedTrials().first { $0.number == trial?.number }
-    if followedTrial?.state.isFinal == true { return true }
+    if let trial, try store.changedTrials().contains(where: { $0.number == trial.number && $0.state.isFinal }) {
+      return true
+    }
     // A running coordinator holds the lock.
     if StudyStore.isLocked(directory) { return false }
     // Without a coordinator on this machine, only the jobs of a cluster can still be running.

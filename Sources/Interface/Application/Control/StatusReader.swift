@@ -7,6 +7,7 @@ import StudyRuns
 /// Reads the status of a study, including its batch jobs and the command that resumes it.
 package struct StatusReader {
   private static let startupTimeout = Duration.seconds(60)
+  private static let pollMicroseconds: UInt32 = 200_000
 
   private let directory: URL
   private let cache: BatchStatusCache
@@ -18,7 +19,8 @@ package struct StatusReader {
 
   func status() throws -> StudyStatus {
     var status = try cache.status { try StudyDirectory.status(of: directory) }
-    if StoredLaunch.exists(in: directory) { status.resumeCommand = Launch.resumeCommand(for: directory) }
+    let isResumable = FileManager.default.fileExists(atPath: StoredLaunch.file(in: directory).path)
+    if isResumable { status.resumeCommand = Launch.resumeCommand(for: directory) }
     return status
   }
 
@@ -36,13 +38,13 @@ package struct StatusReader {
     return try status()
   }
 
-  /// Waits up to a minute for the study to be running or complete, since its coordinator may be just starting.
+  /// Returns the status once the study is running or complete, or after a minute: its coordinator may be just starting.
   package func waitForStart() throws -> StudyStatus {
     if let status = try statusIfStarted() { return status }
     Logger.console.info("\(directory.path): waiting for a coordinator")
     let deadline = ContinuousClock.now + Self.startupTimeout
     while .now < deadline {
-      usleep(200_000)
+      usleep(Self.pollMicroseconds)
       if let status = try statusIfStarted() { return status }
     }
     return try statusAfterFetchingResults()

@@ -21,41 +21,38 @@ package struct StudyList {
 
   /// Finds the studies. Directories that cannot be read are logged and skipped.
   package init() throws {
-    var submissions = KubernetesInventory().entries()
+    // The studies on Kubernetes whose directory has not been found yet.
+    var unmatched = KubernetesInventory().entries()
     // A study may have been submitted from another machine that shares its directory.
-    let paths = (StudyRegistry.directories.map(\.path) + submissions.map(\.directory)).uniqued()
-    var runningOrQueued: [Entry] = []
-    var others: [Entry] = []
-    for probe in try StatusProbe.all(of: paths.map { URL(filePath: $0) }) {
+    let paths = (StudyRegistry.directories.map(\.path) + unmatched.map(\.directory)).uniqued()
+    var readable: [Entry] = []
+    for probe in try StatusProbe.run(for: paths.map { URL(filePath: $0) }) {
       guard let status = probe.status() else { continue }
       let name = (try? KubernetesJobs(directory: probe.directory).submission)?.name
-      let submission = submissions.first { $0.submission.name == name }
-      submissions.removeAll { $0.submission.name == name }
-      let entry = Entry(directory: probe.directory.path, status: status, kubernetes: submission)
-      if status.isRunningOrQueued {
-        runningOrQueued.append(entry)
-      } else {
-        others.append(entry)
-      }
+      let clusterEntry = unmatched.first { $0.submission.name == name }
+      unmatched.removeAll { $0.submission.name == name }
+      readable.append(Entry(directory: probe.directory.path, status: status, kubernetes: clusterEntry))
     }
-    entries = runningOrQueued + others + submissions.map { Entry(directory: $0.directory, status: nil, kubernetes: $0) }
+    let missing = unmatched.map { Entry(directory: $0.directory, status: nil, kubernetes: $0) }
+    let isActive = { (entry: Entry) in entry.status?.isRunningOrQueued == true }
+    entries = readable.filter(isActive) + readable.filter { !isActive($0) } + missing
   }
 
   /// A table of the directories and a table of the studies on Kubernetes, each unless it is empty.
   package var text: String {
-    let directories = entries.compactMap(\.directoryRow)
-    let submissions = entries.compactMap(\.kubernetesRow)
+    let directoryRows = entries.compactMap(\.directoryRow)
+    let kubernetesRows = entries.compactMap(\.kubernetesRow)
     var tables: [String] = []
-    if !directories.isEmpty {
-      tables.append(
-        "\(TextTable([["study", "state", "trials", "left", "directory"]] + directories, textColumns: .max))")
+    if !directoryRows.isEmpty {
+      let header = ["study", "state", "trials", "left", "directory"]
+      tables.append(TextTable([header] + directoryRows, textColumns: .max).description)
     }
-    if !submissions.isEmpty {
+    if !kubernetesRows.isEmpty {
       let header = ["on Kubernetes", "jobs", "context", "namespace", "directory"]
       tables.append(
         """
-        \(TextTable([header] + submissions, textColumns: .max))
-        to fetch one that has ended, run: heatsweep status DIRECTORY; to delete one unfetched: heatsweep remove NAME
+        \(TextTable([header] + kubernetesRows, textColumns: .max))
+        to fetch one that has ended, run: heatsweep status DIRECTORY; to discard one instead: heatsweep remove NAME
         """)
     }
     return tables.joined(separator: "\n\n")

@@ -32,7 +32,8 @@ package struct StudyStopper {
 
   /// Asks the coordinator to stop when the running trials are finished, and returns at once.
   package func stopAfterRunningTrials() throws {
-    if try KubernetesResults(directory: directory).forward("stop", ["--after-running"]) { return }
+    let wasForwarded = try KubernetesResults(directory: directory).runInCoordinatorPod("stop", ["--after-running"])
+    if wasForwarded { return }
     guard try StudyControl(directory: directory).send(.stopAfterRunningTrials) else {
       return try stopWithoutCoordinator()
     }
@@ -62,7 +63,7 @@ package struct StudyStopper {
     // This is read first, since cancelling downloads the results.
     let hadResultsOnVolume = try KubernetesJobs(directory: directory).activeName != nil
     let hadJobs = try BatchSystem.submittedJobs(of: directory)?.cancel() ?? false
-    if hadResultsOnVolume { try KubernetesResults(directory: directory).writeReportIfComplete() }
+    if hadResultsOnVolume { try KubernetesResults(directory: directory).finishIfComplete() }
     return hadJobs
   }
 }

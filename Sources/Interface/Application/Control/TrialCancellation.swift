@@ -16,11 +16,13 @@ package enum TrialCancellation {
   package func apply(in directory: URL) throws {
     let control = StudyControl(directory: directory)
     try control.requireOwner()
-    if try KubernetesResults(directory: directory).forward("cancel", arguments) { return }
-    let study = try StudyDirectory(showingProgress: directory)
+    let wasForwarded = try KubernetesResults(directory: directory).runInCoordinatorPod("cancel", arguments)
+    if wasForwarded { return }
+    let study = try StudyDirectory.readShowingProgress(at: directory)
     let selected = try selectedTrials(of: study)
     let ids = selected.map(\.id)
-    if try !control.send(.cancel(trialIDs: ids)) {
+    let wasDelivered = try control.send(.cancel(trialIDs: ids))
+    if !wasDelivered {
       try withExtendedLifetime(StudyStore.lock(directory)) {
         try StudyStore(directory: directory, sweep: study.stored.sweep).cancel(selected.map(\.number))
       }

@@ -7,13 +7,12 @@ import StudyRuns
 
 /// Finished trials that a user wants to train again.
 package enum TrialRetry {
-  /// All failed trials.
   case failed
 
   /// The trials with these IDs or numbers.
   case trials([String])
 
-  /// Requeues the trials without starting the study.
+  /// Downloads any results that are still on Kubernetes, and requeues the trials without starting the study.
   package func requeueForLaterRun(in directory: URL) throws {
     // Results that are downloaded from Kubernetes later would overwrite the change.
     let jobs = KubernetesJobs(directory: directory)

@@ -11,11 +11,8 @@ import Terminal
 package enum WeightsDownload {
   /// Downloads the weights that a study file names, except for local files and earlier downloads.
   static func fetchMissing(for file: StudyFile) throws {
-    let directory = file.directory
-    let names = file.unresolved.experiments.flatMap { experiment in
-      experiment.alternatives.compactMap { $0.weights?.path }
-    }
-    try fetchMissing(names.filter { !FileManager.default.fileExists(atPath: directory.appending(path: $0).path) })
+    let names = file.unresolved.experiments.flatMap(\.alternatives).compactMap { $0.weights?.path }
+    try fetchMissing(names.filter { !FileManager.default.fileExists(atPath: file.directory.appending(path: $0).path) })
   }
 
   /// - Parameter names: the names of weights. Names that are not repository IDs are ignored.
@@ -30,8 +27,7 @@ package enum WeightsDownload {
           """
           \(error). To bring the weights from another machine, run 'heatsweep fetch \(name)' there, copy the \
           printed folder, and run 'heatsweep fetch \(name) --from FOLDER' here. To train without them, from \
-          random weights, add '--model compact' for a folder of images, or remove `weights` from the study; on \
-          photographs, this usually costs 20 to 30 points of accuracy
+          random weights, add '--model compact' for a folder of images, or remove `weights` from the study
           """)
       }
     }
@@ -42,18 +38,20 @@ package enum WeightsDownload {
   package static func fetch(_ weights: HubWeights, from folder: String? = nil) throws {
     let environment = ProcessInfo.processInfo.environment
     // The user's folder may be a Hugging Face cache, in which a snapshot is the folder of one revision's files.
-    let sourceFolder = folder.map { URL(filePath: $0) }
-    let cache = sourceFolder.map(HubCache.init(directory:)) ?? HubCache(environment: environment)
-    let localFolder = cache.snapshot(of: weights) ?? sourceFolder
+    let userFolder = folder.map { URL(filePath: $0) }
+    let cache = userFolder.map(HubCache.init(directory:)) ?? HubCache(environment: environment)
+    let localFolder = cache.snapshot(of: weights) ?? userFolder
     let isOffline = ["1", "on", "true", "yes"].contains(environment["HF_HUB_OFFLINE", default: ""].lowercased())
     let endpoint = environment["HF_ENDPOINT"].flatMap { $0.isEmpty ? nil : $0 } ?? "https://huggingface.co"
     do {
       try weights.fetch { file, target in
         // A file that the user's folder lacks is an error; one that this machine's cache lacks is downloaded.
         if let source = localFolder?.appending(path: file),
-          sourceFolder != nil || FileManager.default.fileExists(atPath: source.path)
+          userFolder != nil || FileManager.default.fileExists(atPath: source.path)
         {
-          try copy(source, to: target)
+          // The cache consists of relative links, whose copies would dangle, so the contents are copied.
+          let contents = try Data(mapping: open(source.path, O_RDONLY | O_CLOEXEC), path: source.path)
+          try DurableFile.write(contents, to: target.path)
         } else if isOffline {
           throw HeatsweepError(
             "\(cache.directory.path) has no \(file) of \(weights.repository); to download it, unset HF_HUB_OFFLINE")
@@ -64,14 +62,6 @@ package enum WeightsDownload {
     } catch let error as WeightsError {
       throw HeatsweepError(error.description)
     }
-  }
-
-  private static func copy(_ source: URL, to target: URL) throws {
-    // The cache consists of relative links, whose copies would dangle, so the contents are copied.
-    guard let data = try? Data(contentsOf: source, options: .mappedIfSafe) else {
-      throw HeatsweepError("\(source.path): cannot read the file")
-    }
-    try DurableFile.write(data, to: target.path)
   }
 }
 

@@ -22,7 +22,7 @@ final class MaskEditor: Sendable {
 
   private enum Request {
     /// A point at which the mask of the page's `sample`-th image is wrong, as fractions of its height and width.
-    case click(sample: Int, row: Double, column: Double)
+    case click(sample: Int, y: Double, x: Double)
 
     case undo, nextPage, finish
 
@@ -33,10 +33,10 @@ final class MaskEditor: Sendable {
         return
       }
       guard let sample = fields["sample"].flatMap(Int.init), (0..<sampleCount).contains(sample),
-        let row = fields["row"].flatMap(Double.init), (0..<1).contains(row),
-        let column = fields["column"].flatMap(Double.init), (0..<1).contains(column)
+        let y = fields["row"].flatMap(Double.init), (0..<1).contains(y),
+        let x = fields["column"].flatMap(Double.init), (0..<1).contains(x)
       else { throw HTTPError(status: 400, reason: "expected a position within an image") }
-      self = .click(sample: sample, row: row, column: column)
+      self = .click(sample: sample, y: y, x: x)
     }
   }
 
@@ -67,24 +67,24 @@ final class MaskEditor: Sendable {
     let samples: [Sample]
   }
 
-  private let sets: ImageSets
-  private let subject: MaskSubject
+  private let splits: ImageSets
+  private let target: MaskSubject
   private let directory: URL
   private let command: String
   private let state: Mutex<State>
 
   /// - Parameter command: the command line that starts the editor, which the saved copy of the page shows.
-  init(_ features: PatchFeatures, subject: MaskSubject, directory: URL, command: String) throws {
-    sets = features.sets
-    self.subject = subject
+  init(_ features: PatchFeatures, target: MaskSubject, directory: URL, command: String) throws {
+    splits = features.sets
+    self.target = target
     self.directory = directory
     self.command = command
     // Synthetic images have no file names, so they are identified by their indices, which never change.
     let names = DatasetSplit.allCases.flatMap { features.sets[$0].names }
     let clickFile = try ClickFile(
-      at: directory.appending(path: subject == .object ? "clicks.json" : "irrelevant-clicks.json"),
-      imageNames: names.isEmpty ? (0..<sets.imageCount).map(String.init) : names)
-    let masks = try ObjectMasks(features, marksObjects: subject == .object).corrected(by: clickFile.clicks)
+      at: directory.appending(path: target == .object ? "clicks.json" : "irrelevant-clicks.json"),
+      imageNames: names.isEmpty ? (0..<splits.imageCount).map(String.init) : names)
+    let masks = try ObjectMasks(features, marksObjects: target == .object).corrected(by: clickFile.clicks)
     state = Mutex(State(clickFile: clickFile, masks: masks))
   }
 
@@ -92,7 +92,7 @@ final class MaskEditor: Sendable {
 
   var hasClicks: Bool { state.withLock { !$0.clickFile.clicks.isEmpty } }
 
-  private var sampleCount: Int { min(Self.samplesPerPage, sets.imageCount) }
+  private var sampleCount: Int { min(Self.samplesPerPage, splits.imageCount) }
 
   /// Serves the page until the user clicks on the button to finish.
   func edit(at address: WebAddress) throws {
@@ -129,12 +129,12 @@ final class MaskEditor: Sendable {
         return "heatsweep writes the masks. The terminal shows how to continue."
       case .nextPage: state.page += 1
       case .undo: try Self.apply(state.clickFile.clicks.dropLast(), to: &state)
-      case .click(let sample, let row, let column):
-        let image = samples(onPage: state.page)[sample]
-        let format = sets.training.format
-        let pixel = Int(row * Double(format.height)) * format.width + Int(column * Double(format.width))
+      case .click(let sample, let y, let x):
+        let image = imageIndices(onPage: state.page)[sample]
+        let format = splits.training.format
+        let pixel = Int(y * Double(format.height)) * format.width + Int(x * Double(format.width))
         let wasInside = try state.masks.mask(at: image)[pixel]
-        let click = ObjectMasks.Click(image: image, row: row, column: column, isObject: !wasInside)
+        let click = ObjectMasks.Click(image: image, row: y, column: x, isObject: !wasInside)
         try Self.apply(state.clickFile.clicks + [click], to: &state)
       }
       return String(decoding: try JSONEncoder.stable.encode(outlines(in: state)), as: UTF8.self)
@@ -149,33 +149,33 @@ final class MaskEditor: Sendable {
   }
 
   /// Returns the indices of the images of a page among the images of all splits.
-  private func samples(onPage page: Int) -> [Int] {
-    (0..<sampleCount).map { (page * Self.samplesPerPage + $0) * Self.sampleStride % sets.imageCount }
+  private func imageIndices(onPage page: Int) -> [Int] {
+    (0..<sampleCount).map { (page * Self.samplesPerPage + $0) * Self.sampleStride % splits.imageCount }
   }
 
   /// Returns the SVG path of each sample's mask.
   private func outlines(in state: State) throws -> [String] {
-    let samples = samples(onPage: state.page)
-    var format = sets.training.format
+    let images = imageIndices(onPage: state.page)
+    var format = splits.training.format
     format.segments = [Segment(value: 1, name: "object", region: .inside)]
-    let outlines = Threads.map(samples.count) { index in
-      Result { MaskOutline.path(try state.masks.mask(at: samples[index]).map { $0 ? 1 : 0 }, format) }
+    let outlines = Threads.map(images.count) { index in
+      Result { MaskOutline.path(try state.masks.mask(at: images[index]).map { $0 ? 1 : 0 }, format) }
     }
     return try outlines.map { try $0.get() }
   }
 
   private func html(isServed: Bool) throws -> String {
     let state = state.withLock(\.self)
-    let format = sets.training.format
-    let samples = try zip(samples(onPage: state.page), outlines(in: state)).map { index, outline in
-      let image = sets.image(at: index)
+    let format = splits.training.format
+    let samples = try zip(imageIndices(onPage: state.page), outlines(in: state)).map { index, outline in
+      let image = splits.image(at: index)
       return PageData.Sample(
         label: ([image.className(of: 0)] + image.names).joined(separator: ": "),
         source: try ImageRenderer.imageDataURI(image.bytes(of: 0), format), outline: outline)
     }
     let data = PageData(
       study: directory.lastPathComponent, command: command, width: format.width, height: format.height,
-      isServed: isServed, marksObjects: subject == .object, clickCount: state.clickFile.clicks.count, samples: samples)
+      isServed: isServed, marksObjects: target == .object, clickCount: state.clickFile.clicks.count, samples: samples)
     return try MaskPage.html(data: data)
   }
 }

@@ -13,29 +13,24 @@ import Terminal
 
 /// Predicts masks for the images of a study, lets the user correct them, and writes them.
 package struct MaskSession {
-  /// The patch size of the vision transformer, in pixels. The sides of its input are multiples of it.
-  private static let patchSize = 14
-
-  /// The range of the number of patches along a side.
-  private static let patchCounts = 4...36
-
   private let study: StudySource
-  private let experiment: String?
-  private let subject: MaskSubject
+  private let experimentName: String?
+  private let target: MaskSubject
   private let side: Int
   private let cache: CacheSettings
   private let command: String
 
   /// - Parameters:
   ///   - experiment: the experiment whose images are used; `nil` for the first one.
+  ///   - target: what the masks mark.
   ///   - side: the images are scaled to about `side` x `side` pixels, with their own aspect ratio.
   ///   - command: the command line that repeats the session, for messages.
   package init(
-    study: StudySource, experiment: String?, subject: MaskSubject, side: Int, cache: CacheSettings, command: String
+    study: StudySource, experiment: String?, target: MaskSubject, side: Int, cache: CacheSettings, command: String
   ) {
     self.study = study
-    self.experiment = experiment
-    self.subject = subject
+    experimentName = experiment
+    self.target = target
     self.side = side
     self.cache = cache
     self.command = command
@@ -47,29 +42,31 @@ package struct MaskSession {
   ///   - editorAddress: the address of the page for corrections; `nil` to apply only the stored corrections.
   package func run(output: String?, editorAddress: WebAddress?) throws -> String {
     let datasets = cache.makeDatasetStore()
-    let current = try study.file(usesPseudoMasks: false, datasets: datasets)
+    let latestFile = try study.loadOrCreateFile(usesPseudoMasks: false, datasets: datasets)
     try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
-    let directory = URL(filePath: output ?? PseudoMasks.directoryPrefix + current.unresolved.name)
-    let file = try withoutEarlierMasks(current, from: directory)
-    let chosen = try file.resolvedImages(of: experiment, with: datasets, skippingDamagedFiles: study.skipsDamagedFiles)
-    let sets = try images(of: chosen, seed: file.unresolved.imageSeed(of: chosen), datasets: datasets)
+    let directory = URL(filePath: output ?? PseudoMasks.directoryPrefix + latestFile.unresolved.name)
+    let studyFile = try withoutEarlierMasks(latestFile, from: directory)
+    let experiment = try studyFile.resolvedImages(
+      of: experimentName, with: datasets, skippingDamagedFiles: study.skipsDamagedFiles)
+    let splits = try images(of: experiment, seed: studyFile.unresolved.imageSeed(of: experiment), datasets: datasets)
 
-    let editor = try MaskEditor(
-      features(of: sets, chosen.precision), subject: subject, directory: directory, command: command)
+    let features = try features(of: splits, precision: experiment.precision)
+    let editor = try MaskEditor(features, target: target, directory: directory, command: command)
     if let editorAddress { try editor.edit(at: editorAddress) }
-    guard subject == .object || editor.hasClicks else {
+    guard target == .object || editor.hasClicks else {
       throw HeatsweepError("--irrelevant: click on what models must ignore; run: \(command) --web 8080")
     }
 
-    let (record, markedCount) = try write(editor.masks, of: sets, in: chosen, file, to: directory)
+    let (manifest, nonEmptyCount) = try write(
+      editor.masks, of: splits, in: experiment, studyText: studyFile.text, to: directory)
     try editor.writePage()
-    try record.write(to: directory)
+    try manifest.write(to: directory)
     return """
-      masks of \(markedCount) of \(sets.imageCount.counted("image")): \
-      \(directory.appending(path: subject.folderName).relativePath)
+      masks of \(nonEmptyCount) of \(splits.imageCount.counted("image")): \
+      \(directory.appending(path: target.folderName).relativePath)
       Look at some of them: \(directory.appending(path: "masks.html").path)
       If they are wrong, correct them with a few clicks: \(command) --web 8080
-      \(try trainingHint(for: file, using: record))
+      \(try trainingHint(for: studyFile, using: manifest))
       """
   }
 
@@ -80,21 +77,21 @@ package struct MaskSession {
     return try StudyFile(text: earlier.studyText, name: file.name, directory: file.directory)
   }
 
-  /// Writes a file per mask, and returns the record of the files and the number of masks that are not empty.
+  /// Writes a file per mask, and returns the manifest of the files and the number of masks that are not empty.
   private func write(
-    _ masks: ObjectMasks, of sets: ImageSets, in experiment: Experiment, _ file: StudyFile, to directory: URL
-  ) throws -> (record: PseudoMasks, markedCount: Int) {
+    _ masks: ObjectMasks, of splits: ImageSets, in experiment: Experiment, studyText: String, to directory: URL
+  ) throws -> (manifest: PseudoMasks, nonEmptyCount: Int) {
     let writer = MaskFiles(
-      of: subject, directory: directory, sets: sets, files: try experiment.source.imageFiles(),
+      of: target, directory: directory, sets: splits, files: try experiment.source.imageFiles(),
       planes: experiment.source.customDataset?.fingerprint?.planes ?? SlicePlanes())
     let progress = ProgressLine()
     defer { progress.update(nil) }
-    let (files, markedCount) = try writer.write(
-      region: { try masks.mask(at: sets.position($0, $1)) }, report: { progress.update($0) })
-    let record = PseudoMasks(
+    let (files, nonEmptyCount) = try writer.write(
+      region: { try masks.mask(at: splits.position($0, $1)) }, report: { progress.update($0) })
+    let manifest = PseudoMasks(
       files: files, irrelevantValues: writer.irrelevantValues, source: URL(filePath: study.path),
-      studyText: file.text, time: Date().timeIntervalSince1970)
-    return (record, markedCount)
+      studyText: studyText, time: Date().timeIntervalSince1970)
+    return (manifest, nonEmptyCount)
   }
 
   /// Returns the images. Those of files are resized to about `side` x `side`; synthetic ones keep their size.
@@ -105,26 +102,21 @@ package struct MaskSession {
       return try stored.generator.generate(
         training: counts.training, validation: counts.validation, test: counts.test, seed: seed)
     case .custom(let dataset):
-      let format = dataset.format
-      let scale = Double(side) / Double(format.pixelsPerImage).squareRoot()
-      let sides = [format.height, format.width].map { length in
-        let patchCount = Int((Double(length) * scale / Double(Self.patchSize)).rounded())
-        return min(max(patchCount, Self.patchCounts.lowerBound), Self.patchCounts.upperBound) * Self.patchSize
-      }
       var settings = dataset.settings
-      if sides != [format.height, format.width] {
-        settings.size = PixelSize(rows: sides[0], columns: sides[1])
+      let size = PatchFeatures.inputSize(for: dataset.format, side: side)
+      if size != PixelSize(rows: dataset.format.height, columns: dataset.format.width) {
+        settings.size = size
         settings.maxResolution = nil
       }
       return try datasets.dataset(settings, seed: dataset.seed, progress: datasets.report).sets
     }
   }
 
-  private func features(of sets: ImageSets, _ precision: Precision) throws -> PatchFeatures {
+  private func features(of splits: ImageSets, precision: Precision) throws -> PatchFeatures {
     let progress = ProgressLine()
     defer { progress.update(nil) }
-    let cache = cache.makeFeatureCache { Logger.console.warning("\($0)") }
-    return try PatchFeatures(sets, usesBFloat16: precision.usesBFloat16, cache: cache) { progress.update($0) }
+    let featureCache = cache.makeFeatureCache { Logger.console.warning("\($0)") }
+    return try PatchFeatures(splits, usesBFloat16: precision.usesBFloat16, cache: featureCache) { progress.update($0) }
   }
 
   private func trainingHint(for file: StudyFile, using masks: PseudoMasks) throws -> String {

@@ -16,8 +16,8 @@ package struct HeatmapWriter {
 
   /// - Parameters:
   ///   - methods: the attribution methods; an empty array selects HiResCAM.
-  ///   - explainedClass: the class whose logit the heatmaps explain; `nil` for the predicted class or, for methods
-  ///     that explain the true class, for that if it is known.
+  ///   - explainedClass: the class whose logit the heatmaps explain; `nil` for the predicted class. Methods that
+  ///     explain the true class then use the true class, if it is known.
   package init(directory: URL, methods: [AttributionMethodKind], explainedClass: String?) {
     self.directory = directory
     self.methods = methods.isEmpty ? [.hirescam] : methods.uniqued()
@@ -26,7 +26,7 @@ package struct HeatmapWriter {
 
   /// Throws `HeatsweepError` if a model does not support a method, or lacks the class.
   func validate(for pipeline: Pipeline) throws {
-    if let error = pipeline.unsupportedMethod(among: methods) { throw HeatsweepError("--method: \(error)") }
+    if let reason = pipeline.reasonForRejecting(methods) { throw HeatsweepError("--method: \(reason)") }
     if let explainedClass, !pipeline.classes.contains(explainedClass) {
       throw HeatsweepError("--class \(explainedClass): expected one of \(pipeline.classes.joined(separator: ", "))")
     }
@@ -46,9 +46,9 @@ package struct HeatmapWriter {
       try zip(requests, mapsByMethod).map { request, maps in
         let method = request.method.rawValue
         var entry = PredictionTable.Heatmap(method: method, explained: pipeline.classes[request.classes[index]])
-        guard let map = maps[index] else { return entry }
-        (entry.overlay, entry.map) = try write(map.pixels, of: image, name: names[index], suffix: method)
-        for (metric, value) in MaskedHeatmap(map, ImageMasks(image, image: 0)).metrics() {
+        guard let heatmap = maps[index] else { return entry }
+        (entry.overlay, entry.map) = try write(heatmap.pixels, of: image, name: names[index], suffix: method)
+        for (metric, value) in MaskedHeatmap(heatmap, ImageMasks(image, image: 0)).metrics() {
           entry.metrics[metric.rawValue] = value
         }
         return entry
@@ -87,7 +87,7 @@ package struct HeatmapWriter {
 
 extension Pipeline {
   /// Returns the reason why a network cannot compute one of the methods; `nil` if all are supported.
-  func unsupportedMethod(among methods: [AttributionMethodKind]) -> String? {
+  func reasonForRejecting(_ methods: [AttributionMethodKind]) -> String? {
     let plan = EvaluationPlan(methods: methods, slowMethodImages: 0)
     return models.flatMap(\.branches).compactMap { plan.unsupportedMethod(of: $0.network.network) }.first
   }

@@ -90,12 +90,12 @@ package struct ModelAudit {
     result.predictions = decisions.images.map(\.classIndex)
     result.logits = ClassLogits(of: decisions.images)
     var examples = try TrialExamples(of: result, on: images) { try heatmaps(of: $0, predictions: result.predictions) }
-    progress.update("Checking the assumptions")
-    let inference = try checkInferenceSettings()
-    try testBackground(swapPolicy, into: &result, &examples, progress: progress)
+    progress.update("Checking the input size and normalization")
+    let preprocessingFinding = try checkInferenceSettings()
+    try testBackground(swapPolicy, result: &result, examples: &examples, progress: progress)
     let audit = Audit(
       format: images.format, files: images.names, result: result, byImage: byImage, byPatient: byPatient,
-      examples: examples, inference: inference)
+      examples: examples, inference: preprocessingFinding)
     return (audit, decisions.oodLevels)
   }
 
@@ -111,7 +111,7 @@ package struct ModelAudit {
 
   /// Returns the HiResCAM heatmap of each image at `indices`; all are `nil` if the network has no feature map.
   private func heatmaps(of indices: [Int], predictions: [Int]) throws -> [[Float]?] {
-    guard pipeline.unsupportedMethod(among: [.hirescam]) == nil else { return indices.map { _ in nil } }
+    guard pipeline.reasonForRejecting([.hirescam]) == nil else { return indices.map { _ in nil } }
     return try ImageBatch.ranges(indices.count).flatMap { range in
       let request = HeatmapRequest(.hirescam, classes: indices[range].map { predictions[$0] })
       return try pipeline.heatmaps([request], for: ImageBatch(images, indices[range]))[0].map { $0?.pixels }
@@ -137,9 +137,10 @@ package struct ModelAudit {
     }
   }
 
-  /// Measures the accuracy with swapped backgrounds. By default, it skips medical scans, whose background is anatomy.
+  /// Measures the accuracy with swapped backgrounds, unless the masks mark irrelevant regions instead of objects. By
+  /// default, it also skips medical scans, whose background is anatomy.
   private func testBackground(
-    _ policy: EvaluationPlan.SwapPolicy, into result: inout TrialResult, _ examples: inout TrialExamples,
+    _ policy: EvaluationPlan.SwapPolicy, result: inout TrialResult, examples: inout TrialExamples,
     progress: ProgressLine
   ) throws {
     guard policy != .never, !images.format.masksMarkIrrelevantRegion else { return }

@@ -19,16 +19,19 @@ package struct ModelExport {
 
   /// - Parameter members: the trials whose models form the ensemble; at least one.
   package init(_ members: [TrialRecord], of results: StudyDirectory) throws {
+    precondition(!members.isEmpty, "an ensemble needs a model")
     study = results.study.name
     self.members = members
     pipeline = try results.pipeline(of: members)
   }
 
-  /// ONNX, unless the model has two stages or aggregates a patient's images, which ONNX files do not represent.
-  package var defaultFormat: Format { isSingleStage && !classifiesPatients ? .onnx : .heatsweep }
+  /// ONNX, unless the model has a second pass or aggregates a patient's images, which ONNX files do not represent.
+  package var defaultFormat: Format { plainNetwork != nil && !classifiesPatients ? .onnx : .heatsweep }
 
-  /// Whether each model is one network from the image to the logits, rather than a localizer and then a classifier.
-  private var isSingleStage: Bool { pipeline.models.allSatisfy { $0.singleStageNetwork != nil } }
+  /// The first model's network; `nil` if the models have a second pass, which classifies a region that was found first.
+  private var plainNetwork: FittedNetwork? {
+    pipeline.models.allSatisfy { $0.singleStageNetwork != nil } ? pipeline.models.first?.singleStageNetwork : nil
+  }
 
   /// Whether the models have a learned aggregation of a patient's images.
   private var classifiesPatients: Bool { pipeline.models.contains(where: \.hasPatientAggregation) }
@@ -43,7 +46,7 @@ package struct ModelExport {
       "study": study, "trial": members.map(\.trial.id).joined(separator: ", "),
       "size": pipeline.preprocessing.sizeDescription,
     ]
-    // The fingerprint is not a hash, but statistics of the training files, with which new files are compared.
+    // The statistics of the training files, with which new files are compared.
     metadata["fingerprint"] = pipeline.preprocessing.fingerprint?.line
     return metadata
   }
@@ -63,22 +66,21 @@ package struct ModelExport {
       try model.write(to: file)
       if classifiesPatients { Logger.console.notice("\(Pipeline.patientWarning)") }
     case .safetensors:
-      guard isSingleStage else { throw unsupported }
-      try safetensors().write(to: file)
+      guard let plainNetwork else { throw unsupported }
+      try safetensors(like: plainNetwork).write(to: file)
     }
     return file
   }
 
   /// Returns the weights for the PyTorch architecture of one model. Calibration and ensembling are therefore included
   /// only if they can be folded into the last dense layer.
-  private func safetensors() throws -> Safetensors {
-    let first = pipeline.models[0].branches[0].network
-    var parameters = first.parameters
-    var metadata = try loadingMetadata(of: first.network)
-    if let mean = try pipeline.meanNetwork(), mean.network.layers.count == first.network.layers.count {
-      parameters = mean.parameters
+  private func safetensors(like model: FittedNetwork) throws -> Safetensors {
+    var metadata = try loadingMetadata(of: model.network)
+    let folded = try foldedParameters(for: model.network)
+    if folded != nil {
       metadata["positive"] = pipeline.threshold?.className
       metadata["threshold"] = pipeline.threshold.map { "\($0.probability)" }
+      // The thresholds of all classes, as a JSON array.
       metadata["cutoffs"] = "\(pipeline.operatingPoint.cutoffs)"
     } else if members.count == 1 {
       Logger.console.notice("the logits are not calibrated, since the network does not end with a dense layer")
@@ -92,7 +94,13 @@ package struct ModelExport {
     if classifiesPatients {
       Logger.console.notice("the weights classify single images; a .heatsweep file also classifies patients")
     }
-    return parameters.pyTorchSafetensors(of: first.network, metadata: metadata)
+    return (folded ?? model.parameters).pyTorchSafetensors(of: model.network, metadata: metadata)
+  }
+
+  /// Returns the parameters with which `network` computes the calibrated ensemble; `nil` if that takes more layers.
+  private func foldedParameters(for network: Network) throws -> Parameters? {
+    guard let mean = try pipeline.meanNetwork() else { return nil }
+    return mean.network.layers.count == network.layers.count ? mean.parameters : nil
   }
 
   /// Returns `metadata` with what a script needs to load the weights and to preprocess images.

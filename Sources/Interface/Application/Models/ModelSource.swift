@@ -21,7 +21,11 @@ package enum ModelSource {
     let url = URL(filePath: path)
     let fileExtension = url.pathExtension.lowercased()
     if ["pth", "pt", "ckpt"].contains(fileExtension), !StudyDirectory.containsStudy(url) {
-      throw Self.pyTorchFileError(path)
+      throw HeatsweepError(
+        """
+        \(path): this is a PyTorch checkpoint; load the model in PyTorch, run `torch.onnx.export(model.eval(), \
+        (torch.rand(1, 3, 224, 224),), "model.onnx")`, and use that file. See “Test your own model” in the manual
+        """)
     }
     do {
       let onnx = fileExtension == "onnx" ? try ImportedNetwork.contents(of: url) : nil
@@ -30,9 +34,12 @@ package enum ModelSource {
         let network = try ThirdPartyNetwork(onnx, name: path, options: options, defaultClasses: defaultClasses)
         self = .file(try network.pipeline(), network)
         if let line = network.assumptionLine { Logger.console.notice("\(line)") }
-      } else if let option = options.kinds.first?.rawValue {
+        return
+      }
+      if let option = options.kinds.first?.rawValue {
         throw UsageError("--\(option): applies only to ONNX files of other programs, and not to \(path); remove it")
-      } else if let onnx {
+      }
+      if let onnx {
         self = .file(try Pipeline(onnx: onnx, name: path), nil)
       } else if fileExtension == Pipeline.fileExtension {
         self = .file(try Pipeline(contentsOf: url), nil)
@@ -42,13 +49,5 @@ package enum ModelSource {
     } catch let error as NetworkError {
       throw HeatsweepError("\(error)")
     }
-  }
-
-  private static func pyTorchFileError(_ path: String) -> HeatsweepError {
-    HeatsweepError(
-      """
-      \(path): this is a file of PyTorch; load the model there, run `torch.onnx.export(model.eval(), \
-      (torch.rand(1, 3, 224, 224),), "model.onnx")`, and use that file. See “Test your own model” in the manual
-      """)
   }
 }

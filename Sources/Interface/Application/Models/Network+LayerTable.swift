@@ -5,13 +5,13 @@ import Networks
 extension Network {
   /// A table with the shape, receptive field and cost of each layer, and a line with the totals.
   package var layerTable: String {
-    let totalMACs = Double(max(1, layers.map(\.multiplyAccumulates).reduce(0, +)))
+    let totalMACs = Double(layers.map(\.multiplyAccumulates).reduce(0, +))
     let targetLayers = Set(attributionLayers.compactMap(index(ofLayer:)))
     let header = ["layer", "operation", "output shape", "receptive field", "parameters", "MACs", ""]
     let rows = layers.enumerated().map { index, layer in
       let receptiveField = layer.geometry.map { $0.receptiveFieldSize ?? "whole image" } ?? ""
       let parameters = layer.parameterDeclarations.map(\.shape.count).reduce(0, +)
-      let percentage = 100 * Double(layer.multiplyAccumulates) / totalMACs
+      let percentage = 100 * Double(layer.multiplyAccumulates) / max(1, totalMACs)
       let cost = percentage > 0 ? String(format: "%.1f%%", percentage) : ""
       let mark = targetLayers.contains(index) ? "target layer" : ""
       return [layer.name, layer.operation.summary, layer.shape.text, receptiveField, "\(parameters)", cost, mark]

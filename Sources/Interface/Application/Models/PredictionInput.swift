@@ -27,7 +27,7 @@ package struct PredictionInput {
   /// Whether files are accepted whose orientation, colors or intensities do not match those of the training files.
   package var allowsMismatch = false
 
-  /// Whether unusable files are skipped with a warning, instead of causing an error.
+  /// Whether damaged and otherwise unusable files are skipped with a warning, instead of causing an error.
   package var skipsDamagedFiles = false
 
   package init(images: [String], masks: [String]) {
@@ -38,7 +38,7 @@ package struct PredictionInput {
   /// Finds the files, without reading their pixels.
   func list(for preprocessing: Preprocessing) throws -> ImageList {
     let list = try ImageList(paths: images, masks: masks, patients: patients, for: preprocessing)
-    guard list.count > 0 || !UnusableFiles(list.unusableFiles).files.isEmpty else {
+    guard list.count > 0 || !list.unusableFiles.isEmpty else {
       throw HeatsweepError("\(images.joined(separator: ", ")): contains no images")
     }
     if list.patientCount > 0, list.patientCount < list.count {
@@ -54,7 +54,7 @@ package struct PredictionInput {
     of list: ImageList, for pipeline: Pipeline, classify: (ImageDataset, _ progress: (Double) -> Void) throws -> Void
   ) throws {
     var unusable = UnusableFiles(list.unusableFiles)
-    var remarks: [FileRemark] = []
+    var headerRemarks: [FileRemark] = []
     var warnings: [String] = []
     var doneCount = 0
     let progress = ProgressLine()
@@ -64,7 +64,7 @@ package struct PredictionInput {
       unusable.append(read.unusableFiles)
       // Once the command is going to fail, the remaining files are only read, and the error names all unusable ones.
       if !unusable.areFatal(skipping: skipsDamagedFiles) {
-        remarks += read.remarks
+        headerRemarks += read.remarks
         if let warning = pipeline.models.viewWarning(for: read.images) { warnings.append(warning) }
         warnings += read.warnings
         try classify(read.images) { fraction in
@@ -77,7 +77,7 @@ package struct PredictionInput {
     progress.update(nil)
     try unusable.check(skipping: skipsDamagedFiles)
     if let skippedFiles = unusable.listing { Logger.console.warning("\(skippedFiles)") }
-    Logger.console.log(level: .warning, lines: list.omissions + remarks.lines + Self.collapsed(warnings))
+    Logger.console.log(level: .warning, lines: list.omissions + headerRemarks.lines + Self.collapsed(warnings))
   }
 
   /// Returns only the first warning, with the number of the others, since all chunks tend to have the same.

@@ -28,7 +28,7 @@ package struct PredictionTable {
 
     var patient: String?
 
-    /// The fraction of the image that the model's localizer has selected, 0 if it has found nothing; `nil` for a model
+    /// The fraction of the image that the model's localizer, its segmentation head, has selected; `nil` for a model
     /// without a localizer.
     var regionArea: Double?
 
@@ -103,6 +103,7 @@ package struct PredictionTable {
       Column("probability", \.probability),
     ]
     columns += classes.map { name in Column("probability_\(name)") { $0.probabilities[name] ?? 0 } }
+    // Unlike the other optional columns, `heatmap` is kept even if it is empty.
     columns += [
       Column("disagreement", \.disagreement), Column("out_of_distribution", \.isOutOfDistribution),
       Column("patient", \.patient), Column("patient_predicted", \.patientPredicted),
@@ -110,6 +111,7 @@ package struct PredictionTable {
       Column("heatmap") { $0.heatmaps.first?.overlay ?? "" }, Column("region_area", \.regionArea),
       Column("region", \.regionImage),
     ]
+    // All rows have the heatmaps of the same methods, in the same order.
     for (index, method) in (rows.first?.heatmaps ?? []).map(\.method).enumerated() {
       let metrics = Set(rows.flatMap { $0.heatmaps[index].metrics.keys }).sorted()
       columns += metrics.map { name in Column("\(method)_\(name)") { $0.heatmaps[index].metrics[name] } }

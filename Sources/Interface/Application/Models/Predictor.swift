@@ -18,7 +18,8 @@ package struct Predictor {
   ///   - heatmaps: `nil` to write no heatmaps.
   /// - Throws: `HeatsweepError` if the model does not support the sensitivity or the heatmaps.
   package init(_ pipeline: Pipeline, sensitivity: Double?, heatmaps: HeatmapWriter?) throws {
-    guard let adjusted = sensitivity.map(pipeline.withSensitivity) ?? pipeline else {
+    let adjusted: Pipeline? = if let sensitivity { pipeline.withSensitivity(sensitivity) } else { pipeline }
+    guard let adjusted else {
       throw HeatsweepError("--sensitivity: needs two classes, and a study or a .\(Pipeline.fileExtension) file")
     }
     try heatmaps?.validate(for: pipeline)
@@ -26,7 +27,7 @@ package struct Predictor {
     self.heatmaps = heatmaps
   }
 
-  /// Classifies the first `count` test images of a study with an ensemble of its models.
+  /// Classifies the first `count` test images of a study, and the other images of their patients, with its models.
   /// - Parameter members: the trials whose models form the ensemble; at least one.
   package static func classifyTestImages(
     count: Int, of members: [TrialRecord], in results: StudyDirectory, sensitivity: Double?, heatmaps: HeatmapWriter?

@@ -23,21 +23,21 @@ struct CoordinatorSession {
 
   /// Prepares the output directory, and creates the coordinator, which keeps it locked until this value is released.
   init(_ session: SweepSession) throws {
-    let settings = session.settings
+    let launch = session.launch
     let directory = session.directory
     self.session = session
     // A missing GPU is found before the directory is changed.
-    localWorkers = try LocalWorkers(count: session.launch.localWorkers, on: session.device, settings)
-    try session.prepareDirectory()
+    localWorkers = try LocalWorkers(count: launch.localWorkers, on: session.device, launch: launch)
+    try session.applyStudyEdits()
     isFirstRun = !StudyDirectory.containsStudy(directory)
-    sshLauncher = try session.launch.hostFile.map {
+    sshLauncher = try launch.hostFile.map {
       try SSHLauncher(
-        hostFile: $0, device: session.device, cacheLimit: settings.cache.explicitLimit, directory: directory,
-        keys: settings.keys)
+        hostFile: $0, device: session.device, cacheLimit: launch.parsed.cache.explicitLimit, directory: directory,
+        keys: launch.parsed.keyDirectory)
     }
-    dashboard = try session.launch.webAddress.flatMap { try Self.makeDashboard(at: $0, for: directory) }
+    dashboard = try launch.webAddress.flatMap { try Self.makeDashboard(at: $0, for: directory) }
     var observers: [any StudyObserver] = [
-      session.launch.mode == .detached ? DetachingDisplay(directory: directory, launcher: sshLauncher) : makeDisplay(),
+      launch.mode == .detached ? DetachingDisplay(directory: directory, launcher: sshLauncher) : makeDisplay(),
       InterimReportWriter.observer(of: session.studyRun),
     ]
     if let dashboard { observers.append(dashboard) }
@@ -50,23 +50,23 @@ struct CoordinatorSession {
   }
 
   /// Runs the trials, and writes the report.
-  /// - Throws: `ExitRequest` if the study is stopped, and errors before the first trial. Later ones are in the result.
-  func run() throws -> StudyEnding {
+  /// - Throws: `ExitRequest` if the study is stopped, or a setup error. Later errors are returned in the outcome.
+  func run() throws -> StudyOutcome {
     defer { dashboard?.page.close() }
     try begin()
     do {
       return try trainAndReport()
     } catch let error where !(error is ExitRequest) {
       dashboard?.finish(.failed)
-      return StudyEnding(directory: directory, status: coordinator.status, result: .failure(error))
+      return StudyOutcome(directory: directory, status: coordinator.status, result: .failure(error))
     }
   }
 
-  /// Stores the launch options, opens the dashboard, and logs what the user should know before the training.
+  /// Stores the launch options and dataset records, opens the dashboard, logs warnings, and registers the study.
   private func begin() throws {
     // The launch options of a Slurm job were stored when it was submitted.
     if session.settings.backend != .slurm {
-      try session.launch.store(in: directory)
+      try StoredLaunch.write(session.launch, to: directory)
       try BatchSystem.submittedJobs(of: directory)?.removeSubmissionFolder()
     }
     if session.launch.endpoint != nil { Logger.console.info("listening on \(coordinator.endpoint)") }
@@ -86,7 +86,7 @@ struct CoordinatorSession {
     StudyRegistry.add(directory)
   }
 
-  private func trainAndReport() throws -> StudyEnding {
+  private func trainAndReport() throws -> StudyOutcome {
     let start = ContinuousClock.now
     let trials = try train()
     studyRun.removeLeftoverCheckpoints(of: trials)
@@ -97,7 +97,7 @@ struct CoordinatorSession {
       let command = "heatsweep merge \(directory.relativePath.shellWord) OTHER... --output DIRECTORY"
       Logger.console.info("this shard is finished; to combine it with the others, run: \(command)")
     }
-    return StudyEnding(
+    return StudyOutcome(
       directory: directory, status: coordinator.status, result: .success(report.finding), trials: trials)
   }
 
@@ -107,6 +107,7 @@ struct CoordinatorSession {
     Logger.console.log(level: .info, lines: sshLauncher?.summary ?? [])
     if let trials { return trials }
     dashboard?.finish(.stopped)
+    // The workers are kept only after SIGTERM, with which Slurm preempts or cancels a job.
     if session.settings.backend == .slurm, coordinator.keepsExternalWorkers {
       Logger.console.info("stopped by Slurm; progress is saved. Unless the job was cancelled, it is requeued")
       throw ExitRequest(EX_TEMPFAIL)

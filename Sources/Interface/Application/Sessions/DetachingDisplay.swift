@@ -6,8 +6,8 @@ import Logging
 import Processes
 import Terminal
 
-/// Shows the events of a study with `--detach`, and leaves the terminal once each host has connected or failed. So
-/// the user sees which hosts cannot be used, and the next command finds the workers running.
+/// Shows the events of a study with `--detach`, and detaches from the terminal once each host has connected or failed.
+/// So the user sees which hosts cannot be used, and the next command finds the workers running.
 final class DetachingDisplay: StudyObserver {
   /// The longest wait for the hosts, in seconds. A slow connection or a hung disk must not block the terminal.
   private static let maxDelay = 120.0
@@ -30,7 +30,7 @@ final class DetachingDisplay: StudyObserver {
   func refresh(_ status: StudyStatus) {
     // If no host can run workers, the study is about to end with an error, which the user should see.
     let isReady = launcher.map { $0.haveAllHostsReported && $0.failure == nil } ?? true
-    if isReady || status.elapsedSeconds ?? 0 >= Self.maxDelay { detach() }
+    if isReady || (status.elapsedSeconds ?? 0) >= Self.maxDelay { detach() }
   }
 
   private func detach() {

@@ -8,8 +8,7 @@ package struct DiskSpace {
     self.directory = directory
   }
 
-  /// The directory itself, or its nearest existing parent.
-  var nearestExisting: URL {
+  var nearestExistingDirectory: URL {
     var url = directory.standardizedFileURL
     while !FileManager.default.fileExists(atPath: url.path), url.path != "/" {
       url.deleteLastPathComponent()
@@ -19,7 +18,7 @@ package struct DiskSpace {
 
   /// The number of bytes that are available to this user; `nil` if it is unknown.
   var freeBytes: Double? {
-    let values = try? FileManager.default.attributesOfFileSystem(forPath: nearestExisting.path)
+    let values = try? FileManager.default.attributesOfFileSystem(forPath: nearestExistingDirectory.path)
     return (values?[.systemFreeSize] as? NSNumber)?.doubleValue
   }
 
@@ -32,9 +31,10 @@ package struct DiskSpace {
 
   /// Returns a warning if the output directory of a study cannot grow to `bytes`, counting the space that it uses.
   package func warning(forStudyOf bytes: Double) -> String? {
+    // The first comparison usually avoids walking the directory.
     guard let free = freeBytes, bytes > free, bytes > free + usedBytes else { return nil }
     return """
-      the full study needs about \(bytes.formattedBytes) of disk space, and \(nearestExisting.path) has \
+      the full study needs about \(bytes.formattedBytes) of disk space, and \(nearestExistingDirectory.path) has \
       \(free.formattedBytes) free. Give `run` an --output on another disk, or lower `trials_per_arm`
       """
   }

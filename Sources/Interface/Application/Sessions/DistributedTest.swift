@@ -48,19 +48,18 @@ package struct DistributedTest {
 
 extension StudyDirectory {
   /// Tests the models on an external test set, and stores the results.
-  /// - Parameter distributedTest: `nil` to test in this process.
+  /// - Parameter evaluator: `nil` to test in this process.
   /// - Throws: `DistributedTest.Stopped` if the user stops the test.
-  package func test(on dataset: ExternalDataset, datasets: DatasetStore, using distributedTest: DistributedTest?) throws
-  {
+  package func test(on dataset: ExternalDataset, datasets: DatasetStore, using evaluator: DistributedTest?) throws {
     let warn = { (line: String) in Logger.console.warning("\(line)") }
-    guard let distributedTest else { return try test(on: dataset, datasets: datasets, warn: warn) }
+    guard let evaluator else { return try test(on: dataset, datasets: datasets, warn: warn) }
     var run: ExternalRun?
     try test(on: dataset, datasets: datasets, warn: warn) { jobs in
       // The coordinator's display replaces the progress line.
       datasets.report(nil)
       let started = try ExternalRun(jobs, of: self)
       run = started
-      return try distributedTest.classify(started)
+      return try evaluator.classify(started)
     }
     // The workers' predictions are kept until the results are stored, so that an interrupted test can be resumed.
     run?.removeDirectory()

@@ -8,7 +8,7 @@ import StudyRuns
 import Terminal
 
 /// Shows the log, the states of the pods and the progress of a study on Kubernetes, and downloads its results when it
-/// has ended. Transient errors of the cluster or of `kubectl` are shown and retried.
+/// has ended. Transient errors of the cluster or of `kubectl` are retried.
 final class KubernetesMonitor {
   enum State {
     /// The study is on the cluster. `canDetach` once a worker has joined, or all wait for free nodes.
@@ -25,16 +25,16 @@ final class KubernetesMonitor {
   private let name: String?
 
   /// The number of workers of a new study, until the first one has joined.
-  private var awaitedWorkers: Int?
+  private var expectedWorkerCount: Int?
 
   private var progress = ProgressLine()
   private var log: LogReader
   private var shownNotices: [String] = []
 
-  init(_ jobs: KubernetesJobs, in directory: URL, awaitedWorkers: Int?) throws {
+  init(_ jobs: KubernetesJobs, in directory: URL, expectedWorkerCount: Int?) throws {
     self.jobs = jobs
     self.directory = directory
-    self.awaitedWorkers = awaitedWorkers
+    self.expectedWorkerCount = expectedWorkerCount
     name = try jobs.activeName
     log = LogReader(path: StudyLogs(of: directory).studyPath)
     // The lines of earlier runs are skipped.
@@ -44,8 +44,8 @@ final class KubernetesMonitor {
   func poll() throws -> State {
     // Another command may have downloaded the results, and even submitted the study again.
     guard name != nil, try jobs.activeName == name else { return try end() }
-    let queue = try jobs.queue()
-    return try queue.isEmpty ? fetchResults() : showProgress(in: queue)
+    let jobStatus = try jobs.queue()
+    return try jobStatus.isEmpty ? fetchResults() : supervise(jobStatus)
   }
 
   /// Continues in the background, with a log file in place of the terminal.
@@ -59,21 +59,22 @@ final class KubernetesMonitor {
     progress.update(nil)
   }
 
-  private func showProgress(in queue: BatchQueue) throws -> State {
-    let status = queue.error == nil ? try? jobs.fetchStatusAndLog().status : nil
+  /// Shows the progress of active Jobs, and ends a new study whose workers have failed.
+  private func supervise(_ jobStatus: BatchQueue) throws -> State {
+    // A failed request leaves a gap in the progress until the next poll.
+    let status = jobStatus.error == nil ? try? jobs.fetchStatusAndLog().status : nil
     let isRunning = status?.isRunning == true
     let hasWorkers = status?.workers.isEmpty == false
-    show(queue.lines)
+    show(jobStatus.lines)
     showLog()
     progress.update(isRunning ? status?.summaryLine : nil)
-    if hasWorkers { awaitedWorkers = nil }
+    if hasWorkers { expectedWorkerCount = nil }
     // A new study whose workers cannot join fails now, since Kubernetes would retry them for about twelve minutes.
-    if isRunning, let awaitedWorkers, let reason = queue.failure(ofWorkers: awaitedWorkers) {
+    if isRunning, let expectedWorkerCount, let reason = jobStatus.failure(ofWorkers: expectedWorkerCount) {
       try jobs.fail(reason: "the job of the workers has failed: \(reason)")
-      // The study has been ended, so its new state is read at once instead of after the interval.
-      return try poll()
+      return .active(canDetach: false, nextPoll: .zero)
     }
-    return .active(canDetach: hasWorkers || queue.areWorkersUnschedulable, nextPoll: jobs.system.queryInterval)
+    return .active(canDetach: hasWorkers || jobStatus.areWorkersUnschedulable, nextPoll: jobs.system.queryInterval)
   }
 
   private func fetchResults() throws -> State {
@@ -83,7 +84,7 @@ final class KubernetesMonitor {
     } catch let error as KubernetesError {
       show(["Kubernetes: cannot fetch the results yet: \(error.reason); retrying"])
       // The interval is longer, since each attempt may create a Job.
-      return .active(canDetach: awaitedWorkers == nil, nextPoll: jobs.system.queryInterval * 4)
+      return .active(canDetach: expectedWorkerCount == nil, nextPoll: jobs.system.queryInterval * 4)
     }
     // The results are safe, and a failure to delete the volume has been logged as a warning.
     try? jobs.cleanUpPreviousSubmission()

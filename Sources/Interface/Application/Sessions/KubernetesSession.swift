@@ -10,24 +10,35 @@ import Terminal
 /// A run of a study on Kubernetes, on the user's machine: submits it, shows its progress, and writes the report when
 /// its results have been downloaded. The pods only train, and need nothing from this process; see `PodCommand`.
 final class KubernetesSession {
-  /// Turns SIGTERM and Ctrl-C into errors, until it is released.
+  /// Turns SIGTERM and Ctrl-C into errors, within `withHandlers`.
   private final class Signals {
     /// This process has received SIGTERM, as when its machine is shut down. That does not stop the study.
     struct Terminated: Error {}
 
-    private let pipe: SignalPipe
+    private var pipe: SignalPipe?
     private var received: Set<Int32> = []
 
-    init() throws {
-      pipe = try SignalPipe([SIGINT, SIGTERM])
+    /// Catches the signals while `body` runs, and restores their previous handlers afterwards.
+    static func withHandlers<Value>(_ body: (Signals) throws -> Value) throws -> Value {
+      let signals = Signals()
+      signals.pipe = try SignalPipe([SIGINT, SIGTERM])
+      defer { signals.pipe = nil }
+      return try body(signals)
     }
 
     /// Throws on every call after a signal, since some callers ignore errors and continue.
     func check() throws {
-      received.formUnion(pipe.receiveSignals())
+      received.formUnion(pipe?.receiveSignals() ?? [])
       if received.contains(SIGTERM) { throw Terminated() }
       if received.contains(SIGINT) { throw KubernetesJobs.Interrupted() }
     }
+  }
+
+  private enum MonitorResult {
+    /// The study has ended or was stopped, and its results are in the output directory.
+    case downloaded
+
+    case failed(StudyOutcome)
   }
 
   private let session: SweepSession
@@ -40,8 +51,10 @@ final class KubernetesSession {
   }
 
   private var directory: URL { session.directory }
-
   private var settings: LaunchSettings { session.settings }
+  private var workerCount: Int { session.launch.parsed.workerJobCount }
+  private var jobs: KubernetesJobs { KubernetesJobs(directory: directory) }
+  private var isPrimaryMonitor: Bool { monitorLock != nil }
 
   /// Submits the study unless it is running, monitors it, and writes its report.
   /// - Throws: the `ExitRequest` of the study's state, unless it is complete.
@@ -50,80 +63,89 @@ final class KubernetesSession {
       print(try manifests(inputs: session.studyRun.volumeInputs()).render().text)
       return
     }
+    if retry == nil { try fetchResultsIfEnded() }
     if try retry != nil || !isSubmittedUnchanged() { try session.prepareNextRun(retrying: retry) }
-    let ending = try runUntilEnded() ?? writeReport()
-    if monitorLock != nil { ending.logAndRunHook(of: settings) }
-    try ending.requireComplete()
+    let outcome =
+      switch try runUntilEnded() {
+      case .downloaded: try writeReport()
+      case .failed(let failure): failure
+      }
+    if isPrimaryMonitor { outcome.logAndRunHook(of: settings) }
+    try outcome.requireComplete()
   }
 
-  /// Returns whether the cluster has the same study, with the same options except for the number of workers. The
-  /// results of a study that has ended are downloaded first.
-  private func isSubmittedUnchanged() throws -> Bool {
-    func optionsExceptWorkerCount(_ settings: LaunchSettings?) -> [String]? {
-      settings?.filter { $0.name != .kubernetes }.arguments
-    }
-
-    let jobs = KubernetesJobs(directory: directory)
+  private func fetchResultsIfEnded() throws {
     do {
       try jobs.fetchIfEnded()
     } catch is KubernetesError {
       // The monitor tries again.
     }
+  }
+
+  /// Returns whether the cluster has the same study, with the same options except for the number of workers.
+  private func isSubmittedUnchanged() throws -> Bool {
+    func optionsExceptWorkerCount(_ settings: LaunchSettings?) -> [String]? {
+      settings?.filter { $0.name != .kubernetes }.arguments
+    }
+
     return try jobs.activeName != nil && session.studyRun.isStored
       && optionsExceptWorkerCount(StoredLaunch.read(in: directory)?.settings) == optionsExceptWorkerCount(settings)
   }
 
-  /// Returns the failed outcome if monitoring has thrown an error, and `nil` if the results have been downloaded.
-  private func runUntilEnded() throws -> StudyEnding? {
+  /// Submits and monitors the study. Ctrl-C stops the study, whereas SIGTERM ends only this process.
+  private func runUntilEnded() throws -> MonitorResult {
     do {
-      return try submitAndMonitor(Signals())
+      return try Signals.withHandlers(submitAndMonitor)
     } catch is Signals.Terminated {
-      if try KubernetesJobs(directory: directory).activeName != nil {
+      if try jobs.activeName != nil {
         Logger.console.info("the study stays on Kubernetes\n\(Launch.usageHints(for: directory))")
       }
-      // `Signals` has been released, so the signal now terminates this process.
+      // The handlers have been restored, so the signal now terminates this process.
       raise(SIGTERM)
       throw ExitRequest(128 + SIGTERM)
     } catch is KubernetesJobs.Interrupted {
       Logger.console.info("stopping, and fetching the results so far (press Ctrl-C again to exit immediately)")
-      try KubernetesJobs(directory: directory).cancel()
+      try jobs.cancel()
       guard StudyDirectory.containsStudy(directory) else { throw ExitRequest(StudyState.stopped) }
-      return nil
+      return .downloaded
     }
   }
 
-  private func submitAndMonitor(_ signals: Signals) throws -> StudyEnding? {
-    let isNew = try KubernetesJobs(directory: directory).activeName == nil
+  private func submitAndMonitor(_ signals: Signals) throws -> MonitorResult {
+    let isNew = try jobs.activeName == nil
     if isNew {
       try submit(signals)
     } else {
       Logger.console.info("the study is on Kubernetes; following it")
-      try session.launch.store(in: directory)
+      try StoredLaunch.write(session.launch, to: directory)
     }
-    let jobs = KubernetesJobs(directory: directory, checkInterruption: signals.check)
-    monitorLock = try FileLock.acquire(jobs.monitorLockPath)
+    let interruptibleJobs = KubernetesJobs(directory: directory, checkInterruption: signals.check)
+    monitorLock = try FileLock.acquire(interruptibleJobs.monitorLockPath)
     do {
-      try jobs.startWorkers(count: settings.workerJobCount)
+      try interruptibleJobs.startWorkers(count: workerCount)
     } catch let error as HeatsweepError where isNew {
-      // The error is fatal only for a new study, since a running one may still have workers.
-      try jobs.fail(reason: error.description)
+      // Only a new study is marked as failed. A running one may still have workers, so only this command fails.
+      try interruptibleJobs.fail(reason: error.description)
     }
     let lastKnownStatus = try StudyDirectory.status(of: directory)
     do {
-      try poll(KubernetesMonitor(jobs, in: directory, awaitedWorkers: isNew ? settings.workerJobCount : nil), signals)
-      return nil
+      let monitor = try KubernetesMonitor(
+        interruptibleJobs, in: directory, expectedWorkerCount: isNew ? workerCount : nil)
+      try poll(monitor, signals)
+      return .downloaded
     } catch let error where !(error is ExitRequest) {
       // If a signal has caused the error, this throws, so that the study is not reported as failed.
       try signals.check()
       let status = (try? StudyDirectory.status(of: directory)) ?? lastKnownStatus
-      return StudyEnding(directory: directory, status: status, result: .failure(error))
+      return .failed(StudyOutcome(directory: directory, status: status, result: .failure(error)))
     }
   }
 
   private func submit(_ signals: Signals) throws {
     // The cluster and the inputs are checked before the directory is changed.
     let request = try session.studyRun.isComplete() ? nil : makeRequest(signals)
-    try session.createDirectory()
+    try session.applyStudyEdits()
+    try directory.makeDirectory()
     try session.submit(to: KubernetesJobs(directory: directory, checkInterruption: signals.check)) {
       // An edit of the study file may not have added any trial.
       try StudyDirectory.status(of: directory).isComplete ? nil : request
@@ -149,10 +171,10 @@ final class KubernetesSession {
 
   private func manifests(inputs: [String: Data]) throws -> KubernetesManifests {
     var manifests = KubernetesManifests(
-      directory: directory, image: settings.value(.image) ?? "", workerCount: settings.workerJobCount)
-    manifests.threads = settings.number(.threads)
+      directory: directory, image: settings.value(.image) ?? "", workerCount: workerCount)
+    manifests.threads = session.launch.parsed.threads
     manifests.inputBytes = try inputs.values.reduce(StudyCopy(of: directory).size) { $0 + $1.count }
-    manifests.patches = settings.paths(.patch)
+    manifests.patches = settings.values(.patch).map(URL.currentDirectory().abbreviating)
     manifests.workerOptions = ["--device", session.device.rawValue] + settings.arguments(for: .python, .cacheLimit)
     manifests.coordinatorOptions =
       ["--build", try CurrentExecutable.buildID()]
@@ -167,9 +189,9 @@ final class KubernetesSession {
     while case .active(let canDetach, let interval) = try monitor.poll() {
       if isDetaching, canDetach {
         monitor.clearProgress()
-        Logger.console.info("the study goes on, also while this machine is off\n\(Launch.usageHints(for: directory))")
+        Logger.console.info("the study keeps running, even with this machine off\n\(Launch.usageHints(for: directory))")
         // Another command is monitoring the study already.
-        guard monitorLock != nil else { throw ExitRequest(0) }
+        guard isPrimaryMonitor else { throw ExitRequest(0) }
         try monitor.detach()
         isDetaching = false
       }
@@ -178,7 +200,7 @@ final class KubernetesSession {
   }
 
   /// Writes the report of a study whose results have been downloaded.
-  private func writeReport() throws -> StudyEnding {
+  private func writeReport() throws -> StudyOutcome {
     let status = try StatusReader(directory: directory).statusAfterFetchingResults()
     guard status.isComplete || status.error != nil else {
       throw ExitRequest.stopped(resumingWith: Launch.resumeCommand(for: directory))
@@ -188,6 +210,6 @@ final class KubernetesSession {
       return try KubernetesResults(directory: directory).withLocks { try session.writeReport().report.finding }
     }
     let trials = try StoredStudy(directory: directory).trials
-    return StudyEnding(directory: directory, status: status, result: result, trials: trials)
+    return StudyOutcome(directory: directory, status: status, result: result, trials: trials)
   }
 }

@@ -7,7 +7,7 @@ import Logging
 import Terminal
 import ZeroMQ
 
-/// The launch configuration of a study: its validated options, from a command line or from its output directory.
+/// The validated options that say where and how a study runs, from a command line or from its output directory.
 package struct Launch {
   /// What the command does with its terminal. Unlike the settings, this is not stored.
   package enum Mode {
@@ -23,6 +23,7 @@ package struct Launch {
 
   package let mode: Mode
   package let settings: LaunchSettings
+  package let parsed: ParsedOptions
   package let hostFile: HostFile?
 
   /// The address to listen on; `nil` to choose one automatically.
@@ -35,9 +36,7 @@ package struct Launch {
   let webAddress: WebAddress?
 
   /// The number of workers on this machine; `nil` for the default, which depends on the device.
-  var localWorkers: Int? {
-    settings.backend == .local ? settings.number(.workers) : (settings.number(.workers) ?? 0)
-  }
+  var localWorkers: Int? { parsed.workers ?? (settings.backend == .local ? nil : 0) }
 
   /// Creates the configuration that a command line describes.
   package init(_ settings: LaunchSettings, mode: Mode) throws {
@@ -69,7 +68,8 @@ package struct Launch {
     try settings.validateCombination(in: mode)
     self.mode = mode
     self.settings = mode == .dryRun ? settings : try Self.pinningCluster(in: settings)
-    hostFile = try settings.paths(.hosts).last.map(readHostFile)
+    parsed = try ParsedOptions(settings)
+    hostFile = try settings.value(.hosts).map(URL.currentDirectory().abbreviating).map(readHostFile)
     advertisedAddresses = try settings.values(.advertise).map(AdvertisedAddress.init)
     webAddress = try settings.value(.web).map { try WebAddress($0) }
     endpoint = try settings.value(.bind).map { text in
@@ -80,10 +80,10 @@ package struct Launch {
 
   /// Throws `HeatsweepError` if the study depends on workers on other machines, and none could authenticate.
   private func requireWorkerKeys() throws {
-    guard let endpoint, endpoint.usesNetwork, localWorkers == 0, try settings.keys.list().isEmpty else { return }
+    guard let endpoint, endpoint.usesNetwork, localWorkers == 0, try parsed.keyDirectory.list().isEmpty else { return }
     throw HeatsweepError(
       """
-      \(endpoint): no worker can connect, since there are no keys in \(settings.keys.url.path); create one with \
+      \(endpoint): no worker can connect, since there are no keys in \(parsed.keyDirectory.url.path); create one with \
       'heatsweep keys make NAME'
       """)
   }
@@ -99,17 +99,6 @@ package struct Launch {
     return LaunchSettings(options: settings.options + current.options.filter { !settings.contains($0.name) })
   }
 
-  /// The message that says with which options a study is resumed.
-  var resumptionMessage: String {
-    let place = settings.backend == .local ? " on this machine" : ""
-    return "resuming\(place)" + (settings.options.isEmpty ? "" : " with \(settings.text)")
-  }
-
-  /// Stores the options in an output directory, which must be locked and contain the study.
-  func store(in directory: URL) throws {
-    try StoredLaunch.write(settings, hostFileText: hostFile?.text, to: directory)
-  }
-
   /// Returns the commands that control a study in the background, as indented lines.
   static func usageHints(for directory: URL) -> String {
     let path = directory.relativePath.shellWord
@@ -120,7 +109,6 @@ package struct Launch {
       """
   }
 
-  /// Returns the shell command that resumes the study of a directory.
   static func resumeCommand(for directory: URL) -> String {
     [CommandLine.arguments[0], "run", directory.relativePath].map(\.shellWord).joined(separator: " ")
   }

@@ -1,5 +1,3 @@
-import Coordination
-
 extension LaunchSettings {
   /// The options of `sbatch` with which heatsweep could not start or find its jobs, and the fix for each.
   private static let unsupportedSbatchOptions: [(long: String, short: String?, fix: String)] = [
@@ -12,11 +10,15 @@ extension LaunchSettings {
 
   /// Throws `UsageError` if an option has an invalid value.
   package func validateValues() throws {
-    try options.forEach(Self.validate)
-    try cache.validate()
+    _ = try ParsedOptions(self)
+    if let invalid = values(.image).first(where: { $0.wholeMatch(of: /\w[\w.\/:@-]*/) == nil }) {
+      throw UsageError("--image: expected a name such as REGISTRY/heatsweep:TAG, found '\(invalid)'")
+    }
+    try Self.validate(sbatchArguments: values(.coordinatorOption))
+    try Self.validate(sbatchArguments: values(.sbatch))
   }
 
-  /// Calls `validateValues()` for options that were read from an output directory.
+  /// Calls `validateValues()` for options that an earlier run has saved in its output directory.
   func validateStoredValues() throws {
     do {
       try validateValues()
@@ -25,7 +27,7 @@ extension LaunchSettings {
     }
   }
 
-  /// Throws `UsageError` if the options do not fit together. Call it after the stored options have been added.
+  /// Throws `UsageError` if the options do not fit together. Call it after merging those of an earlier run.
   package func validateCombination(in mode: Launch.Mode) throws {
     let backendOptions = Name.backendOptions.filter(contains)
     guard backendOptions.count <= 1 else {
@@ -40,7 +42,7 @@ extension LaunchSettings {
       throw UsageError("--dry-run requires --kubernetes; to check a study, run 'heatsweep check'")
     }
     if backend == .externalWorkers, !contains(.bind) { throw UsageError("--external-workers requires --bind") }
-    if let workers = number(.workers) {
+    if let workers = try ParsedOptions(self).workers {
       try UsageError.require("--workers", workers, in: (backend == .local ? 1 : 0)...1024)
     }
   }
@@ -53,41 +55,11 @@ extension LaunchSettings {
         \(name.flag) cannot be used with \(current.flag); to run a study on this machine instead, resume it with --local
         """)
     }
-    let subject = name == .sbatch ? "what follows -- is for sbatch, and" : name.flag
-    throw UsageError("\(subject) requires \(name.backends.compactMap(\.option?.flag).joined(separator: " or "))")
+    if name == .sbatch { throw UsageError("the arguments after -- are for sbatch, and require --slurm") }
+    throw UsageError("\(name.flag) requires \(name.backends.compactMap(\.option?.flag).joined(separator: " or "))")
   }
 
-  private static func validate(_ option: Option) throws {
-    @discardableResult func parseValues<Value>(by parse: (String) -> Value?) throws -> [Value] {
-      try option.values.map { text in
-        if let value = parse(text) { return value }
-        throw UsageError("\(option.name.flag): the value '\(text.sanitized(maxLength: 100))' is invalid")
-      }
-    }
-
-    func requireIntegers(in range: ClosedRange<Int>) throws {
-      for number in try parseValues(by: Int.init) {
-        try UsageError.require(option.name.flag, number, in: range)
-      }
-    }
-
-    switch option.name {
-    case .threads: try requireIntegers(in: 1...1024)
-    case .workersPerGPU: try requireIntegers(in: 1...32)
-    case .slurm: try requireIntegers(in: 1...10_000)
-    case .kubernetes: try requireIntegers(in: 1...1000)
-    // Only the syntax of these is checked here; `validateCombination` and `CacheSettings` check the ranges.
-    case .workers: try parseValues(by: Int.init)
-    case .cacheLimit: try parseValues(by: Double.init)
-    case .device: try parseValues(by: DeviceSetting.init)
-    case .image:
-      guard let image = option.values.first(where: { $0.wholeMatch(of: /\w[\w.\/:@-]*/) == nil }) else { break }
-      throw UsageError("--image: expected a name such as REGISTRY/heatsweep:TAG, found '\(image)'")
-    case .coordinatorOption, .sbatch: try validate(sbatchArguments: option.values)
-    default: break
-    }
-  }
-
+  /// Catches common mistakes only: abbreviated options are not recognized, nor which options take a value.
   private static func validate(sbatchArguments arguments: [String]) throws {
     for (previous, argument) in zip([""] + arguments, arguments) {
       let name = argument.prefix { $0 != "=" }

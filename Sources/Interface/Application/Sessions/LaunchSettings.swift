@@ -1,26 +1,20 @@
 import Files
 import Foundation
 
-/// The options that say where and how a study runs, as they are stored, merged and shown. Paths are absolute. Values
-/// are validated before use, whether they come from a command line or from a file.
+/// The options that say where and how a study runs, as they are stored, merged and shown: as unchecked text,
+/// with absolute paths. `Launch` validates them, whether they come from a command line or from a file.
 package struct LaunchSettings: Codable, Equatable {
   /// Where the workers run: on this machine, on SSH hosts, on a cluster, or wherever the user starts them.
-  package enum Backend: CaseIterable {
-    case local, hosts, slurm, kubernetes, externalWorkers
+  package enum Backend: String, CaseIterable {
+    case local, hosts, slurm, kubernetes
+    case externalWorkers = "external-workers"
 
-    /// The option that selects the backend; `nil` for the default.
-    package var option: Name? {
-      switch self {
-      case .local: nil
-      case .hosts: .hosts
-      case .slurm: .slurm
-      case .kubernetes: .kubernetes
-      case .externalWorkers: .externalWorkers
-      }
-    }
+    /// The option of the same name, which selects the backend; `nil` for the default, `local`.
+    package var option: Name? { Name(rawValue: rawValue) }
   }
 
-  /// The options, in the order in which they are shown. `--detach` is not stored, since it applies to one invocation.
+  /// The options of `heatsweep run`, whose help describes them, in the order in which they are shown. `--detach` is not
+  /// stored, since it applies to one invocation.
   package enum Name: String, Codable, CaseIterable {
     case hosts, slurm, kubernetes, image, patch, context, namespace
     case externalWorkers = "external-workers"
@@ -37,7 +31,6 @@ package struct LaunchSettings: Codable, Equatable {
     /// The arguments after `--`, which are passed to `sbatch` for the workers' jobs.
     case sbatch
 
-    /// The options that select a backend.
     package static let backendOptions = Backend.allCases.compactMap(\.option)
 
     /// The option as it is typed, such as `--threads`.
@@ -72,7 +65,7 @@ package struct LaunchSettings: Codable, Equatable {
 
     /// Whether the option may come from an untrusted file: it runs no program, names no file, and listens on no
     /// external address.
-    var isSafe: Bool {
+    var isAllowedWithoutTrust: Bool {
       switch name {
       case .workers, .workersPerGPU, .threads, .device, .cacheLimit, .tensorboard, .noSharedFeatures: true
       // A port without an address binds to the loopback interface.
@@ -112,10 +105,8 @@ package struct LaunchSettings: Codable, Equatable {
 
   package var backend: Backend { Backend.allCases.first { $0.option.map(contains) == true } ?? .local }
 
-  /// The arguments of a command line with these options.
   var arguments: [String] { Name.allCases.compactMap { self[$0] }.flatMap(\.arguments) }
 
-  /// Returns the arguments for some of the options.
   func arguments(for names: Name...) -> [String] {
     filter { names.contains($0.name) }.arguments
   }
@@ -131,6 +122,15 @@ package struct LaunchSettings: Codable, Equatable {
     self[name] != nil
   }
 
+  func values(_ name: Name) -> [String] {
+    self[name]?.values ?? []
+  }
+
+  /// Returns the last value of an option; `nil` if it is not given.
+  func value(_ name: Name) -> String? {
+    values(name).last
+  }
+
   func filter(_ isIncluded: (Option) -> Bool) -> LaunchSettings {
     LaunchSettings(options: options.filter(isIncluded))
   }
@@ -140,6 +140,7 @@ package struct LaunchSettings: Codable, Equatable {
   /// - Parameter removed: the options that the command line unsets.
   func inherited(by new: LaunchSettings, removing removed: [Name]) -> LaunchSettings {
     let remaining = filter { !removed.contains($0.name) }
+    // `.local` also means that the command line names no backend.
     let newBackend = new.backend == .local ? remaining.backend : new.backend
     let compatible = newBackend == backend ? remaining : remaining.filter { !$0.name.isBackendSpecific }
     return compatible.filter { !new.contains($0.name) }

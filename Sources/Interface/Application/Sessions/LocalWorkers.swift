@@ -6,24 +6,14 @@ import Processes
 import PyTorch
 import StudyRuns
 
-/// The worker processes on this machine.
+/// The number, device and command line of the workers to start on this machine.
 struct LocalWorkers {
-  /// The device that the workers get.
-  private enum Device {
-    case cpu(DeviceSetting)
-    case gpus(TorchInstallation)
-
-    /// `auto` has found no usable GPU.
-    case cpuFallback(reason: String)
-
+  private struct Device {
     /// The value of the workers' option `--device`.
-    var setting: DeviceSetting {
-      switch self {
-      case .cpu(let setting): setting
-      case .gpus: .gpu
-      case .cpuFallback: .cpu
-      }
-    }
+    let setting: DeviceSetting
+
+    let description: String
+    var gpuCount = 0
   }
 
   let count: Int
@@ -34,18 +24,20 @@ struct LocalWorkers {
   /// The cores or GPUs that the workers reserve, so that other studies on this machine do not use them.
   let reservation: ResourceReservation
 
-  private let device: Device
+  /// A line for the user that says on which device the workers train.
+  let deviceDescription: String
 
   /// Chooses the number and the device of the workers.
   /// - Parameter count: `nil` for the default, which depends on the device.
   /// - Throws: `HeatsweepError` if a GPU is required and there is none.
-  init(count: Int?, on requested: DeviceSetting, _ settings: LaunchSettings) throws {
-    let threads = settings.number(.threads) ?? 1
-    let python = settings.value(.python) ?? TrainingDevice.defaultPython
+  init(count: Int?, on requested: DeviceSetting, launch: Launch) throws {
+    let threads = launch.parsed.threads ?? 1
+    let python = launch.settings.value(.python) ?? TrainingDevice.defaultPython
     // Without local workers, this machine's GPUs do not matter.
-    device = count == 0 ? .cpu(.cpu) : try Self.findDevice(requested, python: python)
-    if case .gpus(let installation) = device {
-      let capacity = installation.gpus.count * (settings.number(.workersPerGPU) ?? 1)
+    let device = try Self.findDevice(count == 0 ? .cpu : requested, python: python)
+    deviceDescription = "training on \(device.description)"
+    if device.setting == .gpu {
+      let capacity = device.gpuCount * launch.parsed.workersPerGPU
       self.count = count ?? capacity
       reservation = ResourceReservation(of: .gpus, capacity: capacity, unitsPerWorker: 1, isRequired: count == nil)
     } else {
@@ -55,28 +47,21 @@ struct LocalWorkers {
     }
     command =
       [CurrentExecutable.path, "worker", "--threads", "\(threads)", "--device", device.setting.rawValue]
-      + ["--python", python] + settings.cache.arguments
-  }
-
-  var deviceDescription: String {
-    switch device {
-    case .cpu(.torchCPU): "training on the CPU with PyTorch"
-    case .cpu: "training on the CPU"
-    case .cpuFallback(let reason): "training on the CPU: \(reason)"
-    case .gpus(let installation):
-      "training on \(installation.gpus.count.counted("GPU")) with PyTorch \(installation.version): "
-        + installation.gpus.map(\.name).joined(separator: ", ")
-    }
+      + ["--python", python] + launch.parsed.cache.arguments
   }
 
   private static func findDevice(_ requested: DeviceSetting, python: String) throws -> Device {
-    guard requested == .auto || requested == .gpu else { return .cpu(requested) }
+    if requested == .cpu { return Device(setting: .cpu, description: "the CPU") }
+    if requested == .torchCPU { return Device(setting: .torchCPU, description: "the CPU with PyTorch") }
     do throws(GPUSearch.Failure) {
-      return .gpus(try GPUSearch.run(python: python))
+      let torch = try GPUSearch.run(python: python)
+      let names = torch.gpus.map(\.name).joined(separator: ", ")
+      let description = "\(torch.gpus.count.counted("GPU")) with PyTorch \(torch.version): \(names)"
+      return Device(setting: .gpu, description: description, gpuCount: torch.gpus.count)
     } catch {
       let reason = error.fix.map { "\(error); \($0)" } ?? "\(error)"
       guard requested == .auto else { throw HeatsweepError("device gpu: \(reason)") }
-      return .cpuFallback(reason: reason)
+      return Device(setting: .cpu, description: "the CPU: \(reason)")
     }
   }
 }

@@ -9,30 +9,26 @@ import Terminal
 
 /// A run of a study on Slurm: its submission on the login node, and the job of its coordinator.
 package struct SlurmSession {
-  private let session: SweepSession
-
-  init(_ session: SweepSession) {
-    self.session = session
-  }
+  let session: SweepSession
 
   private var settings: LaunchSettings { session.settings }
 
   /// Runs a stored study as the coordinator's job.
   package static func runJob(in directory: URL, launch: Launch, mixesTrainingVersions: Bool) throws {
-    let ending: StudyEnding
+    let outcome: StudyOutcome
     do {
-      let studyRun = try StudyRun(resuming: directory, datasets: launch.settings.cache.makeDatasetStore())
+      let studyRun = try StudyRun(resuming: directory, datasets: launch.parsed.cache.makeDatasetStore())
       let session = try SweepSession(studyRun: studyRun, launch: launch, mixesTrainingVersions: mixesTrainingVersions)
       // The program may have been upgraded while the job was queued.
       try session.checkTrainingVersion()
-      ending = try CoordinatorSession(session).run()
+      outcome = try CoordinatorSession(session).run()
     } catch let error where !(error is ExitRequest) {
       // Jobs start unattended, so `--on-finish` also gets these errors, unless another coordinator runs the study.
       guard !StudyStore.isLocked(directory), let status = try? StudyDirectory.status(of: directory) else { throw error }
-      ending = StudyEnding(directory: directory, status: status, result: .failure(error))
+      outcome = StudyOutcome(directory: directory, status: status, result: .failure(error))
     }
-    ending.logAndRunHook(of: launch.settings)
-    try ending.requireComplete()
+    outcome.logAndRunHook(of: launch.settings)
+    try outcome.requireComplete()
   }
 
   /// Submits the study's jobs, without waiting for them.
@@ -47,9 +43,11 @@ package struct SlurmSession {
         "the study is complete, so nothing was submitted; for its results, run: heatsweep status \(path)")
       return
     }
-    try session.createDirectory()
+    try session.applyStudyEdits()
+    try session.directory.makeDirectory()
     let jobs = SlurmJobs(directory: session.directory)
-    try session.submit(to: jobs) { (coordinatorJob(of: jobs), workerJob(of: jobs), settings.workerJobCount) }
+    let workerCount = session.launch.parsed.workerJobCount
+    try session.submit(to: jobs) { (coordinatorJob(of: jobs), workerJob(of: jobs), workerCount) }
     Logger.console.info("\(Launch.usageHints(for: session.directory))")
   }
 
@@ -68,12 +66,10 @@ package struct SlurmSession {
   }
 
   private func workerJob(of jobs: SlurmJobs) -> SlurmJob {
-    var command = [
-      CurrentExecutable.path, "worker", "--connect", jobs.directory.path, "--key", jobs.workerKeyFile.path,
-    ]
-    command += ["--device", session.device.rawValue]
+    var command = [CurrentExecutable.path, "worker", "--connect", jobs.directory.path]
+    command += ["--key", jobs.workerKeyFile.path, "--device", session.device.rawValue]
     command += settings.arguments(for: .threads, .python, .cache, .cacheLimit)
-    let cores = settings.number(.threads).map { ["--cpus-per-task=\($0)"] } ?? []
+    let cores = session.launch.parsed.threads.map { ["--cpus-per-task=\($0)"] } ?? []
     return SlurmJob(.workers, options: cores + settings.values(.sbatch), prologue: prologue, command: command)
   }
 }

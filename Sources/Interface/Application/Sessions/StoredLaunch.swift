@@ -16,7 +16,7 @@ struct StoredLaunch: Codable {
   private struct TrustRecord: Codable {
     let studyDigest: String
 
-    /// The inode of the directory, which stays the same if it is moved within its file system, and differs in a copy.
+    /// The inode of the directory, which tells a move within its file system from a copy.
     let inode: UInt64
   }
 
@@ -24,36 +24,30 @@ struct StoredLaunch: Codable {
   private let path: String
 
   let settings: LaunchSettings
-
-  /// The contents of the host file; `nil` without one.
   let hostFileText: String?
 
   private static var recordFolder: URL { UserDirectory.state.appending(path: "launches") }
 
-  static func exists(in directory: URL) -> Bool {
-    FileManager.default.fileExists(atPath: file(in: directory).path)
-  }
-
   /// Returns `nil` if the directory has no such file. Throws `HeatsweepError` if it is damaged.
   static func read(in directory: URL) throws -> StoredLaunch? {
     try JSONDecoder().decodeIfPresent(
-      Self.self, at: file(in: directory), fix: "remove it, and give the options of the launch again")
+      Self.self, at: file(in: directory), fix: "remove it, and give the launch options again")
   }
 
   /// Replaces the stored options and their trust record. The directory must be locked, and contain the study.
-  static func write(_ settings: LaunchSettings, hostFileText: String?, to directory: URL) throws {
+  static func write(_ launch: Launch, to directory: URL) throws {
     let previous = try? read(in: directory)
-    let launch = StoredLaunch(path: canonicalPath(of: directory), settings: settings, hostFileText: hostFileText)
-    if !settings.options.allSatisfy(\.isSafe) { try launch.writeRecord(for: directory) }
-    try DurableFile.write(JSONEncoder.pretty.encode(launch), to: file(in: directory).path)
+    let new = Self(path: canonicalPath(of: directory), settings: launch.settings, hostFileText: launch.hostFile?.text)
+    if !new.settings.options.allSatisfy(\.isAllowedWithoutTrust) { try new.writeRecord(for: directory) }
+    try DurableFile.write(JSONEncoder.pretty.encode(new), to: file(in: directory).path)
     guard let previous else { return }
     // The old record is revoked, so that options that the user has removed cannot be restored. If the directory is a
     // copy, that record belongs to the original, and stays.
     let oldRecord = try previous.recordFile()
-    if previous.record(for: directory) != nil, try oldRecord != launch.recordFile() { unlink(oldRecord.path) }
-    if previous.settings.backend != .local, previous.settings.backend != settings.backend {
+    if previous.record(for: directory) != nil, try oldRecord != new.recordFile() { unlink(oldRecord.path) }
+    if previous.settings.backend != .local, previous.settings.backend != new.settings.backend {
       let options = previous.settings.filter(\.name.isBackendSpecific).text
-      Logger.console.notice("the last launch had \(options); this one replaces it")
+      Logger.console.notice("the previous run used \(options); this one replaces it")
     }
   }
 
@@ -64,18 +58,20 @@ struct StoredLaunch: Codable {
     in directory: URL, overriddenBy new: LaunchSettings, removing removed: [LaunchSettings.Name]
   ) throws -> LaunchSettings {
     let kept = settings.inherited(by: new, removing: removed)
-    let unsafeOptions = kept.filter { !$0.isSafe }
-    guard !unsafeOptions.options.isEmpty, try !isTrusted(in: directory) else { return kept }
+    let unsafeOptions = kept.filter { !$0.isAllowedWithoutTrust }
+    if try unsafeOptions.options.isEmpty || isTrusted(in: directory) { return kept }
     let problem = """
-      \(directory.relativePath): was launched with \(describe(unsafeOptions)), but your home has no record that you \
-      stored these options for this directory and study
+      \(directory.relativePath): was launched with \(describe(unsafeOptions)), but your home directory has no record \
+      that you stored these options for this directory and study
       """
-    guard new.backend != .local || LaunchSettings.Name.backendOptions.allSatisfy(removed.contains) else {
+    // `--local` removes the options of all backends.
+    let choosesBackend = new.backend != .local || LaunchSettings.Name.backendOptions.allSatisfy(removed.contains)
+    guard choosesBackend else {
       throw HeatsweepError(
         "\(problem); check them, and give those that you want, with --local to train on this machine")
     }
     Logger.console.notice("\(problem); they are not used")
-    return kept.filter(\.isSafe)
+    return kept.filter(\.isAllowedWithoutTrust)
   }
 
   /// Returns whether this user has stored the options, in this directory and for the study that it contains.
@@ -115,7 +111,7 @@ struct StoredLaunch: Codable {
     Self.recordFolder.appending(path: sha256(try JSONEncoder.stable.encode(self)))
   }
 
-  private static func file(in directory: URL) -> URL {
+  static func file(in directory: URL) -> URL {
     directory.appending(path: StudyDirectory.launchFileName)
   }
 

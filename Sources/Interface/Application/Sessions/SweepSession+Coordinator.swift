@@ -9,7 +9,8 @@ extension SweepSession {
   /// Runs the trials of a study on a Kubernetes volume. The user's machine writes its report.
   /// - Throws: after SIGTERM, the `ExitRequest` whose code makes Kubernetes restart the pod.
   package func runInPod() throws {
-    let coordinator = try makeCoordinator(with: LocalWorkers(count: 0, on: .cpu, settings), observers: [makeDisplay()])
+    let noWorkers = try LocalWorkers(count: 0, on: .cpu, launch: launch)
+    let coordinator = try makeCoordinator(with: noWorkers, observers: [makeDisplay()])
     let wasStopped = try coordinator.run() == nil
     if wasStopped, coordinator.keepsExternalWorkers { throw ExitRequest(EX_TEMPFAIL) }
   }
@@ -23,10 +24,10 @@ extension SweepSession {
     options.endpoint = launch.endpoint
     options.advertisedAddresses = launch.advertisedAddresses
     options.reservation = workers.reservation
-    options.keyDirectory = slurmJobs?.keys ?? settings.keys
+    options.keyDirectory = slurmJobs?.keys ?? launch.parsed.keyDirectory
     try studyRun.configure(&options)
     if !settings.contains(.noSharedFeatures) {
-      options.fileSharing = studyRun.featureSharing(maxBytes: settings.cache.maxFeatureBytes)
+      options.fileSharing = studyRun.featureSharing(maxBytes: launch.parsed.cache.maxFeatureBytes)
     }
     let tensorBoard = settings.contains(.tensorboard) ? [TensorBoardWriter.observer(of: directory)] : []
     return try Coordinator.make(
@@ -36,10 +37,10 @@ extension SweepSession {
 }
 
 extension Coordinator {
-  /// Creates a coordinator that writes the logs of its directory.
+  /// Creates a coordinator that writes the study and trial logs to `directory`.
   ///
-  /// With remote workers and without an endpoint, it listens on the port of the directory's previous coordinator, so
-  /// that running workers can reconnect, or on any free port if that one is taken.
+  /// With remote workers and without an endpoint, it listens on all interfaces: on the port of the directory's previous
+  /// coordinator, so that running workers can reconnect, or on any free port if that one is taken.
   static func make(
     for sweep: Sweep, in directory: URL, options: CoordinatorOptions, observers: [any StudyObserver],
     launcher: (any Launcher)?, monitor: (any WorkerMonitor)? = nil

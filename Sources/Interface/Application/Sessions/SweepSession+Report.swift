@@ -8,8 +8,8 @@ import ZeroMQ
 extension SweepSession {
   /// Runs the pending external tests, writes the report, and logs its findings.
   func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
-    let results = try StudyDirectory(showingProgress: directory)
-    results.runPendingExternalTests(datasets: studyRun.datasets, using: launch.distributedTest())
+    let results = try StudyDirectory.readShowingProgress(at: directory)
+    results.runPendingExternalTests(datasets: studyRun.datasets, makeEvaluator: launch.makeEvaluator)
     let (report, file) = try results.writeReportShowingProgress()
     Logger.console.info("\(StudyOverview.dashboardAdvice(directory: directory.relativePath))")
     let summary = report.summary(directory: directory.relativePath, studyFile: studyRun.file)
@@ -22,12 +22,11 @@ extension SweepSession {
 extension StudyDirectory {
   /// Tests the models on the external test sets that have no results yet. Errors are logged as warnings, since the
   /// study is complete without these tests, and they can be repeated.
-  /// - Parameter distributedTest: `nil` to test in this process.
-  func runPendingExternalTests(datasets: DatasetStore, using distributedTest: @autoclosure () -> DistributedTest? = nil)
-  {
+  /// - Parameter makeEvaluator: called for each test set; returns `nil` to test in this process.
+  func runPendingExternalTests(datasets: DatasetStore, makeEvaluator: () -> DistributedTest? = { nil }) {
     for dataset in pendingExternalTests {
       do {
-        try test(on: dataset, datasets: datasets, using: distributedTest())
+        try test(on: dataset, datasets: datasets, using: makeEvaluator())
       } catch is DistributedTest.Stopped {
         let command = Launch.resumeCommand(for: url)
         Logger.console.warning("\(dataset.path): the test was stopped; to resume it, run: \(command)")
@@ -40,8 +39,8 @@ extension StudyDirectory {
 }
 
 extension Launch {
-  /// Returns the test on the hosts that have trained the models; `nil` without a host file.
-  fileprivate func distributedTest() -> DistributedTest? {
+  /// Returns an evaluator that uses the hosts that have trained the models; `nil` without a host file.
+  fileprivate func makeEvaluator() -> DistributedTest? {
     guard var hostFile else { return nil }
     do {
       // The host file may have been edited during the study.
@@ -52,6 +51,6 @@ extension Launch {
     // The study's coordinator still uses the port of `--bind`, and a firewall may block all others. So the test listens
     // on a loopback address, which workers reach through an SSH tunnel.
     let loopback = endpoint.map { _ in Endpoint(.tcp(host: "127.0.0.1", port: 0)) }
-    return DistributedTest(hostFile: hostFile, endpoint: loopback, keys: settings.keys, cache: settings.cache)
+    return DistributedTest(hostFile: hostFile, endpoint: loopback, keys: parsed.keyDirectory, cache: parsed.cache)
   }
 }

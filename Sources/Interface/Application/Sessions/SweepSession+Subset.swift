@@ -19,7 +19,7 @@ extension SweepSession {
 
   private var subsetSize: String { "\(studyRun.trials.count) of \(studyRun.study.fullTrialCount) trials" }
 
-  /// Returns `nil` if an arm has no trained model to estimate from.
+  /// Returns `nil` if an arm has no trained model to estimate from, or if the results cannot be read.
   private func fullStudyEstimate(localWorkers: Int) -> String? {
     guard let results = try? StudyDirectory(directory),
       let seconds = results.study.fullStudySeconds(from: results.records)
@@ -29,7 +29,7 @@ extension SweepSession {
     let workers = min(knownWorkers, results.study.fullTrialCount)
     return """
       the full study would take about \((seconds / Double(workers)).formattedDuration) with \
-      \(workers.counted("worker")), and \(estimatedBytes.formattedBytes) of disk space
+      \(workers.counted("worker")), and \(estimatedFullStudyBytes.formattedBytes) of disk space
       """
   }
 }

@@ -10,7 +10,8 @@ import Terminal
 import Training
 import TrialResults
 
-/// A run of a study: prepares its output directory, and starts it on the backend that the options select.
+/// Starts a study on the backend that the options select. Each backend first calls `prepareNextRun(retrying:)`, and
+/// then `applyStudyEdits()`, before it stores the study in the output directory.
 package struct SweepSession {
   let studyRun: StudyRun
   let launch: Launch
@@ -18,8 +19,8 @@ package struct SweepSession {
   /// The device of the workers, from the study file and the options.
   let device: DeviceSetting
 
-  /// Whether results of other images or settings are moved to another directory instead of causing an error. This
-  /// suits the study that is generated for a folder, to which users add images.
+  /// Whether results that were produced with different images or settings are moved aside instead of causing an error.
+  /// This suits the study that is generated for a folder, to which users add images.
   private let archivesOldResults: Bool
 
   /// Whether the user accepts that an upgrade of heatsweep trains the remaining trials differently.
@@ -28,7 +29,7 @@ package struct SweepSession {
   package init(
     studyRun: StudyRun, launch: Launch, archivesOldResults: Bool = false, mixesTrainingVersions: Bool = false
   ) throws {
-    device = try launch.settings.device(for: studyRun.study.device)
+    device = try launch.parsed.device(for: studyRun.study.device)
     self.studyRun = studyRun
     self.launch = launch
     self.archivesOldResults = archivesOldResults
@@ -40,7 +41,7 @@ package struct SweepSession {
   var settings: LaunchSettings { launch.settings }
 
   /// The estimated size of the output directory in bytes, without the limits of `--trials` and `--images`.
-  var estimatedBytes: Double { studyRun.study.fullStudyBytes(like: studyRun.trials) }
+  var estimatedFullStudyBytes: Double { studyRun.study.fullStudyBytes(like: studyRun.trials) }
 
   /// Runs or submits the study.
   /// - Parameter retry: the finished trials to train again.
@@ -48,12 +49,12 @@ package struct SweepSession {
   package func start(retrying retry: TrialRetry? = nil) throws {
     switch settings.backend {
     case .kubernetes: try KubernetesSession(self).start(retrying: retry)
-    case .slurm: try SlurmSession(self).submit(retrying: retry)
+    case .slurm: try SlurmSession(session: self).submit(retrying: retry)
     case .local, .hosts, .externalWorkers:
       try prepareNextRun(retrying: retry)
-      let ending = try CoordinatorSession(self).run()
-      ending.logAndRunHook(of: settings)
-      try ending.requireComplete()
+      let outcome = try CoordinatorSession(self).run()
+      outcome.logAndRunHook(of: settings)
+      try outcome.requireComplete()
     }
   }
 
@@ -62,26 +63,29 @@ package struct SweepSession {
     try BatchSystem.submittedJobs(of: directory)?.cleanUpPreviousSubmission()
     try checkTrainingVersion(retrying: retry)
     try retry?.requeue(in: directory)
-    if studyRun.isResumed { Logger.console.info("\(launch.resumptionMessage)") }
+    guard studyRun.isResumed else { return }
+    let place = settings.backend == .local ? " on this machine" : ""
+    let options = settings.options.isEmpty ? "" : " with \(settings.text)"
+    Logger.console.info("resuming\(place)\(options)")
   }
 
-  /// Throws `HeatsweepError` if this version trains differently, unless the user accepts that. Call it before anything
-  /// is written, so that the version that started the study can still finish it.
+  /// Throws `HeatsweepError` if the training algorithm has changed since the study began, unless the user accepts that.
+  /// Call it before anything is written, so that the earlier version of heatsweep can still finish the study.
   func checkTrainingVersion(retrying retry: TrialRetry? = nil) throws {
     let retried = try retry?.selectedTrials(of: StudyDirectory(directory)).map(\.number) ?? []
     guard let change = TrainingChange(in: studyRun, retried: Set(retried)) else { return }
     guard mixesTrainingVersions else {
       throw HeatsweepError(
         """
-        \(directory.path): \(change). Finish the study with that heatsweep, run its study file with another --output, \
-        or add --mix-training-versions to continue anyway
+        \(directory.path): \(change). Finish the study with the version that began it, run its study file with \
+        another --output, or add --mix-training-versions to continue anyway
         """)
     }
     Logger.console.warning("\(change)")
   }
 
   /// Applies the edits of the study file since the last run to the output directory, or archives its results.
-  func prepareDirectory() throws {
+  func applyStudyEdits() throws {
     try StudyDirectory.checkForUnrelatedFiles(in: directory)
     guard StudyDirectory.containsStudy(directory) else { return }
     let lock = try StudyStore.lock(directory)
@@ -96,15 +100,14 @@ package struct SweepSession {
   }
 
   func warnOfDiskSpace() {
-    guard let warning = DiskSpace(directory: directory).warning(forStudyOf: estimatedBytes) else { return }
+    guard let warning = DiskSpace(directory: directory).warning(forStudyOf: estimatedFullStudyBytes) else { return }
     Logger.console.warning("\(warning)")
   }
 
-  /// Logs the warnings about the design of the study and about its datasets.
+  /// Logs notes on the design of the study and on its datasets. Lines that are warnings say so themselves.
   func logWarnings(about datasets: [DatasetRecord]) {
     let study = studyRun.study
-    var lines = study.statisticalPowerWarning.map { [$0] } ?? []
-    lines += study.foldNotes
+    var lines = [study.statisticalPowerWarning].compactMap(\.self) + study.foldNotes
     lines += study.modelWarnings.map { "warning: \($0)" }
     lines += study.lines(for: datasets.warnings, in: studyRun.file)
     Logger.console.log(level: .info, lines: lines)

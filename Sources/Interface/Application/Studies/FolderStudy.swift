@@ -14,9 +14,12 @@ import Training
 /// The first command for a folder scans it, preprocesses the images if the choice of arms depends on them, and writes
 /// the file. The same command later finds that file by the checksum in its header comment.
 struct FolderStudy {
-  /// The minimum R² of the class, predicted from the background, at which the background is considered a shortcut.
-  /// In public medical datasets, anatomy alone explains up to 22 %, and training on exchanged backgrounds did not help.
-  private static let minExplainedVariance = 0.5
+  /// The characters of the folder's name that are kept before a number such as `-2`, since study names have at most 40.
+  static let numberedNamePrefixLength = 36
+
+  /// The R² of the class, predicted from the background, above which the background is considered a shortcut.
+  /// In public medical datasets, anatomy alone explains up to 22 %, and training on swapped backgrounds did not help.
+  private static let shortcutThreshold = 0.5
 
   let folder: URL
   let options: StudyDraft.Options
@@ -29,21 +32,21 @@ struct FolderStudy {
   private let directory = URL.currentDirectory()
 
   /// Returns the file of an earlier command if the user has edited it, or if it is up to date. Otherwise, writes it.
-  func file(datasets: DatasetStore) throws -> StudyFile {
+  func loadOrCreateFile(datasets: DatasetStore) throws -> StudyFile {
     let (name, checksum) = findFile()
     let path = "\(name).yaml"
-    if let checksum, let file = try reusableFile(at: path, checksum) { return file }
+    if let checksum, let file = try reusableFile(at: path, checksum: checksum) { return file }
     try writeDraft(name: name, to: path, datasets: datasets)
     return try StudyFile(path: path)
   }
 
   /// Returns `nil` for an unedited file that is out of date: it was written before the images could be read, or it
   /// lacks the masks of `heatsweep masks`.
-  private func reusableFile(at path: String, _ checksum: StudyFileChecksum) throws -> StudyFile? {
-    guard checksum.isEdited || !checksum.isProvisional else { return nil }
+  private func reusableFile(at path: String, checksum: StudyFileChecksum) throws -> StudyFile? {
+    if checksum.isProvisional, !checksum.isEdited { return nil }
     let file = try StudyFile(path: path)
     let lacksMasks = pseudoMasks?.areUsed(by: file) == false
-    guard checksum.isEdited || !lacksMasks else { return nil }
+    if lacksMasks, !checksum.isEdited { return nil }
     Logger.console.info("study file: \(path)")
     if lacksMasks, let fields = pseudoMasks?.fieldList(from: directory) {
       Logger.console.warning(
@@ -61,9 +64,9 @@ struct FolderStudy {
     while FileManager.default.fileExists(atPath: "\(name).yaml") {
       let text = (try? String(contentsOfFile: "\(name).yaml", encoding: .utf8)) ?? ""
       if let checksum = StudyFileChecksum(in: text, command: command) { return (name, checksum) }
-      // This file is for another command, or the user wrote it. A name has at most 40 characters.
+      // This file is for another command, or the user wrote it.
       number += 1
-      name = "\(folderName.prefix(36))-\(number)"
+      name = "\(folderName.prefix(Self.numberedNamePrefixLength))-\(number)"
     }
     return (name, nil)
   }
@@ -78,7 +81,7 @@ struct FolderStudy {
       // This fails fast without a network, before the preprocessing takes minutes.
       try WeightsDownload.fetchMissing([draft.architecture.pretrainedWeights].compactMap(\.self))
       do {
-        draft.screening = try screening(for: draft, datasets: datasets)
+        draft.screening = try checkConfounders(for: draft, datasets: datasets)
       } catch {
         // The file is written anyway, since the fix may be a setting in it.
         draft.screening = .failed
@@ -92,7 +95,7 @@ struct FolderStudy {
   }
 
   /// Preprocesses and caches the images, and checks whether their background or a table column predicts the class.
-  private func screening(for draft: StudyDraft, datasets: DatasetStore) throws -> StudyDraft.Screening {
+  private func checkConfounders(for draft: StudyDraft, datasets: DatasetStore) throws -> StudyDraft.Screening {
     var settings = draft.dataset
     settings.skipsDamagedFiles = skipsDamagedFiles
     let images = try datasets.dataset(settings, seed: StudyDraft.seed, progress: datasets.report)
@@ -103,13 +106,11 @@ struct FolderStudy {
 
   private func backgroundPredictsClass(in sets: ImageSets) -> Bool {
     // This heuristic is only for medical scans. In photographs, the background swap test measures the effect.
-    guard sets.training.looksLikeMedicalImages, let explained = RelatedObjects(sets.all).varianceExplainedByBackground
-    else {
-      return false
-    }
+    guard sets.training.looksLikeMedicalImages else { return false }
+    guard let explained = RelatedObjects(sets.all).varianceExplainedByBackground else { return false }
     let percent = Int(100 * max(explained, 0))
-    Logger.console.info("the background of the masks explains \(percent) % of the variance of the class")
-    return explained > Self.minExplainedVariance
+    Logger.console.info("the area outside the masks explains \(percent) % of the variance of the class")
+    return explained > Self.shortcutThreshold
   }
 
   /// Returns the column of the image table that is associated with the class; `nil` if there is none.
@@ -117,7 +118,7 @@ struct FolderStudy {
     guard let column = images.summary.screening.proposedGroup else { return nil }
     let consequence =
       column.canBeAdjustedFor
-      ? "the arm `adjusted` is trained against it" : "too few training images contradict it for an adjusted arm"
+      ? "the arm `adjusted` adjusts for it" : "there are too few bias-conflicting training images to adjust for it"
     Logger.console.info("the column \(quoted(column.name)) is associated with the class; \(consequence)")
     return StudyDraft.Group(column: column.name, canBeAdjustedFor: column.canBeAdjustedFor)
   }

@@ -7,41 +7,42 @@ import Terminal
 
 /// Finds the studies of a folder of images among the output directories in the current directory.
 ///
-/// A folder has several studies if it was run with other options. Their names alone do not identify them, since two
-/// folders called `scans` have the studies `scans` and `scans-2`.
+/// A folder has several studies if `heatsweep run` was called on it with different options. Their names alone do not
+/// identify them, since two folders called `scans` have the studies `scans` and `scans-2`.
 struct FolderStudyFinder {
-  /// `FolderStudy` shortens a long name before it appends a number, but keeps at least this many characters.
-  private static let namePrefixLength = 30
-
   let path: String
 
   private var folder: URL { URL(filePath: path) }
   private var studyName: String { StudyDraft.name(of: folder) }
-  private var namePrefix: String { String(studyName.prefix(Self.namePrefixLength)) }
+
+  /// The start of the names of all studies of the folder, numbered or not.
+  private var namePrefix: String { String(studyName.prefix(FolderStudy.numberedNamePrefixLength)) }
 
   /// Returns the study that was run last; `nil` if the folder has none.
   func latestStudy() throws -> StudyDirectory? {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: ".")) ?? []
-    let outputs = names.sorted().map { URL(filePath: $0) }.filter { StudyDirectory.containsStudy($0) }
-    return try outputs.compactMap(study).max { $0.stored.header.lastRunTime ?? 0 < $1.stored.header.lastRunTime ?? 0 }
+    let directories = names.sorted().map { URL(filePath: $0) }.filter { StudyDirectory.containsStudy($0) }
+    let studies = try directories.compactMap(readStudy).filter { belongsToFolder($0.study) }
+    return studies.max { ($0.stored.header.lastRunTime ?? 0) < ($1.stored.header.lastRunTime ?? 0) }
   }
 
-  /// Reads a study; `nil` if it belongs to another folder. A study that cannot be read is an error only in the folder's
-  /// default output directory, since any other may belong to another folder.
-  private func study(in output: URL) throws -> StudyDirectory? {
+  /// Returns `nil` for a study that cannot be read, since it may belong to another folder.
+  /// - Throws: the error of reading the folder's default output directory.
+  private func readStudy(in directory: URL) throws -> StudyDirectory? {
     do {
-      let results = try StudyDirectory(output)
-      return belongsToFolder(results.study) ? results : nil
-    } catch let error where output.relativePath != StudyDirectory.defaultURL(study: studyName).relativePath {
-      if output.relativePath.hasPrefix(StudyDirectory.defaultURL(study: namePrefix).relativePath) {
-        Logger.console.warning("ignoring \(output.relativePath), which may be a later study of \(path): \(error)")
+      return try StudyDirectory(directory)
+    } catch {
+      let name = directory.relativePath
+      if name == StudyDirectory.defaultName(study: studyName) { throw error }
+      if name.hasPrefix(StudyDirectory.defaultName(study: namePrefix)) {
+        Logger.console.warning("ignoring \(name), which may be a later study of \(path): \(error)")
       }
       return nil
     }
   }
 
-  /// Returns whether the images or their table are in the folder. A study of a subfolder belongs to the folder only if
-  /// it is named after the folder.
+  /// Returns whether the images or their CSV file of labels are in the folder. A study of a subfolder belongs to the
+  /// folder only if it is named after the folder.
   private func belongsToFolder(_ study: Study) -> Bool {
     let components = folder.resolvingSymlinksInPath().pathComponents
     let isNamedAfterFolder = study.name.hasPrefix(namePrefix)

@@ -11,19 +11,20 @@ import Terminal
 
 /// Loads the datasets of a study as a run would, and prints what `heatsweep check` finds.
 package enum StudyCheck {
-  /// Prints the datasets, the plan and the warnings, and writes the data report.
+  /// Prints the datasets, the trial count with the estimated duration, and the warnings; writes the data report.
   /// - Parameter reportDirectory: `nil` for a directory that is named after the study.
   package static func run(on studyRun: StudyRun, reportDirectory: URL?) throws {
     let study = studyRun.study
     let trials = study.trials()
-    let items = try study.experiments.compactMap { experiment in
-      try trials.first { $0.experiment.name == experiment.name }.map { try loadImages(of: $0, from: studyRun.datasets) }
+    let loaded = try study.experiments.compactMap { experiment in
+      let trial = trials.first { $0.experiment.name == experiment.name }
+      return try trial.map { (experiment: experiment, item: try loadImages(of: $0, from: studyRun.datasets)) }
     }
-    let page = try ProgressLine.showing("Writing the page of examples") {
-      try DataReport(study: study.name, items: items)
+    let reportFile = try ProgressLine.showing("Writing the data report") {
+      try DataReport(study: study.name, items: loaded.map(\.item))
         .write(to: reportDirectory ?? URL(filePath: "heatsweep-data-\(study.name)"))
     }
-    for (item, experiment) in zip(items, study.experiments) {
+    for (experiment, item) in loaded {
       print("Experiment \(item.name): \(item.source.description.explanation)\n")
       print(item.summary?.text ?? "\(imageCounts(of: item))\n")
       for line in experiment.targetLayerDescriptions {
@@ -34,13 +35,12 @@ package enum StudyCheck {
     Threads.setCount(1)
     print(StudyPlan(measuring: study).lines(cores: AvailableCores.count).joined(separator: "\n") + "\n")
     try printWarnings(about: study, datasets: studyRun.datasets)
-    print("report: \(page.path)")
+    print("report: \(reportFile.path)")
   }
 
   private static func printWarnings(about study: Study, datasets: DatasetStore) throws {
-    var warnings = try study.datasetRecords(from: datasets).flatMap(\.weightWarnings).map(\.text).uniqued()
-    if let warning = study.statisticalPowerWarning { warnings.append(warning) }
-    for warning in warnings + study.modelWarnings {
+    let datasetWarnings = try study.datasetRecords(from: datasets).flatMap(\.weightWarnings).map(\.text).uniqued()
+    for warning in datasetWarnings + [study.statisticalPowerWarning].compactMap(\.self) + study.modelWarnings {
       print("warning: \(warning)\n")
     }
   }

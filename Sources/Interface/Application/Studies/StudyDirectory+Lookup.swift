@@ -1,14 +1,17 @@
 import DatasetSources
-import Documents
 import Files
 import Foundation
+import Launchers
+import Logging
 import ModelExchange
 import Studies
 import StudyRuns
+import Terminal
 
 extension StudyDirectory {
-  static func defaultURL(study name: String) -> URL {
-    URL(filePath: "heatsweep-output-\(name)")
+  /// Returns the name that the output directory of a study has without `--output`.
+  static func defaultName(study name: String) -> String {
+    "heatsweep-output-\(name)"
   }
 
   /// Reads the study that a user means by a path.
@@ -20,6 +23,7 @@ extension StudyDirectory {
       return
     }
     guard let kind = PathKind(of: url.path) else { throw HeatsweepError("\(path): no such file or directory") }
+    // The path may be a model in a format that must be converted to ONNX first.
     if let advice = ImportedNetwork.exportAdvice(for: path) { throw HeatsweepError("\(path): \(advice)") }
     if kind == .directory {
       let latest = try FolderStudyFinder(path: path).latestStudy()
@@ -27,10 +31,19 @@ extension StudyDirectory {
       self = latest
     } else {
       // Only the name is read from the study file, since its images and weights may be missing.
-      let output = Self.defaultURL(study: try StudyFile(path: path).unresolved.name)
+      let output = URL(filePath: Self.defaultName(study: try StudyFile(path: path).unresolved.name))
       guard Self.containsStudy(output) else { throw Self.missingStudyError(path, in: output.relativePath) }
       try self.init(output)
     }
+  }
+
+  /// Logs which study and models a command uses, since a folder of images may have several studies. Warns if the
+  /// study is on Kubernetes, where it may have more models.
+  package func logSelection(of modelsDescription: String) {
+    Logger.console.info("using the study \(study.name) in \(url.relativePath): \(modelsDescription)")
+    guard (try? KubernetesJobs(directory: url).activeName) != nil else { return }
+    let command = "heatsweep report \(url.relativePath.shellWord)"
+    Logger.console.warning("the study is on Kubernetes, where it may have more models; to fetch them, run: \(command)")
   }
 
   private static func missingStudyError(_ path: String, in place: String) -> HeatsweepError {

@@ -6,8 +6,8 @@ import Terminal
 
 extension StudyDirectory {
   /// Reads a study, which takes seconds for thousands of trials.
-  package init(showingProgress url: URL) throws {
-    self = try ProgressLine.showing("Reading the results") { try StudyDirectory(url) }
+  package static func readShowingProgress(at url: URL) throws -> StudyDirectory {
+    try ProgressLine.showing("Reading the results") { try StudyDirectory(url) }
   }
 
   /// Writes the report, which takes minutes for thousands of trials or classes, and logs its warnings.

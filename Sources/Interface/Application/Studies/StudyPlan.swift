@@ -1,4 +1,5 @@
 import Documents
+import Foundation
 import Report
 import Studies
 import StudyRuns
@@ -32,7 +33,7 @@ struct StudyPlan {
     }
   }
 
-  /// Returns the totals, a table of the arms, and warnings.
+  /// Returns the totals, a table of the arms, and warnings, such as of too little space for the default output.
   func lines(cores: Int) -> [String] {
     let trials = rows.flatMap(\.trials)
     let usedCores = min(cores, trials.count)
@@ -48,8 +49,8 @@ struct StudyPlan {
       lines.append("These figures are without pruning, which usually saves more than half.")
     }
     lines += [""] + table.lines
-    let diskWarning = DiskSpace(directory: StudyDirectory.defaultURL(study: study.name)).warning(forStudyOf: bytes)
-    for case let warning? in [cacheWarning, diskWarning] {
+    let disk = DiskSpace(directory: URL(filePath: StudyDirectory.defaultName(study: study.name)))
+    for case let warning? in [cacheWarning, disk.warning(forStudyOf: bytes)] {
       lines += ["", "warning: \(warning)"]
     }
     return lines

@@ -32,7 +32,7 @@ package struct StudySource {
   /// - Parameters:
   ///   - usesPseudoMasks: whether the study of a folder uses the masks that `heatsweep masks` has predicted.
   ///   - datasets: the store for the images of a folder, which are loaded to check them for shortcuts.
-  package func file(
+  package func loadOrCreateFile(
     draft options: StudyDraft.Options = StudyDraft.Options(), usesPseudoMasks: Bool = true, datasets: DatasetStore
   ) throws -> StudyFile {
     guard isFolderOfImages else {
@@ -41,10 +41,11 @@ package struct StudySource {
     }
     let masks = usesPseudoMasks ? try PseudoMasks.latest(for: url, in: .currentDirectory()) : nil
     return try FolderStudy(folder: url, options: options, pseudoMasks: masks, skipsDamagedFiles: skipsDamagedFiles)
-      .file(datasets: datasets)
+      .loadOrCreateFile(datasets: datasets)
   }
 
-  /// Throws an error with advice if the path is something that users often mistake for a study file.
+  /// Throws an error with advice if the path is something that users often mistake for a study file, or if `options`
+  /// are set, which apply only to folders.
   private func requireStudyFile(_ options: StudyDraft.Options) throws {
     guard !isOutputDirectory else {
       throw HeatsweepError(
@@ -74,12 +75,13 @@ package struct StudySource {
     try WeightsDownload.fetchMissing(for: file)
     let study = try file.resolved(with: datasets, skippingDamagedFiles: skipsDamagedFiles)
     try checkExternalFiles(of: study, datasets: datasets)
+    // Warns of mask files beside the images that the study file does not use.
     let unmasked = study.experiments.compactMap(\.source.customDataset).filter(\.format.segments.isEmpty)
     for note in unmasked.compactMap({ LayoutProposal.note(onMasksUnusedBy: $0.settings) }).uniqued() {
       let alternative = isFolderOfImages ? ". Or delete \(file.name), so that the folder is examined again" : ""
       Logger.console.warning("\(file.name): \(note)\(alternative)")
     }
-    let directory = output.map { URL(filePath: $0) } ?? StudyDirectory.defaultURL(study: study.name)
+    let directory = URL(filePath: output ?? StudyDirectory.defaultName(study: study.name))
     var run = try StudyRun(study, text: file.text, directory: directory, shard: shard, datasets: datasets)
     run.file = file.name
     return run

@@ -40,8 +40,8 @@ extension Study {
     Metric.all(regions: experiments.flatMap(\.source.format.regionNames).uniqued()).filter { metric in
       experiments.contains { experiment in
         guard metric.isDefined(for: experiment.source) else { return false }
-        guard let method = metric.method else { return true }
-        return experiment.evaluation.methods.contains(method)
+        guard let attributionMethod = metric.method else { return true }
+        return experiment.evaluation.methods.contains(attributionMethod)
       }
     }.map(\.tensorBoardTag)
   }
@@ -56,7 +56,7 @@ extension Trial {
     let otherSettings = settings.filter { setting in !common.contains { $0.name == setting.name } }
     return common
       + otherSettings.map { setting in
-        // All values of a hyperparameter have the same type, even if the setting does not apply to a trial.
+        // All values of a hyperparameter must have one type, so a setting that does not apply is logged as 0 or "none".
         switch setting.valueInArm(arm) {
         case .number(let number): (setting.name, .number(number))
         case .text(let text): (setting.name, .text(text))

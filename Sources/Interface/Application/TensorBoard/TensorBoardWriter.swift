@@ -16,7 +16,7 @@ package struct TensorBoardWriter {
   private let warn: (String) -> Void
 
   /// The settings that differ between trials, which are logged as additional hyperparameters.
-  private let settings: [SettingColumn]
+  private let varyingSettings: [SettingColumn]
 
   /// The checkpoint whose epochs were written last, by the ID of each running trial.
   private var latestCheckpoints: [String: URL] = [:]
@@ -38,7 +38,7 @@ package struct TensorBoardWriter {
     }
   }
 
-  /// Writes the names and values of all hyperparameters, which TensorBoard needs for its table.
+  /// Creates the writer, and writes the names and values of all hyperparameters, which TensorBoard needs for its table.
   /// - Parameter url: the subdirectory `tensorboard` of the output directory by default.
   package init(of results: StudyDirectory, at url: URL? = nil, warn: @escaping (String) -> Void) throws {
     self.warn = warn
@@ -46,7 +46,7 @@ package struct TensorBoardWriter {
     self.results = results
     // All trials have hyperparameters with the same names, in the same order.
     let settings = SettingColumn.varying(among: results.records.map(\.trial))
-    self.settings = settings
+    varyingSettings = settings
     let hyperparameters = results.records.map { $0.trial.tensorBoardHyperparameters(adding: settings) }
     let columns = (hyperparameters.first ?? []).enumerated().map { column, hyperparameter in
       (name: hyperparameter.name, values: hyperparameters.map { $0[column].value }.uniqued())
@@ -56,7 +56,7 @@ package struct TensorBoardWriter {
       metrics: ["accuracy/validation"] + results.study.tensorBoardMetricTags, wallTime: .now)
   }
 
-  /// Writes the results of a finished trial, or the finished epochs of a running one.
+  /// Writes the results of a finished trial, or the finished epochs of a pending one, which may be running.
   package mutating func write(_ record: TrialRecord) throws {
     // The weights file is written just before a trial ends, so its modification time is about the end of the trial.
     let attributes = try? FileManager.default.attributesOfItem(atPath: results.weightsFile(of: record.trial).path)
@@ -93,7 +93,7 @@ package struct TensorBoardWriter {
     guard let epochs = try? latest.epochs(), !epochs.isEmpty else { return }
     let writer = try SummaryWriter(directory: url.appending(path: trial.id), startTime: time)
     // Hyperparameters chosen by a search are only stored in the result.
-    if !trial.hasUnsampledValues { try writer.addHyperparameters(of: trial, settings, at: time) }
+    if !trial.hasUnsampledValues { try writer.addHyperparameters(of: trial, adding: varyingSettings, at: time) }
     try writer.add(epochs, from: time, to: time)
   }
 
@@ -102,7 +102,7 @@ package struct TensorBoardWriter {
     let start = end - (result.trainingSeconds + result.evaluationSeconds)
     let writer = try SummaryWriter(directory: url.appending(path: record.trial.id), startTime: start)
     guard !writer.hasEnded else { return }
-    try writer.addHyperparameters(of: record.trial, settings, at: start)
+    try writer.addHyperparameters(of: record.trial, adding: varyingSettings, at: start)
     try writer.add(result.epochs, from: start, to: end)
     // Test metrics and heatmaps have the step of the last epoch.
     let step = result.epochs.count
@@ -110,10 +110,11 @@ package struct TensorBoardWriter {
     if let tag = metrics.first?.tag, writer.lastSteps[tag] == nil {
       try writer.addScalars(metrics, step: step, wallTime: end)
     }
-    for map in heatmaps(of: record) where writer.lastSteps["heatmap/\(map.className)"] == nil {
+    for map in heatmaps(of: record) {
+      let tag = "heatmap/\(map.className)"
+      guard writer.lastSteps[tag] == nil else { continue }
       try writer.addImage(
-        "heatmap/\(map.className)", step: step, wallTime: end, png: map.png, width: map.format.width,
-        height: map.format.height)
+        tag, step: step, wallTime: end, png: map.png, width: map.format.width, height: map.format.height)
     }
     try writer.finish(record.state == .diverged ? .failure : .success, wallTime: end)
     latestCheckpoints[record.trial.id] = nil
@@ -131,7 +132,7 @@ package struct TensorBoardWriter {
 }
 
 extension SummaryWriter {
-  fileprivate func addHyperparameters(of trial: Trial, _ settings: [SettingColumn], at time: Date) throws {
+  fileprivate func addHyperparameters(of trial: Trial, adding settings: [SettingColumn], at time: Date) throws {
     guard !hasHyperparameters else { return }
     let hyperparameters = trial.tensorBoardHyperparameters(adding: settings).map { ($0.name, $0.value) }
     try addHyperparameters(Dictionary(uniqueKeysWithValues: hyperparameters), wallTime: time)

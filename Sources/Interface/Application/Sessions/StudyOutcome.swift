@@ -5,8 +5,8 @@ import Logging
 import Processes
 import Terminal
 
-/// The outcome of a run of a study: complete, incomplete (trials were cancelled) or failed.
-struct StudyEnding {
+/// The outcome of a run of a study: complete, incomplete (trials were cancelled), stopped or failed.
+struct StudyOutcome {
   let directory: URL
   let status: StudyStatus
 
@@ -20,8 +20,7 @@ struct StudyEnding {
     if case .failure = result { .failed } else { StudyState(endedWith: status.trials) }
   }
 
-  /// The report's main finding or the error, as text.
-  private var verdict: String {
+  private var message: String {
     switch result {
     case .success(let finding): finding
     case .failure(let error): "\(error)"
@@ -33,10 +32,10 @@ struct StudyEnding {
     status.trials.failuresText.isEmpty ? nil : "\(state.rawValue): \(status.trials.summary)"
   }
 
-  /// Writes the outcome to the study's log, and runs the command of `--on-finish`. The directory must not be locked, so
-  /// that this command can run the study again.
+  /// Writes the outcome to the study's log, and runs the command of `--on-finish`.
+  /// - Precondition: the directory is not locked, so that this command can run the study again.
   func logAndRunHook(of settings: LaunchSettings) {
-    StudyLogs(of: directory).appendToStudy("\(state.rawValue): \(verdict)")
+    StudyLogs(of: directory).appendToStudy("\(state.rawValue): \(message)")
     guard let hook = settings[.onFinish], let command = hook.values.last else { return }
     // A failure of the command is only a warning, since the results are stored.
     do {
@@ -60,10 +59,10 @@ struct StudyEnding {
 
   private func run(_ command: String, in workingDirectory: String) throws -> ExitStatus {
     let environment = [
-      "HEATSWEEP_OUTCOME": state.rawValue, "HEATSWEEP_TRIALS": status.trials.summary, "HEATSWEEP_VERDICT": verdict,
+      "HEATSWEEP_OUTCOME": state.rawValue, "HEATSWEEP_TRIALS": status.trials.summary, "HEATSWEEP_VERDICT": message,
       "HEATSWEEP_STUDY": status.study, "HEATSWEEP_OUTPUT": directory.absoluteURL.path,
     ]
-    let input = [verdict, incompleteSummary].compactMap(\.self).joined(separator: "\n")
+    let input = [message, incompleteSummary].compactMap(\.self).joined(separator: "\n")
     // The script runs the command ($1) with the input ($2) in the working directory ($3). If that is gone, it uses the
     // home directory: the current one may belong to someone else, and relative paths would then refer to their files.
     let script = #"cd "$3" || cd || exit; printf '%s\n' "$2" | /bin/sh -c "$1""#
