@@ -61,28 +61,39 @@ package struct CacheSettings {
   /// - Parameter warn: called with one line if the cache cannot be used; `nil` to print it.
   package func makeDatasetStore(warn: (@Sendable (String) -> Void)? = nil) -> DatasetStore {
     let progress = ProgressLine()
-    let folder = directory?.perUserFolder("datasets")
+    let warn = warn ?? { progress.print("warning: \($0)") }
+    let folder = directory?.perUserFolder("datasets", warn: warn)
     // Other builds of the program may preprocess images differently.
     let build = { @Sendable in (try? CurrentExecutable.buildID()) ?? CurrentExecutable.version }
     return DatasetStore(
       cache: folder.map { DatasetCache(url: $0, build: build) },
-      report: { progress.update($0) }, warn: warn ?? { progress.print("warning: \($0)") })
+      report: { progress.update($0) }, warn: warn)
   }
 
   /// Returns the cache of features, which calls `warn` at most once, with one line, if it cannot store them.
   package func makeFeatureCache(warn: @escaping @Sendable (String) -> Void) -> FeatureCache {
-    FeatureCache(directory: directory?.perUserFolder("features"), maxBytes: maxFeatureBytes, warn: warn)
+    FeatureCache(directory: directory?.perUserFolder("features", warn: warn), maxBytes: maxFeatureBytes, warn: warn)
   }
 }
 
 extension URL {
   /// Returns a folder in this cache directory. If the directory or the folder belongs to another user, the current user
-  /// gets a separate one beside it: images are private, and models should not be trained on features that others can
-  /// change.
-  fileprivate func perUserFolder(_ name: String) -> URL {
-    let folder = appending(path: name)
-    var status = stat()
-    let exists = stat(folder.path, &status) == 0 || stat(path, &status) == 0
-    return exists && status.st_uid != geteuid() ? appending(path: "\(name)-\(geteuid())") : folder
+  /// gets a separate one beside it, so that they do not share images, or train on each other's features.
+  /// - Returns: `nil`, after a warning, if the separate folder belongs to another user as well.
+  fileprivate func perUserFolder(_ name: String, warn: (String) -> Void) -> URL? {
+    let usual = appending(path: name)
+    let owner = (usual.fileStatus ?? fileStatus)?.st_uid ?? geteuid()
+    if owner == geteuid(), !usual.belongsToAnotherUser { return usual }
+    let separate = appending(path: "\(name)-\(geteuid())")
+    guard separate.belongsToAnotherUser else { return separate }
+    warn("\(separate.path): belongs to another user, and is not used; choose another directory with --cache")
+    return nil
+  }
+
+  /// Whether the file exists and is another user's. For a symbolic link, the link and its target both count.
+  private var belongsToAnotherUser: Bool {
+    var link = stat()
+    guard lstat(path, &link) == 0 else { return false }
+    return link.st_uid != geteuid() || (fileStatus ?? link).st_uid != geteuid()
   }
 }

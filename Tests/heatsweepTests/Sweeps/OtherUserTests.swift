@@ -100,6 +100,20 @@ extension EndToEndTests {
       withExtendedLifetime((sandbox, run)) {}
     }
 
+    @Test func `cache folders that another user has created in advance are not used`() throws {
+      let cache = sandbox.root.appending(path: "cache").path
+      let folders = ["\(cache)/datasets-65534", "\(cache)/features-65534"]
+      for path in [cache] + folders {
+        try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true)
+        try #require(chmod(path, 0o777) == 0)
+      }
+      let errors = try runAsColleague(Self.run + ["output"]).errors
+      #expect(errors.contains("datasets-65534: belongs to another user"), "\(errors)")
+      for path in folders {
+        #expect(try FileManager.default.contentsOfDirectory(atPath: path).isEmpty)
+      }
+    }
+
     @Test func `two users share a cache directory, or the study says why not`() throws {
       try sandbox.succeed(Self.run + ["first"])
       let cache = sandbox.root.appending(path: "cache").path
