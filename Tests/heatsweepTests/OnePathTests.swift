@@ -31,6 +31,14 @@ extension EndToEndTests {
       #expect((test.output + test.errors).contains("59 of the patients have none of the views"))
       let tested = try sandbox.rows("output/images.csv")
       try expectAllAgree(["--arm", "none"], on: "new/images.csv", with: results(of: "none-mean", in: "new", tested))
+
+      // More files than `predict` reads at once. The first and the last patient keep their views.
+      let many = try scans.write(200..<310, to: sandbox.root.appending(path: "many"), hasMasks: false)
+      let tilted = many.dropFirst(2).dropLast(2).map { [$0[0], $0[1], $0[2], "tilted \($0[3])"] }
+      let manyRows = Array(many.prefix(2)) + tilted + Array(many.suffix(2))
+      try scans.writeTable(manyRows, to: sandbox.root.appending(path: "many/images.csv"), hasMasks: false)
+      let warnings = try sandbox.succeed("predict", "output", "many/images.csv").errors
+      #expect(warnings.contains("108 of the patients have none of the views"), "\(warnings)")
     }
 
     private func results(of model: String, in testSet: String, _ rows: [Row]) -> [Row] {

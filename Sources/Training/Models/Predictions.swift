@@ -79,13 +79,22 @@ package struct BatchedImages {
 }
 
 extension [TrainedModel] {
-  /// Returns a sentence if some patients lack the views that a classifier of patients has learned; otherwise `nil`.
-  package func viewWarning(for images: ImageDataset) -> String? {
-    guard images.hasPatients else { return nil }
-    let count = images.imagesByPatient.count { members in
+  /// Returns the number of patients who lack the views that a classifier of patients has learned.
+  package func countPatientsWithoutKnownView(in images: ImageDataset) -> Int {
+    guard images.hasPatients else { return 0 }
+    return images.imagesByPatient.count { members in
       let views = images.viewNames.isEmpty ? [] : members.map { images.viewNames[$0] }
       return members.count > 1 && !allSatisfy { $0.knowsView(among: views) }
     }
+  }
+
+  /// Returns a sentence if some patients lack the views that a classifier of patients has learned; otherwise `nil`.
+  package func viewWarning(for images: ImageDataset) -> String? {
+    Self.unknownViewWarning(patientCount: countPatientsWithoutKnownView(in: images))
+  }
+
+  /// Returns `nil` for no patients.
+  package static func unknownViewWarning(patientCount count: Int) -> String? {
     guard count > 0 else { return nil }
     return """
       \(count) of the patients have none of the views that the model was trained on, and are classified by the mean \

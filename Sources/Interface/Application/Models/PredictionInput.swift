@@ -15,6 +15,8 @@ package struct PredictionInput {
   /// The number of files that are in memory at a time.
   private static let chunkSize = 200
 
+  private static let maxFileWarnings = 10
+
   /// The paths of image files, folders and tables.
   package let images: [String]
 
@@ -55,9 +57,11 @@ package struct PredictionInput {
   ) throws {
     var unusable = UnusableFiles(list.unusableFiles)
     var headerRemarks: [FileRemark] = []
-    var warnings: [String] = []
+    var fileWarnings: [String] = []
+    var patientsWithoutKnownView = 0
     var doneCount = 0
     let progress = ProgressLine()
+    defer { progress.update(nil) }
     for chunk in list.chunks(ofSize: Self.chunkSize) {
       progress.update("Reading images: \(doneCount) of \(list.count)")
       let read = try pipeline.preprocessing.read(chunk, allowsMismatch: allowsMismatch)
@@ -65,8 +69,8 @@ package struct PredictionInput {
       // Once the command is going to fail, the remaining files are only read, and the error names all unusable ones.
       if !unusable.areFatal(skipping: skipsDamagedFiles) {
         headerRemarks += read.remarks
-        if let warning = pipeline.models.viewWarning(for: read.images) { warnings.append(warning) }
-        warnings += read.warnings
+        fileWarnings += read.warnings
+        patientsWithoutKnownView += pipeline.models.countPatientsWithoutKnownView(in: read.images)
         try classify(read.images) { fraction in
           let count = doneCount + Int((fraction * Double(chunk.count)).rounded())
           progress.update("Classifying images: \(count) of \(list.count)")
@@ -77,12 +81,18 @@ package struct PredictionInput {
     progress.update(nil)
     try unusable.check(skipping: skipsDamagedFiles)
     if let skippedFiles = unusable.listing { Logger.console.warning("\(skippedFiles)") }
-    Logger.console.log(level: .warning, lines: list.omissions + headerRemarks.lines + Self.collapsed(warnings))
+    // These say which files of a folder or table were not listed, and why.
+    Logger.console.log(level: .warning, lines: list.omissions)
+    Logger.console.log(level: .warning, lines: headerRemarks.lines + Self.truncated(fileWarnings))
+    if let warning = [TrainedModel].unknownViewWarning(patientCount: patientsWithoutKnownView) {
+      Logger.console.warning("\(warning)")
+    }
   }
 
-  /// Returns only the first warning, with the number of the others, since all chunks tend to have the same.
-  private static func collapsed(_ warnings: [String]) -> [String] {
-    guard warnings.count > 1 else { return warnings }
-    return ["\(warnings[0]) (and \((warnings.count - 1).counted("more such warning")))"]
+  /// Returns the first warnings about sizes and masks of files, and a line with the number of the others.
+  private static func truncated(_ warnings: [String]) -> [String] {
+    let omittedCount = warnings.count - maxFileWarnings
+    guard omittedCount > 0 else { return warnings }
+    return warnings.prefix(maxFileWarnings) + ["and \(omittedCount.counted("more warning")) about sizes or masks"]
   }
 }
