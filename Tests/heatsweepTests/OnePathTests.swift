@@ -31,6 +31,8 @@ extension EndToEndTests {
       #expect((test.output + test.errors).contains("59 of the patients have none of the views"))
       let tested = try sandbox.rows("output/images.csv")
       try expectAllAgree(["--arm", "none"], on: "new/images.csv", with: results(of: "none-mean", in: "new", tested))
+      let ofTestImages = try sandbox.succeed("predict", "output").errors
+      #expect(ofTestImages.contains("classifies the test images of its fold"), "\(ofTestImages)")
 
       // More files than `predict` reads at once. The first and the last patient keep their views.
       let many = try scans.write(200..<310, to: sandbox.root.appending(path: "many"), hasMasks: false)

@@ -28,13 +28,17 @@ package struct Predictor {
   }
 
   /// Classifies the first `count` test images of a study, and the other images of their patients, with its models.
-  /// - Parameter members: the trials whose models form the ensemble; at least one.
+  /// - Parameter members: the trials whose models form the ensemble; at least one. Of folds, the first is used.
   package static func classifyTestImages(
     count: Int, of members: [TrialRecord], in results: StudyDirectory, sensitivity: Double?, heatmaps: HeatmapWriter?
   ) throws -> PredictionTable {
     let trial = members[0].trial
     // In a cross-validation, the test images of one fold are training images of the others.
-    let pipeline = try results.pipeline(of: trial.fold == nil ? members : [members[0]])
+    let usable = trial.fold == nil ? members : [members[0]]
+    if usable.count < members.count {
+      Logger.console.info("only \(trial.id) classifies the test images of its fold, on which other models were trained")
+    }
+    let pipeline = try results.pipeline(of: usable)
     let predictor = try Predictor(pipeline, sensitivity: sensitivity, heatmaps: heatmaps)
     predictor.logModelNotes()
     let datasets = try CacheSettings.lastUsed(in: results.url).makeDatasetStore()
