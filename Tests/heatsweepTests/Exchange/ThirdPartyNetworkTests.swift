@@ -139,6 +139,15 @@ extension EndToEndTests {
       #expect(output.contains("assuming outputs in the order dark, light (`classes`); ImageNet normalization"))
     }
 
+    @Test func `audit of a folder keeps the dot in its name`() throws {
+      try writePhotos(["cat", "dog"]) { classIndex, _, _ in [classIndex == 0 ? 40 : 230, 40, 90] }
+      try writeNetwork(kernel: kernel([1]), threshold: 0.2)
+      try FileManager.default.moveItem(
+        at: sandbox.root.appending(path: "photos"), to: sandbox.root.appending(path: "photos.v1"))
+      let run = try sandbox.succeed("test", "mine.onnx", "photos.v1", "--swap-test", "never")
+      #expect(run.output.contains("heatsweep-audit-mine-photos.v1/"), "\(run.output)")
+    }
+
     /// The object is red or not, and the background green or not. The network reads one of the two.
     @Test(arguments: [true, false]) func `audit reports a shortcut only if there is one`(readsBackground: Bool) throws {
       try writePhotos(["cat", "dog"]) { classIndex, row, column in

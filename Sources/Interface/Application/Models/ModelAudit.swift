@@ -50,8 +50,9 @@ package struct ModelAudit {
 
   /// The directory of the report, which is named after the model file and the test set.
   package var directory: URL {
-    let names = [path, dataset.path].map {
-      URL(filePath: $0).standardizedFileURL.deletingPathExtension().lastPathComponent
+    let names = [path, dataset.path].map { path in
+      let url = URL(filePath: path).standardizedFileURL
+      return (PathKind(of: url.path) == .directory ? url : url.deletingPathExtension()).lastPathComponent
     }
     return URL(filePath: "heatsweep-audit-\(names.joined(separator: "-"))")
   }
