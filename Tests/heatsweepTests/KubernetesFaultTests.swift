@@ -198,6 +198,8 @@ struct KubernetesFaultTests {
     #expect(try other.run("heatsweep remove \(name) <<<yes", code: 1).contains("as ada, and you are"))
 
     #expect(try user.run("heatsweep list").contains(/\nheatsweep-\w+ +running +simulated +lab .*output \(moved or/))
+    #expect(try user.run("mkdir output; echo x >output/study.sqlite; heatsweep list").contains("or unreadable)"))
+    try user.run("rm -r output")
     // The current namespace is searched on another machine, too.
     try user.run("rm -r state")
     #expect(try user.run("heatsweep list --json").contains(#""name" : "\#(name)""#))

@@ -9,14 +9,14 @@ package struct StudyList {
   package struct Entry: JSONEncodable {
     let directory: String
 
-    /// `nil` if the directory is not on this machine.
+    /// `nil` if the directory is not on this machine, or cannot be read.
     let status: StudyStatus?
 
     /// `nil` unless the study has objects on a Kubernetes cluster.
     let kubernetes: KubernetesInventory.Entry?
   }
 
-  /// The running and queued studies, then the others, and last those whose directory is missing.
+  /// The running and queued studies, then the others, and last those whose directory is missing or unreadable.
   package let entries: [Entry]
 
   /// Finds the studies. Directories that cannot be read are logged and skipped.
@@ -70,7 +70,7 @@ extension StudyList.Entry {
   fileprivate var kubernetesRow: [String]? {
     guard let kubernetes else { return nil }
     let kubectl = kubernetes.submission.kubectl
-    let location = status == nil ? "\(directory) (moved or deleted)" : directory
+    let location = status == nil ? "\(directory) (moved or deleted, or unreadable)" : directory
     return [kubernetes.submission.name, kubernetes.state.rawValue, kubectl.context, kubectl.namespace, location]
   }
 }
