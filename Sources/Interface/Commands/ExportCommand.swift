@@ -71,7 +71,7 @@ struct ExportCommand: ParsableCommand {
   }
 
   func run() throws {
-    let results = try StudyDirectory(ofStudy: study)
+    let results = try StudyDirectory(resolving: study)
     guard selectedFormat != .tensorboard else { return try exportEventFiles(of: results) }
     try exportModel(of: results, as: selectedFormat.flatMap { ModelExport.Format(rawValue: $0.rawValue) })
   }

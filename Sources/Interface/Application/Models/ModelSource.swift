@@ -44,7 +44,7 @@ package enum ModelSource {
       } else if fileExtension == Pipeline.fileExtension {
         self = .file(try Pipeline(contentsOf: url), nil)
       } else {
-        self = .study(try StudyDirectory(ofStudy: path))
+        self = .study(try StudyDirectory(resolving: path))
       }
     } catch let error as NetworkError {
       throw HeatsweepError("\(error)")

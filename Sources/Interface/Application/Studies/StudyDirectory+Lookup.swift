@@ -16,7 +16,7 @@ extension StudyDirectory {
 
   /// Reads the study that a user means by a path.
   /// - Parameter path: the output directory, or the study file or folder of images that was run.
-  package init(ofStudy path: String) throws {
+  package init(resolving path: String) throws {
     let url = URL(filePath: path)
     guard !Self.containsStudy(url) else {
       try self.init(url)
