@@ -222,6 +222,8 @@ struct KubernetesFaultTests {
     // A second context leads to the same namespace.
     try user.run("f=$(find state -name \(name)); sed s/simulated/t/ $f >${f%-*}-00000000")
     #expect(try user.run("heatsweep list --json").ranges(of: #""name" : "\#(name)""#).count == 1)
+    #expect(try user.run("mkdir output; echo x >output/study.sqlite; heatsweep list").contains("or unreadable)"))
+    try user.run("rm -r output")
     // The current namespace is searched on another machine, too.
     try user.run("rm -r state")
     #expect(try user.run("heatsweep list --json").contains(#""name" : "\#(name)""#))

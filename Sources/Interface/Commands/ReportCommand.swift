@@ -23,7 +23,8 @@ struct ReportCommand: ParsableCommand {
   func run() throws {
     try KubernetesResults(directory: results.url).fetchIfEnded()
     try KubernetesJobs(directory: results.url).fetchSnapshot()
-    let (_, file) = try StudyDirectory(showingProgress: results.url).writeReportShowingProgress(format: format)
+    let study = try StudyDirectory.readShowingProgress(at: results.url)
+    let (_, file) = try study.writeReportShowingProgress(format: format)
     print(file.path)
   }
 }

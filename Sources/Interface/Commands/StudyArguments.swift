@@ -21,8 +21,8 @@ struct StudyArgument: ParsableArguments {
     _ launch: Launch, subset: SubsetOptions, folder: FolderOptions, versionOption: TrainingVersionOption,
     output: String?
   ) throws {
-    let datasets = launch.settings.cache.makeDatasetStore()
-    let wholeFile = try source.file(draft: folder.options, datasets: datasets)
+    let datasets = launch.parsed.cache.makeDatasetStore()
+    let wholeFile = try source.loadOrCreateFile(draft: folder.options, datasets: datasets)
     let file = try wholeFile.subset(trials: subset.trials, images: subset.images)
     let session = try SweepSession(
       studyRun: source.load(file, shard: subset.shard, output: output, datasets: datasets), launch: launch,
