@@ -61,7 +61,7 @@ import Testing
   }
 
   @Test func `hosts of a launch are not contacted if anybody can have written their file`() throws {
-    let launch = folder.appending(path: StudyStore.launchedHostsFileName)
+    let launch = folder.appending(path: StudyStore.activeHostsFileName)
     try Data(Self.changed.utf8).write(to: launch)
     try #require(chmod(launch.path, 0o666) == 0)
     let error = #expect(throws: DocumentError.self) { try OrphanedWorkers.stop(in: folder) }

@@ -220,11 +220,11 @@ struct CoordinatorStateMachineTests {
     var lab = CoordinatorLab(trials: 3, isRestarted: true) { $0.formerOwners = [0: "a", 1: "b", 2: "a"] }
     lab.join("idle")
     #expect(lab.attempt("idle") == nil)
-    _ = lab.machine.step(.formerWorkerEnded(name: "a"), at: .zero)
+    _ = lab.machine.step(.previousRunWorkerExited(name: "a"), at: .zero)
     #expect(lab.attempt("idle")?.trialNumber == 0)
     #expect(lab.machine.trials.map(\.state) == [.leased, .leased, .pending])
     // The trial has another worker now.
-    #expect(lab.machine.step(.formerWorkerEnded(name: "a"), at: .zero).changes.isEmpty)
+    #expect(lab.machine.step(.previousRunWorkerExited(name: "a"), at: .zero).changes.isEmpty)
   }
 
   @Test func `warnings about a machine are shown once, and only a few`() throws {

@@ -13,12 +13,12 @@ import Testing
     ("123456789012345678901", "123456789012345678902", false),
   ])
   func `names are one patient if they differ only in case and zeros`(first: String, second: String, isOne: Bool) {
-    #expect((Spelling.normalizedPatient(first) == Spelling.normalizedPatient(second)) == isOne)
+    #expect((TextNormalization.normalizedPatient(first) == TextNormalization.normalizedPatient(second)) == isOne)
   }
 
   @Test(arguments: ["not available", "not_available", "Not_Known", "N/A", " "])
   func `words for a missing value are recognized with any separator`(text: String) {
-    #expect(Spelling.normalizedValue(text) == nil)
+    #expect(TextNormalization.normalizedValue(text) == nil)
   }
 
   /// Runs `body` with a table of 24 images, of which the odd ones are of the class `b`.

@@ -7,9 +7,9 @@ import Testing
 @Suite struct SettingsTests {
   @Test func `decoded settings with an empty range of intensities are invalid`() throws {
     var decoded = try settings("table: table/images.csv\nintensities: {range: [5, 6]}")
-    #expect(decoded.preparationError == nil)
+    #expect(decoded.validationMessage == nil)
     decoded.intensities = .range(low: 5, high: 5)
-    #expect(decoded.preparationError?.hasPrefix("intensities: invalid bounds") == true)
+    #expect(decoded.validationMessage?.hasPrefix("intensities: invalid bounds") == true)
   }
 
   @Test func `all fields are parsed`() throws {
@@ -70,7 +70,7 @@ import Testing
         labels: separate/labels.npy
         masks: separate/masks.npy
       """)
-    var names = ArrayNames()
+    var names = ArrayLocations()
     let folder = try Golden.url("separate").standardizedFileURL.path
     names.images = folder + "/images.npy"
     names.labels = folder + "/labels.npy"

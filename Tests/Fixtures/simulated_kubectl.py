@@ -161,7 +161,7 @@ def serve(objects):
         return f"(NotFound): pod {words[1]} not found"
 
 
-# The protocol of `FileStream`.
+# The protocol of `FileTransferChannel`.
 def send_message(message, contents=b""):
     text = json.dumps(message).encode()
     sys.stdout.buffer.write(b"%08x" % len(text) + text + contents)

@@ -77,19 +77,19 @@ import Testing
   }
 
   /// Records some masks as `heatsweep masks photos` does, and returns the study that `heatsweep run photos` writes.
-  private static func study(with files: PseudoMasks.Location, values: [UInt8], in folder: URL) throws -> Study {
+  private static func study(with files: PseudoMaskManifest.Location, values: [UInt8], in folder: URL) throws -> Study {
     let photos = folder.appending(path: "photos")
-    let record = PseudoMasks(files: files, irrelevantValues: values, source: photos, studyText: "", time: 1)
+    let record = PseudoMaskManifest(files: files, irrelevantValues: values, source: photos, studyText: "", time: 1)
     try record.write(to: folder.appending(path: output))
-    #expect(try PseudoMasks.latest(for: folder, in: folder) == nil)
+    #expect(try PseudoMaskManifest.latest(for: folder, in: folder) == nil)
 
-    func draftText(masks: PseudoMasks?) throws -> String {
+    func draftText(masks: PseudoMaskManifest?) throws -> String {
       try StudyDraft(folder: photos, directory: folder, options: .init(model: "compact"), pseudoMasks: masks)
         .fileText(after: .nothingFound)
     }
 
     #expect(try !record.areUsed(by: StudyFile(text: draftText(masks: nil), name: "photos.yaml", directory: folder)))
-    let withMasks = try draftText(masks: PseudoMasks.latest(for: photos, in: folder))
+    let withMasks = try draftText(masks: PseudoMaskManifest.latest(for: photos, in: folder))
     #expect(try record.areUsed(by: StudyFile(text: withMasks, name: "photos.yaml", directory: folder)))
     let text = withMasks.replacing("size: [64, 80]", with: "size: [32, 40]")
     return try StudyFile.parse(text: text, name: "photos.yaml", directory: folder)

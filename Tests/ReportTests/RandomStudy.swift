@@ -160,7 +160,7 @@ struct RandomStudy {
       return Self.rates.map { rate in
         var arm = arm("learning_rate_\(rate)", rate)
         let sweep = #"{"baseName": "", "values": [{"setting": "learning_rate", "text": "\#(rate)"}]}"#
-        arm.sweep = try? JSONDecoder().decode(ArmSweep.self, from: Data(sweep.utf8))
+        arm.sweep = try? JSONDecoder().decode(GridPoint.self, from: Data(sweep.utf8))
         return arm
       }
     case .choice: return [arm("search", Self.rates[0])]

@@ -32,7 +32,7 @@ struct ChoiceTests {
       mitigation: {choice: [\(choices)]}
       experiments: [{name: e, data: {folder: photos}, arms: [{name: a}]}]
       """
-    #expect(try !StudyFile(text: text, name: "s.yaml").unresolved.experiments[0].arms[0].isRecommended)
+    #expect(try !StudyFile(text: text, name: "s.yaml").unresolved.experiments[0].arms[0].isAlwaysRecommended)
   }
 
   /// Defaults follow the choice, as do those of the last layer, of the weight decay and of the learning rate.

@@ -8,7 +8,7 @@ import TrialResults
 
 /// The end of training by `patience`, and the epoch that is tested.
 @Suite struct EpochSelectionTests {
-  private func arm(patience: Int? = nil, keep: SelectedEpoch = .last, delayEpochs: Int? = nil) -> Arm {
+  private func arm(patience: Int? = nil, keep: CheckpointSelection = .last, delayEpochs: Int? = nil) -> Arm {
     var arm = TrainingSamples.arm(hasHeatmap: delayEpochs != nil, epochs: 6)
     arm.patience = patience
     arm.keep = keep
@@ -85,7 +85,7 @@ import TrialResults
 @Suite struct BestEpochTrainingTests {
   /// With such a learning rate, the accuracy rises and falls.
   private func trial(
-    _ layers: TrainableLayers = .all, keep: SelectedEpoch = .best, patience: Int? = nil, epochs: Int = 5
+    _ layers: TrainableLayers = .all, keep: CheckpointSelection = .best, patience: Int? = nil, epochs: Int = 5
   )
     -> Trial
   {

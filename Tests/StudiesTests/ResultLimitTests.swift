@@ -24,14 +24,14 @@ struct ResultLimitTests {
     result.epochs[0].gradientNorms = GradientNorms(classification: 1, heatmap: 2)
     var evaluation = RecordSamples.evaluation(accuracy: 0.875)
     evaluation[.hirescam] = MapMetrics(
-      Dictionary(uniqueKeysWithValues: Metric.Quantity.mapQuantities(regions: ["marker"]).map { ($0, 0.5) }),
+      Dictionary(uniqueKeysWithValues: Metric.Quantity.heatmapQuantities(regions: ["marker"]).map { ($0, 0.5) }),
       excludingEmpty: [.inside: 0.5, .onMarker: 0.5], imageCount: 8, emptyCount: 1)
     result.test = evaluation
     result.testByClass = ["NOR": evaluation]
     result.iouThresholds = [.hirescam: 0.5]
     result.imageMetrics = [
       .hirescam: ImageMetrics(
-        Dictionary(uniqueKeysWithValues: Metric.Quantity.mapQuantities.map { ($0, Array(repeating: 1, count: 8)) }))
+        Dictionary(uniqueKeysWithValues: Metric.Quantity.heatmapQuantities.map { ($0, Array(repeating: 1, count: 8)) }))
     ]
     let estimates: PredictionMetrics.Estimates = [
       .brierScore: Estimate(value: 0.5, interval: ConfidenceInterval(lower: 0.4, upper: 0.6, confidence: 0.95))

@@ -116,7 +116,7 @@ import Testing
       let photos = directory.appending(path: "photos")
       let folder = directory.appending(path: "predicted")
       try write((0..<120 * 160).map { $0 < 5000 ? 255 : 0 }, to: folder.appending(path: "cat/0.png"))
-      let masks = PseudoMasks(
+      let masks = PseudoMaskManifest(
         files: .folder(folder.path), irrelevantValues: irrelevantValues, source: photos, studyText: "", time: 1)
       var draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
       #expect(try !masks.areUsed(by: StudyFile(text: draft.text, name: "photos.yaml", directory: directory)))
@@ -188,7 +188,7 @@ import Testing
         marks, classes: patients.map { $0 % 2 }, classCount: 2, patients: patients, isAssociated: true)
       let adjusted = try study(draft, directory, group: group)
       let arm = try #require(adjusted.experiments[0].arms.last)
-      #expect(arm.name == "adjusted" && !arm.isRecommended)
+      #expect(arm.name == "adjusted" && !arm.isAlwaysRecommended)
       #expect(arm.mitigations.map(\.type) == (hasMasks ? [.backgroundExchange] : []) + [.groupAdjustment])
       #expect(adjusted.experiments[0].source.format.groups == ["No", "Yes"])
       #expect(adjusted.plannedComparisons == plain.plannedComparisons)

@@ -155,7 +155,7 @@ import TrialResults
       #expect(metrics.imageCount == (method.isSlow ? 4 : 24))
       #expect(result.iouThresholds[method].map { (0.05...0.95).contains($0) } == true, "\(method)")
       // Deletion and insertion are computed for four images.
-      for quantity in Metric.Quantity.mapQuantities where quantity != .lift {
+      for quantity in Metric.Quantity.heatmapQuantities where quantity != .lift {
         #expect(metrics.value(of: quantity).map { (0...1).contains($0) } == true, "\(method) \(quantity.rawValue)")
       }
       let images = try #require(result.imageMetrics[method])
@@ -279,7 +279,7 @@ import TrialResults
       found?.value(of: .onRegion("fat")) == 0 && found?.value(of: .elsewhere) == 0 && found?.value(of: .pointing) == 0)
     #expect(found?.imageCount == 4 && found?.emptyCount == 3)
     // Without the mean value of the maps, `wrongReasons` is undefined.
-    let defined = Metric.Quantity.mapQuantities(regions: ["fat", "marker"])
+    let defined = Metric.Quantity.heatmapQuantities(regions: ["fat", "marker"])
       .filter { !$0.isSlow && $0 != .wrongReasons }
     let nothing = MapMetrics(Dictionary(uniqueKeysWithValues: defined.map { ($0, 0) }), imageCount: 1, emptyCount: 1)
     #expect(evaluation([([0, 0], marked)]) == nothing)

@@ -80,11 +80,11 @@ struct TrialResultTests {
       imageCount: 8, accuracy: 0.1, loss: 0.2, mapMetrics: [:])
     for (index, method) in AttributionMethodKind.allCases.enumerated() {
       func value(_ offset: Int) -> Double {
-        Double(30 + Metric.Quantity.mapQuantities.count * index + offset) / 100
+        Double(30 + Metric.Quantity.heatmapQuantities.count * index + offset) / 100
       }
 
       record.result?.test?[method] = MapMetrics(
-        Dictionary(uniqueKeysWithValues: Metric.Quantity.mapQuantities.enumerated().map { ($1, value($0)) }),
+        Dictionary(uniqueKeysWithValues: Metric.Quantity.heatmapQuantities.enumerated().map { ($1, value($0)) }),
         imageCount: 8)
     }
     record.result?.variantResults = VariantResults(

@@ -108,8 +108,8 @@ import TrialResults
   }
 
   /// After so little training, the calibration changes many decisions.
-  @Test(arguments: [SelectedEpoch.last, .best]) func `validation accuracy is that of the saved model`(
-    keep: SelectedEpoch
+  @Test(arguments: [CheckpointSelection.last, .best]) func `validation accuracy is that of the saved model`(
+    keep: CheckpointSelection
   )
     throws
   {

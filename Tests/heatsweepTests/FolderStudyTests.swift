@@ -59,8 +59,10 @@ extension EndToEndTests {
       try PNGWriter.encode((0..<32 * 32).map { $0 < 500 ? 255 : 0 }, width: 32, height: 32, as: .gray)
         .write(to: masks.appending(path: "day/1.png"))
       let photos = sandbox.root.appending(path: "photos")
-      try PseudoMasks(files: .folder(masks.path), irrelevantValues: [], source: photos, studyText: first, time: 1)
-        .write(to: directory)
+      try PseudoMaskManifest(
+        files: .folder(masks.path), irrelevantValues: [], source: photos, studyText: first, time: 1
+      )
+      .write(to: directory)
       let check = try sandbox.succeed("check", "photos", "--model", "compact")
       #expect(check.output.contains(isEdited ? "Plan: 1 arm" : "Plan: 2 arms"), "\(check.output)")
       #expect(check.errors.contains("set `masks: heatsweep-masks-photos/masks`") == isEdited, "\(check.errors)")

@@ -166,7 +166,7 @@ extension EndToEndTests {
       }
 
       try test { works in
-        options.workload = try ExternalRun(works, of: results)
+        options.workload = try ExternalTestWorkload(works, of: results)
         chunks = try works[0].predictions { _ in }
         return [chunks]
       }

@@ -1,6 +1,6 @@
 extension Array {
   /// Returns at most `maxCount` evenly spaced elements, beginning with the first.
-  package func evenSample(of maxCount: Int) -> [Element] {
+  package func evenlySpacedSample(of maxCount: Int) -> [Element] {
     guard count > maxCount else { return self }
     return (0..<maxCount).map { self[$0 * count / maxCount] }
   }

@@ -22,7 +22,7 @@ package struct Crop: Codable, Sendable, Equatable {
   package init(_ field: DocumentField) throws {
     let fields = try field.fields(known: ["size", "center"])
     self.init(
-      size: try PixelSize(fields.required("size"), in: 1...PixelSize.maxSourceSide),
+      size: try PixelSize(fields.required("size"), in: 1...PixelSize.maxDecodedSide),
       center: try fields["center"]?.choice(Center.self) ?? .image)
   }
 }

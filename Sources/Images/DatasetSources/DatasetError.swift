@@ -44,7 +44,7 @@ package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible,
   private init(_ location: String, imageError error: ImageFileError) {
     // The decoders recognize formats by their contents, and report unknown formats as damaged files.
     let name = URL(filePath: error.file).lastPathComponent
-    if error.cause == .damaged, let problem = ImageFileName.unsupportedFormatProblem(name) {
+    if error.cause == .damaged, let problem = ImageFileName.unsupportedFormatMessage(name) {
       self = DatasetError(location, problem).caused(by: .unsupportedFile)
       return
     }

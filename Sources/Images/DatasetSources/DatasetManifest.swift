@@ -31,13 +31,13 @@ package struct DatasetManifest {
   package var layoutDescription: String?
 
   /// The distinct values in the label column, also of images that are left out; empty without a label column.
-  package var labelSpellings: [LabelSpelling] = []
+  package var rawLabels: [RawLabel] = []
 
   /// The images that are known to be unusable before their pixels are read, and have no entry. A file that is missing,
   /// damaged or of an unknown format can also get a normal entry, and is then reported when it is read.
   package var unusableFiles: [UnusableFile] = []
 
-  var hasLabelColumn: Bool { !labelSpellings.isEmpty }
+  var hasLabelColumn: Bool { !rawLabels.isEmpty }
 
   /// Returns the messages of the notes of the given kinds, in their original order.
   package func notes(ofKinds kinds: ManifestNote.Kind...) -> [String] {

@@ -34,12 +34,12 @@ extension DatasetSettings {
   private static func problem(withClassFolders names: Set<String>, of entries: [ManifestEntry]) -> String? {
     // Names such as `D007` can also be classes, but not with fewer images than there are splits.
     let hasFewImages = entries.count < DatasetSplit.allCases.count * names.count
-    let arePatientIDs = hasFewImages && names.allSatisfy(PatientWords.isPatient)
+    let arePatientIDs = hasFewImages && names.allSatisfy(PathKeywords.isPatient)
     // Names such as `TCGA_4941_19960909` identify examinations. For volumes, a single number suffices.
     let minNumbers = entries.contains(where: \.pixels.isVolume) ? 1 : 2
     let numberCounts = names.map { name in name.split { !$0.isNumber }.count }
     let areExaminationIDs = names.count > FieldValues.maxNumericClasses && numberCounts.allSatisfy { $0 >= minNumbers }
-    if arePatientIDs || areExaminationIDs || names.allSatisfy(PatientWords.hasKeywordBeforeNumber) {
+    if arePatientIDs || areExaminationIDs || names.allSatisfy(PathKeywords.hasKeywordBeforeNumber) {
       return "the folders, such as \(quoted(names.min() ?? "")), seem to be patients or series, not classes"
     }
     let subfolders = Self.subfolders(of: entries)

@@ -18,12 +18,12 @@ extension DatasetSettings {
     let classes = classes ?? available
     let missing = classes.filter { !labels.contains($0) }
     guard missing.isEmpty else {
-      throw classError("no images of \(ClassName.phrase(missing)); the dataset has \(available.quotedPrefix())")
+      throw classError("no images of \(ClassName.phrase(missing)); the dataset has \(available.quotedList())")
     }
     guard ClassName.allowedCount.contains(classes.count) else {
       // Missing images may be the cause, so their notes are appended, without their trailing period.
       let cause = manifest.notes(ofKinds: .missingImages).map { ". \($0.dropLast())" }.joined()
-      throw classError("expected 2 to 1000 classes, found \(classes.count): \(classes.quotedPrefix(5))\(cause)")
+      throw classError("expected 2 to 1000 classes, found \(classes.count): \(classes.quotedList(5))\(cause)")
     }
     try checkPositive(among: classes)
     return classes
@@ -80,7 +80,7 @@ extension DatasetSettings {
 
   private func checkPositive(among names: [String]) throws {
     guard let positive else { return }
-    guard names.contains(positive) else { throw classError("`positive`: expected one of \(names.quotedPrefix())") }
+    guard names.contains(positive) else { throw classError("`positive`: expected one of \(names.quotedList())") }
     guard names.count == 2 else { throw classError("`positive` applies only to two classes, found \(names.count)") }
   }
 

@@ -96,8 +96,8 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   /// The reason why pixels cannot be prepared with these settings; `nil` if they can. Settings that are decoded from
   /// a model file bypass the parser of study files, so their ranges are checked here.
-  package var preparationError: String? {
-    let sides = 1...PixelSize.maxSourceSide
+  package var validationMessage: String? {
+    let sides = 1...PixelSize.maxDecodedSide
     var errors = [
       spacing.flatMap { Self.allowedSpacings.error(for: $0, of: "spacing") },
       maxResolution.flatMap { sides.error(for: $0, of: "max_resolution") },

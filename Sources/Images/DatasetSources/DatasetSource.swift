@@ -6,10 +6,10 @@ package enum DatasetSource: Codable, Sendable, Equatable {
   case files(DatasetLayout)
 
   /// A NumPy archive, and the names of its arrays if they differ from the default names.
-  case archive(path: String, names: ArrayNames)
+  case archive(path: String, names: ArrayLocations)
 
   /// Separate `.npy` files, with the path of each array.
-  case arrays(ArrayNames)
+  case arrays(ArrayLocations)
 
   /// The layout of the files; `nil` for arrays.
   package var layout: DatasetLayout? { if case .files(let layout) = self { layout } else { nil } }
@@ -105,10 +105,10 @@ package enum DatasetSource: Codable, Sendable, Equatable {
       self = .files(.acdc(try field.path(directory, expected: "a directory", kind: .directory)))
     case .npz:
       let path = try field.path(directory, expected: "a NumPy archive (.npz)")
-      let names = try fields["arrays"].map { try ArrayNames($0) { try $0.nonEmptyText(expected: "an array name") } }
-      self = .archive(path: path, names: names ?? ArrayNames())
+      let names = try fields["arrays"].map { try ArrayLocations($0) { try $0.nonEmptyText(expected: "an array name") } }
+      self = .archive(path: path, names: names ?? ArrayLocations())
     case .npy:
-      let paths = try ArrayNames(field) { try $0.path(directory, expected: "a NumPy array (.npy)") }
+      let paths = try ArrayLocations(field) { try $0.path(directory, expected: "a NumPy array (.npy)") }
       guard paths.images != nil else { throw field.error("missing field `images`") }
       guard paths.labels != nil else { throw field.error("missing field `labels`") }
       self = .arrays(paths)

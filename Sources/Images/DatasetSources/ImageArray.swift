@@ -21,7 +21,7 @@ package final class ImageArray: Sendable, Hashable {
     guard !array.isString, isValid, shape[0] >= 1 else {
       throw DatasetError(location, expected: expected, found: array.shapeDescription).caused(by: .unsupportedFile)
     }
-    let sides = 1...PixelSize.maxSourceSide
+    let sides = 1...PixelSize.maxDecodedSide
     guard sides.contains(shape[1]), sides.contains(shape[2]) else {
       let expected = "1 to \(sides.upperBound) rows and columns"
       throw DatasetError(location, expected: expected, found: array.shapeDescription).caused(by: .unsupportedFile)

@@ -40,7 +40,7 @@ package struct ImageFileName {
 
   /// Returns an error message for an image file of an unsupported format; `nil` for other files. Ignoring such files
   /// could silently remove a whole class.
-  static func unsupportedFormatProblem(_ path: String) -> String? {
+  static func unsupportedFormatMessage(_ path: String) -> String? {
     guard !isHidden(path), let dot = path.lastIndex(of: ".") else { return nil }
     let fileExtension = path[dot...].dropFirst().lowercased()
     guard let target = unsupportedFileExtensions.first(where: { $0.value.contains(fileExtension) })?.key else {

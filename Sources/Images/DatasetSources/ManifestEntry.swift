@@ -61,7 +61,7 @@ extension [ManifestEntry] {
     var renamed: [(name: String, canonical: String)] = []
     for index in indices {
       guard case .named(let name) = self[index].patient else { continue }
-      guard let spelling = Spelling.normalizedPatient(name) else {
+      guard let spelling = TextNormalization.normalizedPatient(name) else {
         self[index].patient = .unknown(file: self[index].name)
         continue
       }

@@ -24,7 +24,7 @@ package enum MaskSource: Hashable {
     let name = other.files.first?.lastPathComponent ?? ""
     let problem = "expected \(image.isVolume ? "a volume" : "an image file") as its mask, found \(quoted(name))"
     self = .unusable(
-      DatasetError(location, ImageFileName.unsupportedFormatProblem(name) ?? problem).caused(by: .unsupportedMask))
+      DatasetError(location, ImageFileName.unsupportedFormatMessage(name) ?? problem).caused(by: .unsupportedMask))
   }
 }
 

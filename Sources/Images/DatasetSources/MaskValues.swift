@@ -82,10 +82,10 @@ package struct MaskValues: Codable, Sendable, Equatable {
   }
 
   /// The values that the study file or the defaults of the dataset's layout assign to a region.
-  package var assignedValues: [UInt8] { (relevant ?? []) + valuesOfOtherRegions }
+  package var regionValues: [UInt8] { (relevant ?? []) + valuesOfOtherRegions }
 
   /// Whether masks need only the values 0 and 255. Compression noise can then be removed by a threshold.
-  package var areBinary: Bool { assignedValues.allSatisfy { $0 == 255 } }
+  package var areBinary: Bool { regionValues.allSatisfy { $0 == 255 } }
 
   /// Returns the fields of the study file that list mask values, except those that equal `defaults`.
   package func explicitValues(except defaults: MaskValues) -> [(field: String, values: [UInt8])] {

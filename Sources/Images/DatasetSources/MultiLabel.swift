@@ -22,7 +22,7 @@ enum MultiLabel {
   }
 
   /// Rejects a table whose labels are multi-hot encoded, with one column per label.
-  static func rejectColumns(of table: CSVTable) throws {
+  static func rejectMultiHotLabels(of table: CSVTable) throws {
     // In tables such as CheXpert's, -1 and empty cells stand for unknown findings.
     let columns = table.columns.indices.filter { column in
       table.rows.allSatisfy { trimmed($0.cells[column]).isEmpty || [-1, 0, 1].contains($0.number(at: column)) }

@@ -4,12 +4,12 @@ import Images
 /// Lists datasets that are stored as NumPy arrays of images, masks, classes, patients, splits and groups.
 enum NumPyLister {
   /// Lists the images of an archive, which can have `train_images`, `val_images` and `test_images` instead of `images`.
-  static func entries(archive path: String, names: ArrayNames) throws -> [ManifestEntry] {
+  static func entries(archive path: String, names: ArrayLocations) throws -> [ManifestEntry] {
     let archive = try withErrorLocation(path) { try NumPyArchive(contentsOf: URL(fileURLWithPath: path)) }
 
     func array(_ name: String) throws -> NumPyArray {
       guard archive.names.contains(name) else {
-        let list = archive.names.quotedPrefix()
+        let list = archive.names.quotedList()
         throw DatasetError(path, "no array \(quoted(name)); the archive contains \(list.isEmpty ? "none" : list)")
       }
       return try withErrorLocation("\(path): \(name)") { try archive.array(name) }
@@ -28,7 +28,7 @@ enum NumPyLister {
 
     // Each split can have its own arrays, as in MedMNIST (Yang et al., 2023).
     let hasArraysPerSplit = archive.names.contains("train_images") && !archive.names.contains("images")
-    guard hasArraysPerSplit, names == ArrayNames() else { return try entriesOfArrays(prefix: "") }
+    guard hasArraysPerSplit, names == ArrayLocations() else { return try entriesOfArrays(prefix: "") }
     let splitsByPrefix = [("train_", DatasetSplit.training), ("val_", .validation), ("test_", .test)]
     return try splitsByPrefix.flatMap { prefix, split -> [ManifestEntry] in
       guard archive.names.contains(prefix + "images") else { return [] }
@@ -39,7 +39,7 @@ enum NumPyLister {
   }
 
   /// Lists the images of separate `.npy` files, whose paths are in `files`.
-  static func entries(files: ArrayNames) throws -> [ManifestEntry] {
+  static func entries(files: ArrayLocations) throws -> [ManifestEntry] {
     try Self.entries(of: files, namePrefix: URL(fileURLWithPath: files.images ?? "").lastPathComponent) { path in
       try withErrorLocation(path) { try NumPyArray(contentsOf: URL(fileURLWithPath: path)) }
     }
@@ -47,7 +47,7 @@ enum NumPyLister {
 
   /// - Parameter namePrefix: the text before the index in each image's name, such as `images` in `images[5]`.
   private static func entries(
-    of names: ArrayNames, namePrefix: String, load array: (String) throws -> NumPyArray
+    of names: ArrayLocations, namePrefix: String, load array: (String) throws -> NumPyArray
   ) throws -> [ManifestEntry] {
     guard let imageValues = try names.images.map(array), let labelValues = try names.labels.map(array) else {
       throw DatasetError("npy", "missing file of images or labels")

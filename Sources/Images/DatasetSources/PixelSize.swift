@@ -25,7 +25,7 @@ package struct PixelSize: Codable, Sendable, Hashable, CustomStringConvertible {
   package static let allowedSidesDescription = "\(allowedSides.lowerBound) to \(allowedSides.upperBound)"
 
   /// The maximum number of rows or columns of a decoded image.
-  package static let maxSourceSide = 16_384
+  package static let maxDecodedSide = 16_384
 
   /// The maximum number of rows or columns in a file, as in JPEG files. Panoramas are reduced while they are decoded.
   package static let maxEncodedSide = 65_535

@@ -35,14 +35,15 @@ package struct Scans {
     self.init(Scan.files(among: paths, in: folder))
   }
 
-  /// - Parameter groupIDs: a key per path, such as the values that its pattern captures, equal within a volume.
-  init(_ allFiles: [Scan], groupIDs: [String: AnyHashable] = [:]) {
+  /// - Parameter volumeKeys: a key per path, such as the values that its pattern captures, equal within a volume.
+  init(_ allFiles: [Scan], volumeKeys: [String: AnyHashable] = [:]) {
     // `DICOMDIR` is the index of a DICOM medium.
     let imageFiles = allFiles.filter { NSString(string: $0.path).lastPathComponent != "DICOMDIR" }
     let headers = Self.headers(of: imageFiles.map { $0.pixels.isDICOM ? $0.pixels.files.first : nil })
     let files = imageFiles.enumerated().map { File(index: $0, scan: $1, header: headers[$0]) }
     // Files with a damaged header are kept, so that they are reported when they are read.
-    let assembler = VolumeAssembler(files.filter { $0.header == nil || $0.header?.kind == .image }, groupIDs: groupIDs)
+    let assembler = VolumeAssembler(
+      files.filter { $0.header == nil || $0.header?.kind == .image }, volumeKeys: volumeKeys)
     notes = assembler.notes
     let groups = omitScoutImages(from: assembler.groups).sorted { $0[0].index < $1[0].index }
     let volumesByFolder = Dictionary(grouping: groups.filter { $0.count > 1 }, by: \.[0].folder)

@@ -22,8 +22,8 @@ struct VolumeAssembler {
   /// The first file of each series whose slice positions differ too much in their numbers of files to form volumes.
   private var irregularSeries: [Scans.File] = []
 
-  /// - Parameter groupIDs: a key per path. Files with different keys are never in one volume.
-  init(_ files: [Scans.File], groupIDs: [String: AnyHashable]) {
+  /// - Parameter volumeKeys: a key per path. Files with different keys are never in one volume.
+  init(_ files: [Scans.File], volumeKeys: [String: AnyHashable]) {
     var series: [SeriesKey: [Slice]] = [:]
     for file in files {
       guard let header = file.header, header.frames.count == 1, let plane = header.frames[0].plane,
@@ -33,7 +33,7 @@ struct VolumeAssembler {
         continue
       }
       let size = PixelSize(rows: header.rows, columns: header.columns)
-      let key = SeriesKey(volumeKey: groupIDs[file.scan.path], folder: file.folder, series: header.series, size: size)
+      let key = SeriesKey(volumeKey: volumeKeys[file.scan.path], folder: file.folder, series: header.series, size: size)
       series[key, default: []].append((file, header, plane))
     }
     for stack in series.values.flatMap(Self.groupedByOrientation) {
@@ -62,7 +62,7 @@ struct VolumeAssembler {
   private static func groupedByOrientation(_ slices: [Slice]) -> [[Slice]] {
     var stacks: [[Slice]] = []
     for slice in slices {
-      let index = stacks.firstIndex { $0[0].plane.hasSteps(of: slice.plane) } ?? stacks.count
+      let index = stacks.firstIndex { $0[0].plane.hasSameOrientationAndSpacing(of: slice.plane) } ?? stacks.count
       if index == stacks.count { stacks.append([]) }
       stacks[index].append(slice)
     }

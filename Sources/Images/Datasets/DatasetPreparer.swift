@@ -27,6 +27,6 @@ package struct DatasetPreparer {
       location: settings.source.path, key: { datasetKey(settings, manifest, seed: seed, build: $0) },
       progress: progress,
       write: { try DatasetWriter(manifest, settings: settings, seed: seed).write(to: $0, progress: progress) })
-    return try dataset.choosingColumns(of: settings)
+    return try dataset.selectingMetadataColumns(of: settings)
   }
 }

@@ -101,7 +101,7 @@ package struct DatasetSummary: Codable, Sendable, Equatable {
   package var layout: String?
 
   /// The spellings of the labels; empty unless a table has the labels.
-  package var labels: [LabelSpelling] = []
+  package var labels: [RawLabel] = []
 
   /// The values in the masks, with their areas; empty without masks.
   package var maskValues: [MaskValueArea] = []

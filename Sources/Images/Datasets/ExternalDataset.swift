@@ -62,7 +62,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
 
   /// The classes that the dataset defines itself, for a network that names none. Folders are in torchvision's order.
   package func classes() throws -> [String] {
-    var table = TableSuggestion.isTable(path) ? TableSuggestion(path: path) : nil
+    var table = ColumnDetector.isTable(path) ? ColumnDetector(path: path) : nil
     let stated = layout ?? table?.columns().map { .table(path, columns: $0) }
     let settings = try stated.map { DatasetSettings(source: .files($0)) } ?? DatasetSurvey(folder: path).settings
     let classes = try settings.classNames(in: settings.manifest())

@@ -76,18 +76,18 @@ package struct LayoutProposal {
 extension LayoutProposal {
   private static func tables(in folder: String) -> [String] {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-    return names.filter(TableSuggestion.isTable).sorted().map { "\(folder)/\($0)" }
+    return names.filter(ColumnDetector.isTable).sorted().map { "\(folder)/\($0)" }
   }
 
   /// The table directly in the folder whose columns have common names; `nil` if there is none. It has precedence over
   /// folders of classes. Other tables are joined to patterns.
   private static func table(in folder: String) throws -> DatasetLayout? {
-    let layouts = tables(in: folder).compactMap(TableSuggestion.layout(withCommonNamesIn:))
+    let layouts = tables(in: folder).compactMap(ColumnDetector.layout(withWellKnownNamesIn:))
     guard layouts.count > 1 else { return layouts.first }
     let names = layouts.map { NSString(string: $0.path).lastPathComponent }
     throw DatasetError(
       folder,
-      "several tables list images: \(names.quotedPrefix()). Name one in a study file, such as "
+      "several tables list images: \(names.quotedList()). Name one in a study file, such as "
         + "`data: {table: \(YAMLText.scalar(names[0]))}`")
   }
 
@@ -143,7 +143,7 @@ extension LayoutProposal {
   /// Reads the only table with common column names in a folder without images; `nil` for other folders.
   private static func tableWithoutImages(in folder: String) throws -> Self? {
     let layouts = tables(in: folder).compactMap { path in
-      TableSuggestion.commonColumns(in: path).map { DatasetLayout.table(path, columns: $0) }
+      ColumnDetector.wellKnownColumns(in: path).map { DatasetLayout.table(path, columns: $0) }
     }
     guard layouts.count == 1, let files = try? FileTree(below: URL(fileURLWithPath: folder)).files,
       !files.contains(where: ImageFileName.isVisibleImage)
@@ -167,7 +167,7 @@ extension LayoutProposal {
     let counts = Dictionary(grouping: manifest.entries.map(\.label).filter { !main.contains($0) }, by: \.self)
       .values.map(\.count)
     return counts.contains { $0 < SplitFractions.minFolds }
-      || counts.reduce(0, +) * PatternProposal.minImagesPerOutlier < manifest.entries.count
+      || counts.reduce(0, +) * PatternProposal.outlierSizeRatio < manifest.entries.count
   }
 
   /// Whether this has the classes of some patterns, and has more images or masks, or is as good and simpler.
@@ -268,9 +268,12 @@ extension LayoutProposal {
     else { return nil }
     let folder = layout.root
     let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-    let files = names.filter(AnnotationFiles.hasExtension).sorted().prefix(maxTriedFiles).map { "\(folder)/\($0)" }
+    let files = names.filter(AnnotationFiles.hasAnnotationExtension).sorted().prefix(maxTriedFiles).map {
+      "\(folder)/\($0)"
+    }
     // The folder of a table may contain much else, which is not searched without a reason.
-    let searchesFolder = !layout.images.isEmpty || manifest.entries.evenSample(of: 200).contains(where: hasSidecar)
+    let searchesFolder =
+      !layout.images.isEmpty || manifest.entries.evenlySpacedSample(of: 200).contains(where: hasSidecar)
     var problem: String?
     for candidate in settingsWithMasks(settings, folder: folder, others: (searchesFolder ? [folder] : []) + files) {
       guard let path = candidate.maskFolder ?? candidate.annotations else { continue }
@@ -347,7 +350,7 @@ extension LayoutProposal {
     guard let files = try? FileTree(below: URL(fileURLWithPath: folder)).files else { return false }
     let images = Set(files.filter(ImageFileName.isVisibleImage).map(ImagePath.init))
     return files.contains { file in
-      AnnotationFiles.hasExtension(file)
+      AnnotationFiles.hasAnnotationExtension(file)
         && (images.contains(ImagePath(file)) || NSString(string: file).lastPathComponent.hasPrefix("_annotations"))
     }
   }

@@ -29,7 +29,7 @@ struct CheckCommand: ParsableCommand {
 
   func run() throws {
     let datasets = cache.settings.makeDatasetStore()
-    let file = try study.source.file(draft: folder.options, datasets: datasets)
+    let file = try study.source.loadOrCreateFile(draft: folder.options, datasets: datasets)
     let loadedStudy = try study.source.load(file, shard: nil, output: nil, datasets: datasets)
     try StudyCheck.run(on: loadedStudy, reportDirectory: output.map { URL(filePath: $0) })
   }

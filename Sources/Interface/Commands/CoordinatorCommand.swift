@@ -47,7 +47,7 @@ struct CoordinatorCommand: ParsableCommand {
     values[.advertise] = advertiseOption.advertise.nilIfEmpty
     values[.workers] = workers > 0 ? ["\(workers)"] : nil
     values[.onFinish] = background.onFinish.map { [$0] }
-    let launch = try Launch(LaunchSettings(values), mode: background.detach ? .detached : .attached)
+    let launch = try LaunchConfiguration(LaunchSettings(values), mode: background.detach ? .detached : .attached)
     try study.start(launch, subset: subset, folder: folder, versionOption: versionOption, output: output)
   }
 }

@@ -66,7 +66,7 @@ struct RunCommand: ParsableCommand {
   func run() throws {
     try options.background.detachIfRequested()
     if !study.source.isOutputDirectory {
-      let launch = try Launch(options.settings, mode: options.mode)
+      let launch = try LaunchConfiguration(options.settings, mode: options.mode)
       try study.start(launch, subset: subset, folder: folder, versionOption: versionOption, output: output)
     } else if resumption.queueOnly {
       try resumption.trialRetry?.requeueForLaterRun(in: URL(filePath: study.path))
@@ -92,13 +92,13 @@ struct RunCommand: ParsableCommand {
   }
 
   private func resume(_ directory: URL) throws {
-    let launch = try Launch(
+    let launch = try LaunchConfiguration(
       resuming: directory, with: options.settings, without: resumption.removedOptions, mode: options.mode)
     let studyRun = try StudyRun(
       resuming: directory, dataFolder: resumption.data.map { URL(filePath: $0) },
       datasets: launch.parsed.cache.makeDatasetStore())
-    let session = try SweepSession(
-      studyRun: studyRun, launch: launch, mixesTrainingVersions: versionOption.mixTrainingVersions)
+    let session = try StudySession(
+      studyRun: studyRun, launch: launch, allowsMixedTrainingVersions: versionOption.mixTrainingVersions)
     try session.start(retrying: resumption.trialRetry)
   }
 }

@@ -18,15 +18,15 @@ struct StudyArgument: ParsableArguments {
 
   /// Reads the study file, which is written first for a folder, and runs or submits the study.
   func start(
-    _ launch: Launch, subset: SubsetOptions, folder: FolderOptions, versionOption: TrainingVersionOption,
+    _ launch: LaunchConfiguration, subset: SubsetOptions, folder: FolderOptions, versionOption: TrainingVersionOption,
     output: String?
   ) throws {
     let datasets = launch.parsed.cache.makeDatasetStore()
     let wholeFile = try source.loadOrCreateFile(draft: folder.options, datasets: datasets)
     let file = try wholeFile.subset(trials: subset.trials, images: subset.images)
-    let session = try SweepSession(
+    let session = try StudySession(
       studyRun: source.load(file, shard: subset.shard, output: output, datasets: datasets), launch: launch,
-      archivesOldResults: source.isFolderOfImages, mixesTrainingVersions: versionOption.mixTrainingVersions)
+      archivesOldResults: source.isFolderOfImages, allowsMixedTrainingVersions: versionOption.mixTrainingVersions)
     try session.start()
   }
 }

@@ -79,7 +79,7 @@ struct TestCommand: ParsableCommand {
     results.logSelection(of: "all models that it compares")
     let cache = try CacheSettings.lastUsed(in: results.url)
     let distributed = try hosts.path.map { path in
-      try DistributedTest(
+      try DistributedEvaluator(
         hostFile: HostFile(path: path), endpoint: hosts.bind.map(Endpoint.init(forHosts:)), keys: keys.directory,
         cache: cache)
     }
@@ -87,7 +87,7 @@ struct TestCommand: ParsableCommand {
     if distributed != nil { signal(SIGHUP, SIG_IGN) }
     do {
       try results.test(on: dataset, datasets: cache.makeDatasetStore(), using: distributed)
-    } catch is DistributedTest.Stopped {
+    } catch is DistributedEvaluator.Stopped {
       throw ExitRequest.stopped(resumingWith: CurrentExecutable.commandLine)
     }
     try results.printReport()

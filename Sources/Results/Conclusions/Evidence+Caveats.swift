@@ -154,7 +154,7 @@ extension Evidence {
   }
 
   private var unprovenAdjustment: Caveat? {
-    guard choice?.mitigation == nil, !chosenArm.settings.adjustsForGroups,
+    guard choice?.mitigation == nil, !chosenArm.settings.alwaysAdjustsForGroups,
       let followed = columns.first(where: { $0.isFollowed && !$0.adjustments.isEmpty })
     else { return nil }
     return .unprovenAdjustment(column: followed.column.name, arm: followed.adjustments[0].comparison.arm.name)

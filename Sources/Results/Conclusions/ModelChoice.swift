@@ -74,7 +74,7 @@ package struct ModelChoice: Codable, Sendable, Equatable {
   /// Returns the arm that is chosen without test images: the recommended one, or else the reference.
   private static func fixedArm(in experiment: ExperimentAnalysis) -> (arm: ArmAnalysis, reason: Reason)? {
     let trained = experiment.judgedArms.filter { !$0.included.isEmpty }
-    let named = trained.first(where: \.settings.isRecommended) ?? experiment.mainReference
+    let named = trained.first(where: \.settings.isAlwaysRecommended) ?? experiment.mainReference
     let candidates = trained.filter {
       $0.settings.baseName == named.settings.baseName || named.included.isEmpty || named.hasLostManyMoreModels(than: $0)
     }
@@ -83,7 +83,7 @@ package struct ModelChoice: Codable, Sendable, Equatable {
       let arm = candidates[named: best.arm.name]
     else { return nil }
     guard arm.settings.baseName == named.settings.baseName else { return (arm, .lostModels(arm: named.name)) }
-    if arm.settings.isRecommended { return (arm, .recommended) }
+    if arm.settings.isAlwaysRecommended { return (arm, .recommended) }
     return (arm, arm.settings.sweep == nil ? .reference : .validation)
   }
 
@@ -98,7 +98,7 @@ package struct ModelChoice: Codable, Sendable, Equatable {
     }
     // The study's own test images have the shortcuts of its training images, and reward a model that uses them.
     let winner = (better + (isBeaten ? [verdict.reference] : [])).first { arm in
-      !fixed.settings.isRecommended || verdict.metric.quantity.changesMaskedRegions
+      !fixed.settings.isAlwaysRecommended || verdict.metric.quantity.changesMaskedRegions
         || ShortcutReliance(arm, in: experiment.source)?.isDetected != true
     }
     return winner?.name

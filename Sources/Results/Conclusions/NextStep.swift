@@ -97,7 +97,7 @@ extension Evidence {
       return verdict.isExternal ? nil : .keep(arm: mitigation.reference, target: mitigation.target)
     }
     if let followed = columns.first(where: { $0.isFollowed && $0.column.canBeAdjustedFor }),
-      !experiment.arms.contains(where: \.settings.adjustsForGroups), !hasCounterexamples
+      !experiment.arms.contains(where: \.settings.alwaysAdjustsForGroups), !hasCounterexamples
     {
       return .adjust(column: followed.column.name, isGroup: experiment.screening.group == followed.column.name)
     }

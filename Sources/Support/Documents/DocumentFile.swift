@@ -11,7 +11,9 @@ package enum DocumentFile {
   /// Reads a file that the user has not named explicitly, and rejects it if others can write it.
   /// - Parameter known: contents that are accepted from any writer; `nil` if there are none.
   /// - Throws: `DocumentError` as `text` does, and if other contents may be from another user.
-  package static func ownText(path: String, expected: String, maxBytes: Int, known: String?) throws -> String {
+  package static func textUnlessWritableByOthers(path: String, expected: String, maxBytes: Int, known: String?) throws
+    -> String
+  {
     let (data, otherWriters) = try read(path: path, expected: expected, maxBytes: maxBytes)
     if let otherWriters, data != known.map({ Data($0.utf8) }) {
       let change = known == nil ? "" : "has changed, but "

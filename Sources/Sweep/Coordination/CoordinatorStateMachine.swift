@@ -40,7 +40,7 @@ package struct CoordinatorStateMachine: Sendable {
     case workerExited(PeerIdentity, description: String = "its process exited", crash: String?)
 
     /// The process that had this name before the coordinator started is known to have ended.
-    case formerWorkerEnded(name: String)
+    case previousRunWorkerExited(name: String)
 
     case accessRevoked(PeerIdentity, reason: String)
 
@@ -178,7 +178,7 @@ package struct CoordinatorStateMachine: Sendable {
       guard let worker = workers[identity] else { break }
       recordExit(of: worker, description: description, crash: crash)
       deregister(lost: worker, reason: description)
-    case .formerWorkerEnded(let name): requeueTrials(awaiting: name)
+    case .previousRunWorkerExited(let name): requeueTrials(awaiting: name)
     case .accessRevoked(let identity, let reason):
       guard let worker = workers[identity] else { break }
       send(.reject(Reason(reason)), to: identity)

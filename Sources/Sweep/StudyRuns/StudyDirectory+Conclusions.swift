@@ -34,7 +34,7 @@ extension StudyDirectory {
     } catch {
       caveats.append(.unreadableDatasets(error: "\(error)"))
     }
-    let isRunning = stored.isRunning || (try? KubernetesJobs(directory: url).activeName) != nil
+    let isRunning = stored.isRunning || (try? KubernetesJobs(directory: url).activeSubmissionName) != nil
     var report = StudyReport(
       study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
       images: examples.images, examples: examples.maps, regions: examples.regions, swaps: examples.swaps,

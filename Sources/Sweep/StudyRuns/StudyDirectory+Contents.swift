@@ -47,16 +47,16 @@ extension StudyDirectory {
     FieldDefinition(.endpoint, "The addresses of the coordinator, for workers that share the directory."),
     FieldDefinition(.hostLaunchRecord, "Identifies the workers of `heatsweep run --hosts`, to find them again."),
     FieldDefinition(
-      StudyStore.launchedHostsFileName, "The hosts on which workers may be running, for `heatsweep stop`."),
-    FieldDefinition(PageFiles.tokenName, "The token of the dashboard. Only its owner can read it."),
-    FieldDefinition(PageFiles.addressName, "The address at which the dashboard was served last."),
-    FieldDefinition(PageFiles.lockName, "Locked while the dashboard is served."),
+      StudyStore.activeHostsFileName, "The hosts on which workers may be running, for `heatsweep stop`."),
+    FieldDefinition(WebServerState.tokenName, "The token of the dashboard. Only its owner can read it."),
+    FieldDefinition(WebServerState.addressName, "The address at which the dashboard was served last."),
+    FieldDefinition(WebServerState.lockName, "Locked while the dashboard is served."),
   ]
 
   /// The files that may exist before the study's database is created. `keys` is for `--keys OUTPUT/keys`.
   private static let filesAllowedWithoutStore: [String] =
     [OutputEntry.lock, .logs, .endpoint, .hostLaunchRecord].map(\.rawValue) + BatchSystem.allCases.map(\.folderName)
-    + [StudyStore.launchedHostsFileName, PageFiles.tokenName, "keys"]
+    + [StudyStore.activeHostsFileName, WebServerState.tokenName, "keys"]
 
   /// Throws `HeatsweepError` if a directory contains unrelated files but no study.
   package static func checkForUnrelatedFiles(in directory: URL) throws {

@@ -19,7 +19,7 @@ package struct StudyOverview: WatchedStatus {
   private let results: Result<ResultsSummary, any Error>?
 
   /// The link of the dashboard; `nil` unless this user is serving it.
-  private let link: PageLink?
+  private let link: WebUILink?
 
   /// Returns the line that says how to see the dashboard of a study if no server is running.
   package static func dashboardAdvice(directory: String) -> String {
@@ -81,7 +81,7 @@ extension StudyOverview {
     /// Returns the overview, after writing the report if the study has ended without a current one.
     package mutating func overview(of status: StudyStatus) -> StudyOverview {
       // `status` must work even if the dashboard's access token is damaged; its server reports that.
-      let link = (try? PageFiles.existing(for: .study(directory)))?.servedLink
+      let link = (try? WebServerState.existing(for: .study(directory)))?.servedLink
       let results = status.isOnKubernetes ? nil : Result { try self.results(at: status) }
       return StudyOverview(status: status, directory: directory.relativePath, results: results, link: link)
     }

@@ -57,7 +57,7 @@ package struct StudyRun: Sendable {
     self.directory = directory
     self.trials = trials
     self.sweep = sweep
-    trialsOfOtherShards = try shard?.otherTrials(among: trials) ?? []
+    trialsOfOtherShards = try shard?.excludedTrialNumbers(among: trials) ?? []
   }
 
   /// Reads the study of an output directory, and checks that its images and weights are still available.

@@ -69,7 +69,7 @@ package struct MaskFiles {
   /// - Throws: `HeatsweepError` or `ImageFileError` that names the file.
   package func write(
     region: (DatasetSplit, Int) throws -> [Bool], report: (String) -> Void = { _ in }
-  ) throws -> (files: PseudoMasks.Location, markedCount: Int) {
+  ) throws -> (files: PseudoMaskManifest.Location, markedCount: Int) {
     let images = DatasetSplit.allCases.flatMap { split in (0..<sets[split].count).map { (split, $0) } }
     var entries: [Entry] = []
     while entries.count < images.count {
@@ -84,7 +84,7 @@ package struct MaskFiles {
     }
     try writeAnnotations(of: entries)
     let folder = directory.appending(path: subject.folderName).standardizedFileURL
-    let files: PseudoMasks.Location =
+    let files: PseudoMaskManifest.Location =
       imageFiles == nil ? .table(try writeTable(of: entries).path) : .folder(folder.path)
     return (files, entries.count { $0.region != nil })
   }

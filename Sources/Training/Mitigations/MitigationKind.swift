@@ -106,11 +106,11 @@ package struct MitigationKind: Sendable, Hashable, CaseIterable {
 
   package var branches: [MitigationKind] { if case .ensemble(let branches) = mechanism { branches } else { [] } }
 
-  package var addsStep: Bool { if case .regionCropping = mechanism { true } else { false } }
+  package var cropsToRegion: Bool { if case .regionCropping = mechanism { true } else { false } }
 
-  package var penalizesHead: Bool { if case .penalizedRegionPooling = mechanism { true } else { false } }
+  package var requiresLinearProbe: Bool { if case .penalizedRegionPooling = mechanism { true } else { false } }
 
-  package var addsLossTerm: Bool { loss != nil || function != nil || penalizesHead }
+  package var addsLossTerm: Bool { loss != nil || function != nil || requiresLinearProbe }
 
   package var usesActivationMaps: Bool { function?.usesActivationMaps ?? (loss is any HeatmapLoss.Type) }
 

@@ -113,7 +113,7 @@ package struct TrialTrainer {
     loop.imageTitle = preparation.steps.title
     loop.headPenalties = preparation.headPenalties
     loop.checkpointInterval = checkpointInterval
-    let isPrunable = trial.arm.firstComparableEpoch != nil
+    let isPrunable = trial.arm.firstPrunableEpoch != nil
     if isPrunable { loop.shouldPrune = shouldPrune }
     if trial.arm.comparesEpochs || (isPrunable && comparesModelsByRobustness) {
       loop.robustAccuracy = { try robustAccuracy(of: [preparation.branch(with: $0)], after: $1, features, shared) }

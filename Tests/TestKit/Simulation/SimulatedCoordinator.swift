@@ -60,7 +60,7 @@ extension SimulatedCluster {
       if generation == store.generation { try finishUpload(upload, identity) }
     case .exitNoticed(let identity, let crash): try step(.workerExited(identity, crash: crash))
     case .absenceNoticed(let name, let generation):
-      if generation == store.generation { try step(.formerWorkerEnded(name: name)) }
+      if generation == store.generation { try step(.previousRunWorkerExited(name: name)) }
     case .cancels(let trial):
       record(.cancellationRequested(trial: trial))
       try step(.cancel(trial: trial))

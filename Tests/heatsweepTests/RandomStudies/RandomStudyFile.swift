@@ -195,7 +195,7 @@ struct RandomStudyFile {
       // Losses are no settings of a linear probe, unless they are quadratic in its weights.
       let suitable = MitigationKind.allCases.filter { kind in
         let needsOtherData = ["group_adjustment", "last_layer_retraining"].contains(kind.name)
-        return !needsOtherData && (isProbe ? kind.loss == nil : !kind.penalizesHead)
+        return !needsOtherData && (isProbe ? kind.loss == nil : !kind.requiresLinearProbe)
       }
       kinds = (0..<draw.one(of: [0, 1, 1, 1, 2])).map { _ in draw.one(of: suitable) }
     }

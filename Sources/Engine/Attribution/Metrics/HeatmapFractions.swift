@@ -14,7 +14,7 @@ extension Quantity {
 
   /// The name of the region for a quantity that `onRegion(_:)` has returned; `nil` for all other quantities.
   package var regionName: String? {
-    rawValue.hasPrefix("on_") && !Self.mapQuantities.contains(self) ? String(rawValue.dropFirst(3)) : nil
+    rawValue.hasPrefix("on_") && !Self.heatmapQuantities.contains(self) ? String(rawValue.dropFirst(3)) : nil
   }
 
   package static let elsewhere = Quantity(

@@ -67,12 +67,12 @@ package struct Quantity: Sendable, Hashable {
   package static let registry = Registry<Quantity>()
 
   /// The quantities of heatmaps that do not depend on the names of a dataset's regions.
-  package static let mapQuantities = builtIn + registry.elements
+  package static let heatmapQuantities = builtIn + registry.elements
 
   /// Returns all quantities of heatmaps for a dataset with some named regions, in the order of their columns.
-  package static func mapQuantities(regions: [String]) -> [Quantity] {
-    let ofRegions = regions.map(onRegion).filter { !mapQuantities.contains($0) }
-    return mapQuantities.flatMap { $0 == .inside ? [$0] + ofRegions : [$0] }
+  package static func heatmapQuantities(regions: [String]) -> [Quantity] {
+    let ofRegions = regions.map(onRegion).filter { !heatmapQuantities.contains($0) }
+    return heatmapQuantities.flatMap { $0 == .inside ? [$0] + ofRegions : [$0] }
   }
 
   private static let builtIn: [Quantity] = [

@@ -35,11 +35,11 @@ extension Network {
 
   /// Whether each pixel of a layer is normalized before it is used, so that the logits do not depend on its scale.
   /// HiResCAM, which is their derivative with respect to that scale, is then zero.
-  package func normalizesPixels(of layer: String) -> Bool {
-    index(ofLayer: layer).map(normalizesPixels) ?? false
+  package func normalizesOutput(of layer: String) -> Bool {
+    index(ofLayer: layer).map(normalizesOutput) ?? false
   }
 
-  private func normalizesPixels(ofLayerAt index: Int) -> Bool {
+  private func normalizesOutput(ofLayerAt index: Int) -> Bool {
     !consumers[index].isEmpty && consumers[index].allSatisfy { layers[$0].operation is LayerNormalization }
   }
 
@@ -63,7 +63,7 @@ extension Network {
         !(layer.operation is MaxPool || layer.operation is AveragePool),
         // In transformers with a class token, as most people do: the normalization before the last attention.
         grid.leadingTokens == 0 || layer.operation is LayerNormalization,
-        !normalizesPixels(ofLayerAt: index)
+        !normalizesOutput(ofLayerAt: index)
       else { return nil }
       return grid
     }

@@ -49,14 +49,14 @@ package struct AnnotationFiles {
   }
 
   /// Whether a file has the extension of annotations, in any case.
-  package static func hasExtension(_ path: String) -> Bool {
+  package static func hasAnnotationExtension(_ path: String) -> Bool {
     fileExtensions.contains(where: path.lowercased().hasSuffix)
   }
 
   private mutating func addFiles(below url: URL) throws {
     let files = try FileTree(below: url).visibleFiles
     let classes = Result { try YOLOClasses(folder: url, paths: files) }
-    for file in files where Self.hasExtension(file) && !YOLOClasses.isClassFile(file) {
+    for file in files where Self.hasAnnotationExtension(file) && !YOLOClasses.isClassFile(file) {
       do {
         try add(AnnotationFile(path: file, location: url.appending(path: file).path, yoloClasses: classes))
       } catch let error as DatasetError {

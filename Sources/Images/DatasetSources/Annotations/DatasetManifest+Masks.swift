@@ -41,7 +41,7 @@ extension DatasetManifest {
     if !classMasks.isEmpty { files = classMasks }
     let masks = Scan.files(among: files, in: url)
     guard masks.isEmpty else { return masks }
-    let problem = files.lazy.compactMap(ImageFileName.unsupportedFormatProblem).first
+    let problem = files.lazy.compactMap(ImageFileName.unsupportedFormatMessage).first
     throw DatasetError(folder, problem ?? "the folder contains no images")
   }
 

@@ -102,7 +102,7 @@ extension DatasetSettings {
       let isUncertain = decimalNumber(label) == -1 && numbers.isSuperset(of: [0, 1])
       return ClassName.missingValues.contains(label.lowercased()) || isUncertain
     }
-    manifest.labelSpellings = LabelSpelling.all(in: manifest.entries, missing: missing, classes: classes)
+    manifest.rawLabels = RawLabel.all(in: manifest.entries, missing: missing, classes: classes)
     let images = manifest.entries.filter { missing.contains($0.label) }
     guard let first = images.first else { return }
     manifest.entries.removeAll { missing.contains($0.label) }

@@ -47,7 +47,7 @@ extension ImageLister {
     return zip(records, captures).map { record, captured in
       func value(of field: String) -> String? {
         guard let value = record[field] else { return captured?[field] }
-        let applies = table?.columns[field] == nil ? rule == .unstated : Spelling.normalizedValue(value) != nil
+        let applies = table?.columns[field] == nil ? rule == .unstated : TextNormalization.normalizedValue(value) != nil
         return applies ? value : captured?[field]
       }
       return (rule == .eachFile ? nil : value(of: FieldName.patient), value(of: FieldName.view))

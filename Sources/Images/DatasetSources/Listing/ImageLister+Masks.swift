@@ -29,7 +29,7 @@ extension ImageLister {
     let joinKeys = layout.imageFields.filter(maskFields.contains)
 
     func key(_ record: Record) -> [String] {
-      joinKeys.map { Spelling.normalizedID(record.values[$0] ?? "") }
+      joinKeys.map { TextNormalization.normalizedID(record.values[$0] ?? "") }
     }
 
     let masksByKey = Dictionary(grouping: masks, by: key)

@@ -41,7 +41,7 @@ extension ImageLister {
   /// Sets `records` to the images that match the patterns, with their masks.
   mutating func addMatchingFiles(classes: [String]) throws {
     let found = try search()
-    let scans = Scans(found.files, groupIDs: found.matchesByPath.mapValues(volumeGroupingKey))
+    let scans = Scans(found.files, volumeKeys: found.matchesByPath.mapValues(volumeGroupingKey))
     try requirePixels(in: scans, of: found)
     notes += found.notes + scans.notes
     records = scans.images.filter { !found.isMask($0.path) }.map(found.record)
@@ -57,7 +57,7 @@ extension ImageLister {
     let reason = layout.isFolder ? "outside the folders of classes" : "that match no pattern"
     notes.add(.omission, "Ignored images \(reason)", files: paths)
     // Changing the patterns would not help with DICOM files that have no pixels, so the user is told about those.
-    let sample = Scans(paths.evenSample(of: Self.unmatchedSampleSize), in: finder.folder.url)
+    let sample = Scans(paths.evenlySpacedSample(of: Self.unmatchedSampleSize), in: finder.folder.url)
     if let file = sample.nonImageFiles.first { notes.append("\(quoted(file.path)): \(file.problem).") }
   }
 
@@ -96,7 +96,7 @@ extension ImageLister {
       if let pixels = try pixels(at: path) {
         found.files.append(Scan(path: path, pixels: pixels))
         found.matchesByPath[path] = Match(values: values, isMask: maskValues?[index] != nil)
-      } else if !AnnotationFiles.hasExtension(path), !TableSuggestion.isTable(path) {
+      } else if !AnnotationFiles.hasAnnotationExtension(path), !ColumnDetector.isTable(path) {
         nonImages.append(path)
       }
     }
@@ -126,7 +126,7 @@ extension ImageLister {
   /// Returns `nil` if the file is not an image. Broken links and unsupported formats are reported when they are read.
   private func pixels(at path: String) throws -> PixelSource? {
     let url = finder.folder.url.appending(path: path, directoryHint: .notDirectory).standardizedFileURL
-    let pixels = PixelSource(file: url) ?? ImageFileName.unsupportedFormatProblem(path).map { _ in .image(url) }
+    let pixels = PixelSource(file: url) ?? ImageFileName.unsupportedFormatMessage(path).map { _ in .image(url) }
     // This rejects links that lead out of the folder.
     if pixels != nil, !layout.followsLinks { _ = try finder.folder.existingFile(path, location: url.path) }
     return pixels

@@ -68,7 +68,8 @@ package struct LabelCandidates {
   /// Whether the other fields that images and masks share have a unique combination of values for each image.
   private func canPairMasks(without field: String) -> Bool {
     let otherFields = layout.imageFields.filter { $0 != field && layout.masks?.fields.contains($0) == true }
-    let keys = lister.records.map { record in otherFields.map { record.values[$0].map(Spelling.normalizedID) } }
+    let keys = lister.records.map { record in otherFields.map { record.values[$0].map(TextNormalization.normalizedID) }
+    }
     return Set(keys).count == keys.count
   }
 

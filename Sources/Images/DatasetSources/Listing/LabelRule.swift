@@ -43,7 +43,7 @@ package enum LabelRule: Codable, Sendable, Equatable {
   func requireLabel(in entries: [ManifestEntry], location: String) throws {
     guard let singleLabel, !entries.contains(where: { $0.label == singleLabel }) else { return }
     let labels = Set(entries.flatMap { MultiLabel.labels(in: $0.rawLabel ?? "") }).sorted()
-    let known = labels.isEmpty ? "" : "; the table has \(labels.quotedPrefix())"
+    let known = labels.isEmpty ? "" : "; the table has \(labels.quotedList())"
     throw DatasetError(location, "`single_label`: no image has the label \(quoted(singleLabel))\(known)")
   }
 

@@ -57,7 +57,7 @@ struct MetadataTable {
       // The study file selects a column by its name or by its 1-based number.
       if let index = TableColumns.index(of: name, among: csv.columns) { return index }
       if let number = Int(name), (1...csv.columns.count).contains(number) { return number - 1 }
-      let names = csv.columns.quotedPrefix()
+      let names = csv.columns.quotedList()
       throw DatasetError(csv.file, "no column \(quoted(name)), which is specified in `columns`; the table has \(names)")
     }
     for field in fields where columns[field] == nil && !source.ignoredFields.contains(field) {
@@ -74,7 +74,7 @@ struct MetadataTable {
   }
 
   private func key(_ values: [String: String]) -> [String] {
-    joinKeys.map { Spelling.normalizedID(values[$0] ?? "") }
+    joinKeys.map { TextNormalization.normalizedID(values[$0] ?? "") }
   }
 
   func values(of row: CSVTable.Row) -> [String: String] {
@@ -120,7 +120,7 @@ struct MetadataTable {
     let fields = [FieldName.image] + placeholders.filter { $0 != FieldName.label }.prefix(1)
     let examples = fields.map { "`columns: {\($0): NAME}`" }.list("or")
     let advice = "Name the column of the files or of a placeholder, such as \(examples)"
-    let names = csv.columns.quotedPrefix()
+    let names = csv.columns.quotedList()
     throw DatasetError(csv.file, "no column matches a placeholder in the paths. \(advice); the table has \(names)")
   }
 
@@ -133,7 +133,7 @@ struct MetadataTable {
       throw DatasetError(csv.file, "the first row is not a header. \(advice)")
     }
     let mayBeMultiHot = missing.contains(FieldName.label) && suggestedColumn(for: FieldName.label) == nil
-    if mayBeMultiHot { try MultiLabel.rejectColumns(of: csv) }
+    if mayBeMultiHot { try MultiLabel.rejectMultiHotLabels(of: csv) }
     throw missingColumnsError(missing)
   }
 
@@ -143,7 +143,7 @@ struct MetadataTable {
     let suggestions = missing.compactMap(suggestedColumn)
     let hint =
       suggestions.count == missing.count
-      ? "did you mean \(suggestions.map(quoted).list("and"))?" : "the table has \(csv.columns.quotedPrefix())."
+      ? "did you mean \(suggestions.map(quoted).list("and"))?" : "the table has \(csv.columns.quotedList())."
     let names = "\(missing.count > 1 ? "columns" : "column") \(missing.map(quoted).list("and"))"
     return DatasetError(csv.file, "missing \(names); \(hint) Set `columns: {\(settings.joined(separator: ", "))}`")
   }

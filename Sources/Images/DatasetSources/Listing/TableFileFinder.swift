@@ -41,7 +41,7 @@ struct TableFileFinder {
     guard let file = try findFile(cell, kind: kind, location: location) else { return nil }
     guard let pixels = PixelSource(file: file.url) else {
       let problem =
-        ImageFileName.unsupportedFormatProblem(file.path)
+        ImageFileName.unsupportedFormatMessage(file.path)
         ?? "expected a \(ImageFileName.formats) file, found \(quoted(cell))"
       throw DatasetError(location, problem).caused(by: .unsupportedFile)
     }

@@ -48,10 +48,10 @@ package struct TableSource: Codable, Sendable, Equatable {
 
   /// Returns the column that contains more than half of the values. Of several, the one with most exact matches wins.
   private static func column(of table: CSVTable, withMostOf values: [String]) -> Int? {
-    let keys = values.map(Spelling.normalizedID)
+    let keys = values.map(TextNormalization.normalizedID)
     return table.columns.indices.compactMap { column -> (index: Int, exactCount: Int)? in
       let cells = Set(table.rows.map { trimmed($0.cells[column]) })
-      let cellKeys = Set(cells.map(Spelling.normalizedID))
+      let cellKeys = Set(cells.map(TextNormalization.normalizedID))
       guard 2 * keys.count(where: cellKeys.contains) > keys.count else { return nil }
       return (column, values.count(where: cells.contains))
     }.max { $0.exactCount < $1.exactCount }?.index

@@ -13,7 +13,7 @@ struct UnreadableTable {
     let found = workbooks.prefix(1).map {
       UnreadableTable(hint: "If the workbook \(quoted($0)) has the classes, save it as CSV in the same folder.")
     }
-    for file in files.filter(TableSuggestion.isTable).prefix(JoinColumn.maxTables) {
+    for file in files.filter(ColumnDetector.isTable).prefix(JoinColumn.maxTables) {
       do {
         _ = try CSVTable.read("\(folder)/\(file)", isHeader: { !CSVTable.containsImageName($0) })
       } catch {

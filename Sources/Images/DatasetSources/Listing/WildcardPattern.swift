@@ -98,7 +98,7 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
     return String(text[...slash])
   }
 
-  package var withoutFolder: WildcardPattern { replacingPrefix(leadingFolders, with: "") }
+  package var withoutLeadingFolders: WildcardPattern { replacingPrefix(leadingFolders, with: "") }
 
   /// Whether the name of some folder ends with a field that has no constraint.
   func hasFolder(endingWith field: String) -> Bool {
@@ -172,7 +172,7 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
   /// Removes an image extension, even that of an unsupported format, so that such a file matches and is reported.
   private static func withoutExtension(_ path: String) -> String {
     let stem = String(ImageFileName(path).stem)
-    guard stem == path, ImageFileName.unsupportedFormatProblem(path) != nil else { return stem }
+    guard stem == path, ImageFileName.unsupportedFormatMessage(path) != nil else { return stem }
     return NSString(string: path).deletingPathExtension
   }
 

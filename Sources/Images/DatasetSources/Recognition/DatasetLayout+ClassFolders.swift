@@ -59,7 +59,7 @@ extension DatasetLayout {
     let pathsBySubfolder = Dictionary(grouping: paths.filter { $0.count > 1 }) { $0[$0.startIndex + 1] }
     let classes = pathsBySubfolder.keys
     guard ClassName.allowedCount.contains(classes.count), names.count > classes.count else { return false }
-    guard names.allSatisfy(PatientWords.isPatient), !classes.allSatisfy(PatientWords.isPatient) else { return false }
+    guard names.allSatisfy(PathKeywords.isPatient), !classes.allSatisfy(PathKeywords.isPatient) else { return false }
     // Few patients have images of a rare class, but most classes have images of several patients.
     return 2 * pathsBySubfolder.values.count { Set($0.map(\.first)).count > 1 } > classes.count
   }

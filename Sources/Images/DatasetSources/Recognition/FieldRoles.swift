@@ -30,7 +30,7 @@ struct FieldRoles {
     self.hasMasks = hasMasks
     indices = known
     assign(FieldName.split, to: unassigned.first { isSplit(fields[$0]) })
-    assign(FieldName.site, to: unassigned.first { PatientWords.sites.contains(fields[$0].precedingWord) })
+    assign(FieldName.site, to: unassigned.first { PathKeywords.sites.contains(fields[$0].precedingWord) })
     assign(FieldName.patient, to: unassigned.first { isPatient(at: $0) })
     if let patient { assign(FieldName.view, to: unassigned.first { isView(fields[$0], of: patient) }) }
     assign(FieldName.slice, to: unassigned.first { isSlice(fields[$0]) })
@@ -80,12 +80,12 @@ struct FieldRoles {
     let isUniquePerImage = values.count == field.values.count
     // A number that differs in every file name is a serial number.
     if isUniquePerImage, !field.isInFolder { return false }
-    if PatientWords.patients.contains(field.precedingWord) { return true }
+    if PathKeywords.patients.contains(field.precedingWord) { return true }
     // Names without numbers are patients only if each has exactly one volume.
     guard values.allSatisfy({ $0.contains(where: \.isNumber) }) else { return hasVolumes && isUniquePerImage }
     if field.isInFolder { return arePatients(numberedFolders: values, imageCount: field.values.count) }
     // A number in a file name is a patient if a slice or a view follows it.
-    return fields[(index + 1)...].contains { PatientWords.slices.contains($0.precedingWord) || isView($0, of: field) }
+    return fields[(index + 1)...].contains { PathKeywords.slices.contains($0.precedingWord) || isView($0, of: field) }
   }
 
   /// Whether numbered folders are patients rather than classes, which can be numbered too, as `n01443537` in ImageNet.
@@ -110,7 +110,7 @@ struct FieldRoles {
   /// Whether a number in the file name follows a word such as `slice`, or has more than two values per patient.
   private func isSlice(_ field: Field) -> Bool {
     guard field.values.allSatisfy({ UInt($0) != nil }), !hasVolumes, !field.isInFolder else { return false }
-    if PatientWords.slices.contains(field.precedingWord) { return true }
+    if PathKeywords.slices.contains(field.precedingWord) { return true }
     guard let patient else { return false }
     return field.combinationCount(with: patient) > 2 * patient.distinctValues.count
   }

@@ -116,7 +116,7 @@ struct FileAppearance {
     case .volume(let url):
       let volume = try Volume(contentsOf: url)
       guard volume.frameCount > 0 else { return nil }
-      let slices = Array(0..<volume.sliceCount).evenSample(of: maxSlices).map { volume.slice($0, frame: 0) }
+      let slices = Array(0..<volume.sliceCount).evenlySpacedSample(of: maxSlices).map { volume.slice($0, frame: 0) }
       return (sampledRows(of: slices, length: volume.width), PixelSize(rows: volume.height, columns: volume.width))
     case .arrayEntry: return nil
     }
@@ -129,6 +129,6 @@ struct FileAppearance {
 
   private static func sampledRows<Value>(of slices: [[Value]], length: Int) -> [Value] {
     let rows = slices.flatMap { slice in stride(from: 0, to: slice.count, by: length).map { slice[$0..<$0 + length] } }
-    return rows.evenSample(of: max(maxPixels / length, minRows)).reduce(into: []) { $0 += $1 }
+    return rows.evenlySpacedSample(of: max(maxPixels / length, minRows)).reduce(into: []) { $0 += $1 }
   }
 }

@@ -37,7 +37,8 @@ struct FolderSample {
     removeOutlierFolders()
     images = images.withMostCommonDepth(of: \.scan.path)
     guard images.count >= Self.minImages else { return nil }
-    let blockStarts = Array(stride(from: 0, to: images.count, by: Self.blockSize)).evenSample(of: Self.maxBlocks)
+    let blockStarts = Array(stride(from: 0, to: images.count, by: Self.blockSize)).evenlySpacedSample(
+      of: Self.maxBlocks)
     images = blockStarts.flatMap { images[$0...].prefix(Self.blockSize) }
   }
 
@@ -76,7 +77,7 @@ struct FolderSample {
     let largest = folders.max { $0.count < $1.count } ?? []
     if isOnlyDataFolder(largest) {
       images = largest
-    } else if largest.count > PatternProposal.minImagesPerOutlier * FieldValues.minClassSize {
+    } else if largest.count > PatternProposal.outlierSizeRatio * FieldValues.minClassSize {
       // Next to so large a folder, those that are too small to be a class are outliers.
       let outliers = Set(folders.filter { $0.count < FieldValues.minClassSize }.joined().map(\.scan.path))
       images.removeAll { outliers.contains($0.scan.path) }
@@ -85,7 +86,7 @@ struct FolderSample {
 
   /// Whether a folder has nearly all images, and some of the others are at a depth at which it has none.
   private func isOnlyDataFolder(_ folder: [Image]) -> Bool {
-    let areOthersRare = (images.count - folder.count) * PatternProposal.minImagesPerOutlier < images.count
+    let areOthersRare = (images.count - folder.count) * PatternProposal.outlierSizeRatio < images.count
     let depths = Set(folder.map { depth(of: $0.scan.path) })
     return areOthersRare && images.contains { !depths.contains(depth(of: $0.scan.path)) }
   }

@@ -42,11 +42,11 @@ struct JoinColumn {
   private static func candidates(in table: CSVTable, parts: [PathPart], paths: [String]) -> [JoinColumn] {
     let isCovered = pathsCovered(by: table.file, among: paths)
     return table.namedColumns.flatMap { column in
-      let cells = Set(table.rows.map { Spelling.normalizedID(trimmed($0.cells[column])) })
+      let cells = Set(table.rows.map { TextNormalization.normalizedID(trimmed($0.cells[column])) })
       return parts.compactMap { part -> JoinColumn? in
         guard let count = part.matchCount(with: cells) else { return nil }
         let values = zip(part.values, isCovered).map { value, isCovered in
-          value.flatMap { isCovered && cells.contains(Spelling.normalizedID($0)) ? $0 : nil }
+          value.flatMap { isCovered && cells.contains(TextNormalization.normalizedID($0)) ? $0 : nil }
         }
         return JoinColumn(table: table, column: column, values: values, distinctMatchCount: count)
       }
@@ -62,8 +62,8 @@ struct JoinColumn {
 
   /// The names of the columns that could be the label of the joined images.
   private var labelCandidates: [String] {
-    let keys = Set(matchedValues.map(Spelling.normalizedID))
-    let rows = table.rows.filter { keys.contains(Spelling.normalizedID(trimmed($0.cells[column]))) }
+    let keys = Set(matchedValues.map(TextNormalization.normalizedID))
+    let rows = table.rows.filter { keys.contains(TextNormalization.normalizedID(trimmed($0.cells[column]))) }
     let patients = rows.map { $0.cells[column] }
     return table.namedColumns.filter { $0 != column }.compactMap { index in
       let values = FieldValues(values: rows.map { trimmed($0.cells[index]) })
@@ -86,7 +86,7 @@ struct JoinColumn {
   func tableSource(joinedOn key: String, pathFields: Set<String>) -> TableSource {
     var columns = [key: name]
     let patient = TableColumns.suggestion(for: FieldName.patient, among: table.columns)
-    let site = table.columns.firstIndex { PatientWords.sites.contains($0.lowercased()) }
+    let site = table.columns.firstIndex { PathKeywords.sites.contains($0.lowercased()) }
     for (field, index) in [FieldName.patient: patient, FieldName.site: site] where !pathFields.contains(field) {
       if index != column { columns[field] = index.map { table.columns[$0] } }
     }
@@ -125,7 +125,7 @@ private struct PathPart {
     let texts = paths.map(texts(in:))
     return Set(texts.flatMap(\.keys)).sorted { $0.sortKey < $1.sortKey }.map { position in
       let values = texts.map { $0[position] }
-      return PathPart(values: values, keys: Set(values.compactMap { $0.map(Spelling.normalizedID) }))
+      return PathPart(values: values, keys: Set(values.compactMap { $0.map(TextNormalization.normalizedID) }))
     }
   }
 

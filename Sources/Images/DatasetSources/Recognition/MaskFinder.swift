@@ -49,7 +49,7 @@ struct MaskFinder {
   private func maskGroups() -> [Group] {
     let candidates = candidateGroups()
     let sampleSize = min(max(Self.totalSampleSize / max(candidates.count, 1), 1), Self.maxSampleSize)
-    let sampled = candidates.map { (group: $0, content: content(of: $0.members.evenSample(of: sampleSize))) }
+    let sampled = candidates.map { (group: $0, content: content(of: $0.members.evenlySpacedSample(of: sampleSize))) }
     let maskLike = sampled.filter { $0.content != .image }
     let withKeyword = maskLike.map(\.group).filter(\.path.mentionsMask)
     guard withKeyword.count < maskLike.count else { return withKeyword }
@@ -115,7 +115,7 @@ struct MaskFinder {
   private func pairsWithImages(_ group: Group, using pairing: MaskPairing) -> Bool {
     let pairs = group.members.compactMap { mask in pairing.image(ofMask: mask).map { (mask: mask, image: $0) } }
     guard Double(pairs.count) >= Self.minPairedFraction * Double(group.members.count) else { return false }
-    return pairs.evenSample(of: Self.maxSampleSize).contains { pair in
+    return pairs.evenlySpacedSample(of: Self.maxSampleSize).contains { pair in
       guard let image = FileAppearance(files[pair.image].pixels), image.content == .image else { return false }
       return FileAppearance(files[pair.mask].pixels)?.hasAspectRatio(of: image) == true
     }

@@ -173,7 +173,7 @@ struct PathTemplate {
     let words = texts.map { $0.prefix { !separators.contains($0) } }
     if tokens.allSatisfy({ $0 == tokens[0] }) {
       // The ID of a patient is `case07` rather than `07`, since another dataset may have `patient07`.
-      return Field(PatientWords.patients.contains(tokens[0].lowercased()) ? words : tokens)
+      return Field(PathKeywords.patients.contains(tokens[0].lowercased()) ? words : tokens)
     }
     guard !words.contains(where: \.isEmpty) else { return Field(texts) }
     let suffixes = zip(words, tokens).map { $0.dropFirst($1.count) }

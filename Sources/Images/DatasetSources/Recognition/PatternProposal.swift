@@ -3,7 +3,7 @@ import Foundation
 /// Patterns that describe a folder, derived from the names of its files and the pixels of a few of them.
 package struct PatternProposal {
   /// A folder is an outlier, such as the figures of a paper, if the dataset is more than this many times as large.
-  package static let minImagesPerOutlier = 50
+  package static let outlierSizeRatio = 50
 
   package fileprivate(set) var layout: DatasetLayout
 
@@ -34,7 +34,7 @@ package struct PatternProposer {
       let sample = FolderSample(files, in: url)
     else { return nil }
     root = folder
-    tables = files.filter(TableSuggestion.isTable).map { "\(folder)/\($0)" }
+    tables = files.filter(ColumnDetector.isTable).map { "\(folder)/\($0)" }
     unpairedMasks = sample.unpairedMasks
     let column = JoinColumn.find(for: sample.images.map(\.scan.globPath), inTables: tables)
     images = column.map { zip(sample.images, $0.values).filter { $1 != nil }.map(\.0) } ?? sample.images

@@ -52,12 +52,12 @@ package struct MaskValueArea: Codable, Sendable, Equatable {
 extension DatasetChecks {
   /// Says which mask values and labels commonly mean something else than what became of them.
   func checkInferenceSettings() {
-    for remark in LabelSpelling.warnings(among: manifest.labelSpellings) {
+    for remark in RawLabel.warnings(among: manifest.rawLabels) {
       warn(remark)
     }
     let values = images.masks.presentValues
     let counts = images.masks.counts
-    guard settings.maskValues.assignedValues.isEmpty, settings.maskValues.labels.isEmpty,
+    guard settings.maskValues.regionValues.isEmpty, settings.maskValues.labels.isEmpty,
       images.maskEncoding == .labels,
       (2...MaskValueArea.maxValues).contains(values.count)
     else { return }

@@ -5,7 +5,7 @@ extension DatasetChecks {
   func checkPatientsOfSites() {
     let named = samples.filter { if case .named = $0.patient { true } else { false } }
     let sites = Dictionary(grouping: named, by: \.patient).mapValues {
-      Set($0.compactMap { $0.site.flatMap(Spelling.normalizedValue) })
+      Set($0.compactMap { $0.site.flatMap(TextNormalization.normalizedValue) })
     }
     guard let first = named.first(where: { sites[$0.patient, default: []].count > 1 }) else { return }
     warn(

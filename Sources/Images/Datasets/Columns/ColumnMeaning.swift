@@ -21,7 +21,7 @@ enum ColumnMeaning {
   private static let counterWords: Set = ["id", "field", "index", "idx", "n", "no", "nr", "number", "unnamed"]
 
   /// The last word of a name decides, so that `scanner_id` is a code, and `scanner_voltage` is not.
-  private static let codeWords = Set(PatientWords.sites).union([
+  private static let codeWords = Set(PathKeywords.sites).union([
     "id", "uid", "no", "nr", "code", "type", "scanner", "device", "machine", "vendor", "manufacturer", "source",
     "batch", "operator", "model", "protocol", "station",
   ])

@@ -75,7 +75,7 @@ package struct ColumnScreening: Codable, Sendable, Equatable {
       let short = DocumentField.truncated(text)
       let exact = [DocumentField.sanitized(text.unicodeScalars), short].first(where: names.contains)
       guard let name = exact ?? ClassName.matching(short, among: names) else {
-        let found = names.isEmpty ? "no columns besides the usual ones" : names.quotedPrefix()
+        let found = names.isEmpty ? "no columns besides the usual ones" : names.quotedList()
         throw DatasetError(
           settings.source.path, "`\(field)`: no column or field \(quoted(text)); the dataset has \(found)")
       }
@@ -113,7 +113,7 @@ extension ColumnScreening {
     func line(_ title: String, _ names: [String]) -> String {
       guard !names.isEmpty else { return "" }
       let more = names.count > Self.maxShownCount ? " and \(names.count - Self.maxShownCount) more" : ""
-      return "\(title): \(names.quotedPrefix())\(more)"
+      return "\(title): \(names.quotedList())\(more)"
     }
 
     let testable = columns.filter { $0.isNamed && $0.variesWithinClass }

@@ -36,7 +36,7 @@ struct ColumnTexts {
   /// All arguments have an element per image.
   init(_ texts: [String], classes: [Int], patients: [Int]) {
     entries = Dictionary(grouping: texts.indices) { texts[$0] }.map { text, images in
-      let spelling = Spelling.normalizedValue(text)
+      let spelling = TextNormalization.normalizedValue(text)
       let content = spelling == nil ? nil : text.trimmingCharacters(in: .whitespaces)
       return Entry(text: text, content: content, spelling: spelling, images: images)
     }

@@ -46,7 +46,7 @@ extension DatasetLayout {
   ///   - stated: the patterns of the field `patients`.
   ///   - entries: the images of this layout. Patterns that do not give their patients and views are omitted.
   func patternsForNewFiles(stated: [WildcardPattern], entries: [ManifestEntry]) -> [WildcardPattern] {
-    let sample = entries.evenSample(of: Self.sampleSize)
+    let sample = entries.evenlySpacedSample(of: Self.sampleSize)
     let labels = Set(entries.map(\.label)).filter { !$0.contains("{") && !$0.contains("}") }.sorted()
     // A label in a path is told from a part of the patient's name by its spelling.
     let label = WildcardPattern.Part.field(

@@ -22,10 +22,10 @@ struct PathField {
   private static let maxFolders = 3
 
   /// Whether a word such as `patient` or `video` says what the field is.
-  var isAnnounced: Bool { PatientWords.patientsAndGroups.contains(word) }
+  var isAnnounced: Bool { PathKeywords.patientsAndGroups.contains(word) }
 
   /// Whether a word such as `slice` or `site` says that the field is no patient.
-  var hasOtherMeaning: Bool { (PatientWords.slices + PatientWords.sites).contains(word) }
+  var hasOtherMeaning: Bool { (PathKeywords.slices + PathKeywords.sites).contains(word) }
 
   /// Whether the values have digits or a fixed length, unlike words.
   var hasIdentifiers: Bool {
@@ -35,7 +35,7 @@ struct PathField {
   /// Returns the parts of the paths whose values repeat, from the outermost folder to the end of the file name. A whole
   /// file name does not count as such a part.
   static func all(in paths: [String]) -> [PathField] {
-    let sample = paths.evenSample(of: 500)
+    let sample = paths.evenlySpacedSample(of: 500)
     let stems = sample.map { ImageFileName(NSString(string: $0).lastPathComponent).stem }
     let patient = WildcardPattern.Part.field("patient")
     let depth = min(sample.map { $0.count { $0 == "/" } }.max() ?? 0, maxFolders)
@@ -64,7 +64,7 @@ struct PathField {
     distinctValues = Set(values.compactMap(\.self))
     guard distinctValues.count > 1, distinctValues.count < values.count(where: { $0 != nil }) else { return nil }
     let areNumbers = distinctValues.allSatisfy { $0.first?.isNumber == true }
-    let words = Set(distinctValues.map { PatientWords.wordBeforeNumber(in: $0) })
+    let words = Set(distinctValues.map { PathKeywords.wordBeforeNumber(in: $0) })
     word = areNumbers ? precedingWord : words.count == 1 ? words.joined() : ""
   }
 

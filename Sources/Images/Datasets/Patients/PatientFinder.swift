@@ -119,9 +119,9 @@ package struct PatientFinder: Sendable {
 
   /// Whether the images of a group look more alike than others of their class, by a permutation test.
   private static func lookAlike(_ groups: [[ManifestEntry]]) -> Bool {
-    let sampled = groups.filter { $0.count > 1 }.evenSample(of: sampleSize.patients)
+    let sampled = groups.filter { $0.count > 1 }.evenlySpacedSample(of: sampleSize.patients)
     let all = sampled.enumerated().flatMap { group, entries in
-      entries.evenSample(of: sampleSize.images).map { (group: group, entry: $0) }
+      entries.evenlySpacedSample(of: sampleSize.images).map { (group: group, entry: $0) }
     }
     let entries = all.map(\.entry)
     let descriptors = concurrentMap(entries.count, threads: AvailableCores.count) { descriptor(of: entries[$0]) }

@@ -32,7 +32,7 @@ extension Preprocessing {
   /// their default names, or common ones.
   func layout(ofTable path: String) -> DatasetLayout {
     let training = settings.source.layout
-    var suggestion = TableSuggestion(path: path)
+    var suggestion = ColumnDetector(path: path)
     let header = suggestion?.header ?? []
     let known = (training?.table?.columns ?? [:]).filter {
       DatasetLayout.isReservedField($0.key) && header.contains($0.value)

@@ -56,7 +56,7 @@ package struct Preprocessing: Codable, Sendable {
 
   /// The reason why no images can be read with this preprocessing, which may come from a file; `nil` if they can.
   package var rejectionReason: String? {
-    if let error = format.rejectionReason ?? settings.preparationError ?? fingerprint?.rejectionReason { return error }
+    if let error = format.rejectionReason ?? settings.validationMessage ?? fingerprint?.rejectionReason { return error }
     let hasSize = settings.size == PixelSize(rows: format.height, columns: format.width)
     let hasChannels = format.channels == 3 || settings.color == .gray
     return hasSize && hasChannels ? nil : "`size` and `color` do not give the images that the model takes"
@@ -71,7 +71,7 @@ extension DatasetSource {
     case .archive(_, let names): return .archive(path: "", names: names)
     case .files(let layout):
       var portable = layout.withoutMasks.moved(to: "")
-      portable.images = layout.images.map(\.withoutFolder)
+      portable.images = layout.images.map(\.withoutLeadingFolders)
       return .files(portable)
     }
   }

@@ -79,7 +79,7 @@ package struct ImageList {
     var rest = paths[...]
     while let path = rest.first {
       // Neighboring files are listed together, since they may be the slices of a volume.
-      let files = Array(rest.prefix { PathKind(of: $0) != .directory && !TableSuggestion.isTable($0) })
+      let files = Array(rest.prefix { PathKind(of: $0) != .directory && !ColumnDetector.isTable($0) })
       rest = rest.dropFirst(max(files.count, 1))
       if !files.isEmpty {
         add(try ImageLister(files: files).manifest(patients: patterns, override: patients))

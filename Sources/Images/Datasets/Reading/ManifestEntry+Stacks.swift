@@ -4,7 +4,7 @@ import Images
 extension ManifestEntry {
   /// Returns the entry, or one for each image if it is an array of images.
   func unstacked(for source: DatasetSource) throws -> [ManifestEntry] {
-    let names = if case .archive(_, let names) = source { names } else { ArrayNames() }
+    let names = if case .archive(_, let names) = source { names } else { ArrayLocations() }
     guard let images = try Self.stack(pixels, name: names.images ?? "images", allowsColor: true) else {
       return [self]
     }

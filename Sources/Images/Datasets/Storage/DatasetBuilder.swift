@@ -117,7 +117,7 @@ struct DatasetBuilder {
   }
 
   private func checkGroupCount() throws {
-    let count = Set(images.samples.map { $0.group.flatMap(Spelling.normalizedValue) }).count
+    let count = Set(images.samples.map { $0.group.flatMap(TextNormalization.normalizedValue) }).count
     guard count > ColumnCoding.maxGroupCount else { return }
     throw DatasetError(
       settings.source.path, expected: "at most \(ColumnCoding.maxGroupCount) groups", found: "\(count)")
@@ -150,7 +150,7 @@ struct DatasetBuilder {
     if properties.classCount < classes.count { summary.propertyClassCount = properties.classCount }
     summary.unusableFiles = images.unusableFiles
     summary.layout = manifest.layoutDescription
-    summary.labels = manifest.labelSpellings
+    summary.labels = manifest.rawLabels
     summary.maskValues = MaskValueArea.all(in: images, settings)
     summary.screening = screening
     summary.hasPatients = format.hasVolumes || manifest.entries.contains(where: \.patient.isNamed)

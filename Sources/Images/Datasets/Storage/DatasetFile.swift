@@ -50,7 +50,7 @@ package struct PreparedDataset: Sendable {
   /// Returns the dataset with the group and without the dismissed columns of some settings. Neither is a part of the
   /// file, so that changing them reads no image again.
   /// - Throws: `DatasetError` if the settings name columns that the dataset does not have.
-  package func choosingColumns(of settings: DatasetSettings) throws -> PreparedDataset {
+  package func selectingMetadataColumns(of settings: DatasetSettings) throws -> PreparedDataset {
     var dataset = self
     dataset.summary = storedSummary
     dataset.summary.screening = try storedSummary.screening.applying(settings)

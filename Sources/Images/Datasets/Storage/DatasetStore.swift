@@ -48,7 +48,7 @@ package final class DatasetStore: Sendable {
   ) throws -> PreparedDataset {
     let request = Request(settings: settings.withoutColumnSettings, seed: seed)
     if let known = opened.withLock({ $0.first { $0.request == request }?.dataset }) {
-      return try known.choosingColumns(of: settings)
+      return try known.selectingMetadataColumns(of: settings)
     }
     defer { report(nil) }
     try progress("Looking for images")

@@ -37,13 +37,13 @@ package struct VoxelAffine: Sendable, Equatable {
   }
 
   /// Whether the slices of both are parallel, and have equal pixels in equal directions.
-  package func hasSteps(of other: VoxelAffine) -> Bool {
+  package func hasSameOrientationAndSpacing(of other: VoxelAffine) -> Bool {
     (0..<2).allSatisfy { (steps[$0] - other.steps[$0]).length < tolerance / 10 }
   }
 
   /// Whether the pixels of the first slices of both are at the same positions.
   func hasPixels(of other: VoxelAffine) -> Bool {
-    (origin - other.origin).length < 10 * tolerance && hasSteps(of: other)
+    (origin - other.origin).length < 10 * tolerance && hasSameOrientationAndSpacing(of: other)
   }
 
   static func cosine(_ first: SIMD3<Double>, _ second: SIMD3<Double>) -> Double {

@@ -36,7 +36,7 @@ package struct VoxelGrid: Sendable {
   /// Fails unless the planes are parallel, have equal pixels, and are at different positions.
   /// - Parameter fillsGaps: whether slices reach to their neighbors. Otherwise, their third steps are their thickness.
   package init?(planes: [VoxelAffine], rows: Int, columns: Int, fillsGaps: Bool = true) {
-    guard let first = planes.first, planes.allSatisfy(first.hasSteps) else { return nil }
+    guard let first = planes.first, planes.allSatisfy(first.hasSameOrientationAndSpacing) else { return nil }
     let normal = first.normal
     let order = planes.indices.sorted { planes[$0].origin.dot(normal) < planes[$1].origin.dot(normal) }
     let heights = order.map { planes[$0].origin.dot(normal) }

@@ -34,7 +34,7 @@ package struct ClassSeparation: Codable, Sendable, Hashable {
 
     func points(areMembers: Bool) -> [Point] {
       let images = predictions.trueClasses.indices.filter { (predictions.trueClasses[$0] == best) == areMembers }
-      return images.evenSample(of: Self.maxPointCount).map { image in
+      return images.evenlySpacedSample(of: Self.maxPointCount).map { image in
         let own = Double(predictions.probabilities[image * predictions.classCount + best])
         let probability = own / (own + (1 - own) / otherCount)
         return Point(probability: (1000 * probability).rounded() / 1000, borderColor: borderColors[image])

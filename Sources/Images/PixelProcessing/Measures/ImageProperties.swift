@@ -92,7 +92,7 @@ struct ImageProperties {
       return row < height || row >= size.rows - height || column < width || column >= size.columns - width
     }
     // A thousand pixels give the percentiles well enough.
-    let sample = border.evenSample(of: 1000)
+    let sample = border.evenlySpacedSample(of: 1000)
     let percentiles = (0..<channels).map { channel in
       let sorted = sample.map { intensities[$0 * channels + channel] }.sorted()
       return [1, 5, 9].map { Double(sorted[$0 * (sorted.count - 1) / 10]) }

@@ -29,7 +29,7 @@ package struct PropertyTest {
     self.maskValues = maskValues
     let all = Dictionary(grouping: samples.indices) { samples[$0].classIndex }.sorted { $0.key < $1.key }.map(\.value)
     let large = all.filter { images in Set(images.map { samples[$0].patient }).count >= Self.minPatients }
-    imagesByClass = large.count > 1 ? large.evenSample(of: Self.maxClasses) : []
+    imagesByClass = large.count > 1 ? large.evenlySpacedSample(of: Self.maxClasses) : []
   }
 
   /// The number of classes that take part; 0 if fewer than two have enough patients.
@@ -63,10 +63,10 @@ package struct PropertyTest {
   /// Chooses the same number of images of each class, as far as possible, evenly distributed over the dataset.
   private func chosenImages(among images: [Int]) -> [Int] {
     let count = Self.maxImages / classCount
-    let chosen = images.evenSample(of: count)
+    let chosen = images.evenlySpacedSample(of: count)
     guard Set(chosen.map { samples[$0].patient }).count < Self.minPatients else { return chosen }
     var patients: Set<Patient> = []
-    return images.filter { patients.insert(samples[$0].patient).inserted }.evenSample(of: count)
+    return images.filter { patients.insert(samples[$0].patient).inserted }.evenlySpacedSample(of: count)
   }
 
   /// Returns the predictions for one image of each patient in each class, and the indices of these among the chosen.

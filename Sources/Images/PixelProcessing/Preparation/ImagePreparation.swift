@@ -141,11 +141,11 @@ package struct ImagePreparation {
 
     func side(_ count: Int, _ spacing: Double) throws -> Int {
       let side = (Double(count) * spacing / targetSpacing).rounded()
-      guard spacing > 0, side >= 1, side <= Double(PixelSize.maxSourceSide) else {
+      guard spacing > 0, side >= 1, side <= Double(PixelSize.maxDecodedSide) else {
         throw DatasetError(
           location,
           "\(count) pixels of \(spacing) mm cannot be resampled to \(targetSpacing) mm: expected a result of 1 to "
-            + "\(PixelSize.maxSourceSide) pixels"
+            + "\(PixelSize.maxDecodedSide) pixels"
         ).caused(by: .invalidSpacing)
       }
       return Int(side)
@@ -189,7 +189,7 @@ extension ImagePreparation {
   /// units, or beside a value such as -9999 for missing data.
   package var intensityLoss: FileRemark? {
     guard let intensityWindow, requiredBits > 8 else { return nil }
-    let values = Set(stack.slices[stack.middleSlice].evenSample(of: 2003)).sorted()
+    let values = Set(stack.slices[stack.middleSlice].evenlySpacedSample(of: 2003)).sorted()
     guard values.count >= Self.minIntensityCount else { return nil }
     let low = values[values.count / 10]
     let high = values[values.count * 9 / 10]

@@ -53,7 +53,7 @@ package struct MaskClassReader {
     let regions = settings.maskValues.regions
     // Unless the study file lists colors, all of them have one value.
     let colors = stack.maskRemarks.compactMap { if case .otherColor(let color) = $0 { color.name } else { nil } }
-    let usesColors = !colors.isEmpty && settings.maskValues.assignedValues.isEmpty && !stack.isVolume
+    let usesColors = !colors.isEmpty && settings.maskValues.regionValues.isEmpty && !stack.isVolume
     return masks.enumerated().compactMap { slice, mask in
       guard entry.slice == nil || entry.slice == slice else { return nil }
       let values = mask.presentValues.filter { $0 != 0 && regions[Int($0)] == .inside }

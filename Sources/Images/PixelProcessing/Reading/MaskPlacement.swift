@@ -45,7 +45,8 @@ extension PixelStack {
     let haveEqualPixels = abs(own.rows / other.rows - 1) < 0.01 && abs(own.columns / other.columns - 1) < 0.01
     guard haveEqualPixels, !maskGrid.affine.isIdentity else { return false }
     guard grid.affine.isIdentity else { return true }
-    return maskGrid.affine.hasSteps(of: grid.affine) && maskGrid.fraction(of: masks, outside: grid) == 0
+    return maskGrid.affine.hasSameOrientationAndSpacing(of: grid.affine)
+      && maskGrid.fraction(of: masks, outside: grid) == 0
   }
 
   private mutating func place(

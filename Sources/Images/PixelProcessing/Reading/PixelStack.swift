@@ -201,9 +201,9 @@ package enum StackReader {
     _ bitDepth: PixelStack.BitDepth, _ size: PixelSize, _ channels: Int, _ slices: [[Float]], _ location: String,
     isVolume: Bool = false
   ) throws -> PixelStack {
-    let sides = 1...PixelSize.maxSourceSide
+    let sides = 1...PixelSize.maxDecodedSide
     guard sides.contains(size.rows), sides.contains(size.columns) else {
-      throw DatasetError(location, expected: "1 to \(PixelSize.maxSourceSide) rows and columns", found: "\(size)")
+      throw DatasetError(location, expected: "1 to \(PixelSize.maxDecodedSide) rows and columns", found: "\(size)")
         .caused(by: .unsupportedFile)
     }
     // Files with a known bit depth contain integers, which are finite.

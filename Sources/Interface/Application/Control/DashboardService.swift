@@ -70,7 +70,7 @@ package struct DashboardService {
 
   /// Returns once no other process serves this dashboard at the address.
   private func waitForOtherServer(at address: WebAddress?) throws {
-    guard let files = try PageFiles.existing(for: .study(directory)), let link = files.localServedLink(at: address)
+    guard let files = try WebServerState.existing(for: .study(directory)), let link = files.localServedLink(at: address)
     else { return }
     printLink(link)
     Logger.console.info("another command serves it; this one takes over when that ends")
@@ -82,7 +82,7 @@ package struct DashboardService {
     sleep(1)
   }
 
-  private func printLink(_ link: PageLink) {
+  private func printLink(_ link: WebUILink) {
     // Unlike `print`, this is not buffered.
     try? FileHandle.standardOutput.write(contentsOf: Data("dashboard: \(link.stdoutText)\n".utf8))
   }

@@ -29,7 +29,7 @@ package struct LogPrinter {
     statusReader = StatusReader(directory: directory)
     log = LogReader(path: self.trial.map { logs.path(ofTrial: $0.id) } ?? logs.studyPath)
     do {
-      try KubernetesResults(directory: directory).fetchIfEnded()
+      try KubernetesStudy(directory: directory).fetchIfEnded()
     } catch let error as KubernetesError {
       Logger.console.warning("the log may lack its last lines: \(error)")
     }
@@ -41,7 +41,7 @@ package struct LogPrinter {
     fetchAndPrintNewLines()
     guard !hasFoundLog else { return }
     let path = directory.relativePath
-    guard try KubernetesJobs(directory: directory).activeName != nil else {
+    guard try KubernetesJobs(directory: directory).activeSubmissionName != nil else {
       throw HeatsweepError("\(path): \(trial?.id ?? "the study") has no log, since it has not started")
     }
     Logger.console.info("no line has arrived from Kubernetes; see: heatsweep status \(path.shellWord)")
@@ -63,7 +63,7 @@ package struct LogPrinter {
   @discardableResult private mutating func fetchAndPrintNewLines() -> PodProgress? {
     // This appends the new lines of the pod's log to the local file. After an error, the next call catches up.
     let remote = try? KubernetesJobs(directory: directory).fetchStatusAndLog(trial: trial?.id)
-    if let bytes = log.newBytes() {
+    if let bytes = log.readNewBytes() {
       hasFoundLog = true
       try? FileHandle.standardOutput.write(contentsOf: bytes)
     }

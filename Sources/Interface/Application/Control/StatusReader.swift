@@ -20,7 +20,7 @@ package struct StatusReader {
   func status() throws -> StudyStatus {
     var status = try cache.status { try StudyDirectory.status(of: directory) }
     let isResumable = FileManager.default.fileExists(atPath: StoredLaunch.file(in: directory).path)
-    if isResumable { status.resumeCommand = Launch.resumeCommand(for: directory) }
+    if isResumable { status.resumeCommand = LaunchConfiguration.resumeCommand(for: directory) }
     return status
   }
 
@@ -30,7 +30,7 @@ package struct StatusReader {
     let current = try status()
     guard current.queue?.isEmpty == true, KubernetesJobs(directory: directory).needsCleanup else { return current }
     do {
-      try KubernetesResults(directory: directory).fetchIfEnded()
+      try KubernetesStudy(directory: directory).fetchIfEnded()
     } catch is KubernetesError {
       // The error is stored, and shown in the status.
     }

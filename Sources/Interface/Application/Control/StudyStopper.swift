@@ -32,7 +32,7 @@ package struct StudyStopper {
 
   /// Asks the coordinator to stop when the running trials are finished, and returns at once.
   package func stopAfterRunningTrials() throws {
-    let wasForwarded = try KubernetesResults(directory: directory).runInCoordinatorPod("stop", ["--after-running"])
+    let wasForwarded = try KubernetesStudy(directory: directory).runInCoordinatorPod("stop", ["--after-running"])
     if wasForwarded { return }
     guard try StudyControl(directory: directory).send(.stopAfterRunningTrials) else {
       return try stopWithoutCoordinator()
@@ -61,9 +61,9 @@ package struct StudyStopper {
   /// Cancels the study's Slurm or Kubernetes jobs, and returns whether it had any.
   private func cancelJobs() throws -> Bool {
     // This is read first, since cancelling downloads the results.
-    let hadResultsOnVolume = try KubernetesJobs(directory: directory).activeName != nil
+    let hadResultsOnVolume = try KubernetesJobs(directory: directory).activeSubmissionName != nil
     let hadJobs = try BatchSystem.submittedJobs(of: directory)?.cancel() ?? false
-    if hadResultsOnVolume { try KubernetesResults(directory: directory).finishIfComplete() }
+    if hadResultsOnVolume { try KubernetesStudy(directory: directory).finishIfComplete() }
     return hadJobs
   }
 }

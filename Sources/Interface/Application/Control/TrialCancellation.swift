@@ -16,7 +16,7 @@ package enum TrialCancellation {
   package func apply(in directory: URL) throws {
     let control = StudyControl(directory: directory)
     try control.requireOwner()
-    let wasForwarded = try KubernetesResults(directory: directory).runInCoordinatorPod("cancel", arguments)
+    let wasForwarded = try KubernetesStudy(directory: directory).runInCoordinatorPod("cancel", arguments)
     if wasForwarded { return }
     let study = try StudyDirectory.readShowingProgress(at: directory)
     let selected = try selectedTrials(of: study)

@@ -96,7 +96,7 @@ final class MaskEditor: Sendable {
 
   /// Serves the page until the user clicks on the button to finish.
   func edit(at address: WebAddress) throws {
-    let pageServer = try PageServer(at: address, for: .editor(directory))
+    let pageServer = try WebUIServer(at: address, for: .editor(directory))
     defer { pageServer.close() }
     let link = try pageServer.registerLink()
     let finished = DispatchSemaphore(value: 0)
@@ -111,7 +111,7 @@ final class MaskEditor: Sendable {
       }
     }
     pageServer.server.open(page, token: link.token)
-    Logger.console.info("correct the masks: \(link.logText)")
+    Logger.console.info("correct the masks: \(link.stderrText)")
     finished.wait()
   }
 

@@ -44,9 +44,9 @@ package struct MaskSession {
     let datasets = cache.makeDatasetStore()
     let latestFile = try study.loadOrCreateFile(usesPseudoMasks: false, datasets: datasets)
     try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
-    let directory = URL(filePath: output ?? PseudoMasks.directoryPrefix + latestFile.unresolved.name)
+    let directory = URL(filePath: output ?? PseudoMaskManifest.directoryPrefix + latestFile.unresolved.name)
     let studyFile = try withoutEarlierMasks(latestFile, from: directory)
-    let experiment = try studyFile.resolvedImages(
+    let experiment = try studyFile.resolvedExperiment(
       of: experimentName, with: datasets, skippingDamagedFiles: study.skipsDamagedFiles)
     let splits = try images(of: experiment, seed: studyFile.unresolved.imageSeed(of: experiment), datasets: datasets)
 
@@ -73,14 +73,14 @@ package struct MaskSession {
   /// Returns the study file as it was before it used the masks of an earlier session. Otherwise, the mask predictor
   /// would learn from its own output instead of the dataset's masks.
   private func withoutEarlierMasks(_ file: StudyFile, from directory: URL) throws -> StudyFile {
-    guard let earlier = try PseudoMasks.read(in: directory), earlier.areUsed(by: file) else { return file }
+    guard let earlier = try PseudoMaskManifest.read(in: directory), earlier.areUsed(by: file) else { return file }
     return try StudyFile(text: earlier.studyText, name: file.name, directory: file.directory)
   }
 
   /// Writes a file per mask, and returns the manifest of the files and the number of masks that are not empty.
   private func write(
     _ masks: ObjectMasks, of splits: ImageSets, in experiment: Experiment, studyText: String, to directory: URL
-  ) throws -> (manifest: PseudoMasks, nonEmptyCount: Int) {
+  ) throws -> (manifest: PseudoMaskManifest, nonEmptyCount: Int) {
     let writer = MaskFiles(
       of: target, directory: directory, sets: splits, files: try experiment.source.customDataset?.settings.imageFiles(),
       planes: experiment.source.customDataset?.fingerprint?.planes ?? SlicePlanes())
@@ -88,7 +88,7 @@ package struct MaskSession {
     defer { progress.update(nil) }
     let (files, nonEmptyCount) = try writer.write(
       region: { try masks.mask(at: splits.position($0, $1)) }, report: { progress.update($0) })
-    let manifest = PseudoMasks(
+    let manifest = PseudoMaskManifest(
       files: files, irrelevantValues: writer.irrelevantValues, source: URL(filePath: study.path),
       studyText: studyText, time: Date().timeIntervalSince1970)
     return (manifest, nonEmptyCount)
@@ -119,10 +119,10 @@ package struct MaskSession {
     return try PatchFeatures(splits, usesBFloat16: precision.usesBFloat16, cache: featureCache) { progress.update($0) }
   }
 
-  private func trainingHint(for file: StudyFile, using masks: PseudoMasks) throws -> String {
+  private func trainingHint(for file: StudyFile, using masks: PseudoMaskManifest) throws -> String {
     let run = "run: heatsweep run \(study.path.shellWord)"
     // The study that is generated for a folder of images uses the latest masks in the current directory automatically.
-    let latest = try PseudoMasks.latest(for: URL(filePath: study.path), in: .currentDirectory())
+    let latest = try PseudoMaskManifest.latest(for: URL(filePath: study.path), in: .currentDirectory())
     if study.isFolderOfImages, latest == masks { return "To train with them, \(run)" }
     return "To train with them, set \(masks.fieldList(from: file.directory)) in `data` of \(file.name), and \(run)"
   }

@@ -89,6 +89,6 @@ extension Pipeline {
   /// Returns the reason why a network cannot compute one of the methods; `nil` if all are supported.
   func reasonForRejecting(_ methods: [AttributionMethodKind]) -> String? {
     let plan = EvaluationPlan(methods: methods, slowMethodImages: 0)
-    return models.flatMap(\.branches).compactMap { plan.unsupportedMethod(of: $0.network.network) }.first
+    return models.flatMap(\.branches).compactMap { plan.unsupportedMethodError(of: $0.network.network) }.first
   }
 }

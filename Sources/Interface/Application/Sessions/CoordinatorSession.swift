@@ -10,7 +10,7 @@ import Terminal
 
 /// A run of a study whose coordinator is this process.
 struct CoordinatorSession {
-  private let session: SweepSession
+  private let session: StudySession
   private let isFirstRun: Bool
   private let localWorkers: LocalWorkers
   private let sshLauncher: SSHLauncher?
@@ -22,7 +22,7 @@ struct CoordinatorSession {
   private var directory: URL { session.directory }
 
   /// Prepares the output directory, and creates the coordinator, which keeps it locked until this value is released.
-  init(_ session: SweepSession) throws {
+  init(_ session: StudySession) throws {
     let launch = session.launch
     let directory = session.directory
     self.session = session
@@ -70,7 +70,7 @@ struct CoordinatorSession {
       try BatchSystem.submittedJobs(of: directory)?.removeSubmissionFolder()
     }
     if session.launch.endpoint != nil { Logger.console.info("listening on \(coordinator.endpoint)") }
-    if let link = try dashboard?.open() { Logger.console.info("dashboard: \(link.logText)") }
+    if let link = try dashboard?.open() { Logger.console.info("dashboard: \(link.stderrText)") }
     if let subset = studyRun.study.subset {
       session.logStart(of: subset, localWorkers: localWorkers.count)
     } else {
@@ -113,15 +113,15 @@ struct CoordinatorSession {
       throw ExitRequest(EX_TEMPFAIL)
     }
     Logger.console.info("\(StudyOverview.dashboardAdvice(directory: directory.relativePath))")
-    throw ExitRequest.stopped(resumingWith: Launch.resumeCommand(for: directory))
+    throw ExitRequest.stopped(resumingWith: LaunchConfiguration.resumeCommand(for: directory))
   }
 
   /// Returns `nil` if `heatsweep status --web` already serves the dashboard at this address.
   private static func makeDashboard(at address: WebAddress, for directory: URL) throws -> DashboardObserver? {
-    guard let link = try PageFiles.existing(for: .study(directory))?.localServedLink(at: address) else {
+    guard let link = try WebServerState.existing(for: .study(directory))?.localServedLink(at: address) else {
       return try DashboardObserver(at: address, directory: directory)
     }
-    Logger.console.info("dashboard: \(link.logText) (served by 'heatsweep status --web')")
+    Logger.console.info("dashboard: \(link.stderrText) (served by 'heatsweep status --web')")
     return nil
   }
 }

@@ -36,7 +36,8 @@ final class DetachingDisplay: StudyObserver {
   private func detach() {
     guard !isDetached else { return }
     isDetached = true
-    Logger.console.info("running in the background as process \(getpid())\n\(Launch.usageHints(for: directory))")
+    Logger.console.info(
+      "running in the background as process \(getpid())\n\(LaunchConfiguration.usageHints(for: directory))")
     do {
       try BackgroundProcess.leaveTerminal(log: StudyLogs(of: directory).studyPath)
     } catch {

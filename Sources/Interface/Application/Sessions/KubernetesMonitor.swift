@@ -35,15 +35,15 @@ final class KubernetesMonitor {
     self.jobs = jobs
     self.directory = directory
     self.expectedWorkerCount = expectedWorkerCount
-    name = try jobs.activeName
+    name = try jobs.activeSubmissionName
     log = LogReader(path: StudyLogs(of: directory).studyPath)
     // The lines of earlier runs are skipped.
-    _ = log.newBytes()
+    _ = log.readNewBytes()
   }
 
   func poll() throws -> State {
     // Another command may have downloaded the results, and even submitted the study again.
-    guard name != nil, try jobs.activeName == name else { return try end() }
+    guard name != nil, try jobs.activeSubmissionName == name else { return try end() }
     let jobStatus = try jobs.queue()
     return try jobStatus.isEmpty ? fetchResults() : supervise(jobStatus)
   }
@@ -74,17 +74,17 @@ final class KubernetesMonitor {
       try jobs.fail(reason: "the job of the workers has failed: \(reason)")
       return .active(canDetach: false, nextPoll: .zero)
     }
-    return .active(canDetach: hasWorkers || jobStatus.areWorkersUnschedulable, nextPoll: jobs.system.queryInterval)
+    return .active(canDetach: hasWorkers || jobStatus.areWorkersUnschedulable, nextPoll: jobs.system.pollInterval)
   }
 
   private func fetchResults() throws -> State {
     clearProgress()
     do {
-      guard try jobs.fetchIfEnded() else { return .active(canDetach: false, nextPoll: jobs.system.queryInterval) }
+      guard try jobs.fetchIfEnded() else { return .active(canDetach: false, nextPoll: jobs.system.pollInterval) }
     } catch let error as KubernetesError {
       show(["Kubernetes: cannot fetch the results yet: \(error.reason); retrying"])
       // The interval is longer, since each attempt may create a Job.
-      return .active(canDetach: expectedWorkerCount == nil, nextPoll: jobs.system.queryInterval * 4)
+      return .active(canDetach: expectedWorkerCount == nil, nextPoll: jobs.system.pollInterval * 4)
     }
     // The results are safe, and a failure to delete the volume has been logged as a warning.
     try? jobs.cleanUpPreviousSubmission()
@@ -110,7 +110,7 @@ final class KubernetesMonitor {
 
   /// Prints the new lines of the log without their timestamps.
   private func showLog() {
-    for line in String(decoding: log.newBytes() ?? Data(), as: UTF8.self).split(separator: "\n") {
+    for line in String(decoding: log.readNewBytes() ?? Data(), as: UTF8.self).split(separator: "\n") {
       progress.print(String(line.trimmingPrefix(/[\d-]{10} [\d:]{8}\s/)).firstLine)
     }
   }

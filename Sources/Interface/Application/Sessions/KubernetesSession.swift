@@ -41,12 +41,12 @@ final class KubernetesSession {
     case failed(StudyOutcome)
   }
 
-  private let session: SweepSession
+  private let session: StudySession
 
   /// The lock that only the first of several commands that monitor a study gets. That one runs `--on-finish`.
   private var monitorLock: FileLock?
 
-  init(_ session: SweepSession) {
+  init(_ session: StudySession) {
     self.session = session
   }
 
@@ -88,7 +88,7 @@ final class KubernetesSession {
       settings?.filter { $0.name != .kubernetes }.arguments
     }
 
-    return try jobs.activeName != nil && session.studyRun.isStored
+    return try jobs.activeSubmissionName != nil && session.studyRun.isStored
       && optionsExceptWorkerCount(StoredLaunch.read(in: directory)?.settings) == optionsExceptWorkerCount(settings)
   }
 
@@ -97,8 +97,8 @@ final class KubernetesSession {
     do {
       return try Signals.withHandlers(submitAndMonitor)
     } catch is Signals.Terminated {
-      if try jobs.activeName != nil {
-        Logger.console.info("the study stays on Kubernetes\n\(Launch.usageHints(for: directory))")
+      if try jobs.activeSubmissionName != nil {
+        Logger.console.info("the study stays on Kubernetes\n\(LaunchConfiguration.usageHints(for: directory))")
       }
       // The handlers have been restored, so the signal now terminates this process.
       raise(SIGTERM)
@@ -112,7 +112,7 @@ final class KubernetesSession {
   }
 
   private func submitAndMonitor(_ signals: Signals) throws -> MonitorResult {
-    let isNew = try jobs.activeName == nil
+    let isNew = try jobs.activeSubmissionName == nil
     if isNew {
       try submit(signals)
     } else {
@@ -166,7 +166,7 @@ final class KubernetesSession {
     manifests.owner = owner
     return KubernetesJobs.Request(
       kubectl: kubectl, manifests: manifests,
-      inputs: inputs.map { path, contents in FileStream.File(path: path) { contents } })
+      inputs: inputs.map { path, contents in FileTransferChannel.File(path: path) { contents } })
   }
 
   private func manifests(inputs: [String: Data]) throws -> KubernetesManifests {
@@ -189,7 +189,8 @@ final class KubernetesSession {
     while case .active(let canDetach, let interval) = try monitor.poll() {
       if isDetaching, canDetach {
         monitor.clearProgress()
-        Logger.console.info("the study keeps running, even with this machine off\n\(Launch.usageHints(for: directory))")
+        Logger.console.info(
+          "the study keeps running, even with this machine off\n\(LaunchConfiguration.usageHints(for: directory))")
         // Another command is monitoring the study already.
         guard isPrimaryMonitor else { throw ExitRequest(0) }
         try monitor.detach()
@@ -203,11 +204,11 @@ final class KubernetesSession {
   private func writeReport() throws -> StudyOutcome {
     let status = try StatusReader(directory: directory).statusAfterFetchingResults()
     guard status.isComplete || status.error != nil else {
-      throw ExitRequest.stopped(resumingWith: Launch.resumeCommand(for: directory))
+      throw ExitRequest.stopped(resumingWith: LaunchConfiguration.resumeCommand(for: directory))
     }
     let result = Result {
       if let error = status.error { throw HeatsweepError(error) }
-      return try KubernetesResults(directory: directory).withLocks { try session.writeReport().report.finding }
+      return try KubernetesStudy(directory: directory).withLocks { try session.writeReport().report.finding }
     }
     let trials = try StoredStudy(directory: directory).trials
     return StudyOutcome(directory: directory, status: status, result: result, trials: trials)

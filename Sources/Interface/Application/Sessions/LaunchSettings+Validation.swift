@@ -28,7 +28,7 @@ extension LaunchSettings {
   }
 
   /// Throws `UsageError` if the options do not fit together. Call it after merging those of an earlier run.
-  package func validateCombination(in mode: Launch.Mode) throws {
+  package func validateCombination(in mode: LaunchConfiguration.Mode) throws {
     let backendOptions = Name.backendOptions.filter(contains)
     guard backendOptions.count <= 1 else {
       throw UsageError("expected either \(backendOptions[0].flag) or \(backendOptions[1].flag)")

@@ -2,7 +2,7 @@ import Files
 import Foundation
 
 /// The options that say where and how a study runs, as they are stored, merged and shown: as unchecked text,
-/// with absolute paths. `Launch` validates them, whether they come from a command line or from a file.
+/// with absolute paths. `LaunchConfiguration` validates them, whether they come from a command line or from a file.
 package struct LaunchSettings: Codable, Equatable {
   /// Where the workers run: on this machine, on SSH hosts, on a cluster, or wherever the user starts them.
   package enum Backend: String, CaseIterable {

@@ -30,7 +30,7 @@ struct LocalWorkers {
   /// Chooses the number and the device of the workers.
   /// - Parameter count: `nil` for the default, which depends on the device.
   /// - Throws: `HeatsweepError` if a GPU is required and there is none.
-  init(count: Int?, on requested: DeviceSetting, launch: Launch) throws {
+  init(count: Int?, on requested: DeviceSetting, launch: LaunchConfiguration) throws {
     let threads = launch.parsed.threads ?? 1
     let python = launch.settings.value(.python) ?? TrainingDevice.defaultPython
     // Without local workers, this machine's GPUs do not matter.

@@ -9,16 +9,17 @@ import Terminal
 
 /// A run of a study on Slurm: its submission on the login node, and the job of its coordinator.
 package struct SlurmSession {
-  let session: SweepSession
+  let session: StudySession
 
   private var settings: LaunchSettings { session.settings }
 
   /// Runs a stored study as the coordinator's job.
-  package static func runJob(in directory: URL, launch: Launch, mixesTrainingVersions: Bool) throws {
+  package static func runJob(in directory: URL, launch: LaunchConfiguration, allowsMixedTrainingVersions: Bool) throws {
     let outcome: StudyOutcome
     do {
       let studyRun = try StudyRun(resuming: directory, datasets: launch.parsed.cache.makeDatasetStore())
-      let session = try SweepSession(studyRun: studyRun, launch: launch, mixesTrainingVersions: mixesTrainingVersions)
+      let session = try StudySession(
+        studyRun: studyRun, launch: launch, allowsMixedTrainingVersions: allowsMixedTrainingVersions)
       // The program may have been upgraded while the job was queued.
       try session.checkTrainingVersion()
       outcome = try CoordinatorSession(session).run()
@@ -48,7 +49,7 @@ package struct SlurmSession {
     let jobs = SlurmJobs(directory: session.directory)
     let workerCount = session.launch.parsed.workerJobCount
     try session.submit(to: jobs) { (coordinatorJob(of: jobs), workerJob(of: jobs), workerCount) }
-    Logger.console.info("\(Launch.usageHints(for: session.directory))")
+    Logger.console.info("\(LaunchConfiguration.usageHints(for: session.directory))")
   }
 
   private var prologue: SlurmJob.Prologue {
@@ -59,7 +60,7 @@ package struct SlurmSession {
   private func coordinatorJob(of jobs: SlurmJobs) -> SlurmJob {
     var command = [CurrentExecutable.path, "slurm-coordinator", jobs.directory.path]
     if let hook = settings[.onFinish] { command += ["--hook-directory", hook.directory] }
-    if session.mixesTrainingVersions { command.append("--mix-training-versions") }
+    if session.allowsMixedTrainingVersions { command.append("--mix-training-versions") }
     return SlurmJob(
       .coordinator, options: settings.values(.coordinatorOption), prologue: prologue,
       command: command + settings.arguments)

@@ -35,7 +35,7 @@ struct StoredLaunch: Codable {
   }
 
   /// Replaces the stored options and their trust record. The directory must be locked, and contain the study.
-  static func write(_ launch: Launch, to directory: URL) throws {
+  static func write(_ launch: LaunchConfiguration, to directory: URL) throws {
     let previous = try? read(in: directory)
     let new = Self(path: canonicalPath(of: directory), settings: launch.settings, hostFileText: launch.hostFile?.text)
     if !new.settings.options.allSatisfy(\.isAllowedWithoutTrust) { try new.writeRecord(for: directory) }

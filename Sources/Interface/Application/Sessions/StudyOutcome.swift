@@ -53,7 +53,9 @@ struct StudyOutcome {
     for trial in trials where trial.state == .failed {
       Logger.console.info("\(trial.id) failed: \(trial.failureReason?.firstLine ?? "unknown reason")")
     }
-    if state == .failed { Logger.console.info("to retry failed trials, run: \(Launch.resumeCommand(for: directory))") }
+    if state == .failed {
+      Logger.console.info("to retry failed trials, run: \(LaunchConfiguration.resumeCommand(for: directory))")
+    }
     guard state == .complete else { throw ExitRequest(state) }
   }
 

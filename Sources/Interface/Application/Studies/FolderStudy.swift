@@ -25,7 +25,7 @@ struct FolderStudy {
   let options: StudyDraft.Options
 
   /// The masks that `heatsweep masks` has predicted for the folder; `nil` for none.
-  let pseudoMasks: PseudoMasks?
+  let pseudoMasks: PseudoMaskManifest?
 
   let skipsDamagedFiles: Bool
 

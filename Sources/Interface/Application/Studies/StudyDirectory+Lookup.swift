@@ -41,7 +41,7 @@ extension StudyDirectory {
   /// study is on Kubernetes, where it may have more models.
   package func logSelection(of modelsDescription: String) {
     Logger.console.info("using the study \(study.name) in \(url.relativePath): \(modelsDescription)")
-    guard (try? KubernetesJobs(directory: url).activeName) != nil else { return }
+    guard (try? KubernetesJobs(directory: url).activeSubmissionName) != nil else { return }
     let command = "heatsweep report \(url.relativePath.shellWord)"
     Logger.console.warning("the study is on Kubernetes, where it may have more models; to fetch them, run: \(command)")
   }

@@ -39,7 +39,7 @@ package struct StudySource {
       if FileManager.default.fileExists(atPath: path) { try requireStudyFile(options) }
       return try StudyFile(path: path)
     }
-    let masks = usesPseudoMasks ? try PseudoMasks.latest(for: url, in: .currentDirectory()) : nil
+    let masks = usesPseudoMasks ? try PseudoMaskManifest.latest(for: url, in: .currentDirectory()) : nil
     return try FolderStudy(folder: url, options: options, pseudoMasks: masks, skipsDamagedFiles: skipsDamagedFiles)
       .loadOrCreateFile(datasets: datasets)
   }

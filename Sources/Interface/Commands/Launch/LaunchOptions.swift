@@ -54,7 +54,7 @@ struct LaunchOptions: ParsableArguments {
 
   var settings: LaunchSettings { LaunchSettings(values) }
 
-  var mode: Launch.Mode {
+  var mode: LaunchConfiguration.Mode {
     if kubernetes.isDryRun { return .dryRun }
     return background.detach ? .detached : .attached
   }

@@ -51,7 +51,8 @@ struct PodCommand: ParsableCommand {
       values[.externalWorkers] = []  // A flag has no values.
       values[.bind] = ["tcp://0.0.0.0:\(KubernetesManifests.port)"]
       values[.keys] = [keys.path]
-      try SweepSession(studyRun: .onVolume(), launch: Launch(LaunchSettings(values), mode: .attached)).runInPod()
+      try StudySession(studyRun: .onVolume(), launch: LaunchConfiguration(LaunchSettings(values), mode: .attached))
+        .runInPod()
     }
   }
 
@@ -72,12 +73,13 @@ struct PodCommand: ParsableCommand {
 
     func run() throws {
       try FileLock.withLock(transferLock) {
-        try StudyCopy(of: PodFiles.study).receive(from: FileStream())
+        try StudyCopy(of: PodFiles.study).receive(from: FileTransferChannel())
         // A killed coordinator cannot record anything, so this reason is written in advance. A coordinator that
         // exits by itself replaces or deletes it.
         try recordFailure(
           "the jobs ended before the study was complete: they were deleted, or their pods failed; a new run shows why")
-        try FileStream().receive(into: PodFiles.volume, allowedPaths: [PodFiles.imageFolder, PodFiles.dataFolder])
+        try FileTransferChannel().receive(
+          into: PodFiles.volume, allowedPaths: [PodFiles.imageFolder, PodFiles.dataFolder])
       }
     }
   }
@@ -88,7 +90,7 @@ struct PodCommand: ParsableCommand {
     func run() throws {
       // This does not wait for the lock, which an interrupted transfer may still hold.
       try withExtendedLifetime(FileLock.acquire(transferLock)) {
-        try StudyCopy(of: PodFiles.study).send(through: FileStream())
+        try StudyCopy(of: PodFiles.study).send(through: FileTransferChannel())
       }
     }
   }

@@ -23,7 +23,7 @@ struct SlurmCoordinatorCommand: ParsableCommand {
     }
     let settings = LaunchSettings(options.values, in: hookDirectory)
     try SlurmSession.runJob(
-      in: results.url, launch: Launch(settings, mode: .attached),
-      mixesTrainingVersions: versionOption.mixTrainingVersions)
+      in: results.url, launch: LaunchConfiguration(settings, mode: .attached),
+      allowsMixedTrainingVersions: versionOption.mixTrainingVersions)
   }
 }

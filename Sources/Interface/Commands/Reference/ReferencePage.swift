@@ -84,13 +84,13 @@ enum ReferencePage: String, CaseIterable {
 
     page.addParagraph(
       "Metrics are the columns of [`results.csv`](results.md), and the values of `metrics` in `comparisons`.")
-    page.addList(Quantity.all.filter { !$0.needsMap }.map(definition), heading: "Predictions")
+    page.addList(Quantity.all.filter { !$0.needsHeatmap }.map(definition), heading: "Predictions")
     let prefixable = Quantity.predictionQuantities.map { "`\($0.nameAfterPrefix)`" }.joined(separator: ", ")
     page.addParagraph(
       "These also exist with the prefixes `patient_`, `external_` and `external_patient_`: \(prefixable).")
     page.addHeading("Heatmaps")
     page.addParagraph("The name of an attribution method comes first: `hirescam_inside`, `occlusion_iou`.")
-    page.addList(Quantity.mapQuantities.map(definition))
+    page.addList(Quantity.heatmapQuantities.map(definition))
     page.addParagraph(
       """
       Each additional region that the field [`regions`](reference-data.md) names has a metric for the fraction of \

@@ -91,7 +91,7 @@ package struct ColumnAnalysis: Sendable {
     let trained = experiment.arms.filter { !$0.included.isEmpty }
     let tested = [experiment.mainReference.name, defaultArm?.name].compactMap(\.self)
     let shown = trained.filter { arm in
-      trained.count <= maxArmCount || tested.contains(arm.name) || arm.settings.adjustsForGroups
+      trained.count <= maxArmCount || tested.contains(arm.name) || arm.settings.alwaysAdjustsForGroups
     }
     let ordered = shown.filter { $0.name == tested[0] } + shown.filter { $0.name != tested[0] }
     // The settings that a search has rejected would dilute what its model does.
@@ -122,7 +122,7 @@ package struct ColumnAnalysis: Sendable {
         patientCount: complete.pooled.patientCount(of: images),
         accuracies: arms.map { arm in arm.images[key].map(arm.pooled.accuracy(on:)) })
     }
-    let adjusted = column.name == experiment.screening.group ? self.arms.filter(\.settings.adjustsForGroups) : []
+    let adjusted = column.name == experiment.screening.group ? self.arms.filter(\.settings.alwaysAdjustsForGroups) : []
     adjustments = adjusted.compactMap { Adjustment($0, for: column, in: experiment) }
     let tested = arms.filter { testedArms.contains($0.arm.name) }
     let hasSiteFolds = experiment.source.customDataset?.settings.folds == .sites
@@ -195,7 +195,7 @@ package struct ColumnAnalysis: Sendable {
 extension ColumnAnalysis.Adjustment {
   /// Fails if no arm without an adjustment has models.
   fileprivate init?(_ arm: ArmAnalysis, for column: ScreenedColumn, in experiment: ExperimentAnalysis) {
-    let others = experiment.arms.filter { !$0.settings.adjustsForGroups && !$0.included.isEmpty }
+    let others = experiment.arms.filter { !$0.settings.alwaysAdjustsForGroups && !$0.included.isEmpty }
     let alike = others.filter { $0.settings.mitigations == arm.settings.mitigationsExceptGroupAdjustment }
 
     func distance(to other: ArmAnalysis) -> Int {

@@ -202,7 +202,7 @@ package struct ExperimentAnalysis: Sendable {
         case .inside: true
         case _ where metric.quantity == shortcutQuantity: metric.method == .hirescam || metric.method == .gradcam
         case .worstClassAccuracy, .worstGroupAccuracy: false
-        default: !metric.quantity.needsMap
+        default: !metric.quantity.needsHeatmap
         }
       return experiment.evaluates(metric) && (isReportedByDefault || planned.contains { $0.metric == metric })
     }

@@ -8,7 +8,7 @@ extension ExperimentAnalysis {
   /// `README.md`).
   var distributions: Figure? {
     stripPlots(
-      metrics.filter { $0.quantity.needsMap || $0 == .testAccuracy }, name: "distributions",
+      metrics.filter { $0.quantity.needsHeatmap || $0 == .testAccuracy }, name: "distributions",
       title: "Distributions",
       caption: """
         one point per included model. Heatmap metrics are means of the per-class means over the test images; empty \

@@ -120,7 +120,7 @@ extension Experiment {
     if let sensitivity = evaluation.sensitivity {
       return "chosen for a sensitivity of \(NumberText.shortPercent(sensitivity))"
     }
-    return arm.adjustsForGroups ? "set to the frequency of the class" : "chosen for the best balanced accuracy"
+    return arm.alwaysAdjustsForGroups ? "set to the frequency of the class" : "chosen for the best balanced accuracy"
   }
 }
 

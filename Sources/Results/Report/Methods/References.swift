@@ -22,7 +22,7 @@ package struct Reference: Sendable {
   /// All references, sorted by author.
   package static let all = Set(
     texts + ModelKind.references + MitigationKind.allCases.compactMap(\.reference)
-      + Metric.Quantity.mapQuantities.compactMap(\.reference) + AttributionMethodKind.allCases.map(\.reference)
+      + Metric.Quantity.heatmapQuantities.compactMap(\.reference) + AttributionMethodKind.allCases.map(\.reference)
   ).sorted().map { Reference($0) }
 
   /// Returns a citation in parentheses, after a space; empty without a reference.

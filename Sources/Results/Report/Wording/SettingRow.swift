@@ -107,7 +107,7 @@ extension Arm {
   private func fixedText(of setting: ArmSetting) -> String? {
     switch setting.property as PartialKeyPath<Arm> {
     case \Arm.targetLayers: return targetLayers.isEmpty ? nil : targetLayers.joined(separator: ", ")
-    case \Arm.inputNormalization: return preprocessingTitle
+    case \Arm.inputNormalization: return preprocessingDescription
     case \Arm.augmentation: return augmentation.changesImages ? augmentation.title : nil
     case \Arm.classificationLoss: return classificationLoss.title
     case \Arm.classWeights: return classWeights.title

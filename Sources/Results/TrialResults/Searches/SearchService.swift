@@ -137,7 +137,7 @@ package final class SearchService: Sendable {
       let others = records.filter { $0.trial.fold == trial.fold }.compactMap { state.entry(of: $0).reports[epoch] }
       if !SuccessiveHalving.promotes(value, among: others) { ending = .pruned(epoch: epoch) }
     }
-    let isComparable = trial.arm.firstComparableEpoch.map { $0 <= epoch && epoch <= trial.arm.epochs } ?? false
+    let isComparable = trial.arm.firstPrunableEpoch.map { $0 <= epoch && epoch <= trial.arm.epochs } ?? false
     if isComparable, state[trial.id].reports[epoch] == nil { state[trial.id].reports[epoch] = value }
     for record in round where ending != nil {
       state[record.trial.id].ending = ending

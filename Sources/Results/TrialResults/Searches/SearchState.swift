@@ -52,7 +52,7 @@ package struct SearchState: Codable, Equatable, Sendable {
     var entry = self[record.trial.id]
     guard let result = record.result else { return entry }
     entry.values = entry.values ?? result.sampledValues
-    if let first = record.trial.arm.firstComparableEpoch {
+    if let first = record.trial.arm.firstPrunableEpoch {
       let reports = result.epochs.enumerated().map { ($0 + 1, $1.selectionAccuracy) }.dropFirst(first - 1)
       entry.reports.merge(reports) { reported, _ in reported }
     }

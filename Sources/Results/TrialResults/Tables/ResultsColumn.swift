@@ -48,7 +48,9 @@ extension ResultsColumn {
   static func mapMetrics(of records: [TrialRecord]) -> MapMetricKinds {
     let methods = Set(records.flatMap(\.trial.experiment.evaluation.methods))
     let regions = records.flatMap(\.trial.experiment.source.format.regionNames).uniqued().sorted()
-    return (AttributionMethodKind.allCases.filter(methods.contains), Metric.Quantity.mapQuantities(regions: regions))
+    return (
+      AttributionMethodKind.allCases.filter(methods.contains), Metric.Quantity.heatmapQuantities(regions: regions)
+    )
   }
 
   /// The metrics of patients and of external test sets that any model has.
@@ -116,7 +118,7 @@ extension ResultsColumn {
       ResultsColumn("test_accuracy", number: { $0.result?.test?.accuracy }),
       ResultsColumn("test_loss", number: { $0.result?.test?.loss }),
     ]
-    + Metric.all.filter { !$0.quantity.needsMap && $0.quantity != .testAccuracy }.map { metric in
+    + Metric.all.filter { !$0.quantity.needsHeatmap && $0.quantity != .testAccuracy }.map { metric in
       ResultsColumn(metric.name, number: { metric.value(of: $0) })
     }
     + [ResultsColumn("robustness_unreliability") { $0.result?.robustness?.unreliability?.text }]

@@ -86,11 +86,11 @@ package struct ExternalImages {
     let patients = images.imagesByPatient
     let copied = patients.filter { members in members.contains { originals[$0].map { $0 < learnedCount } ?? false } }
     exclude(Array(copied.joined()), because: "the training images include them, their copies, or related images")
-    let learnedNames = Set(own.patientNames.prefix(learnedCount).compactMap(Spelling.normalizedPatient))
+    let learnedNames = Set(own.patientNames.prefix(learnedCount).compactMap(TextNormalization.normalizedPatient))
     // Whether the classes agree says nothing, since a diagnosis can change.
     exclude(
       images.patientNames.indices.filter {
-        Spelling.normalizedPatient(images.patientNames[$0]).map(learnedNames.contains) == true
+        TextNormalization.normalizedPatient(images.patientNames[$0]).map(learnedNames.contains) == true
       },
       because: """
         training patients have the same names, and are taken for the same people; if they are not, put the site \

@@ -361,7 +361,9 @@ private struct PatientNumbering {
     var used: Set<Int> = []
     for (_, members) in Dictionary(grouping: images, by: { own[$0] }).sorted(by: { $0.key < $1.key }) {
       var keys = members.map { set.fingerprints[$0] }.filter { $0 != 0 }.map(Key.image)
-      if !set.images.patientNames.isEmpty, let name = Spelling.normalizedPatient(set.images.patientNames[members[0]]) {
+      if !set.images.patientNames.isEmpty,
+        let name = TextNormalization.normalizedPatient(set.images.patientNames[members[0]])
+      {
         keys.append(.name(name))
       }
       // Within a set, patients stay apart.

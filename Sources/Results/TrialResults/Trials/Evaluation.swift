@@ -114,7 +114,7 @@ package struct ImageMetrics: Codable, Sendable, Equatable {
   package mutating func append(_ metrics: [Metric.Quantity: Double]?) {
     // The quantities of named regions are unknown until the first image that has a mask.
     let earlierCount = inside.count
-    for quantity in Metric.Quantity.mapQuantities + (metrics ?? [:]).keys where values[quantity] == nil {
+    for quantity in Metric.Quantity.heatmapQuantities + (metrics ?? [:]).keys where values[quantity] == nil {
       values[quantity] = Array(repeating: nil, count: earlierCount)
     }
     for quantity in Array(values.keys) {
@@ -196,7 +196,8 @@ private struct ResultKey: CodingKey {
   }
 
   /// The quantities by their keys, which are computed once, since each result has hundreds of keys.
-  private static let quantities = Dictionary(Metric.Quantity.mapQuantities.map { (ResultKey($0).stringValue, $0) }) {
+  private static let quantities = Dictionary(Metric.Quantity.heatmapQuantities.map { (ResultKey($0).stringValue, $0) })
+  {
     first, _ in first
   }
 }

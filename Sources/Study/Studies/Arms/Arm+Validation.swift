@@ -136,7 +136,7 @@ extension Arm {
 
   /// Checks that a mitigation that crops the images to a predicted region can be applied.
   private var croppingError: String? {
-    guard let cropping = mitigations.first(where: \.type.addsStep) else { return nil }
+    guard let cropping = mitigations.first(where: \.type.cropsToRegion) else { return nil }
     guard isPretrained else {
       return "`\(cropping.type.name)` finds the region with a pretrained network; set `weights`"
     }
@@ -173,7 +173,7 @@ extension Arm {
       if network.mapGeometry(ofLayer: layer)?.cellCount == 1 {
         return "\(problem): the maps of layer `\(layer)` have the size 1 x 1; \(advice)"
       }
-      if mitigation.method == .hirescam, network.normalizesPixels(of: layer) {
+      if mitigation.method == .hirescam, network.normalizesOutput(of: layer) {
         return "\(problem): the HiResCAM maps of layer `\(layer)` are zero, since a LayerNorm follows it; \(advice)"
       }
     }

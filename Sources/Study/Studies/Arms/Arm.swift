@@ -12,7 +12,7 @@ package struct Arm: Codable, Sendable, Equatable {
   package var name: String
 
   /// The point of a grid search that the arm was expanded from; `nil` if its settings have no lists of values.
-  package var sweep: ArmSweep?
+  package var sweep: GridPoint?
 
   /// The settings that are sampled for each trial. In `Trial.arm`, they have the sampled values. Otherwise, they have
   /// the first value of their `choice`, or the upper bound of their range.
@@ -79,7 +79,7 @@ package struct Arm: Codable, Sendable, Equatable {
   package var patience: Int?
 
   /// The rule that selects the checkpoint that is tested and saved.
-  package var keep = SelectedEpoch.last
+  package var keep = CheckpointSelection.last
   package var batchSize: Int
 
   /// Whether the head is trained again before the test, on the training and validation images together.
@@ -141,16 +141,16 @@ extension Arm {
   var usesCounterexamples: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }
 
   /// The mitigation that adds a penalty to the objective of L-BFGS, and so needs a linear probe; `nil` if none does.
-  var mitigationRequiringLinearProbe: MitigationKind? { mitigations.map(\.type).first(where: \.penalizesHead) }
+  var mitigationRequiringLinearProbe: MitigationKind? { mitigations.map(\.type).first(where: \.requiresLinearProbe) }
 }
 
 /// Properties that hold for all `alternatives`.
 extension Arm {
-  package var adjustsForGroups: Bool { alternatives.allSatisfy(\.usesGroupAdjustment) }
+  package var alwaysAdjustsForGroups: Bool { alternatives.allSatisfy(\.usesGroupAdjustment) }
 
   /// Whether the mitigation is the one that heatsweep recommends, as `recommended` or `region_ensemble`. Group logit
   /// adjustment is never recommended, since the group may be a genuine feature of the class.
-  package var isRecommended: Bool {
+  package var isAlwaysRecommended: Bool {
     alternatives.allSatisfy { arm in
       (arm.recommendation != nil || arm.mitigations.map(\.type) == [.regionEnsemble]) && !arm.usesGroupAdjustment
     }

@@ -38,7 +38,7 @@ extension ArmSetting {
       file, or a folder with `model.safetensors`. `none` means random weights. `auto` (default) is the weights of the \
       model's ONNX file, if it is one, and otherwise `none`. The dense layers at the end are initialized randomly.
       """,
-      columns: [.text("weights") { $0.weights?.title ?? "random" }], hashedValue: { $0.weights?.digest },
+      columns: [.text("weights") { $0.weights?.title ?? "random" }], hashInput: { $0.weights?.digest },
       checkedBy: { _ = try $0.weightsName() }),
     ArmSetting(
       "preprocessing", \.inputNormalization,
@@ -205,7 +205,7 @@ extension ArmSetting {
       """
       The way in which trials sample their hyperparameters from [ranges and choices](searching.md): `random` \
       (default), `sobol` (evenly spaced), or `bayesian` (learns from finished trials).
-      """, hashedValue: { $0.isAdaptive }),
+      """, hashInput: { $0.isAdaptive }),
     .choice(
       "pruner", \.pruner,
       "`asha` (successive halving) [stops underperforming trials](searching.md#pruning) early; `none` by default."),

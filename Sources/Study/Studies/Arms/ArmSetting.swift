@@ -32,7 +32,7 @@ package struct ArmSetting: Sendable {
   private(set) var reader: Setting<Arm>?
 
   /// Returns the value that is hashed into `Trial.identity`. By default, that is the whole property.
-  let hashedValue: HashInput
+  let hashInput: HashInput
 
   fileprivate let areEqual: @Sendable (Arm, Arm) -> Bool
 
@@ -43,7 +43,7 @@ package struct ArmSetting: Sendable {
   init(
     _ name: String, _ property: Property<some PropertyValue>, title: String? = nil,
     requiresGradientDescent: Bool = false, _ documentation: String, columns: [SettingColumn],
-    numericSettings: [NumericSetting] = [], hashedValue: HashInput? = nil,
+    numericSettings: [NumericSetting] = [], hashInput: HashInput? = nil,
     checkedBy check: @escaping @Sendable (DocumentField) throws -> Void
   ) {
     definition = FieldDefinition(name, documentation)
@@ -53,7 +53,7 @@ package struct ArmSetting: Sendable {
     self.columns = columns
     self.numericSettings = numericSettings
     self.check = check
-    self.hashedValue = hashedValue ?? { $0[keyPath: property] }
+    self.hashInput = hashInput ?? { $0[keyPath: property] }
     areEqual = { $0[keyPath: property] == $1[keyPath: property] }
   }
 
@@ -61,12 +61,12 @@ package struct ArmSetting: Sendable {
   init<Parsed: PropertyValue>(
     _ name: String, _ property: WritableProperty<Parsed>, title: String? = nil, requiresGradientDescent: Bool = false,
     _ documentation: String, columns: [SettingColumn], numericSettings: [NumericSetting] = [],
-    hashedValue: HashInput? = nil,
+    hashInput: HashInput? = nil,
     parsedBy parse: @escaping @Sendable (DocumentField) throws -> Parsed
   ) {
     self.init(
       name, property, title: title, requiresGradientDescent: requiresGradientDescent, documentation, columns: columns,
-      numericSettings: numericSettings, hashedValue: hashedValue, checkedBy: { _ = try parse($0) })
+      numericSettings: numericSettings, hashInput: hashInput, checkedBy: { _ = try parse($0) })
     reader = Setting(name, documentation) { $0[keyPath: property] = try parse($1) }
   }
 
@@ -94,11 +94,11 @@ package struct ArmSetting: Sendable {
   /// Returns a setting whose value is a case of an enumeration.
   static func choice<Choice: PropertyValue & RawRepresentable<String> & CaseIterable>(
     _ name: String, _ property: WritableProperty<Choice>, title: String? = nil, requiresGradientDescent: Bool = false,
-    _ documentation: String, hashedValue: HashInput? = nil
+    _ documentation: String, hashInput: HashInput? = nil
   ) -> ArmSetting {
     ArmSetting(
       name, property, title: title, requiresGradientDescent: requiresGradientDescent, documentation,
-      columns: [.text(name) { $0[keyPath: property].rawValue }], hashedValue: hashedValue,
+      columns: [.text(name) { $0[keyPath: property].rawValue }], hashInput: hashInput,
       parsedBy: { try $0.choice(Choice.self) })
   }
 }

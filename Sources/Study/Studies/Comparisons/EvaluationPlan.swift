@@ -54,7 +54,7 @@ package struct EvaluationPlan: Codable, Sendable, Equatable {
   }
 
   /// Returns an error message about the first method that a network does not support; `nil` if it supports all.
-  package func unsupportedMethod(of network: Network) -> String? {
+  package func unsupportedMethodError(of network: Network) -> String? {
     methods.first { !$0.type.isSupported(by: network) }
       .map { "`\($0.rawValue)` needs \($0.type.requirement ?? "another network"), which \(network.name) is not" }
   }

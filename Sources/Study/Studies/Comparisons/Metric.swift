@@ -26,7 +26,7 @@ package struct Metric: Sendable, Hashable {
   }
 
   package init(_ method: AttributionMethodKind, _ quantity: Quantity) {
-    precondition(quantity.needsMap, "\(quantity.rawValue) is not a heatmap metric")
+    precondition(quantity.needsHeatmap, "\(quantity.rawValue) is not a heatmap metric")
     self.method = method
     scope = []
     self.quantity = quantity
@@ -34,7 +34,7 @@ package struct Metric: Sendable, Hashable {
 
   package init(_ quantity: Quantity, scope: Scope = []) {
     precondition(scope.isEmpty || Quantity.predictionQuantities.contains(quantity), "expected a metric of predictions")
-    precondition(!quantity.needsMap, "\(quantity.rawValue) is a heatmap metric")
+    precondition(!quantity.needsHeatmap, "\(quantity.rawValue) is a heatmap metric")
     method = nil
     self.scope = scope
     self.quantity = quantity
@@ -59,9 +59,9 @@ package struct Metric: Sendable, Hashable {
   /// Returns the metrics of the study's own test images, including those of named mask regions, such as `hair`.
   package static func all(regions: [String]) -> [Metric] {
     let mapMetrics = AttributionMethodKind.allCases.flatMap { method in
-      Quantity.mapQuantities(regions: regions).map { Metric(method, $0) }
+      Quantity.heatmapQuantities(regions: regions).map { Metric(method, $0) }
     }
-    return Quantity.all.filter { !$0.needsMap }.map { Metric($0) } + mapMetrics
+    return Quantity.all.filter { !$0.needsHeatmap }.map { Metric($0) } + mapMetrics
   }
 
   /// The name in study files, `results.csv` and `summary.json`, such as `hirescam_inside` or `external_auroc`.

@@ -48,7 +48,7 @@ extension Experiment {
   /// Returns whether an arm is exploratory: not compared by default, but only if `comparisons` names it. That holds if
   /// it adds group logit adjustment, since only the user knows whether the group is a shortcut or a genuine feature.
   package func isExploratory(_ arm: Arm) -> Bool {
-    arm.adjustsForGroups && arms.first?.adjustsForGroups == false
+    arm.alwaysAdjustsForGroups && arms.first?.alwaysAdjustsForGroups == false
   }
 
   /// The comparisons of all other arms with the first one. If there is only one arm, its grid points are compared.

@@ -8,7 +8,7 @@ extension Metric {
 /// The list of all quantities (kinds of metrics), and the definitions of those that are computed from predictions.
 extension Quantity {
   package static let all =
-    predictionQuantities + robustnessQuantities + quantities(for: ImageVariant.builtIn) + mapQuantities
+    predictionQuantities + robustnessQuantities + quantities(for: ImageVariant.builtIn) + heatmapQuantities
 
   /// The quantities in `PredictionMetrics`.
   package static let predictionQuantities: [Quantity] = [
@@ -38,13 +38,13 @@ extension Quantity {
     uniqueKeysWithValues: ImageVariant.builtIn.flatMap { variant in quantities(for: [variant]).map { ($0, variant) } })
 
   /// Whether the quantity is computed from heatmaps.
-  package var needsMap: Bool { value != nil }
+  package var needsHeatmap: Bool { value != nil }
 
   /// The name as it follows a prefix such as `external_`, which replaces the `test_` of `test_accuracy`.
   package var nameAfterPrefix: String { self == .testAccuracy ? "accuracy" : rawValue }
 
   /// Whether the quantity needs masks. All heatmap metrics do, except deletion and insertion, which perturb the images.
-  var needsMask: Bool { (needsMap && !isSlow) || changesMaskedRegions }
+  var needsMask: Bool { (needsHeatmap && !isSlow) || changesMaskedRegions }
 
   /// Whether the quantity is measured on images whose irrelevant regions are edited.
   package var changesMaskedRegions: Bool {

@@ -74,7 +74,7 @@ package struct StudyDraft: Sendable {
   let command: String
 
   /// The masks that `heatsweep masks` has predicted for the folder, which replace its own; `nil` for none.
-  let pseudoMasks: PseudoMasks?
+  let pseudoMasks: PseudoMaskManifest?
 
   /// It is stored, since finding it builds a network.
   private(set) var regionSource = RegionSource.unavailable
@@ -85,7 +85,8 @@ package struct StudyDraft: Sendable {
   ///   - name: the study's name; `nil` to use the folder's name.
   /// - Throws: `DatasetError` if the folder has no usable images; `HeatsweepError` if the model is unknown.
   package init(
-    folder: URL, name: String? = nil, directory: URL, options: Options = Options(), pseudoMasks: PseudoMasks? = nil
+    folder: URL, name: String? = nil, directory: URL, options: Options = Options(),
+    pseudoMasks: PseudoMaskManifest? = nil
   ) throws {
     guard let architecture = Self.architecture(named: options.model ?? "best") else {
       throw HeatsweepError("--model: unknown model \(quoted(options.model ?? ""))")

@@ -81,13 +81,13 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     from store: DatasetStore, remoteData: () throws -> RemoteData?, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
     if let dataset = store.dataset(digest: fileDigest) {
-      return try dataset.choosingColumns(of: settings)
+      return try dataset.selectingMetadataColumns(of: settings)
     }
     if let file = try remoteData() {
       guard let dataset = try store.dataset(digest: fileDigest, progress: progress, remote: file),
         dataset.fileDigest == fileDigest
       else { throw ImageError("images of \(settings.name): received data in another format") }
-      return try dataset.choosingColumns(of: settings)
+      return try dataset.selectingMetadataColumns(of: settings)
     }
     if let path = FileRelocation.missingPath(in: settings) {
       throw ImageError("\(path): no longer exists; if the images were moved, run: heatsweep run OUTPUT --data FOLDER")

@@ -21,7 +21,7 @@ extension Experiment {
   /// Returns a warning for each network that classifies the training images clearly better under other inference
   /// settings than the assumed ones.
   /// - Throws: `WeightsError` if its file is missing or has changed.
-  package func conventionWarnings(on training: ImageDataset) throws -> [DatasetWarning] {
+  package func wrongInferenceSettingsWarnings(on training: ImageDataset) throws -> [DatasetWarning] {
     let sample = InferenceSettingsCheck.sample(ofClasses: training.classIndices)
     let arms = alternatives
     return try arms.compactMap(\.weights).uniqued().filter { !$0.assumptions.isEmpty }.compactMap { file in

@@ -77,7 +77,7 @@ extension Arm {
   }
 
   /// The means and standard deviations that normalize the images; `nil` if images range from -1 to 1.
-  package var preprocessingTitle: String? {
+  package var preprocessingDescription: String? {
     guard let normalization = inputNormalization, normalization != .inception else { return nil }
     let means = normalization.mean.map(\.description).joined(separator: ", ")
     let deviations = normalization.standardDeviation.map(\.description).joined(separator: ", ")

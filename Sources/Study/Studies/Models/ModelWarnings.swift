@@ -39,10 +39,10 @@ extension Experiment {
   fileprivate func addMitigationWarnings(for arm: Arm, to warnings: inout ArmWarnings) {
     warnings.add(zeroMapWarning(for: arm))
     // The warning advises a comparison with `mitigation: recommended`, so it is omitted if an arm has that already.
-    if !arms.contains(where: \.isRecommended) { warnings.add(receptiveFieldWarning(for: arm), about: arm) }
+    if !arms.contains(where: \.isAlwaysRecommended) { warnings.add(receptiveFieldWarning(for: arm), about: arm) }
     // Penalized region pooling stays active at weight 0, since the weight only scales its regularizer.
     for mitigation in arm.mitigations
-    where mitigation.maskFraction == 0 || (mitigation.weight == 0 && !mitigation.type.penalizesHead) {
+    where mitigation.maskFraction == 0 || (mitigation.weight == 0 && !mitigation.type.requiresLinearProbe) {
       warnings.add("`\(mitigation.type.name)` is switched off, since its `weight` or `mask_fraction` is 0", about: arm)
     }
   }
@@ -75,7 +75,7 @@ extension Experiment {
   /// Returns a warning if the HiResCAM maps that metrics and figures use are zero, except for rounding errors.
   private func zeroMapWarning(for arm: Arm) -> String? {
     guard let network = try? arm.backbone(for: source.format),
-      let layer = arm.targetLayers.first(where: network.normalizesPixels)
+      let layer = arm.targetLayers.first(where: network.normalizesOutput)
     else { return nil }
     return """
       the HiResCAM maps of layer `\(layer)` show only rounding errors, since a LayerNorm follows it; use the \

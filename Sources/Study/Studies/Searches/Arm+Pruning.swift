@@ -11,7 +11,7 @@ package enum PrunerKind: String, Codable, Sendable, CaseIterable {
 extension Arm {
   /// The first epoch, counted from 1, after which the warm-up has ended and all mitigations have begun. It is `nil`
   /// without a pruner, for a linear probe, and if a part of the model is trained only after the last epoch.
-  package var firstComparableEpoch: Int? {
+  package var firstPrunableEpoch: Int? {
     let trainsAfterLastEpoch = usesCounterexamples || mitigations.contains(where: \.isEnsemble)
     guard pruner != .none, !isLinearProbe, !trainsAfterLastEpoch else { return nil }
     // The epsilon absorbs floating-point error, which would otherwise add an epoch.
@@ -21,7 +21,7 @@ extension Arm {
 
   /// The rungs of successive halving: the epochs after which a trial of this arm can be pruned, counted from 1.
   package var rungs: [Int] {
-    firstComparableEpoch.map { SuccessiveHalving(firstRung: $0, epochs: epochs).rungs } ?? []
+    firstPrunableEpoch.map { SuccessiveHalving(firstRung: $0, epochs: epochs).rungs } ?? []
   }
 }
 

@@ -104,7 +104,7 @@ extension DatasetSettings {
     case .files(let layout): settings.source = .files(layout.mappingPaths(transform))
     case .archive(let path, let names): settings.source = .archive(path: transform(path), names: names)
     case .arrays(var files):
-      for file in [\ArrayNames.groups, \.images, \.labels, \.masks, \.patients, \.split] {
+      for file in [\ArrayLocations.groups, \.images, \.labels, \.masks, \.patients, \.split] {
         files[keyPath: file] = files[keyPath: file].map(transform)
       }
       settings.source = .arrays(files)

@@ -21,7 +21,7 @@ package struct Shard: Sendable, Equatable, CustomStringConvertible {
 
   /// Returns the numbers of the trials that belong to other shards.
   /// - Throws: `HeatsweepError` if the study cannot be divided.
-  package func otherTrials(among trials: [Trial]) throws -> Set<Int> {
+  package func excludedTrialNumbers(among trials: [Trial]) throws -> Set<Int> {
     if let reason = Self.shardingError(of: trials) { throw HeatsweepError("--shard \(self): \(reason)") }
     let others = trials.filter { $0.replicate % count != number - 1 }
     guard others.count < trials.count else {

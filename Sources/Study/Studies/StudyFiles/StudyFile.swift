@@ -67,7 +67,7 @@ package struct StudyFile {
   /// weights that do not exist yet.
   /// - Parameter experiment: the name of the experiment; `nil` for the first one.
   /// - Throws: `DocumentError` if there is no such experiment; `DatasetError`.
-  package func resolvedImages(
+  package func resolvedExperiment(
     of experiment: String?, with datasets: DatasetStore, skippingDamagedFiles skipsDamagedFiles: Bool
   ) throws -> Experiment {
     let names = unresolved.experiments.map(\.name)

@@ -30,7 +30,7 @@ package struct SettingChange: Hashable, CustomStringConvertible {
   /// Whether the dataset as a whole has changed, as opposed to one of its fields.
   package var isDataset: Bool { field == "data" }
 
-  package var isOfContents: Bool { if case .contents = detail { true } else { false } }
+  package var isFileContentChange: Bool { if case .contents = detail { true } else { false } }
 
   package var description: String {
     switch detail {

@@ -52,7 +52,7 @@ extension Trial {
   /// The digest of the images' subgroup labels; `nil` unless the model depends on them.
   private var groupDigest: String? {
     let samplerChoosesLater = alternativesDigest != nil
-    let mayUseGroups = arm.adjustsForGroups || samplerChoosesLater
+    let mayUseGroups = arm.alwaysAdjustsForGroups || samplerChoosesLater
     // Counterexamples (bias-conflicting samples) are excluded from ordinary training, which affects every arm.
     let hasCounterexamples = experiment.source.format.groups == CounterexampleGroup.names
     return mayUseGroups || hasCounterexamples ? experiment.source.customDataset?.group?.digest : nil
@@ -75,7 +75,7 @@ extension Trial {
 extension Arm {
   fileprivate var settingInputs: [TrainingInput] {
     ArmSetting.all.map { setting in
-      TrainingInput(field: setting.name, value: setting.hashedValue(self)) {
+      TrainingInput(field: setting.name, value: setting.hashInput(self)) {
         setting.columns.compactMap { column in column.valueInArm(self).map { (column.field, "\($0)") } }
       }
     }

@@ -60,7 +60,7 @@ extension Trial {
       }
       if let error = arm.networkError(in: network, for: experiment.source.format) { return error }
       if arm.refit, let error = arm.refitError(on: experiment.source) { return error }
-      return experiment.evaluation.unsupportedMethod(of: network).map { "evaluation: \($0)" }
+      return experiment.evaluation.unsupportedMethodError(of: network).map { "evaluation: \($0)" }
     } catch {
       return "model: \(error)"
     }

@@ -77,7 +77,7 @@ extension Coordinator {
         switch event {
         case .workerExited(let identity, let description, let crash):
           step(.workerExited(identity, description: description, crash: crash))
-        case .formerWorkerEnded(let name): step(.formerWorkerEnded(name: name))
+        case .previousRunWorkerExited(let name): step(.previousRunWorkerExited(name: name))
         case .notification(let event): pendingActions.events.append(event)
         }
       }

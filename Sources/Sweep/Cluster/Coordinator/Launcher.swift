@@ -34,7 +34,7 @@ package enum LauncherEvent {
   case workerExited(PeerIdentity, description: String, crash: String?)
 
   /// No process with this worker's name is left from the time of earlier coordinators.
-  case formerWorkerEnded(name: String)
+  case previousRunWorkerExited(name: String)
 
   case notification(Event)
 }

@@ -51,7 +51,7 @@ package final class LocalLauncher: Launcher {
 
   package func poll(at now: Duration) throws -> [LauncherEvent] {
     // The local workers of earlier coordinators have exited with them.
-    var events: [LauncherEvent] = hasPolled ? [] : slots.map { .formerWorkerEnded(name: $0.name) }
+    var events: [LauncherEvent] = hasPolled ? [] : slots.map { .previousRunWorkerExited(name: $0.name) }
     hasPolled = true
     events += updateShares(at: now)
     for slot in slots {
@@ -76,7 +76,7 @@ package final class LocalLauncher: Launcher {
     nextShareCheck = now + .seconds(1)
     let waitingCount = slots.count { !$0.acquire(share) }
     var state: String?
-    if !slots.allSatisfy(\.hasShare), let use = share.otherUse {
+    if !slots.allSatisfy(\.hasShare), let use = share.occupancyDescription {
       if waitingCount > 0 {
         state = "\(use); waiting to start \(waitingCount.counted("worker")) (a run with --workers N does not wait)"
       } else {
@@ -93,7 +93,7 @@ package final class LocalLauncher: Launcher {
   package func stop(isComplete: Bool, at now: Duration) {
     mayStart = false
     for slot in slots {
-      slot.releaseShare()
+      slot.releaseReservation()
     }
   }
 

@@ -44,7 +44,7 @@ package struct ResourceReservation: Codable, Sendable, Equatable {
 
   /// A clause about other users of the machine, such as `another study (process 7) is using its cores`; `nil` if no
   /// other process uses any.
-  package var otherUse: String? {
+  package var occupancyDescription: String? {
     paths.lazy.compactMap(FileLock.holder).first { $0 != getpid() }.map {
       "another study (process \($0)) is using its \(resource.rawValue)"
     }

@@ -59,7 +59,7 @@ package final class WorkerSlot {
 
   var hasShare: Bool { shareLocks != nil }
 
-  package func releaseShare() {
+  package func releaseReservation() {
     shareLocks = nil
   }
 

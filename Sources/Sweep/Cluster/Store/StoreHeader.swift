@@ -137,7 +137,7 @@ extension StudyStatus {
         state = .died
         error = crash
       }
-      let hostsFile = directory.appending(path: StudyStore.launchedHostsFileName)
+      let hostsFile = directory.appending(path: StudyStore.activeHostsFileName)
       mayHaveWorkers = FileManager.default.fileExists(atPath: hostsFile.path)
       return
     }

@@ -10,7 +10,7 @@ package final class StudyStore {
   package static let fileName = "study.sqlite"
 
   /// The file beside the store that exists as long as workers may be running on hosts.
-  package static let launchedHostsFileName = "launch-hosts.yaml"
+  package static let activeHostsFileName = "launch-hosts.yaml"
 
   let database: Database
   let path: String

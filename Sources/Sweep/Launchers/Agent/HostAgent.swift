@@ -194,13 +194,13 @@ package final class HostAgent {
     let availability = availabilityByPolicy
     guard availability == .available else {
       for worker in workers {
-        worker.slot.releaseShare()
+        worker.slot.releaseReservation()
       }
       return (availability, [])
     }
     let reserved = workers.map(\.slot).filter { $0.acquire(configuration.share) }
     let canRun = !reserved.isEmpty || workers.contains(where: \.isRunning)
-    return (canRun ? .available : .occupied(use: configuration.share?.otherUse), reserved)
+    return (canRun ? .available : .occupied(use: configuration.share?.occupancyDescription), reserved)
   }
 
   private var availabilityByPolicy: HostAvailability {
@@ -233,7 +233,7 @@ package final class HostAgent {
     for (worker, settings) in zip(workers, configuration.workers) {
       worker.log.rewindIfTruncated()
       // Encoded as Base64, half of the maximum length still fits into a line.
-      while let bytes = worker.log.newBytes(maxCount: AgentReport.maxLineLength / 2), !bytes.isEmpty {
+      while let bytes = worker.log.readNewBytes(maxCount: AgentReport.maxLineLength / 2), !bytes.isEmpty {
         report(.log(worker: settings.number, bytes: bytes))
       }
     }

@@ -11,7 +11,7 @@ package struct LogReader {
   }
 
   /// Returns the bytes since the last call, or none if the read fails; `nil` if opening or seeking fails.
-  package mutating func newBytes(maxCount: Int = .max) -> Data? {
+  package mutating func readNewBytes(maxCount: Int = .max) -> Data? {
     guard let file = FileHandle(forReadingAtPath: path), (try? file.seek(toOffset: offset)) != nil else { return nil }
     let bytes = (try? file.read(upToCount: maxCount)) ?? Data()
     offset += UInt64(bytes.count)

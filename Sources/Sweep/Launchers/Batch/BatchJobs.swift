@@ -95,7 +95,7 @@ extension BatchSystem {
   package var folderName: String { "\(rawValue)-jobs" }
 
   /// The time between two queries. It is long, since all users of a cluster share the scheduler.
-  package var queryInterval: Duration { self == .slurm ? .seconds(10) : KubernetesTiming.queryInterval }
+  package var pollInterval: Duration { self == .slurm ? .seconds(10) : KubernetesTiming.pollInterval }
 
   /// Returns the jobs of a directory's last run; `nil` unless that was on a batch system.
   package static func submittedJobs(of directory: URL) -> (any BatchJobs)? {

@@ -44,7 +44,7 @@ package final class BatchStatusCache {
   }
 
   private func cachedSnapshot(of jobs: any BatchJobs, in state: StudyState) -> Snapshot {
-    if let last, last.state == state, .now - last.time < jobs.system.queryInterval { return last }
+    if let last, last.state == state, .now - last.time < jobs.system.pollInterval { return last }
     let queue: BatchQueue
     do {
       queue = try jobs.queue()

@@ -8,7 +8,7 @@ struct ActiveHostsFile {
   private let path: String
 
   init(directory: URL) {
-    path = directory.appending(path: StudyStore.launchedHostsFileName).path
+    path = directory.appending(path: StudyStore.activeHostsFileName).path
   }
 
   /// Writes the hosts as a host file, so that `HostFile.parse` validates them when they are read back.

@@ -71,7 +71,8 @@ package struct HostFile: Sendable {
 
   /// - Parameter knownContents: a text that was accepted before, and is accepted again even if others can write it.
   static func readUnlessWritableByOthers(path: String, knownContents: String?) throws -> String {
-    try DocumentFile.ownText(path: path, expected: expected, maxBytes: maxBytes, known: knownContents)
+    try DocumentFile.textUnlessWritableByOthers(
+      path: path, expected: expected, maxBytes: maxBytes, known: knownContents)
   }
 
   package static func parse(text: String, name: String) throws -> [HostSettings] {

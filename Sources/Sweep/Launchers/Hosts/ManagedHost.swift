@@ -105,7 +105,7 @@ final class ManagedHost {
     case .workerNotRunning(let name, let identity):
       // Reports about the workers of other hosts are not trusted.
       guard settings.hasWorker(named: name) else { return }
-      emit(.formerWorkerEnded(name: name))
+      emit(.previousRunWorkerExited(name: name))
       if let identity { emit(.workerExited(PeerIdentity(identity), description: "its process has ended", crash: nil)) }
     case .notify(let line): notify(line, at: now)
     case .statusChanged: emitStatusIfChanged(at: now)

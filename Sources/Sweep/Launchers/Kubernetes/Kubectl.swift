@@ -127,17 +127,17 @@ package struct Kubectl: CustomStringConvertible {
   }
 
   /// Runs heatsweep in a pod, and lets `body` exchange files with it, for as long as the pod responds.
-  func execute(_ arguments: [String], in pod: String, _ body: (FileStream) throws -> Void) throws {
+  func execute(_ arguments: [String], in pod: String, _ body: (FileTransferChannel) throws -> Void) throws {
     // A broken connection has to throw an error instead of killing this process.
     signal(SIGPIPE, SIG_IGN)
     let process = try PipedProcess(["kubectl"] + options + ["exec", "--stdin", pod] + Self.execTarget + arguments)
     // The stream confirms each transfer, so `kubectl` can be killed as soon as `body` has returned.
     defer { process.kill() }
-    let stream = FileStream(
+    let stream = FileTransferChannel(
       input: process.output.fileDescriptor, output: process.input.fileDescriptor, checkInterruption: checkInterruption)
     do {
       try body(stream)
-    } catch let failure as FileStream.Failure {
+    } catch let failure as FileTransferChannel.Failure {
       process.kill()
       let exitError = BatchCommand.error(of: "kubectl", process.wait(), standardError: process.errorText)
       throw KubernetesError("the copy was interrupted: \(failure == .closed ? "\(exitError)" : "\(failure)")")

@@ -10,9 +10,9 @@ extension KubernetesJobs {
   /// Copies the results so far from the running coordinator, unless the output directory has all of them.
   package func fetchSnapshot() throws {
     // The first check avoids creating a lock file for a study that is not on Kubernetes.
-    guard try activeName != nil else { return }
+    guard try activeSubmissionName != nil else { return }
     try withLock { progress in
-      guard try activeName != nil else { return }
+      guard try activeSubmissionName != nil else { return }
       let (kubectl, pod) = try coordinatorPod()
       try download(from: pod, kubectl, progress)
     }

@@ -12,7 +12,7 @@ import Terminal
 /// have ended. A `KubernetesRecord` stores whether the directory or the volume has the latest results.
 package struct KubernetesJobs: BatchJobs {
   /// `inputs` are the images and the pretrained weights, with paths on the volume.
-  package typealias Request = (kubectl: Kubectl, manifests: KubernetesManifests, inputs: [FileStream.File])
+  package typealias Request = (kubectl: Kubectl, manifests: KubernetesManifests, inputs: [FileTransferChannel.File])
 
   /// The user has asked to stop the study.
   package struct Interrupted: Error {
@@ -30,7 +30,7 @@ package struct KubernetesJobs: BatchJobs {
   }
 
   /// The name of the submission whose volume holds the study; `nil` if the directory does.
-  package var activeName: String? {
+  package var activeSubmissionName: String? {
     get throws { try readRecord().flatMap { $0.phase.mayHaveUnfetchedResults ? $0.submission.name : nil } }
   }
 

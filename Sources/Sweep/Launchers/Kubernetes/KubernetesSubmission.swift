@@ -173,7 +173,7 @@ package struct KubernetesSubmission {
       guard state == .waiting else { return (state, objects) }
       let detail = reason.flatMap { $0.kind == .temporary ? ": \($0.message)" : nil } ?? ""
       let hasStalled = .now - lastChange >= KubernetesTiming.pendingGracePeriod
-      let interval = hasStalled ? KubernetesTiming.queryInterval : KubernetesTiming.podPollInterval
+      let interval = hasStalled ? KubernetesTiming.pollInterval : KubernetesTiming.podPollInterval
       try progress.show("Waiting for the \(component) to start\(detail)", for: interval)
     }
   }

@@ -7,7 +7,7 @@ package enum KubernetesTiming {
   private static let speedupSetting = ProcessInfo.processInfo.environment["HEATSWEEP_KUBERNETES_SPEEDUP"] ?? ""
 
   /// The time between two polls of a command that monitors a study.
-  static let queryInterval = Duration.seconds(3) / speedup
+  static let pollInterval = Duration.seconds(3) / speedup
 
   /// The time between two polls of a command that waits for a pod.
   static let podPollInterval = Duration.milliseconds(600) / speedup

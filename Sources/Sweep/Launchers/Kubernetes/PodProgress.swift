@@ -20,7 +20,7 @@ package struct PodProgress: JSONRepresentable {
     hasTrialEnded = trials.contains { $0.id == trial && $0.state.isFinal }
     let logs = StudyLogs(of: PodFiles.study)
     var reader = LogReader(path: trial.map(logs.path(ofTrial:)) ?? logs.studyPath, offset: offset)
-    log = reader.newBytes() ?? Data()
+    log = reader.readNewBytes() ?? Data()
   }
 
   /// Writes to the local copy of the log. Concurrent commands are safe: they write the same bytes at the same offset.

@@ -16,7 +16,7 @@ package struct StepProgress {
     }
   }
 
-  func copyProgressHandler(for subject: String) -> FileStream.Progress {
+  func copyProgressHandler(for subject: String) -> FileTransferChannel.Progress {
     { copied, total in
       try show("Copying \(subject): " + String(format: "%.1f of %.1f MB", Double(copied) / 1e6, Double(total) / 1e6))
     }

@@ -34,7 +34,7 @@ package struct StudyCopy {
   }
 
   /// Sends the study, also while it is running.
-  package func send(through stream: FileStream, progress: FileStream.Progress = { _, _ in }) throws {
+  package func send(through stream: FileTransferChannel, progress: FileTransferChannel.Progress = { _, _ in }) throws {
     let scratch = try PrivateDirectory()
     defer { withExtendedLifetime(scratch) {} }
     // The database is read first, so that the files listed afterwards include the weights of all its results.
@@ -42,12 +42,15 @@ package struct StudyCopy {
     try withReadableErrors(path: storePath) {
       try Database(reading: storePath).execute("VACUUM INTO ?", [snapshot.path])
     }
-    let files = try Self.copiedPaths.flatMap(paths).map { FileStream.File(path: $0, at: directory.appending(path: $0)) }
-    try stream.send(files + [FileStream.File(path: Self.receivedDatabaseName, at: snapshot)], progress: progress)
+    let files = try Self.copiedPaths.flatMap(paths).map {
+      FileTransferChannel.File(path: $0, at: directory.appending(path: $0))
+    }
+    try stream.send(
+      files + [FileTransferChannel.File(path: Self.receivedDatabaseName, at: snapshot)], progress: progress)
   }
 
   /// Replaces the directory's study. If the transfer is interrupted or unreadable, the previous database stays.
-  package func receive(from stream: FileStream, progress: FileStream.Progress = { _, _ in }) throws {
+  package func receive(from stream: FileTransferChannel, progress: FileTransferChannel.Progress = { _, _ in }) throws {
     let existing = try Self.copiedPaths.flatMap(paths)
     let received = try stream.receive(
       into: directory, allowedPaths: Self.copiedPaths + [Self.receivedDatabaseName], progress: progress)

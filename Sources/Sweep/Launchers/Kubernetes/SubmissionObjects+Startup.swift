@@ -19,7 +19,7 @@ extension SubmissionObjects {
     let reason = pendingReason(of: component)
     let count = activeCount(of: component)
     // The Job creates its pods one by one, so their count shows the quota only once it is stable.
-    let isCountStable = count > 0 && time >= KubernetesTiming.queryInterval
+    let isCountStable = count > 0 && time >= KubernetesTiming.pollInterval
     if component == .workers, areWorkersOverQuota, isCountStable { return .limitedByQuota(workerCount: count) }
     if hasStartedOrEnded(component) { return .doneWaiting }
     if waitsForNode, reason == nil || reason?.kind == .temporary { return .waiting }

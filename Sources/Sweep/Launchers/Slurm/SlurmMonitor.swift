@@ -32,7 +32,7 @@ package final class SlurmMonitor: WorkerMonitor {
       // This is not a failure, since the workers keep running while Slurm's controller is down.
       notice = BatchQueue(.slurm, error: "\(error)").lines.first
     }
-    state = .waiting(until: now + jobs.system.queryInterval)
+    state = .waiting(until: now + jobs.system.pollInterval)
     guard let notice, notice != lastNotice else { return [] }
     lastNotice = notice
     return [.notification(.notice(notice))]

@@ -39,7 +39,8 @@ extension TrialMatching {
   /// is an upgrade of heatsweep instead of an edit.
   func requireNoConflicts(between stored: StoredStudy, and edited: StudyRun) throws {
     guard let conflict = try editConflict(between: stored, and: edited) else { return }
-    let isEdited = stored.sweep.studyText != edited.sweep.studyText || conflict.changes.contains(where: \.isOfContents)
+    let isEdited =
+      stored.sweep.studyText != edited.sweep.studyText || conflict.changes.contains(where: \.isFileContentChange)
     let versions = conflicts.compactMap { TrialProvenance(result: $0.stored.result)?.trainingVersion }
     if isEdited || versions.allSatisfy({ $0 == TrainingVersion.current }) { throw conflict }
     throw HeatsweepError(

@@ -6,7 +6,8 @@ import Processes
 import Studies
 import Synchronization
 
-/// A task of an `ExternalRun`: the evaluation of some models on a chunk of images. Workers request both by digest.
+/// A task of an `ExternalTestWorkload`: the evaluation of some models on a chunk of images. Workers request both by
+/// digest.
 package struct ChunkTask: Codable {
   struct Model: Codable {
     let trial: Trial

@@ -10,7 +10,7 @@ package final class DashboardObserver: StudyObserver {
   /// The longest wait for the last results when the study ends.
   private static let finishTimeout = DispatchTimeInterval.seconds(15)
 
-  package let page: PageServer
+  package let page: WebUIServer
   private let directory: URL
   private let renderer: HeatmapFeed.Renderer
 
@@ -27,11 +27,11 @@ package final class DashboardObserver: StudyObserver {
   ) throws {
     self.directory = directory
     self.renderer = renderer
-    page = try PageServer(at: address, for: .study(directory))
+    page = try WebUIServer(at: address, for: .study(directory))
   }
 
   /// Reads the study in the directory, and shows it in place of the previous one.
-  @discardableResult package func open() throws -> PageLink {
+  @discardableResult package func open() throws -> WebUILink {
     let results = try StudyDirectory(directory)
     let link = try page.registerLink()
     let study = DashboardStudy(results.study, directory: directory.relativePath)

@@ -98,7 +98,7 @@ package struct TrialWork {
     let counts = experiment.images
     let testsRobustness = source.mayHaveIrrelevantRegions && !experiment.evaluation.skipsRobustness
     let isValidated = testsRobustness || experiment.minSelectionAccuracy != nil
-    let validatesEpochs = trial.arm.comparesEpochs || (isValidated && trial.arm.firstComparableEpoch != nil)
+    let validatesEpochs = trial.arm.comparesEpochs || (isValidated && trial.arm.firstPrunableEpoch != nil)
     let validationCount = validatesEpochs ? trial.arm.epochs : (isValidated ? 1 : 0)
     let validation = source.mayHaveIrrelevantRegions ? validationCount * counts.validation : 0
     let test = testsRobustness ? counts.test : 0
@@ -123,5 +123,5 @@ package struct TrialWork {
 }
 
 extension Trial {
-  fileprivate var hasStep: Bool { arm.mitigations.contains { $0.type.addsStep } }
+  fileprivate var hasStep: Bool { arm.mitigations.contains { $0.type.cropsToRegion } }
 }

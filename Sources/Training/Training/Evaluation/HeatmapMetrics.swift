@@ -5,7 +5,7 @@ extension MaskedHeatmap {
   /// The metrics that are defined for the image: the slow ones, or all others.
   package func metrics(areSlow: Bool = false) -> [Metric.Quantity: Double] {
     var metrics: [Metric.Quantity: Double] = [:]
-    for quantity in Metric.Quantity.mapQuantities(regions: Array(masks.namedRegions.keys))
+    for quantity in Metric.Quantity.heatmapQuantities(regions: Array(masks.namedRegions.keys))
     where quantity.isSlow == areSlow {
       metrics[quantity] = quantity.value?(self)
     }

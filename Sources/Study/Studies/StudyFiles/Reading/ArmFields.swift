@@ -11,7 +11,7 @@ struct ArmFields {
   let fields: DocumentFields
 
   /// The grid point; `nil` if the arm has no grid.
-  let sweep: ArmSweep?
+  let sweep: GridPoint?
 
   /// Throws if an item of `arms` is invalid, even if no experiment uses it.
   static func check(list: DocumentField) throws {
@@ -66,13 +66,13 @@ struct ArmFields {
   /// - Parameter baseName: the name of the item of `arms`; `nil` if the study file has no `arms`.
   private static func gridPoints(of fields: DocumentFields, baseName: String?) throws -> [ArmFields] {
     var arms: [ArmFields] = []
-    var seen: Set<[ArmSweep.Value]> = []
+    var seen: Set<[GridPoint.Value]> = []
     for variant in try GridValue.armVariants(of: fields) {
       let gridValues = try variant.fields.effectiveValues(among: variant.sweptValues, isListedArm: baseName != nil)
       let values = gridValues.map(\.value)
       // Grid points that differ only in values without an effect are the same arm.
       guard seen.insert(values).inserted else { continue }
-      let sweep = values.isEmpty ? nil : ArmSweep(baseName: baseName ?? "", values: values)
+      let sweep = values.isEmpty ? nil : GridPoint(baseName: baseName ?? "", values: values)
       arms.append(ArmFields(name: name(of: [baseName] + gridValues.map(\.label)), fields: variant.fields, sweep: sweep))
     }
     return arms
@@ -103,7 +103,7 @@ extension DocumentFields {
     if let optimizer = self["optimizer"] { return optimizer.node.text == OptimizerKind.lbfgs.rawValue }
     guard let field = self[ArmSetting.mitigationName] else { return false }
     return try SampledValue.variants(of: field, at: ArmSetting.mitigationName).allSatisfy {
-      try RequestedMitigation.list($0.field).contains { $0.settings?.type.penalizesHead == true }
+      try RequestedMitigation.list($0.field).contains { $0.settings?.type.requiresLinearProbe == true }
     }
   }
 }

@@ -52,7 +52,7 @@ struct ArmModel {
       usesEmbeddedWeights ? try weights?.thirdPartyNetwork(for: format, normalization: explicitNormalization) : nil
     let knownNormalization = explicitNormalization ?? network.flatMap { weights?.declaredNormalization(for: $0) }
     if let thirdParty {
-      if let error = thirdParty.trainingError(for: format) { throw try fields.required("model").error(error) }
+      if let error = thirdParty.untrainableReason(for: format) { throw try fields.required("model").error(error) }
       weights?.assumptions = thirdParty.assumptions(
         for: experiment.source, isNormalizationKnown: knownNormalization != nil, isLossKnown: isLossKnown)
     }
@@ -89,7 +89,7 @@ extension Network {
   fileprivate func validate(
     against fields: DocumentFields, normalization: InputNormalization?, evaluation: EvaluationPlan
   ) throws {
-    if let error = evaluation.unsupportedMethod(of: self) { throw fields.mapping.error("evaluation: \(error)") }
+    if let error = evaluation.unsupportedMethodError(of: self) { throw fields.mapping.error("evaluation: \(error)") }
     if let field = fields["target_layers"], let error = emptyMapError(ofLayers: attributionLayers) {
       throw field.error(error)
     }

@@ -8,7 +8,7 @@ extension Experiment {
   func checkForDuplicateGridPoints(readFrom armFields: [ArmFields]) throws {
     // Defaults depend on the images and the model, so that arms can be compared only once these have been read.
     guard source.format.isResolved else { return }
-    var gridPointsByJSON: [Data: ArmSweep] = [:]
+    var gridPointsByJSON: [Data: GridPoint] = [:]
     for (arm, fields) in zip(arms, armFields.map(\.fields)) where arm.alternatives.allSatisfy(\.model.isResolved) {
       guard let sweep = arm.sweep else { continue }
       let json = try JSONEncoder.stable.encode(arm.alternatives.map(\.canonicalForm))

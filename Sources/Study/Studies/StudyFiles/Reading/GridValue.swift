@@ -2,7 +2,7 @@ import Documents
 
 /// One of the values in a list or in `{grid: [...]}`, each of which becomes an arm of a grid search.
 struct GridValue: SweptValue {
-  let value: ArmSweep.Value
+  let value: GridPoint.Value
 
   /// The part of the arm's name that identifies the value.
   let label: String
@@ -23,7 +23,7 @@ struct GridValue: SweptValue {
     let values = try items.flatMap { try variants(of: $0, at: path) }.map(\.field)
     try values.checkValuesAreDistinct()
     return values.map { field in
-      let value = ArmSweep.Value(setting: path, text: field.node.valueText)
+      let value = GridPoint.Value(setting: path, text: field.node.valueText)
       let gridValue = GridValue(value: value, label: label(of: field.node, at: path))
       return FieldVariant(field: field, sweptValues: [gridValue])
     }

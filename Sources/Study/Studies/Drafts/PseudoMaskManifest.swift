@@ -4,7 +4,7 @@ import Files
 import Foundation
 
 /// The manifest that `heatsweep masks` writes beside its predicted masks, so that `heatsweep run FOLDER` finds them.
-package struct PseudoMasks: Codable, Sendable, Equatable {
+package struct PseudoMaskManifest: Codable, Sendable, Equatable {
   package static let fileName = "masks.json"
 
   /// The beginning of the names of the directories that `heatsweep masks` writes by default.
@@ -44,14 +44,15 @@ package struct PseudoMasks: Codable, Sendable, Equatable {
 
   /// Returns the manifest in a directory of masks; `nil` if there is none.
   /// - Throws: `HeatsweepError` if it is damaged.
-  package static func read(in directory: URL) throws -> PseudoMasks? {
+  package static func read(in directory: URL) throws -> PseudoMaskManifest? {
     try JSONDecoder().decodeIfPresent(
-      PseudoMasks.self, at: directory.appending(path: fileName), fix: "delete it, and run `heatsweep masks` again")
+      PseudoMaskManifest.self, at: directory.appending(path: fileName),
+      fix: "delete it, and run `heatsweep masks` again")
   }
 
   /// Returns the latest folder of masks in `directory` that was predicted for `folder`; `nil` if there is none.
   /// - Throws: `HeatsweepError` if any manifest is damaged, since it may be the one for `folder`.
-  package static func latest(for folder: URL, in directory: URL) throws -> PseudoMasks? {
+  package static func latest(for folder: URL, in directory: URL) throws -> PseudoMaskManifest? {
     let names = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
     let all = try names.filter { $0.hasPrefix(directoryPrefix) }.compactMap {
       try read(in: directory.appending(path: $0))

@@ -1,5 +1,5 @@
 /// The words that tell what the following number in a path identifies, as in `patient07`, `video_3` and `slice12`.
-package enum PatientWords {
+package enum PathKeywords {
   static let patients: Set = [
     "patient", "pat", "pt", "subject", "subj", "sub", "person", "participant", "donor", "volunteer", "case",
   ]

@@ -5,7 +5,7 @@ import Foundation
 import Processes
 
 /// The private files that keep the link of a web page stable across restarts: its access token and previous address.
-package struct PageFiles {
+package struct WebServerState {
   /// The kind of web page: a dashboard or the mask editor.
   package enum Page {
     /// The dashboard of the study in an output directory.
@@ -54,20 +54,20 @@ package struct PageFiles {
 
   /// Returns the files of a page; `nil` if this user has never served it.
   /// - Throws: `HeatsweepError` if the token is damaged, or if other users can read it.
-  package static func existing(for page: Page) throws -> PageFiles? {
+  package static func existing(for page: Page) throws -> WebServerState? {
     for folder in page.folders {
       let path = folder.appending(path: tokenName).path
       guard FileManager.default.fileExists(atPath: path), let text = try SecretFile.read(path) else { continue }
       guard let token = AccessToken(text.trimmingCharacters(in: .newlines)) else {
         throw HeatsweepError("\(path): expected 64 hexadecimal digits; remove the file to create a new token")
       }
-      return PageFiles(folder: folder, token: token)
+      return WebServerState(folder: folder, token: token)
     }
     return nil
   }
 
   /// Stores a new token in the first folder that can keep it private.
-  static func create(for page: Page) throws -> PageFiles {
+  static func create(for page: Page) throws -> WebServerState {
     let folders = page.folders
     for folder in folders.dropLast() {
       if let files = try? create(in: folder) { return files }
@@ -75,7 +75,7 @@ package struct PageFiles {
     return try create(in: folders[folders.count - 1])
   }
 
-  private static func create(in folder: URL) throws -> PageFiles {
+  private static func create(in folder: URL) throws -> WebServerState {
     let token = AccessToken()
     let path = folder.appending(path: tokenName).path
     try folder.makeDirectory(mode: 0o700)
@@ -87,11 +87,11 @@ package struct PageFiles {
       unlink(path)
       throw error
     }
-    return PageFiles(folder: folder, token: token)
+    return WebServerState(folder: folder, token: token)
   }
 
   /// The link with which the page was served last; `nil` if it is unknown.
-  var lastLink: PageLink? {
+  var lastLink: WebUILink? {
     guard let text = try? SecretFile.read(path(Self.addressName)),
       let stored = try? JSONDecoder().decode(StoredLocation.self, from: Data(text.utf8)),
       let address = try? WebAddress(stored.address)
@@ -100,23 +100,23 @@ package struct PageFiles {
   }
 
   /// The link of the process that is serving the page; `nil` if there is none.
-  package var servedLink: PageLink? { FileLock.holder(path(Self.lockName)) == nil ? nil : lastLink }
+  package var servedLink: WebUILink? { FileLock.holder(path(Self.lockName)) == nil ? nil : lastLink }
 
   /// Returns the link of a process on this machine that is serving the page at an address; `nil` if there is none.
   /// - Parameter address: `nil` for any address. Port 0 stands for any port.
-  package func localServedLink(at address: WebAddress?) -> PageLink? {
+  package func localServedLink(at address: WebAddress?) -> WebUILink? {
     guard let link = servedLink, link.isOnThisMachine else { return nil }
     guard let address else { return link }
     return address == link.address || address == link.address.with(port: 0) ? link : nil
   }
 
-  func link(to address: WebAddress, on machine: String = ProcessInfo.processInfo.hostName) -> PageLink {
-    PageLink(address: address, machine: machine, token: token, tokenPath: path(Self.tokenName))
+  func link(to address: WebAddress, on machine: String = ProcessInfo.processInfo.hostName) -> WebUILink {
+    WebUILink(address: address, machine: machine, token: token, tokenPath: path(Self.tokenName))
   }
 
   /// Stores the address of a server, which `servedLink` returns until the returned lock is released.
   /// - Returns: `nil` if another server holds the lock.
-  func register(_ link: PageLink) throws -> FileLock? {
+  func register(_ link: WebUILink) throws -> FileLock? {
     guard let lock = try FileLock.acquire(path(Self.lockName)) else { return nil }
     let json = try JSONEncoder.stable.encode(StoredLocation(address: link.address.description, machine: link.machine))
     try SecretFile.write(String(decoding: json, as: UTF8.self) + "\n", to: path(Self.addressName))

@@ -1,5 +1,5 @@
 /// The rule that selects the checkpoint to test and save, set by `keep` in the study file.
-package enum SelectedEpoch: String, Codable, Sendable, CaseIterable {
+package enum CheckpointSelection: String, Codable, Sendable, CaseIterable {
   case last
 
   /// The epoch with the highest `EpochResult.selectionAccuracy`, which is measured on the validation images.

@@ -4,7 +4,7 @@ import Launchers
 import StudyRuns
 
 /// Downloads the results of a study that may be on Kubernetes, and forwards commands to its coordinator there.
-package struct KubernetesResults {
+package struct KubernetesStudy {
   private let directory: URL
 
   package init(directory: URL) {
@@ -22,7 +22,7 @@ package struct KubernetesResults {
   /// - Returns: `false` if the study is not on Kubernetes, or has ended and was downloaded instead.
   func runInCoordinatorPod(_ command: String, _ arguments: [String]) throws -> Bool {
     try fetchIfEnded()
-    guard try jobs.activeName != nil else { return false }
+    guard try jobs.activeSubmissionName != nil else { return false }
     print(try jobs.execute([command, PodFiles.study.path] + arguments), terminator: "")
     return true
   }

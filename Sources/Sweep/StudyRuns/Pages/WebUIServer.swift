@@ -3,21 +3,21 @@ import Processes
 
 /// The web server of the dashboard or the mask editor. It reuses the access token and, if free, the port of its last
 /// run.
-package final class PageServer {
+package final class WebUIServer {
   private static let defaultPort = 8080
 
   package let server: DashboardServer
-  private let page: PageFiles.Page
-  private var files: PageFiles?
+  private let page: WebServerState.Page
+  private var files: WebServerState?
   private var lock: FileLock?
 
   /// Starts to listen, without writing a file.
   /// - Parameter address: `nil` for the previous address, or else the loopback address with `defaultPort`. Port 0
   ///   selects the previous port if it is free, and otherwise any.
   /// - Throws: `HeatsweepError` if it cannot listen, or if the stored token cannot be used.
-  package init(at address: WebAddress?, for page: PageFiles.Page) throws {
+  package init(at address: WebAddress?, for page: WebServerState.Page) throws {
     self.page = page
-    files = try PageFiles.existing(for: page)
+    files = try WebServerState.existing(for: page)
     let previous = files?.lastLink?.address
     let fallback = try address ?? WebAddress("127.0.0.1:0")
     var candidates: [WebAddress] = []
@@ -37,8 +37,8 @@ package final class PageServer {
   }
 
   /// Returns the link to open, and stores it for `heatsweep status` unless another server has stored its own.
-  package func registerLink() throws -> PageLink {
-    let files = try files ?? PageFiles.create(for: page)
+  package func registerLink() throws -> WebUILink {
+    let files = try files ?? WebServerState.create(for: page)
     self.files = files
     let link = files.link(to: server.address)
     // Errors are ignored, since serving needs no stored address, as in a directory that has become read-only.

@@ -3,7 +3,7 @@ import Studies
 import StudyRuns
 
 /// The messages for a run with `--trials` or `--images`, which estimate the cost of the study without these limits.
-extension SweepSession {
+extension StudySession {
   func logStart(of subset: StudySubset, localWorkers: Int) {
     let estimate = fullStudyEstimate(localWorkers: localWorkers).map { "; \($0)" } ?? ""
     Logger.console.info("running a subset of the study: \(subset.description); \(subsetSize)\(estimate)")

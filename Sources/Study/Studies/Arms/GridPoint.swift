@@ -1,7 +1,7 @@
 import Search
 
 /// A point of a grid search: the values that one arm has taken from the lists in the study file.
-package struct ArmSweep: Codable, Sendable, Equatable {
+package struct GridPoint: Codable, Sendable, Equatable {
   /// A grid value. Different spellings of a number are equal.
   package struct Value: Codable, Sendable, Hashable {
     /// A field of the study file, such as `batch_size` or `mitigation.weight`.

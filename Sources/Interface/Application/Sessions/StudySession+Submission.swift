@@ -7,7 +7,7 @@ import Processes
 import StudyRuns
 import Terminal
 
-extension SweepSession {
+extension StudySession {
   /// Stores the study and its launch options, and submits the jobs that run it to Slurm or Kubernetes.
   /// - Parameter makeRequest: called once the study is stored; returns `nil` if no jobs are needed.
   func submit<Jobs: BatchJobs>(to jobs: Jobs, makeRequest: () throws -> Jobs.Request?) throws {

@@ -8,7 +8,7 @@ import Terminal
 import ZeroMQ
 
 /// The validated options that say where and how a study runs, from a command line or from its output directory.
-package struct Launch {
+package struct LaunchConfiguration {
   /// What the command does with its terminal. Unlike the settings, this is not stored.
   package enum Mode {
     /// The study runs in the foreground.

@@ -6,7 +6,7 @@ import Foundation
 ///
 /// The sender lists its files with their digests, and the receiver asks for those that it lacks, so that a repeated
 /// transfer resumes an interrupted one. Each file is verified by its digest and synced before it is renamed into place.
-package struct FileStream {
+package struct FileTransferChannel {
   /// A failure of the connection, or of the other process.
   package enum Failure: Error, CustomStringConvertible {
     case closed, timedOut, corrupted

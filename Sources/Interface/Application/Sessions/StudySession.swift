@@ -12,9 +12,9 @@ import TrialResults
 
 /// Starts a study on the backend that the options select. Each backend first calls `prepareNextRun(retrying:)`, and
 /// then `applyStudyEdits()`, before it stores the study in the output directory.
-package struct SweepSession {
+package struct StudySession {
   let studyRun: StudyRun
-  let launch: Launch
+  let launch: LaunchConfiguration
 
   /// The device of the workers, from the study file and the options.
   let device: DeviceSetting
@@ -24,16 +24,17 @@ package struct SweepSession {
   private let archivesOldResults: Bool
 
   /// Whether the user accepts that an upgrade of heatsweep trains the remaining trials differently.
-  let mixesTrainingVersions: Bool
+  let allowsMixedTrainingVersions: Bool
 
   package init(
-    studyRun: StudyRun, launch: Launch, archivesOldResults: Bool = false, mixesTrainingVersions: Bool = false
+    studyRun: StudyRun, launch: LaunchConfiguration, archivesOldResults: Bool = false,
+    allowsMixedTrainingVersions: Bool = false
   ) throws {
     device = try launch.parsed.device(for: studyRun.study.device)
     self.studyRun = studyRun
     self.launch = launch
     self.archivesOldResults = archivesOldResults
-    self.mixesTrainingVersions = mixesTrainingVersions
+    self.allowsMixedTrainingVersions = allowsMixedTrainingVersions
   }
 
   var directory: URL { studyRun.directory }
@@ -73,8 +74,8 @@ package struct SweepSession {
   /// Call it before anything is written, so that the earlier version of heatsweep can still finish the study.
   func checkTrainingVersion(retrying retry: TrialRetry? = nil) throws {
     let retried = try retry?.selectedTrials(of: StudyDirectory(directory)).map(\.number) ?? []
-    guard let change = TrainingChange(in: studyRun, retried: Set(retried)) else { return }
-    guard mixesTrainingVersions else {
+    guard let change = TrainingVersionMismatch(in: studyRun, retried: Set(retried)) else { return }
+    guard allowsMixedTrainingVersions else {
       throw HeatsweepError(
         """
         \(directory.path): \(change). Finish the study with the version that began it, run its study file with \

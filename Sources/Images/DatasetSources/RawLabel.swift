@@ -1,7 +1,7 @@
 import Documents
 
 /// A distinct value in the label column of a table, and how it is interpreted.
-package struct LabelSpelling: Codable, Sendable, Equatable {
+package struct RawLabel: Codable, Sendable, Equatable {
   package enum Outcome: Codable, Sendable, Hashable, Comparable {
     case className(String)
 
@@ -32,19 +32,19 @@ package struct LabelSpelling: Codable, Sendable, Equatable {
 
   /// Counts the values in the label column.
   /// - Parameter missing: the labels that stand for missing values.
-  static func all(in entries: [ManifestEntry], missing: Set<String>, classes: [String]?) -> [LabelSpelling] {
+  static func all(in entries: [ManifestEntry], missing: Set<String>, classes: [String]?) -> [RawLabel] {
     let entriesByText = Dictionary(grouping: entries, by: \.rawLabel)
     return ClassName.sorted(Set(entriesByText.keys.compactMap(\.self))).flatMap { text in
       let groups = Dictionary(grouping: entriesByText[text, default: []]) { entry -> Outcome in
         if missing.contains(entry.label) { return .missing }
         return classes?.contains(entry.label) == false ? .unlisted : .className(entry.label)
       }
-      return groups.sorted { $0.key < $1.key }.map { LabelSpelling(text: text, count: $1.count, outcome: $0) }
+      return groups.sorted { $0.key < $1.key }.map { RawLabel(text: text, count: $1.count, outcome: $0) }
     }
   }
 
   /// Returns warnings about ambiguous labels (-1, empty, `unknown`), each with the setting that changes their meaning.
-  package static func warnings(among spellings: [LabelSpelling]) -> [String] {
+  package static func warnings(among spellings: [RawLabel]) -> [String] {
     let classes = spellings.filter { $0.outcome == .className($0.text) }.map(\.text)
     let missing = spellings.filter { $0.outcome == .missing }.map(\.text)
     let missingWarnings = [uncertainWarning(classes, missing: missing), emptyWarning(classes, missing: missing)]

@@ -5,7 +5,7 @@ import Processes
 import Terminal
 import ZeroMQ
 
-extension SweepSession {
+extension StudySession {
   /// Runs the trials of a study on a Kubernetes volume. The user's machine writes its report.
   /// - Throws: after SIGTERM, the `ExitRequest` whose code makes Kubernetes restart the pod.
   package func runInPod() throws {

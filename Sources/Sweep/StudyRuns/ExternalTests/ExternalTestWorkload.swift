@@ -5,7 +5,7 @@ import Foundation
 
 /// The evaluation on an external test set as a cluster workload, with a task (a "trial") per chunk of images. It runs
 /// in a subdirectory of the study that is named after its models and images, so that an interrupted test is resumed.
-package struct ExternalRun: Workload {
+package struct ExternalTestWorkload: Workload {
   private typealias Loader = @Sendable () throws -> (bytes: Data, path: String?)?
 
   package let sweep: Sweep

@@ -4,7 +4,7 @@ import Testing
 
 extension EndToEndTests {
   /// External tests on the hosts of a host file.
-  @Suite struct DistributedTestTests {
+  @Suite struct DistributedEvaluatorTests {
     @Test func `launch tests on its hosts, and a stopped test is resumed`() throws {
       let (sandbox, environment) = try FakeHosts.sandbox(hosts: "  - {host: here, device: cpu}")
       try GeneratedScans().write(0..<24, to: sandbox.root.appending(path: "scans"))

@@ -6,7 +6,7 @@ import Studies
 import Training
 
 /// The consequences of resuming a study that was started with another `TrainingVersion`, which the user must accept.
-package struct TrainingChange: CustomStringConvertible {
+package struct TrainingVersionMismatch: CustomStringConvertible {
   /// What a run does with one of its trials.
   private enum Action: Equatable {
     /// Keeps the stored result, which has this training version.

@@ -6,7 +6,7 @@ import Launchers
 import Processes
 import Testing
 
-@Suite struct FileStreamTests {
+@Suite struct FileTransferChannelTests {
   private let folder: PrivateDirectory
 
   init() throws {
@@ -23,13 +23,14 @@ import Testing
     return total
   }
 
-  private func send(_ paths: [String], breakingAfter limit: Int = .max, to receive: (FileStream) throws -> Void) throws
-  {
+  private func send(
+    _ paths: [String], breakingAfter limit: Int = .max, to receive: (FileTransferChannel) throws -> Void
+  ) throws {
     let forth = try makePipe(isBlocking: true)
     let back = try makePipe(isBlocking: true)
     Thread.detachNewThread {
-      let files = paths.map { FileStream.File(path: $0) { Data(repeating: 7, count: 3_000_000) } }
-      try? FileStream(input: back.readEnd, output: forth.writeEnd).send(files) { copied, _ in
+      let files = paths.map { FileTransferChannel.File(path: $0) { Data(repeating: 7, count: 3_000_000) } }
+      try? FileTransferChannel(input: back.readEnd, output: forth.writeEnd).send(files) { copied, _ in
         if copied > limit { throw CancellationError() }
       }
       close(back.readEnd)
@@ -39,12 +40,12 @@ import Testing
       close(forth.readEnd)
       close(back.writeEnd)
     }
-    try receive(FileStream(input: forth.readEnd, output: back.writeEnd))
+    try receive(FileTransferChannel(input: forth.readEnd, output: back.writeEnd))
   }
 
   @Test func `interrupted copy leaves only whole files, and is continued`() throws {
     let paths = ["models/a", "models/b"]
-    #expect(throws: FileStream.Failure.closed) { try copy(paths, breakingAfter: 4_000_000) }
+    #expect(throws: FileTransferChannel.Failure.closed) { try copy(paths, breakingAfter: 4_000_000) }
     #expect(try FileManager.default.contentsOfDirectory(atPath: "\(folder.path)/models") == ["a"])
     #expect(try copy(paths) == 3_000_000)
     let file = URL(filePath: "\(folder.path)/models/a")

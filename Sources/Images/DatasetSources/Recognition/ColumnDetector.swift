@@ -2,7 +2,7 @@ import Documents
 import Foundation
 
 /// Proposes the columns of a table that lists files, by their names and by their cells.
-package struct TableSuggestion {
+package struct ColumnDetector {
   /// The number of rows that are sampled. It is large, since only a few of the listed images may have been downloaded.
   private static let sampleSize = 200
 
@@ -26,7 +26,7 @@ package struct TableSuggestion {
   }
 
   /// Returns the `columns` key from well-known names such as `filename` and `class`, or `nil`. It checks no cells.
-  package static func commonColumns(in path: String) -> [String: String]? {
+  package static func wellKnownColumns(in path: String) -> [String: String]? {
     guard var table = try? CSVTable.read(path) else { return nil }
     table.mergeBoxColumns()
     table.mergeOneHotColumns()
@@ -38,8 +38,8 @@ package struct TableSuggestion {
   }
 
   /// Returns the layout of a table with well-known column names; `nil` if the image in its first row does not exist.
-  package static func layout(withCommonNamesIn path: String) -> DatasetLayout? {
-    guard var suggestion = TableSuggestion(path: path), let columns = suggestion.columnsByName() else { return nil }
+  package static func layout(withWellKnownNamesIn path: String) -> DatasetLayout? {
+    guard var suggestion = ColumnDetector(path: path), let columns = suggestion.columnsByName() else { return nil }
     return .table(path, columns: columns)
   }
 
@@ -62,7 +62,7 @@ package struct TableSuggestion {
 
   /// Returns the columns with well-known names, if the image in the first row below the header exists.
   private mutating func columnsByName() -> [String: String]? {
-    guard table.rows.count > 1, let columns = Self.commonColumns(in: table.file) else { return nil }
+    guard table.rows.count > 1, let columns = Self.wellKnownColumns(in: table.file) else { return nil }
     guard let image = TableColumns.index(of: columns[FieldName.image] ?? "image", among: header) else { return nil }
     let firstImage = try? files.findScan(trimmed(table.rows[1].cells[image]), kind: .image, location: table.file)
     return firstImage == nil ? nil : addingMaskColumn(to: columns)
@@ -81,7 +81,7 @@ package struct TableSuggestion {
 
   /// Returns a sample of the distinct cells of a column, without the first row and without empty cells.
   private func sample(ofColumn index: Int) -> Set<String> {
-    let rows = Array(table.rows.dropFirst()).evenSample(of: Self.sampleSize)
+    let rows = Array(table.rows.dropFirst()).evenlySpacedSample(of: Self.sampleSize)
     return Set(rows.map { trimmed($0.cells[index]) }).subtracting([""])
   }
 

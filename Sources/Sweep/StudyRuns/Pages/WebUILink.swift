@@ -2,7 +2,7 @@ import Dashboard
 import Foundation
 
 /// The address of a running dashboard or mask editor, with its access token.
-package struct PageLink: Sendable {
+package struct WebUILink: Sendable {
   package let address: WebAddress
 
   /// The name of the machine that serves the page.
@@ -16,7 +16,7 @@ package struct PageLink: Sendable {
   package var url: String { "\(address.url(on: machine))?token=\(token.text)" }
 
   /// The link for standard error. The token is hidden if that is a pipe, which usually leads to a shared log.
-  package var logText: String { text(showsToken: Self.isPrivate(STDERR_FILENO, trustsPipes: false)) }
+  package var stderrText: String { text(showsToken: Self.isPrivate(STDERR_FILENO, trustsPipes: false)) }
 
   /// The link for standard output.
   package var stdoutText: String { text(showsToken: Self.isOutputPrivate) }

@@ -10,7 +10,7 @@ import Terminal
 import ZeroMQ
 
 /// Runs the models of a study on an external test set, with the workers of a host file.
-package struct DistributedTest {
+package struct DistributedEvaluator {
   /// The test was stopped by Ctrl-C or `heatsweep stop`, and the predictions made so far are stored.
   package struct Stopped: Error {}
 
@@ -28,7 +28,7 @@ package struct DistributedTest {
   }
 
   /// Returns the predictions by experiment, chunk of images, and model.
-  fileprivate func classify(_ run: ExternalRun) throws -> [[[ChunkPredictions]]] {
+  fileprivate func classify(_ run: ExternalTestWorkload) throws -> [[[ChunkPredictions]]] {
     var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: try CurrentExecutable.buildID())
     options.endpoint = endpoint
     options.keyDirectory = keys
@@ -49,15 +49,16 @@ package struct DistributedTest {
 extension StudyDirectory {
   /// Tests the models on an external test set, and stores the results.
   /// - Parameter evaluator: `nil` to test in this process.
-  /// - Throws: `DistributedTest.Stopped` if the user stops the test.
-  package func test(on dataset: ExternalDataset, datasets: DatasetStore, using evaluator: DistributedTest?) throws {
+  /// - Throws: `DistributedEvaluator.Stopped` if the user stops the test.
+  package func test(on dataset: ExternalDataset, datasets: DatasetStore, using evaluator: DistributedEvaluator?) throws
+  {
     let warn = { (line: String) in Logger.console.warning("\(line)") }
     guard let evaluator else { return try test(on: dataset, datasets: datasets, warn: warn) }
-    var run: ExternalRun?
+    var run: ExternalTestWorkload?
     try test(on: dataset, datasets: datasets, warn: warn) { jobs in
       // The coordinator's display replaces the progress line.
       datasets.report(nil)
-      let started = try ExternalRun(jobs, of: self)
+      let started = try ExternalTestWorkload(jobs, of: self)
       run = started
       return try evaluator.classify(started)
     }

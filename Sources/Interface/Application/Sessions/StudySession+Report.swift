@@ -5,7 +5,7 @@ import Report
 import StudyRuns
 import ZeroMQ
 
-extension SweepSession {
+extension StudySession {
   /// Runs the pending external tests, writes the report, and logs its findings.
   func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
     let results = try StudyDirectory.readShowingProgress(at: directory)
@@ -23,12 +23,12 @@ extension StudyDirectory {
   /// Tests the models on the external test sets that have no results yet. Errors are logged as warnings, since the
   /// study is complete without these tests, and they can be repeated.
   /// - Parameter makeEvaluator: called for each test set; returns `nil` to test in this process.
-  func runPendingExternalTests(datasets: DatasetStore, makeEvaluator: () -> DistributedTest? = { nil }) {
+  func runPendingExternalTests(datasets: DatasetStore, makeEvaluator: () -> DistributedEvaluator? = { nil }) {
     for dataset in pendingExternalTests {
       do {
         try test(on: dataset, datasets: datasets, using: makeEvaluator())
-      } catch is DistributedTest.Stopped {
-        let command = Launch.resumeCommand(for: url)
+      } catch is DistributedEvaluator.Stopped {
+        let command = LaunchConfiguration.resumeCommand(for: url)
         Logger.console.warning("\(dataset.path): the test was stopped; to resume it, run: \(command)")
         return
       } catch {
@@ -38,9 +38,9 @@ extension StudyDirectory {
   }
 }
 
-extension Launch {
+extension LaunchConfiguration {
   /// Returns an evaluator that uses the hosts that have trained the models; `nil` without a host file.
-  fileprivate func makeEvaluator() -> DistributedTest? {
+  fileprivate func makeEvaluator() -> DistributedEvaluator? {
     guard var hostFile else { return nil }
     do {
       // The host file may have been edited during the study.
@@ -51,6 +51,6 @@ extension Launch {
     // The study's coordinator still uses the port of `--bind`, and a firewall may block all others. So the test listens
     // on a loopback address, which workers reach through an SSH tunnel.
     let loopback = endpoint.map { _ in Endpoint(.tcp(host: "127.0.0.1", port: 0)) }
-    return DistributedTest(hostFile: hostFile, endpoint: loopback, keys: parsed.keyDirectory, cache: parsed.cache)
+    return DistributedEvaluator(hostFile: hostFile, endpoint: loopback, keys: parsed.keyDirectory, cache: parsed.cache)
   }
 }

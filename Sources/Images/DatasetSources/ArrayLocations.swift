@@ -2,7 +2,7 @@ import Documents
 
 /// Names of arrays in a NumPy `.npz` archive (`nil` for the default), or paths of `.npy` files (`nil` for none).
 /// `images` and `masks` have the shape (N, H, W), and `images` also (N, H, W, C). The others hold strings or integers.
-package struct ArrayNames: Codable, Sendable, Equatable {
+package struct ArrayLocations: Codable, Sendable, Equatable {
   package var images: String?
   package var labels: String?
   package var masks: String?
