@@ -112,6 +112,16 @@ extension EndToEndTests {
       try sandbox.expectMatchesReference()
     }
 
+    @Test func `edit that is refused for missing weights removes nothing`() throws {
+      let sandbox = try FinishedStudy.of(TinyStudy.light).sandbox()
+      try FileManager.default.removeItem(at: sandbox.file("models/size-cce-01/weights.safetensors"))
+      try FileManager.default.createDirectory(
+        at: sandbox.file("tensorboard/size-cce-00"), withIntermediateDirectories: true)
+      try sandbox.write(TinyStudy.light + "evaluation: {methods: [input_gradient]}\n", to: "tiny.yaml")
+      #expect(try sandbox.startStudy().waitForExit() == 1)
+      #expect(sandbox.exists("tensorboard/size-cce-00"))
+    }
+
     @Test func `another attribution method needs the models, but no training`() throws {
       let sandbox = try FinishedStudy.of(TinyStudy.light).sandbox()
       let text = TinyStudy.light + "evaluation: {methods: [hirescam, gradcam, input_gradient]}\n"

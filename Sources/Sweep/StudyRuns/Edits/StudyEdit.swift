@@ -62,10 +62,11 @@ struct StudyEdit {
 
   func apply() throws {
     let store = try StudyStore(stored)
+    // This fails if weights are missing, so it precedes all removals.
+    let checkpoints = try makeCheckpoints()
     try removeStaleTrialState()
     // Trials are requeued before the study is replaced, or a crash in between would leave results without the new
     // metrics.
-    let checkpoints = try makeCheckpoints()
     if !reevaluated.isEmpty { try store.retry(reevaluated.map(\.match.stored.number), checkpoints: checkpoints) }
     let plan = try JSONEncoder.stable.encode(updatedAnalysisPlan())
     let sweep = try Sweep(
