@@ -205,6 +205,18 @@ extension EndToEndTests {
       #expect(kept.count == 1 && run.errors.contains("external.json"), "\(run.errors)")
     }
 
+    @Test func `external test keeps the results of models that it does not know`() throws {
+      try runStudy(GeneratedScans(), count: 30)
+      try GeneratedScans().write(100..<112, to: url("first"), hasMasks: false)
+      try GeneratedScans().write(200..<212, to: url("second"), hasMasks: false)
+      try sandbox.succeed("test", "output", "first/images.csv")
+      let stored = sandbox.text("output/external.json")
+      let digest = try #require(stored.firstMatch(of: /"scans-plain-00" ?: ?"([0-9a-f]+)"/)).1
+      try sandbox.write(stored.replacing(digest, with: "newer-model"), to: "output/external.json")
+      try sandbox.succeed("test", "output", "second/images.csv")
+      #expect(sandbox.text("output/external.json").contains("newer-model"))
+    }
+
     @Test func `damaged and partial results of a study are named when they are read`() throws {
       try runStudy(GeneratedScans(), count: 30)
       try FileManager.default.copyItem(at: sandbox.output, to: url("untested"))

@@ -15,11 +15,19 @@ extension StudyDirectory {
   /// Returns the stored results of the current models, oldest first.
   /// - Throws: `DecodingError` if the file is damaged, and other errors if it cannot be read.
   func readExternalTests() throws -> [ExternalTest] {
+    try readAllExternalTests().map { stored in
+      var test = stored
+      test.removeOutdatedResults(records)
+      return test
+    }
+  }
+
+  /// Returns all stored results, including those of models that are older or newer than `records`.
+  private func readAllExternalTests() throws -> [ExternalTest] {
     guard FileManager.default.fileExists(atPath: externalFile.path) else { return [] }
     return try JSONDecoder().decode([ExternalTest].self, from: Data(contentsOf: externalFile)).map { stored in
       var test = stored
       test.dataset = FileRelocation(near: url).relocated(test.dataset)
-      test.removeOutdatedResults(records)
       return test
     }
   }
@@ -37,7 +45,7 @@ extension StudyDirectory {
     try FileLock.withLock(url.appending(path: ".external.lock").path) {
       var others: [ExternalTest] = []
       do {
-        others = try readExternalTests()
+        others = try readAllExternalTests()
       } catch is DecodingError {
         let backup = "\(externalFile.path).damaged-\(Int(Date().timeIntervalSince1970))"
         try DurableFile.rename(externalFile.path, to: backup)
