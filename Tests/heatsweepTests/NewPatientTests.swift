@@ -217,6 +217,17 @@ extension EndToEndTests {
       #expect(sandbox.text("output/external.json").contains("newer-model"))
     }
 
+    @Test func `different test sets with the same name are not merged`() throws {
+      try runStudy(GeneratedScans(), count: 30)
+      try FileManager.default.copyItem(at: sandbox.output, to: url("copy"))
+      try GeneratedScans().write(100..<112, to: url("a/new"), hasMasks: false)
+      try GeneratedScans().write(200..<212, to: url("b/new"), hasMasks: false)
+      try sandbox.succeed("test", "output", "a/new/images.csv")
+      try sandbox.succeed("test", "copy", "b/new/images.csv")
+      let merge = try sandbox.succeed("merge", "output", "copy", "--output", "merged")
+      #expect(merge.errors.contains("the test set 'new/images.csv' is left out"), "\(merge.errors)")
+    }
+
     @Test func `damaged and partial results of a study are named when they are read`() throws {
       try runStudy(GeneratedScans(), count: 30)
       try FileManager.default.copyItem(at: sandbox.output, to: url("untested"))
