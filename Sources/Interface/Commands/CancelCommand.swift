@@ -5,9 +5,9 @@ struct CancelCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cancel", abstract: "Cancel unfinished trials of a study.",
     discussion: """
-      The other trials continue. The report names the cancelled ones, and its comparisons exclude the trials of other \
-      arms with the same seed. Trials stay cancelled when the study is resumed; 'heatsweep run DIRECTORY --retry ID' \
-      continues them.
+      The other trials continue. The report names the cancelled ones, and its comparisons exclude the trials in other \
+      arms that share a seed with a cancelled trial. Trials stay cancelled when the study is resumed; 'heatsweep run \
+      DIRECTORY --retry ID' continues them.
 
       Examples: heatsweep cancel results size-heatmap-07
                 heatsweep cancel results --arm heatmap

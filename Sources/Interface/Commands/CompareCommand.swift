@@ -21,15 +21,15 @@ struct CompareCommand: ParsableCommand {
 
       For a CSV file, prints a row for each pair of groups, where A is the group that appears first in the file: the \
       medians, the Hodges-Lehmann shift with its interval, the p-value of a rank test (Wilcoxon signed-rank for \
-      matched rows, otherwise Mann-Whitney U), and the p-value after Holm's correction for all pairs and values. Rows \
-      with empty cells are skipped. In a study's results.csv, arms are compared only within an experiment, without \
-      excluded models, and with the trials of the same seed and fold as pairs.
+      matched rows, otherwise Mann-Whitney U), and the p-value after Holm's correction over all pairs of groups and \
+      all --value columns. Rows with empty cells are skipped. In a study's results.csv, arms are compared only within \
+      an experiment, without excluded models, and with the trials of the same seed and fold as pairs.
 
       Examples: heatsweep compare results --value test_accuracy
                 heatsweep compare table.csv --value weight --group diet
       """)
 
-  @Argument(help: .value("file", "Output directory of a study, or CSV file with a header row.")) var path: String
+  @Argument(help: .value("path", "Output directory of a study, or CSV file with a header row.")) var path: String
 
   @Option(
     name: .customLong("value"),

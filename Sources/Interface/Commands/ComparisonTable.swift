@@ -43,7 +43,7 @@ struct ComparisonTable {
     prependColumn("metric", ifVarying: results.map(\.metric.name))
   }
 
-  /// Lists comparisons of groups of rows in a CSV file.
+  /// Lists comparisons of groups of rows in a CSV file. `shift` is the Hodges-Lehmann estimate of their difference.
   init(_ results: [CorrectedComparison], format: Format) {
     self.format = format
     header = [

@@ -9,8 +9,8 @@ struct DoctorCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "doctor", abstract: "Check that this machine can run studies, and suggest fixes.",
     discussion: """
-      Checks CPU, GPUs, memory, libraries, disk space, port and keys. Exits with 1 if there are errors; warnings do \
-      not affect the exit code.
+      Checks CPU, GPUs, memory, libraries, disk space, port and encryption keys. Exits with 1 if there are errors; \
+      warnings do not affect the exit code.
 
       Examples: heatsweep doctor
                 heatsweep doctor --output /data/results --bind 'tcp://*:5555' --json

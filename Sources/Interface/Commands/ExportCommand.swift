@@ -16,7 +16,7 @@ struct ExportCommand: ParsableCommand {
       Exports the model that 'heatsweep predict' uses with the same options: the calibrated ensemble of an arm's models.
       A .heatsweep file holds any model with its preprocessing and thresholds, and 'heatsweep predict' reads it on \
       any machine.
-      An ONNX file holds one network, so not a model that locates a region and then classifies its crop. It predicts \
+      An ONNX file does not support two-stage models, which segment a region and then classify its crop. It predicts \
       per image, not per patient. Its input has the shape N x channels x height x width, and it returns the logits, \
       the activations from which heatmaps are computed, and the class ('predicted'). Its metadata have the 'size', \
       the 'preprocessing', the 'threshold', and statistics of the training data (under the key 'fingerprint').

@@ -9,7 +9,7 @@ struct FetchCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "fetch", abstract: "Download a public dataset, or pretrained weights.",
     discussion: """
-      Stores the files in ~/.local/share/heatsweep.
+      Stores the files in ~/.local/share/heatsweep, or in $XDG_DATA_HOME/heatsweep if that variable is set.
 
       Datasets come from their publisher, from a Debian package or from PyPI, and the SHA-256 digest of each file is \
       verified. To train on one, set 'dataset' in a study file to its name, and 'scenario' to the artificial \

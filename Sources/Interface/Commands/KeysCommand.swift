@@ -19,7 +19,7 @@ struct KeysCommand: ParsableCommand {
 struct KeysMakeCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "make", abstract: "Create keys and print the paths of the key files.",
-    discussion: "An existing key with the same name is replaced and revoked.")
+    discussion: "An existing key with the same name is revoked and replaced.")
 
   @Argument(help: .value("name", "Names of the keys, such as host names.")) var names: [String]
 

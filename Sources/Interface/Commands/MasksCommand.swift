@@ -13,9 +13,9 @@ struct MasksCommand: ParsableCommand {
     discussion: """
       Writes a mask for each image, as PNG and COCO. `heatsweep run` for the same folder then uses them.
 
-      The masks show what the dataset's own masks or boxes mark or, without any, the salient objects. To mark \
-      other objects, or if masks are wrong, correct some of them in the web editor (--web). Each click updates the \
-      model that separates the object from its background, and so the masks of all images.
+      Masks are derived from the dataset's masks or bounding boxes. If it has none, the salient objects are segmented. \
+      To mark other objects, or if masks are wrong, correct some of them in the web editor (--web). Each click updates \
+      the model that separates the object from its background, and so the masks of all images.
 
       Examples: heatsweep masks photos
                 heatsweep masks photos --web 8080
@@ -24,7 +24,7 @@ struct MasksCommand: ParsableCommand {
 
   @OptionGroup var study: StudyArgument
 
-  @Flag(help: "Mark what models must ignore, such as a ruler. Requires clicks, made now or earlier with --web.")
+  @Flag(help: "Mark what models must ignore, such as a ruler. Requires point annotations from the editor (--web).")
   var irrelevant = false
 
   @Option(
@@ -54,12 +54,12 @@ struct MasksCommand: ParsableCommand {
     Threads.setCount(AvailableCores.count)
     let session = MaskSession(
       study: study.source, experiment: experiment, target: irrelevant ? .irrelevant : .object, side: size,
-      cache: cache.settings, command: command)
+      cache: cache.settings, command: commandLine)
     print(try session.run(output: output, editorAddress: web.map { try WebAddress($0) }))
   }
 
   /// The command line that repeats this command, without --web.
-  private var command: String {
+  private var commandLine: String {
     var words = ["heatsweep", "masks", study.path] + cache.settings.arguments
     if study.skip.skipDamaged { words.append("--skip-damaged") }
     if irrelevant { words.append("--irrelevant") }

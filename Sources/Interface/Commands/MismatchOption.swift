@@ -1,6 +1,6 @@
 import ArgumentParser
 
-/// The option of `predict` and `test` that accepts files whose format differs from that of the training files.
+/// The option that accepts files whose orientation, color mode or intensity range differs from the training files'.
 struct MismatchOption: ParsableArguments {
   @Flag(
     name: .customLong("allow-mismatch"),

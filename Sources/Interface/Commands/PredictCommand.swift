@@ -18,12 +18,11 @@ struct PredictCommand: ParsableCommand {
       Probabilities are calibrated: of the images with a probability of 0.9, about nine of ten should be of that class \
       if they are like the study's. The predicted class is the one that exceeds its decision threshold, which for a \
       rare class is far below 0.5. 'disagreement' is the standard deviation of the probability among the models. \
-      'out_of_distribution' marks images that are unlike the training images, and by chance about one in a hundred \
-      others.
+      'out_of_distribution' marks images that are unlike the training images, with a false positive rate of about 1 %.
       The slices of a volume are classified together, and so are the images of a patient. Patient IDs come from a \
-      table's column `patient`, from paths like those of the training images, or from --patients. It is an error if \
-      the model needs patient IDs or imaging views (such as frontal) and there are none. For models with a localizer \
-      (segmentation head), the table has the area of the predicted region, and --heatmaps draws it.
+      table's column `patient`, from paths that match the pattern of the training paths, or from --patients. It is an \
+      error if the model needs patient IDs or imaging views (such as frontal) and there are none. For models with a \
+      localizer (segmentation head), the table has the area of the predicted region, and --heatmaps draws it.
       Examples: heatsweep predict photos new/ --output predictions.csv
                 heatsweep predict results a.png --mask a-mask.png --heatmaps maps --method gradcam
                 heatsweep predict results slices.csv --arm baseline --sensitivity 0.95

@@ -4,7 +4,7 @@ import Launchers
 
 struct RemoveCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "remove", abstract: "Delete a study of yours on Kubernetes, without fetching its results.",
+    commandName: "remove", abstract: "Delete one of your studies on Kubernetes, without fetching its results.",
     discussion: """
       Deletes its jobs and its volume with the images, even if its output directory is gone. No results on this \
       machine are deleted. The command asks first, and reads the answer from standard input. To keep the results, use \

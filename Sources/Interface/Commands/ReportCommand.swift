@@ -9,8 +9,8 @@ struct ReportCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "report", abstract: "Write results.csv, summary.json, figures and the report of a study.",
     discussion: """
-      Also works while the study is running; unfinished trials are reported as pending. From Kubernetes, it \
-      first fetches the results so far.
+      Also works while the study is running; unfinished trials are reported as pending. If the study runs on \
+      Kubernetes, its current results are downloaded first.
 
       Example: heatsweep report results
       """)

@@ -1,10 +1,10 @@
 import Application
 import ArgumentParser
 
-/// The options of `heatsweep run` for the output directory of a study.
+/// The options of `heatsweep run` for resuming a study from its output directory.
 struct ResumptionOptions: ParsableArguments {
   @Option(
-    help: .value("folder", "New location of the study's images, or a folder with them and the pretrained weights."),
+    help: .value("folder", "New location of the study's images, or a folder with both images and pretrained weights."),
     completion: .directory)
   var data: String?
 

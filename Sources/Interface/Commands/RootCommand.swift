@@ -45,8 +45,8 @@ struct RootCommand: ParsableCommand {
     print("heatsweep \(CurrentExecutable.version), build \(try CurrentExecutable.buildID().prefix(12))")
   }
 
-  /// The error for an unknown command, which ArgumentParser would report as an unexpected argument; `nil` for known
-  /// ones.
+  /// Returns the message for an unknown command, which ArgumentParser would report as an unexpected argument; `nil` for
+  /// known ones.
   static func unknownCommandMessage(_ arguments: [String]) -> String? {
     var commands = configuration.subcommands
     var path = "heatsweep"

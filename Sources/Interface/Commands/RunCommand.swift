@@ -16,12 +16,12 @@ struct RunCommand: ParsableCommand {
       class, or a table that lists the images.
 
       For an output directory, heatsweep resumes the study that is stored there, with the options of its last \
-      run; those that you give replace them. Saved hosts, clusters and shell commands are reused only if you \
-      saved them. Images and weights that were moved together with the directory are found, and verified by checksum.
+      run; those that you give replace them. Saved hosts, clusters and shell commands are reused only if your \
+      user account saved them. Images and weights that moved with the directory are found, and verified by checksum.
 
-      With --hosts, heatsweep copies itself to each host and starts workers there. Hosts only need sshd and a login \
-      with a key. Unreachable hosts are retried while the others train. The host file is read again when it changes, \
-      so that hosts can be added, removed and changed during a study.
+      With --hosts, heatsweep copies itself to each host and starts workers there. Hosts only need sshd with \
+      public-key authentication. Unreachable hosts are retried while the others train. The host file is read again \
+      when it changes, so that hosts can be added, removed and changed during a study.
 
       With --slurm, heatsweep checks and stores the study, submits its jobs, and returns. All nodes need this program, \
       the images and the output directory at the same paths.

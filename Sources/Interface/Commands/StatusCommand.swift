@@ -12,7 +12,7 @@ struct StatusCommand: ParsableCommand {
     commandName: "status", abstract: "Show the progress of a study, and its conclusion.",
     discussion: """
       Shows trials by state, workers, remaining time, retries, failures and the jobs of a cluster; the model that \
-      predict uses; the ranking of a hyperparameter search; the address of the dashboard; and at the end the \
+      'heatsweep predict' uses; the ranking of a hyperparameter search; the dashboard's address; and at the end the \
       report's conclusion, its caveats and its path. If the study has ended on Kubernetes, its results are fetched \
       first; if they cannot be, it prints the reason.
 

@@ -14,7 +14,7 @@ struct StopCommand: ParsableCommand {
 
   @OptionGroup var results: ResultsArgument
 
-  @Flag(help: "Let the running trials finish first, and return at once.") var afterRunning = false
+  @Flag(help: "Stop after the running trials finish. Does not wait for them.") var afterRunning = false
 
   func run() throws {
     let stopper = try StudyStopper(directory: results.url)

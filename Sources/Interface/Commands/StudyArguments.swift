@@ -90,6 +90,7 @@ struct SubsetOptions: ParsableArguments {
   }
 }
 
+/// The argument that names the output directory of a study.
 struct ResultsArgument: ParsableArguments {
   @Argument(help: .value("directory", "Output directory of the study."), completion: .directory) var directory: String
 

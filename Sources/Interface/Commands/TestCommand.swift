@@ -16,10 +16,10 @@ struct TestCommand: ParsableCommand {
     commandName: "test", abstract: "Test the models of a study, or a model file, on an external test set.",
     discussion: """
       Test images that were split from the same collection contain the same shortcuts. Images from another hospital, \
-      camera or year show how well models generalize. They need the same classes: a folder per class, or a table.
+      camera or year show how well models generalize. The images need the same classes, as folders or in a table.
       The report's conclusion is then based on these images, excluding duplicates of training images. A model file, \
-      such as a third-party ONNX network, gets a report in heatsweep-audit-MODEL-FOLDER. For photographs, it \
-      says whether the model relies on the background of the objects. Masks are used for that if there are any.
+      such as a third-party ONNX network, gets a report in heatsweep-audit-<model>-<folder>. For photographs, it \
+      says whether the model relies on the background of the objects. This test uses segmentation masks, if available.
       With --hosts, workers on these hosts divide the images among them, as in 'heatsweep run'. Ctrl-C stops the \
       test, and the same command resumes it.
       Examples: heatsweep test photos new-photos

@@ -1,7 +1,7 @@
 import ArgumentParser
 
 /// The option to resume a study that was started by a version of heatsweep that trains differently. Unlike most
-/// options, it is not stored, since the consent would then also apply to later upgrades.
+/// options, it is not saved with the study's launch options, since the consent would then apply to later upgrades.
 struct TrainingVersionOption: ParsableArguments {
   @Flag(
     help: "Continue although an upgrade has changed how models are trained. The report notes the mixed versions.")

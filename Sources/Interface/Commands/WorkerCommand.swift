@@ -73,7 +73,7 @@ struct WorkerCommand: ParsableCommand {
     try runUntilExit(worker)
   }
 
-  /// Runs the worker. Unless the study has finished, throws an exit code that tells a batch system what to do.
+  /// Runs the worker. Throws an exit code for the batch system if the worker has failed or should be restarted.
   private func runUntilExit(_ worker: Worker) throws {
     switch try worker.run() {
     case .drained:

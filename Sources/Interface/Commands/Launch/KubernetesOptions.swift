@@ -1,5 +1,6 @@
 import ArgumentParser
 
+/// The options of `heatsweep run` that run a study on a Kubernetes cluster.
 struct KubernetesOptions: ParsableArguments {
   @Option(name: .customLong("kubernetes"), help: .value("n", "Run the coordinator and n workers as pods."))
   var workerCount: Int?

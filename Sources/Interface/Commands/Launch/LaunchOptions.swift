@@ -71,7 +71,7 @@ struct AdvertiseOption: ParsableArguments {
       "host",
       """
       Preferred address of the coordinator for workers on a shared file system, such as Slurm's: HOST, HOST:PORT, or \
-      a network interface such as ib0; repeatable. Its host name and IP addresses are tried next.
+      a network interface such as ib0; repeatable. The coordinator's host name and IP addresses are tried next.
       """))
   var advertise: [String] = []
 }

@@ -11,7 +11,7 @@ import StudyRuns
 struct PodCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "pod", abstract: "Run in a pod that mounts a study's volume.", shouldDisplay: false,
-    subcommands: [Coordinate.self, Wait.self, Receive.self, Send.self, Progress.self])
+    subcommands: [Coordinator.self, Wait.self, Receive.self, Send.self, Progress.self])
 
   /// The file that is locked during an upload or a download, so that `wait` keeps the pod alive.
   private static let transferLock = "/tmp/copy.lock"
@@ -24,7 +24,7 @@ struct PodCommand: ParsableCommand {
     try DurableFile.write(Data(reason.utf8), to: failureFile.path)
   }
 
-  struct Coordinate: ParsableCommand {
+  struct Coordinator: ParsableCommand {
     static let configuration = CommandConfiguration(commandName: "coordinator", abstract: "Distribute the trials.")
 
     @Option(help: .value("id", "Build ID of the program that has submitted the study.")) var build: String
@@ -43,7 +43,7 @@ struct PodCommand: ParsableCommand {
 
     private func coordinate() throws {
       guard try build == CurrentExecutable.buildID() else {
-        throw HeatsweepError("the container image does not have build \(build.prefix(12)); use a tag per build")
+        throw HeatsweepError("the container image does not have build \(build.prefix(12)); give each build its own tag")
       }
       let keys = try PodFiles.copyKeys()
       defer { withExtendedLifetime(keys) {} }
@@ -75,9 +75,10 @@ struct PodCommand: ParsableCommand {
       try FileLock.withLock(transferLock) {
         try StudyCopy(of: PodFiles.study).receive(from: FileTransferChannel())
         // A killed coordinator cannot record anything, so this reason is written in advance. A coordinator that
-        // exits by itself replaces or deletes it.
+        // finishes deletes it, one that fails replaces it, and one that is stopped, as by SIGTERM, keeps it.
         try recordFailure(
-          "the jobs ended before the study was complete: they were deleted, or their pods failed; a new run shows why")
+          "the jobs ended before the study was complete: they were deleted, or their pods failed; "
+            + "run the study again to see the cause")
         try FileTransferChannel().receive(
           into: PodFiles.volume, allowedPaths: [PodFiles.imageFolder, PodFiles.dataFolder])
       }
