@@ -179,7 +179,7 @@ import TrialResults
   @Test func `caveat keeps a name with a period, in the terminal and in status`() {
     var study = PatientStudy(.init(externalSkills: [[1.5, 1.5]]))
     study.external[0].name = "St. Mary"
-    study.external[0].omissions = [DatasetWarning("2 images do not count.", details: "They are a and b.")]
+    study.external[0].warnings = [DatasetWarning("2 images do not count.", details: "They are a and b.")]
     let report = study.report()
     let line = "caveat: External test set “St. Mary”: 2 images do not count."
     #expect(report.summary().contains(line) && report.findings.statusSentences(hasVerdict: true).contains(line))

@@ -95,7 +95,7 @@ extension EndToEndTests {
       try StudyRun(resuming: sandbox.output).configure(&options)
       let datasets = try JSONDecoder().decode(
         [DatasetRecord].self, from: Data(contentsOf: sandbox.file("datasets.json")))
-      let page = DashboardStudy(results.study, directory: "results")
+      let metrics = results.study.dashboardMetrics(of: regions.trial.experiment)
       var eventFiles = try TensorBoardWriter(of: results) { _ in }
       var stored = results.stored.trials[regions.trial.number]
       var fuzzer = FieldFuzzer("a result")
@@ -107,7 +107,7 @@ extension EndToEndTests {
         let record = results.record(of: stored)
         // An error here would let the study fail without a report.
         #expect(throws: Never.self, "\(String(decoding: json, as: UTF8.self))") {
-          _ = DashboardTrial(record, stored, in: page)
+          _ = record.dashboardRow(stored, metrics: metrics)
           try eventFiles.write(record)
           try FileManager.default.removeItem(at: sandbox.file("tensorboard/\(stored.id)"))
           let studyReport = StudyReport(

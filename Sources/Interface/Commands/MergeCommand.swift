@@ -25,7 +25,7 @@ struct MergeCommand: ParsableCommand {
 
   func run() throws {
     let directory = URL(filePath: output)
-    let warnings = try StudyMerge(of: directories.map { URL(filePath: $0) }).write(to: directory)
+    let warnings = try StudyMerge(shards: directories.map { URL(filePath: $0) }).write(to: directory)
     Logger.console.log(level: .warning, lines: warnings)
     StudyRegistry.add(directory)
     try StudyDirectory(directory).printReport()

@@ -25,14 +25,18 @@ struct ModelSelectionOptions: ParsableArguments {
     }
   }
 
-  /// Returns the trials whose models form the selected ensemble; by default, of the arm that the report recommends.
+  /// Returns the trials whose models form the selected ensemble. By default, these are of the arm that the report
+  /// recommends, and an outdated report is written again so that it names the same arm.
   func members(in results: StudyDirectory) throws -> [TrialRecord] {
-    try trial.map { [try results.trainedTrial($0)] } ?? results.ensemble(experiment: experiment, arm: arm)
+    if let trial { return [try results.trainedTrial(trial)] }
+    // The models of a read-only directory can be used too.
+    if arm == nil { try? results.updateReport() }
+    return try results.ensembleMembers(experiment: experiment, arm: arm)
   }
 
   /// Logs which study and which of its models are used. `members` must not be empty.
   func logSelection(_ members: [TrialRecord], in results: StudyDirectory) {
-    let model = members.count == 1 ? "the model \(members[0].trial.id)" : "the mean of \(members.count) models"
+    let model = members.count == 1 ? "the model \(members[0].trial.id)" : "the ensemble of \(members.count) models"
     let hasOtherArms = arm == nil && trial == nil && results.study.experiments.flatMap(\.arms).count > 1
     let hint = hasOtherArms ? "; --arm selects another" : ""
     results.logSelection(of: "\(model) of the arm \(members[0].trial.arm.name)\(hint)")
@@ -95,7 +99,7 @@ struct ONNXOptions: ParsableArguments {
 extension OutputActivation: ExpressibleByArgument {}
 
 extension PixelSize: ExpressibleByArgument {
-  /// Reads `HEIGHTxWIDTH`, or the side of a square.
+  /// Reads `HEIGHTxWIDTH`, or the side of a square. Each side has at most 4096 pixels.
   package init?(argument: String) {
     let sides = argument.split(separator: "x", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
     guard sides.count <= 2, sides.allSatisfy((1...4096).contains) else { return nil }

@@ -92,7 +92,7 @@ extension Evidence {
   }
 
   private var omissions: [Caveat] {
-    testSets.external.flatMap { test in test.omissions.map { .externalImages(testSet: test.name, warning: $0) } }
+    testSets.external.flatMap { test in test.warnings.map { .externalImages(testSet: test.name, warning: $0) } }
   }
 
   private func harms(besides mainResult: MainResult) -> [Caveat] {

@@ -52,7 +52,7 @@ package struct StudyReport: Sendable {
   let versions: SoftwareVersions
 
   /// Identifies the results that the report was made from, so that `summary.json` can be known to be current.
-  package var resultsDigest = ""
+  let resultsDigest: String
 
   /// The conclusion of each experiment, beginning with the one that answers the study's question.
   package var conclusions: [Conclusion] { analysis.conclusions }
@@ -82,7 +82,7 @@ package struct StudyReport: Sendable {
     study: Study, studyText: String, analysisPlan: AnalysisPlan? = nil, records: [TrialRecord],
     images: [ExampleMap], examples: [ExampleMap], regions: [SavedExample] = [], swaps: [SavedExample] = [],
     datasets: [DatasetRecord] = [], externalTests: [ExternalTest] = [], caveats: [Caveat] = [],
-    versions: SoftwareVersions, expectsMoreResults: Bool = false
+    versions: SoftwareVersions, expectsMoreResults: Bool = false, resultsDigest: String = ""
   ) {
     self.study = study
     self.studyText = studyText
@@ -98,6 +98,7 @@ package struct StudyReport: Sendable {
     dataWarnings = datasets.warnings
     unusableFiles = (datasets.flatMap(\.unusableFiles.lines) + externalTests.flatMap(\.unusableFiles)).uniqued()
     self.versions = versions
+    self.resultsDigest = resultsDigest
     isInterim = expectsMoreResults && analysis.counts.pending > 0
   }
 

@@ -83,13 +83,17 @@ package struct DashboardStudy: Codable, Sendable {
   package var experiments: [Experiment]
 
   /// The output directory as a word for a shell, for the commands that the page suggests.
-  package var directory = "DIRECTORY"
+  package var directory: String
 
-  package init(name: String, question: String? = nil, subset: String? = nil, experiments: [Experiment]) {
+  package init(
+    name: String, question: String? = nil, subset: String? = nil, experiments: [Experiment],
+    shellQuotedDirectory: String = "DIRECTORY"
+  ) {
     self.name = name
     self.question = question
     self.subset = subset
     self.experiments = experiments
+    directory = shellQuotedDirectory
   }
 }
 
@@ -117,7 +121,7 @@ package struct DashboardTrial: Codable, Sendable, Equatable {
     case cancelled
 
     /// The trial belongs to another shard.
-    case elsewhere
+    case otherShard = "elsewhere"
   }
 
   /// The number of the trial, from 0.
@@ -208,11 +212,16 @@ package struct DashboardLeaderboard: Codable, Sendable, Equatable {
   /// The line above the ranking; `nil` unless a search has a model.
   package var title: String?
 
-  package init(experiment: String, metric: String, values: [String: Double], configurations: [Configuration]) {
+  package init(
+    experiment: String, metric: String, values: [String: Double], configurations: [Configuration],
+    means: [String: Double]? = nil, title: String? = nil
+  ) {
     self.experiment = experiment
     self.metric = metric
     self.values = values
     self.configurations = configurations
+    self.means = means
+    self.title = title
   }
 }
 

@@ -27,8 +27,8 @@ package final class BackgroundObserver: StudyObserver, Sendable {
       }
       watcher.withLock { $0 = started }
     case .ended:
-      // The handler's files are complete before the final report is written.
-      watcher.withLock(\.self)?.finish()
+      // Waits for the handler, so that its files are complete before the final report is written.
+      watcher.withLock { $0 }?.finish()
     default: break
     }
   }

@@ -41,8 +41,8 @@ package struct GPUSlots: Sendable {
         unlink(path(gpu, "limit"))
       }
       let candidates = usage.filter { $0.usedSlots.count < maxWorkers(on: $0.gpu) }
-        .sorted { ($0.usedSlots.count, -$0.gpu.freeMemory) < ($1.usedSlots.count, -$1.gpu.freeMemory) }
-      guard let (gpu, usedSlots) = candidates.first,
+      let best = candidates.min { ($0.usedSlots.count, -$0.gpu.freeMemory) < ($1.usedSlots.count, -$1.gpu.freeMemory) }
+      guard let (gpu, usedSlots) = best,
         let number = (0..<Self.maxSlots).first(where: { !usedSlots.contains($0) }),
         let lock = try FileLock.acquire(path(gpu, "\(number)"))
       else { return nil }
@@ -51,7 +51,8 @@ package struct GPUSlots: Sendable {
   }
 
   /// Handles an out-of-memory error. If the worker is not alone on its GPU, limits the GPU to one worker less
-  /// than now, and returns `true`: this worker has to exit. Blocks for up to `exitTimeout`.
+  /// than now. Blocks for up to `exitTimeout`, during which no worker can acquire a slot on any GPU.
+  /// - Returns: whether this worker has to exit.
   package func lowerWorkerLimit(for slot: Slot) throws -> Bool {
     try FileLock.withLock(lockPath) {
       var workers = usedSlots(of: slot.gpu)

@@ -1,7 +1,7 @@
 import Coordination
 import Foundation
 
-/// Writes the report of a running study after each round, that is, whenever all arms have finished another replicate.
+/// Writes the report of a running study whenever all arms have finished another replicate (seed).
 package struct InterimReportWriter {
   /// The approximate time that a report takes per finished trial.
   private static let timePerTrial = Duration.milliseconds(2)
@@ -13,14 +13,14 @@ package struct InterimReportWriter {
   private var trials: [(replicate: Int, state: TrialState)]
 
   private var throttle = Throttle()
-  private var reportedRounds = 0
+  private var reportedReplicates = 0
   private var hasShownPath = false
 
   /// Returns the observer that writes the interim reports of a run.
   package static func observer(of run: StudyRun) -> BackgroundObserver {
     BackgroundObserver(directory: run.directory) { status, notify in
       var writer = Self(directory: run.directory, notify: notify, trials: run.trials.map { ($0.replicate, .pending) })
-      // The first report of a resumed study waits as if one had just been written: the final one may follow at once.
+      // On resume, the writer starts throttled, since the final report may be due at once.
       writer.throttle.recordWork(lasting: timePerTrial * status.trials.finished)
       return { changes, isLastCall in
         if !isLastCall { writer.update(changes) }
@@ -29,7 +29,7 @@ package struct InterimReportWriter {
   }
 
   /// The number of replicates in which all trials have ended, and at least one has succeeded.
-  private var finishedRounds: Int {
+  private var finishedReplicates: Int {
     let unfinished = Set(trials.filter { !$0.state.isFinal }.map(\.replicate))
     let withResults = Set(trials.filter { $0.state == .done }.map(\.replicate))
     return withResults.subtracting(unfinished).count
@@ -41,8 +41,8 @@ package struct InterimReportWriter {
     }
     // After the last trial, the coordinator writes the final report.
     let isFinished = trials.allSatisfy(\.state.isFinal)
-    guard !isFinished, finishedRounds > reportedRounds, throttle.isReady else { return }
-    reportedRounds = finishedRounds
+    guard !isFinished, finishedReplicates > reportedReplicates, throttle.isReady else { return }
+    reportedReplicates = finishedReplicates
     let duration = ContinuousClock().measure { writeReport() }
     throttle.recordWork(lasting: duration)
   }
@@ -50,10 +50,10 @@ package struct InterimReportWriter {
   private mutating func writeReport() {
     do {
       let file = try StudyDirectory(directory).writeReport().file
-      if !hasShownPath { notify("interim report, updated after each round: \(file.path)") }
+      if !hasShownPath { notify("interim report, updated after each replicate: \(file.path)") }
       hasShownPath = true
     } catch {
-      notify("warning: no report after this round: \(error)")
+      notify("warning: no report after this replicate: \(error)")
     }
   }
 }

@@ -26,7 +26,7 @@ package final class ProgressRelay {
     send(latest)
   }
 
-  /// Repeats the latest report with its age if none was sent for `heartbeatInterval`. Call it after each batch.
+  /// If nothing was sent for `heartbeatInterval`, resends the latest report with its age. Call it after each batch.
   package func sendHeartbeatIfDue(at now: ContinuousClock.Instant = .now) {
     guard now - lastSent >= Self.heartbeatInterval else { return }
     lastSent = now

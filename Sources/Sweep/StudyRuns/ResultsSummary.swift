@@ -3,7 +3,7 @@ import Conclusions
 import Foundation
 import Report
 
-/// The conclusions of a study and the rankings of its hyperparameter searches, for `heatsweep status`.
+/// The conclusions of a study and the leaderboards of its hyperparameter searches, for `heatsweep status`.
 struct ResultsSummary {
   enum Origin {
     case currentReport
@@ -15,7 +15,7 @@ struct ResultsSummary {
     case liveAnalysis
   }
 
-  /// With more results, the analysis would delay the status of a running study, so its last report is shown.
+  /// The maximum number of finished trials of a running study that are analyzed on demand, which delays its status.
   private static let maxLiveResultCount = 200
 
   let rankings: [RankingTable]
@@ -25,7 +25,7 @@ struct ResultsSummary {
   let origin: Origin
 
   /// Reads the results from the report, which is written first if the study has ended without a current one.
-  init(updatingReportIn url: URL, at status: StudyStatus) throws {
+  init(updatingReportIn url: URL, status: StudyStatus) throws {
     let header = try StoreHeader(directory: url)
     let summary = StoredSummary(in: url)
     let isCurrent = summary?.isCurrent(for: header, in: url) == true
@@ -37,11 +37,11 @@ struct ResultsSummary {
     } else {
       let directory = try StudyDirectory(url)
       rankings = directory.study.leaderboards(of: directory.records).compactMap(RankingTable.init)
-      if let reported = directory.updateReport() {
-        (conclusions, origin) = (reported, .currentReport)
-      } else {
-        (conclusions, origin) = (directory.report().conclusions, .liveAnalysis)
-      }
+      // The directory may be read-only. The status then says that the report is outdated.
+      try? directory.updateReport()
+      let reported = directory.reportedConclusions
+      conclusions = reported ?? directory.report().conclusions
+      origin = reported == nil ? .liveAnalysis : .currentReport
     }
     executiveSummary = ExecutiveSummary(conclusions, of: try StudyDirectory.study(of: header, in: url))
     let file = OutputEntry.report.url(in: url)

@@ -13,7 +13,7 @@ extension SoftwareVersions {
       sqlite: Database.version, cpuModel: Processor.model)
   }
 
-  /// The compiler's version, as precisely as conditional compilation can determine it.
+  /// The compiler's major and minor version.
   private static var swiftVersion: String {
     #if compiler(>=6.4)
       "6.4 or later"

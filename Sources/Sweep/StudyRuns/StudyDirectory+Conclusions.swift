@@ -6,72 +6,89 @@ import Launchers
 import Report
 import TrialResults
 
-/// The report of a study, and its conclusions, which `summary.json` stores for all commands and displays.
+/// The report of a study, and its conclusions: one per experiment, beginning with the one that answers the study's
+/// question. `summary.json` stores them for all commands and displays.
 extension StudyDirectory {
+  /// The files that the analysis needs in addition to the trials. The report has a caveat for each unreadable one.
+  private struct AnalysisInputs {
+    let digest: String
+    var externalTests: [ExternalTest] = []
+    var datasets: [DatasetRecord] = []
+    var datasetsError: (any Error)?
+    var caveats: [Caveat] = []
+  }
+
+  /// Analyzes the results, without example images and without writing a file.
+  package func report() -> StudyReport {
+    makeReport(from: readAnalysisInputs(), examples: ModelExamples())
+  }
+
   /// Writes `results.csv`, `summary.json`, the figures and the report into the directory.
   /// - Returns: the report, its path, and warnings about missing figures or comparisons.
   package func writeReport(
     format: StudyReport.Format = .html
   ) throws -> (report: StudyReport, file: URL, warnings: [String]) {
+    let inputs = readAnalysisInputs()
     let models = OutputEntry.models.url(in: url)
     let examples =
       format == .html
-      ? ModelExamples(records: records, study: study, models: models, externalTests: externalTests) : ModelExamples()
-    let report = report(showing: examples)
+      ? ModelExamples(records: records, study: study, models: models, externalTests: inputs.externalTests)
+      : ModelExamples()
+    let report = makeReport(from: inputs, examples: examples)
     return (report, try report.write(to: url, format: format), report.warnings + examples.warnings)
   }
 
-  /// Analyzes the results, without writing a file.
-  /// - Parameter examples: the example images of the figures.
-  package func report(showing examples: ModelExamples = ModelExamples()) -> StudyReport {
-    var datasets: [DatasetRecord] = []
-    // The digest is taken first, so that an external test that ends meanwhile makes the report outdated.
-    let digest = StoredSummary.digest(of: stored.header, in: url)
-    let tests = try? readExternalTests()
-    var caveats: [Caveat] = tests == nil ? [.unreadableExternalTests(file: OutputEntry.externalTests.rawValue)] : []
-    do {
-      datasets = try storedDatasets()
-    } catch {
-      caveats.append(.unreadableDatasets(error: "\(error)"))
-    }
-    let isRunning = stored.isRunning || (try? KubernetesJobs(directory: url).activeSubmissionName) != nil
-    var report = StudyReport(
-      study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
-      images: examples.images, examples: examples.maps, regions: examples.regions, swaps: examples.swaps,
-      datasets: datasets, externalTests: tests ?? [], caveats: caveats,
-      versions: .current, expectsMoreResults: isRunning || stored.trials.contains { $0.state == .otherShard })
-    report.resultsDigest = digest
-    return report
+  /// Writes the report if the study has ended, and the report is missing or outdated.
+  package func updateReport() throws {
+    let hasEnded = !stored.isRunning && !records.contains { $0.state == .pending }
+    if hasEnded, reportedConclusions == nil { _ = try writeReport() }
   }
 
-  /// Writes the report if it is outdated and the study has ended, and returns its conclusions.
-  /// - Returns: the conclusion of each experiment, beginning with the one that answers the study's question; `nil` if
-  ///   the report stays outdated, since the study is unfinished or writing fails, as in a read-only directory.
-  func updateReport() -> [Conclusion]? {
-    if let summary = StoredSummary(in: url), summary.isCurrent(for: stored.header, in: url) {
-      return summary.conclusions
-    }
-    guard !stored.isRunning, !records.contains(where: { $0.state == .pending }) else { return nil }
-    return try? writeReport().report.conclusions
+  /// The conclusions of the written report; `nil` if it is missing or outdated.
+  var reportedConclusions: [Conclusion]? {
+    guard let summary = StoredSummary(in: url), summary.isCurrent(for: stored.header, in: url) else { return nil }
+    return summary.conclusions
   }
 
-  /// Updates the report, and returns it for the dashboard; `nil` if it stays outdated.
+  /// Returns the current conclusions, for choosing a model.
+  /// - Throws: `HeatsweepError` if the datasets' metadata is unreadable, since the choice depends on its patient IDs.
+  func conclusions() throws -> [Conclusion] {
+    let inputs = readAnalysisInputs()
+    if let error = inputs.datasetsError { throw error }
+    return reportedConclusions ?? makeReport(from: inputs, examples: ModelExamples()).conclusions
+  }
+
+  /// Updates the report, and returns it for the dashboard; `nil` if it stays outdated, as in a read-only directory.
   package func updateDashboardConclusion() -> DashboardConclusion? {
-    guard let conclusions = updateReport() else { return nil }
+    try? updateReport()
+    guard let conclusions = reportedConclusions else { return nil }
     return try? DashboardConclusion(ExecutiveSummary(conclusions, of: study), report: OutputEntry.report.url(in: url))
   }
-}
 
-extension DashboardConclusion {
-  package init(_ summary: ExecutiveSummary, report: URL) throws {
-    let (headline, introduction) = summary.page
-    self.init(
-      finding: headline, sentences: (introduction.isEmpty ? [] : [introduction]) + summary.models,
-      caveats: summary.caveats, report: try String(contentsOf: report, encoding: .utf8))
+  private func readAnalysisInputs() -> AnalysisInputs {
+    // The digest is taken first, so that an external test that ends meanwhile makes the report outdated.
+    var inputs = AnalysisInputs(digest: StoredSummary.digest(of: stored.header, in: url))
+    do {
+      inputs.externalTests = try readExternalTests()
+    } catch {
+      inputs.caveats.append(.unreadableExternalTests(file: OutputEntry.externalTests.rawValue))
+    }
+    do {
+      inputs.datasets = try storedDatasets()
+    } catch {
+      inputs.datasetsError = error
+      inputs.caveats.append(.unreadableDatasets(error: "\(error)"))
+    }
+    return inputs
   }
-}
 
-extension StudyStatus {
-  /// Whether the study has run to its end, so that its report gives a final answer to the study's question.
-  package var hasVerdict: Bool { [.complete, .incomplete, .failed].contains(state) && error == nil }
+  private func makeReport(from inputs: AnalysisInputs, examples: ModelExamples) -> StudyReport {
+    let isRunning = stored.isRunning || (try? KubernetesJobs(directory: url).activeSubmissionName) != nil
+    let hasOtherShards = stored.trials.contains { $0.state == .otherShard }
+    return StudyReport(
+      study: study, studyText: stored.sweep.studyText, analysisPlan: analysisPlan, records: records,
+      images: examples.images, examples: examples.maps, regions: examples.regions, swaps: examples.swaps,
+      datasets: inputs.datasets, externalTests: inputs.externalTests, caveats: inputs.caveats, versions: .current,
+      expectsMoreResults: isRunning || hasOtherShards, resultsDigest: inputs.digest)
+  }
 }

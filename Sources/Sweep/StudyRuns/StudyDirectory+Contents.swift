@@ -25,7 +25,7 @@ extension StudyDirectory {
       """),
     FieldDefinition(.logs, "The messages of the study, each worker and each trial. `heatsweep logs` prints them."),
     FieldDefinition(.tensorboard, "Learning curves, hyperparameters and heatmaps, with `--tensorboard`."),
-    FieldDefinition(.datasets, "The names, patients and columns of your own test images, and the warnings about them."),
+    FieldDefinition(.datasets, "The names, patients and metadata of your own test images, and warnings about them."),
     FieldDefinition(.externalTests, "The predictions for external test sets."),
     FieldDefinition(
       StudyStore.fileName,
@@ -33,7 +33,7 @@ extension StudyDirectory {
       The study file, and the state and result of each trial. While the study runs, programs other than heatsweep \
       may open it only on the coordinator's machine.
       """),
-    FieldDefinition(SearchState.fileName, "The decisions of the sampler `bayesian` and of the pruner."),
+    FieldDefinition(SearchState.fileName, "The state of the Bayesian search and of pruning (early stopping)."),
     FieldDefinition("data", "Images, pretrained weights and cached backbone features for workers on other machines."),
     FieldDefinition(.tests, "The progress of each external test on other hosts, until it is finished."),
     FieldDefinition(.lock, "Locked while a coordinator uses the directory."),
@@ -54,7 +54,7 @@ extension StudyDirectory {
   ]
 
   /// The files that may exist before the study's database is created. `keys` is for `--keys OUTPUT/keys`.
-  private static let filesAllowedWithoutStore: [String] =
+  private static let filesBeforeDatabase: [String] =
     [OutputEntry.lock, .logs, .endpoint, .hostLaunchRecord].map(\.rawValue) + BatchSystem.allCases.map(\.folderName)
     + [StudyStore.activeHostsFileName, WebServerState.tokenName, "keys"]
 
@@ -62,7 +62,7 @@ extension StudyDirectory {
   package static func checkForUnrelatedFiles(in directory: URL) throws {
     guard !containsStudy(directory) else { return }
     let files = (try? FileManager.default.contentsOfDirectory(atPath: directory.path)) ?? []
-    let unrelated = files.filter { !$0.hasPrefix(".") && $0 != "lost+found" && !filesAllowedWithoutStore.contains($0) }
+    let unrelated = files.filter { !$0.hasPrefix(".") && $0 != "lost+found" && !filesBeforeDatabase.contains($0) }
     guard let example = unrelated.min() else { return }
     throw HeatsweepError(
       """

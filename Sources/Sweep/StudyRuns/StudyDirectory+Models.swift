@@ -1,26 +1,18 @@
-import Documents
 import Files
 import Models
 import Studies
 import TrialResults
 
 extension StudyDirectory {
-  /// Returns the ensemble of an arm: the trials with its best combination of hyperparameters. Finding the
-  /// recommended arm of a finished study rewrites its report if that is outdated.
+  /// Returns the trials whose models form an arm's ensemble: those with its best combination of hyperparameters.
   /// - Parameters:
   ///   - experiment: `nil` if the study has only one, or only one with this arm.
   ///   - arm: the name of an arm, or of a hyperparameter grid of arms; `nil` for the arm that the report recommends.
-  package func ensemble(experiment: String?, arm: String?) throws -> [TrialRecord] {
+  package func ensembleMembers(experiment: String?, arm: String?) throws -> [TrialRecord] {
     let experiment = try findExperiment(named: experiment, withArm: arm)
     let members = try arm.map { bestModels(of: $0, in: experiment) } ?? recommendedModels(of: experiment)
-    if !members.isEmpty { return members }
-    let trained = records.filter { $0.trial.experiment.name == experiment.name && $0.state == .done }
-    let hasTrainedModel = if let arm { trained.flatMap(\.trial.arm.names).contains(arm) } else { !trained.isEmpty }
-    if hasTrainedModel {
-      throw HeatsweepError("\(url.path): all trained models are excluded from the analysis; choose one with --trial")
-    }
-    let owner = arm.map { "the arm '\($0)'" } ?? "the experiment"
-    throw HeatsweepError("\(url.path): \(owner) has no trained model yet; see: heatsweep status \(url.path.shellWord)")
+    guard !members.isEmpty else { throw noModelError(arm: arm, in: experiment) }
+    return members
   }
 
   private func findExperiment(named name: String?, withArm arm: String?) throws -> Experiment {
@@ -41,35 +33,31 @@ extension StudyDirectory {
     return candidates[0]
   }
 
-  /// Throws `HeatsweepError` with a suggestion unless a name that the user has typed is one of the valid ones.
-  /// - Parameter noun: what the name denotes, such as "arm", for the error message.
-  package func requireKnown(_ noun: String, _ name: String, among names: [String]) throws {
-    guard !names.contains(name) else { return }
-    let message = "\(url.path): has no \(noun) '\(name)'; it has \(Set(names).sorted().joined(separator: ", "))"
-    throw HeatsweepError(message + SpellingSuggestion.text(for: name, among: names))
-  }
-
-  private func bestModels(of arm: String, in experiment: Experiment) -> [TrialRecord] {
-    let isExact = experiment.arms.contains { $0.name == arm }
-    return Ranking(records, in: experiment).best { (isExact ? $0.name : $0.baseName) == arm }?.members ?? []
+  private func bestModels(of name: String, in experiment: Experiment) -> [TrialRecord] {
+    let isGrid = !experiment.arms.contains { $0.name == name }
+    return Ranking(records, in: experiment).best { arm in (isGrid ? arm.baseName : arm.name) == name }?.members ?? []
   }
 
   private func recommendedModels(of experiment: Experiment) throws -> [TrialRecord] {
-    try requireDatasetMetadata()
-    let conclusions = updateReport() ?? report().conclusions
-    return conclusions.first { $0.experiment == experiment.name }?.models(among: records) ?? []
+    try conclusions().first { $0.experiment == experiment.name }?.models(among: records) ?? []
   }
 
-  /// Throws if the patient IDs of the test images are unreadable, without which another arm might be recommended.
-  private func requireDatasetMetadata() throws {
-    _ = try storedDatasets()
+  /// Returns the error that says why an arm has no usable model, or why the experiment has none if `arm` is `nil`.
+  private func noModelError(arm: String?, in experiment: Experiment) -> HeatsweepError {
+    let trained = records.filter { $0.trial.experiment.name == experiment.name && $0.state == .done }
+    let hasTrainedModel = if let arm { trained.flatMap(\.trial.arm.names).contains(arm) } else { !trained.isEmpty }
+    if hasTrainedModel {
+      return HeatsweepError("\(url.path): all trained models are excluded from the analysis; choose one with --trial")
+    }
+    let owner = arm.map { "the arm '\($0)'" } ?? "the experiment"
+    return HeatsweepError("\(url.path): \(owner) has no trained model yet; see: heatsweep status \(url.path.shellWord)")
   }
 
-  /// Returns the ensemble of some trained models of an experiment, with its preprocessing.
-  /// - Parameter records: the trials of the models; must not be empty.
-  package func pipeline(of records: [TrialRecord]) throws -> Pipeline {
-    let source = records[0].trial.experiment.source
-    var pipeline = Pipeline(preprocessing: source.preprocessing, models: try records.map(model(of:)))
+  /// Loads the inference pipeline of an ensemble: the preprocessing and the models of some trials of one experiment.
+  package func pipeline(of members: [TrialRecord]) throws -> Pipeline {
+    precondition(!members.isEmpty, "an ensemble needs a model")
+    let source = members[0].trial.experiment.source
+    var pipeline = Pipeline(preprocessing: source.preprocessing, models: try members.map(model(of:)))
     if let name = source.stampedClass {
       pipeline.warnings.append(
         """
@@ -80,6 +68,7 @@ extension StudyDirectory {
     return pipeline
   }
 
+  /// Loads the model of a trained trial.
   /// - Throws: `WeightsError` if the model's file is damaged.
   package func model(of record: TrialRecord) throws -> TrainedModel {
     try record.trial.model(contentsOf: weightsFile(of: record.trial))
@@ -87,6 +76,6 @@ extension StudyDirectory {
 }
 
 extension Arm {
-  /// The name of the arm and, if it was generated from a grid, the name of that grid in the study file.
+  /// The name of the arm and, if it was generated from a grid, the name of that grid (`baseName`).
   fileprivate var names: [String] { [name, baseName].filter { !$0.isEmpty } }
 }

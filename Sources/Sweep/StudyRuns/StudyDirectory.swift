@@ -63,7 +63,8 @@ package struct StudyDirectory: Sendable {
     }
   }
 
-  /// Returns the error for a study with another executable's plug-ins. The store rules out damage and newer formats.
+  /// Returns the error for a study with another executable's plug-ins. `StoredStudy` has already rejected corrupt
+  /// files and newer formats.
   private static func unreadableStudy(in directory: URL, reason: String) -> HeatsweepError {
     let path = directory.appending(path: StudyStore.fileName).path
     return HeatsweepError("\(path): cannot read the study (\(reason)); use the executable that created it")
@@ -80,7 +81,7 @@ package struct StudyDirectory: Sendable {
   }
 
   /// Returns the metadata that `StudyRun.recordDatasets` has stored; empty if all datasets are synthetic.
-  /// - Throws: `HeatsweepError` if the study has other datasets, and the file is missing or damaged.
+  /// - Throws: `HeatsweepError` if the study has a custom dataset, and the file is missing or damaged.
   func storedDatasets() throws -> [DatasetRecord] {
     guard study.experiments.contains(where: { $0.source.customDataset != nil }) else { return [] }
     let file = OutputEntry.datasets.url(in: url)
@@ -105,10 +106,18 @@ package struct StudyDirectory: Sendable {
     return record
   }
 
+  /// Throws `HeatsweepError` with a suggestion unless a name that the user has typed is one of the valid ones.
+  /// - Parameter noun: what the name denotes, such as "arm", for the error message.
+  package func requireKnown(_ noun: String, _ name: String, among names: [String]) throws {
+    guard !names.contains(name) else { return }
+    let message = "\(url.path): has no \(noun) '\(name)'; it has \(Set(names).sorted().joined(separator: ", "))"
+    throw HeatsweepError(message + SpellingSuggestion.text(for: name, among: names))
+  }
+
   /// Returns a trial as `trial` does, but also throws `HeatsweepError` if it has no model.
   package func trainedTrial(_ name: String) throws -> TrialRecord {
     let record = try trial(name)
-    guard record.result?.test != nil else {
+    guard record.result?.hasModel == true else {
       throw HeatsweepError(
         "\(url.path): the trial '\(name)' has no model: \(record.exclusionReason ?? "it is not finished")")
     }

@@ -9,10 +9,11 @@ import TrialResults
 /// Combines output directories that each have results for some trials of one study, such as its shards.
 package struct StudyMerge {
   private let inputs: [StudyDirectory]
+  private var reference: StudyDirectory { inputs[0] }
 
   /// Throws `HeatsweepError` unless the directories have the same study, with the same images and weights.
   /// - Precondition: `directories` is not empty.
-  package init(of directories: [URL]) throws {
+  package init(shards directories: [URL]) throws {
     inputs = try directories.map(StudyDirectory.init)
     for input in inputs {
       guard !input.stored.isRunning else {
@@ -21,26 +22,26 @@ package struct StudyMerge {
       if let reason = Shard.shardingError(of: input.records.map(\.trial)) {
         throw HeatsweepError("\(input.url.path): cannot be merged: \(reason)")
       }
-      let changes = try Self.differences(of: input, from: inputs[0])
+      let changes = try Self.differences(of: input, from: reference)
       guard changes.isEmpty else {
         throw HeatsweepError(
           """
-          \(input.url.path): differs from \(inputs[0].url.path) in \(changes.joined(separator: ", ")); only parts of \
+          \(input.url.path): differs from \(reference.url.path) in \(changes.joined(separator: ", ")); only parts of \
           the same study, with the same images, can be merged
           """)
       }
     }
   }
 
-  /// Returns the fields of the study file that differ. Paths may differ, since files are compared by their digests.
+  /// Returns the first fields of the study file that are found to differ. Files are compared by digest, not by path.
   private static func differences(of input: StudyDirectory, from first: StudyDirectory) throws -> [String] {
     guard input.stored.trials.map(\.id) == first.stored.trials.map(\.id) else {
       return ["its experiments, arms or trials_per_arm"]
     }
-    for (stored, reference) in zip(input.stored.trials, first.stored.trials)
-    where stored.plan.identity != reference.plan.identity {
+    for (stored, expected) in zip(input.stored.trials, first.stored.trials)
+    where stored.plan.identity != expected.plan.identity {
       let trial = try Trial(payload: stored.plan.payload)
-      return try trial.trainingChanges(since: Trial(payload: reference.plan.payload)).map(\.description)
+      return try trial.trainingChanges(since: Trial(payload: expected.plan.payload)).map(\.description)
     }
 
     func changed<Value: Equatable>(_ field: String, _ setting: (Experiment) -> Value) -> String? {
@@ -67,19 +68,19 @@ package struct StudyMerge {
     let staging = URL(filePath: DurableFile.temporaryPath(for: output.path))
     try staging.makeDirectory()
     defer { try? FileManager.default.removeItem(at: staging) }
-    let outcomes = inputs[0].stored.trials.indices.compactMap(outcome)
+    let outcomes = reference.stored.trials.indices.compactMap(outcome)
     do {
       for (input, trial) in outcomes {
         try copyFiles(of: trial, from: input, to: staging)
       }
-      try copyIfPresent(OutputEntry.datasets.url(in: inputs[0].url), to: OutputEntry.datasets.url(in: staging))
+      try copyIfPresent(OutputEntry.datasets.url(in: reference.url), to: OutputEntry.datasets.url(in: staging))
     } catch {
       throw HeatsweepError(error, at: output.path)
     }
-    try StudyStore(directory: staging, sweep: inputs[0].stored.sweep).adopt(outcomes.map(\.trial))
+    try StudyStore(directory: staging, sweep: reference.stored.sweep).adopt(outcomes.map(\.trial))
     let externalWarnings = try writeExternalTests(to: staging)
     try DurableFile.rename(staging.path, to: output.path)
-    return warnings(missingCount: inputs[0].stored.trials.count - outcomes.count, output: output) + externalWarnings
+    return warnings(missingCount: reference.stored.trials.count - outcomes.count, output: output) + externalWarnings
   }
 
   private func outcome(ofTrial number: Int) -> (input: StudyDirectory, trial: StoredTrial)? {
@@ -128,7 +129,7 @@ package struct StudyMerge {
   }
 
   private func warnings(missingCount: Int, output: URL) -> [String] {
-    let differing = inputs[0].stored.trials.filter { trial in
+    let differing = reference.stored.trials.filter { trial in
       Set(inputs.compactMap { $0.stored.trials[trial.number].resultDigest }).count > 1
     }
     var lines = differing.map { "the directories have different results of \($0.id); the first one is used" }

@@ -26,21 +26,21 @@ package struct StudyOverview: WatchedStatus {
     "to see the dashboard, run: heatsweep status \(directory.shellWord) --web"
   }
 
-  private var loaded: ResultsSummary? { try? results?.get() }
+  private var summary: ResultsSummary? { try? results?.get() }
 
   package var resultLines: [String] {
     let dashboardLine = link.map { "dashboard: \($0.stdoutText)" } ?? Self.dashboardAdvice(directory: directory)
     var lines: [String]
     switch results {
     case nil:
-      // `heatsweep report` needs a running coordinator. Without one, the status of the jobs already has a hint.
+      // `heatsweep report` needs a running coordinator. Without one, `queue.advice` already says what to do.
       let hint = "; to fetch the partial results, run: heatsweep report \(directory.shellWord)"
-      lines = ["no results are shown: they are on the cluster\(status.queue?.advice == nil ? hint : "")"]
+      lines = ["no results are shown: they are on the cluster" + (status.queue?.advice == nil ? hint : "")]
     case .failure(let error): lines = [dashboardLine, "no results are shown: \(error)"]
-    case .success(let loaded):
-      lines = [dashboardLine] + (loaded.origin == .earlierReport ? ["as of the last report:"] : [])
-      lines += StudyReport.lines(loaded.executiveSummary.statusSentences(hasVerdict: status.hasVerdict))
-      lines += loaded.rankings.flatMap(\.lines)
+    case .success(let summary):
+      lines = [dashboardLine] + (summary.origin == .earlierReport ? ["as of the last report:"] : [])
+      lines += StudyReport.lines(summary.executiveSummary.statusSentences(hasVerdict: status.hasVerdict))
+      lines += summary.rankings.flatMap(\.lines)
     }
     if let reportLine { lines.append(reportLine) }
     // The directory is untrusted input, so control characters are replaced.
@@ -48,11 +48,11 @@ package struct StudyOverview: WatchedStatus {
   }
 
   private var reportLine: String? {
-    guard let loaded else { return nil }
-    if status.isRunning { return loaded.reportFile.map { "report so far: \($0.path)" } }
-    if let report = loaded.reportFile, loaded.origin == .currentReport { return "report: \(report.path)" }
+    guard let summary else { return nil }
+    if status.isRunning { return summary.reportFile.map { "report so far: \($0.path)" } }
+    if let report = summary.reportFile, summary.origin == .currentReport { return "report: \(report.path)" }
     guard status.trials.finished > 0 else { return nil }
-    let problem = loaded.reportFile != nil ? "the report is out of date" : "there is no report"
+    let problem = summary.reportFile != nil ? "the report is out of date" : "there is no report"
     return "\(problem); to write it, run: heatsweep report \(directory.shellWord)"
   }
 
@@ -60,9 +60,9 @@ package struct StudyOverview: WatchedStatus {
   package func encode(to encoder: any Encoder) throws {
     try status.encode(to: encoder)
     var container = encoder.container(keyedBy: CodingKeys.self)
-    try container.encode(loaded?.conclusions ?? [], forKey: .conclusions)
-    try container.encodeIfPresent(status.hasVerdict ? loaded?.executiveSummary.text : nil, forKey: .verdict)
-    try container.encodeIfPresent(loaded?.reportFile?.path, forKey: .report)
+    try container.encode(summary?.conclusions ?? [], forKey: .conclusions)
+    try container.encodeIfPresent(status.hasVerdict ? summary?.executiveSummary.text : nil, forKey: .verdict)
+    try container.encodeIfPresent(summary?.reportFile?.path, forKey: .report)
     try container.encodeIfPresent(link?.stdoutURL, forKey: .dashboard)
   }
 }
@@ -90,7 +90,7 @@ extension StudyOverview {
       let needsReload = !status.isRunning || (cached?.trials != status.trials && throttle.isReady)
       if let cached, !needsReload { return cached.results }
       let start = ContinuousClock.now
-      let results = try ResultsSummary(updatingReportIn: directory, at: status)
+      let results = try ResultsSummary(updatingReportIn: directory, status: status)
       throttle.recordWork(lasting: .now - start)
       cached = (status.trials, results)
       return results

@@ -11,7 +11,7 @@ extension StudyRun {
     options.timeLimits = TimeLimits(
       trial: study.maxTime?.trial.map { .seconds($0) }, study: study.maxTime?.study.map { .seconds($0) })
     options.order = trials.trainingOrder
-    options.otherShards = trialsOfOtherShards
+    if case .studyFile(_, let excludedTrials) = origin { options.otherShards = excludedTrials }
   }
 
   /// Returns the configuration with which hosts share the cached features of frozen backbones.
@@ -42,10 +42,11 @@ extension StudyRun {
     let paired = Dictionary(grouping: trials, by: \.experiment.name).mapValues { trials in
       Dictionary(grouping: trials, by: \.replicate).mapValues { $0.map(\.number) }
     }
+    // A trial's number is its index in `trials`.
     let pairedTrials = trials.map { paired[$0.experiment.name]?[$0.replicate] ?? [] }
     var matching = DeviceMatching(matches: { pairedTrials[$0] })
-    for (number, origin) in TrialProvenance.all(in: directory) {
-      guard let machine = origin.machine else { continue }
+    for (number, provenance) in TrialProvenance.all(in: directory) {
+      guard let machine = provenance.machine else { continue }
       matching.usedDevices[number] = machine.gpu == nil ? .cpu : .gpu
     }
     return matching

@@ -4,8 +4,8 @@ import Foundation
 import Images
 import Launchers
 
-/// A study on a Kubernetes persistent volume. It keeps the paths of the user's machine, so that its results work there.
-/// Its images and weights are found by their digests.
+/// A study on a Kubernetes persistent volume. It keeps the paths of the user's machine, so that the paths in the
+/// downloaded results are valid there. Its images and weights are found by their digests.
 extension StudyRun {
   private static let volumeImages = PodFiles.volume.appending(path: PodFiles.imageFolder)
 
@@ -22,7 +22,7 @@ extension StudyRun {
   /// Returns the preprocessed images and the pretrained weights, by their paths relative to the volume.
   package func volumeInputs() throws -> [String: Data] {
     var inputs: [String: Data] = [:]
-    // Synthetic datasets are also generated on the user's machine, since some start from downloaded files.
+    // Synthetic datasets are also generated on the user's machine, since some are derived from downloaded files.
     for source in trials.map(ImageSets.Source.init) {
       let cached = source.imageSource.customDataset.map { URL(filePath: Self.volumeCache.path(digest: $0.fileDigest)) }
       let path = "\(PodFiles.imageFolder)/\(cached?.lastPathComponent ?? source.fileName)"

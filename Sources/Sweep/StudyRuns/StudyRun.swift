@@ -9,55 +9,66 @@ import TrialResults
 
 /// A study that is run in an output directory.
 package struct StudyRun: Sendable {
-  package private(set) var study: Study
+  /// Where the study was read from.
+  package enum Origin: Sendable {
+    /// A study file. `excludedTrials` are the numbers of the trials that other shards train.
+    case studyFile(path: String, excludedTrials: Set<Int>)
+
+    /// The output directory. The trials remain divided among the shards as in the previous run.
+    case outputDirectory
+  }
+
+  private typealias Plan = (study: Study, trials: [Trial], sweep: Sweep)
+
+  package let origin: Origin
   package let directory: URL
+  package private(set) var study: Study
+  package private(set) var trials: [Trial]
 
   /// The serialized study and trials, as the coordinator stores them and sends them to workers.
   package private(set) var sweep: Sweep
 
-  package private(set) var trials: [Trial]
-
   /// Loads the images, and serves them to remote workers.
   package let datasets: DatasetStore
 
-  /// Whether the study is resumed with files at other paths than the stored ones.
+  /// Whether the images or weights were found at other paths than the stored ones.
   private(set) var hasMovedFiles = false
-
-  /// The path of the study file, for suggested commands; `nil` if the study is resumed from its directory.
-  package let file: String?
-
-  package var isResumed: Bool { file == nil }
 
   /// The folder with synthetic images that another machine has generated; `nil` to generate them here.
   var generatedImages: URL?
 
-  /// The numbers of the trials that other shards train; `nil` for the same ones as in the previous run.
-  let trialsOfOtherShards: Set<Int>?
+  /// The path of the study file, for suggested commands; `nil` if the study was read from its output directory.
+  package var file: String? { if case .studyFile(let path, _) = origin { path } else { nil } }
 
-  /// Plans the trials of a study file. If the directory has results, their precision (dtype) and their sampled
-  /// hyperparameters are reused.
+  /// Plans the trials of a study file.
   /// - Parameter datasets: the store that has already loaded the study's images.
   package init(
     _ study: Study, file: StudyFile, directory: URL, shard: Shard? = nil, datasets: DatasetStore = DatasetStore()
   ) throws {
-    // An unreadable store is treated as a new directory here; the coordinator reports the error when it opens it.
-    let header = try? StoreHeader(directory: directory)
-    let earlier = header.flatMap { try? StudyDirectory.study(of: $0, in: directory) }
-    let study = earlier.map(study.keepingPrecision) ?? study
-    var trials = study.trials()
-    var sweep = try Sweep(study, text: file.text, trials: trials)
-    // The stored trials take seconds to read, and matter only if they differ.
-    if let earlier, header?.fingerprint != sweep.fingerprint, let stored = try? StoredStudy(directory: directory) {
-      trials = study.trials(keepingValuesOf: try stored.sweep.decodedTrials(), of: earlier)
-      sweep = try Sweep(study, text: file.text, trials: trials)
-    }
-    self.datasets = datasets
-    self.file = file.name
-    self.study = study
     self.directory = directory
-    self.trials = trials
-    self.sweep = sweep
-    trialsOfOtherShards = try shard?.excludedTrialNumbers(among: trials) ?? []
+    self.datasets = datasets
+    let plan = try Self.makePlan(for: study, text: file.text, in: directory)
+    (self.study, trials, sweep) = plan
+    origin = .studyFile(path: file.name, excludedTrials: try shard?.excludedTrialNumbers(among: plan.trials) ?? [])
+  }
+
+  /// Plans a study with the precision (dtype) and the sampled hyperparameters of the previous run, if there was one.
+  /// An unreadable directory counts as new here; the coordinator reports the error when it opens it.
+  private static func makePlan(for study: Study, text: String, in directory: URL) throws -> Plan {
+    func plan(_ study: Study, trials: [Trial]) throws -> Plan {
+      (study, trials, try Sweep(study, text: text, trials: trials))
+    }
+
+    guard let header = try? StoreHeader(directory: directory),
+      let previous = try? StudyDirectory.study(of: header, in: directory)
+    else { return try plan(study, trials: study.trials()) }
+    let continued = study.keepingPrecision(of: previous)
+    let fresh = try plan(continued, trials: continued.trials())
+    // The stored trials take seconds to read, so they are read only if they differ from the freshly sampled ones.
+    let isUnchanged = fresh.sweep.fingerprint == header.fingerprint
+    guard !isUnchanged, let stored = try? StoredStudy(directory: directory) else { return fresh }
+    let storedTrials = try stored.sweep.decodedTrials()
+    return try plan(continued, trials: continued.trials(keepingValuesOf: storedTrials, of: previous))
   }
 
   /// Reads the study of an output directory, and checks that its images and weights are still available.
@@ -72,7 +83,7 @@ package struct StudyRun: Sendable {
     study = relocation.relocated(study)
     trials = storedTrials.map(relocation.relocated)
     hasMovedFiles = trials != storedTrials
-    if hasMovedFiles { sweep = try sweep.moved(to: study, trials: trials) }
+    if hasMovedFiles { sweep = try sweep.relocated(study: study, trials: trials) }
     try checkImages(movedFrom: storedTrials)
     // Loads the weights only to check them.
     let cache = WeightsCache()
@@ -85,8 +96,7 @@ package struct StudyRun: Sendable {
   package init(storedIn directory: URL, datasets: DatasetStore) throws {
     self.directory = directory
     self.datasets = datasets
-    file = nil
-    trialsOfOtherShards = nil
+    origin = .outputDirectory
     let stored = try StoredStudy(directory: directory)
     sweep = stored.sweep
     study = try StudyDirectory.study(of: stored.header, in: directory)
@@ -96,22 +106,22 @@ package struct StudyRun: Sendable {
   /// Stores the metadata of custom datasets, which reports need, in the existing output directory.
   /// - Returns: the records that this call has written.
   package func recordDatasets() throws -> [DatasetRecord] {
-    let file = OutputEntry.datasets.url(in: directory)
+    let path = OutputEntry.datasets.url(in: directory).path
     let records: [DatasetRecord]
     do {
       records = try study.datasetRecords(from: datasets)
-    } catch _ where FileManager.default.fileExists(atPath: file.path) {
-      // The images cannot be loaded. An earlier run has stored their metadata, and trials that need them report this.
+    } catch _ where FileManager.default.fileExists(atPath: path) {
+      // The file of an earlier run is kept. Whatever cannot be loaded now is reported by the trials that need it.
       return []
     }
     guard !records.isEmpty else { return [] }
-    try DurableFile.write(try JSONEncoder.stable.encode(records), to: file.path)
+    try DurableFile.write(try JSONEncoder.stable.encode(records), to: path)
     return records
   }
 
   /// Removes the checkpoints of finished trials, which remain if a process is killed just after a result is stored.
-  package func removeLeftoverCheckpoints(of trials: [StoredTrial]) {
-    for trial in trials where trial.state == .done {
+  package func removeLeftoverCheckpoints(of storedTrials: [StoredTrial]) {
+    for trial in storedTrials where trial.state == .done {
       for checkpoint in Checkpoints(directory: OutputEntry.modelDirectory(ofTrial: trial.id, in: directory)).all {
         try? FileManager.default.removeItem(at: checkpoint.url)
       }
@@ -120,8 +130,9 @@ package struct StudyRun: Sendable {
 
   /// Throws unless the images of custom datasets are available, and those at new paths are the same as before.
   private func checkImages(movedFrom storedTrials: [Trial]) throws {
-    var checked: Set<String> = []
-    for (trial, stored) in zip(trials, storedTrials) where checked.insert(trial.experiment.name).inserted {
+    var checkedExperiments: Set<String> = []
+    for (trial, stored) in zip(trials, storedTrials) {
+      guard checkedExperiments.insert(trial.experiment.name).inserted else { continue }
       guard let dataset = trial.experiment.source.customDataset else { continue }
       if let path = FileRelocation.missingPath(in: dataset.settings) {
         // The cache of preprocessed images can stand in for missing files.

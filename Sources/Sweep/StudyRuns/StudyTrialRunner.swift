@@ -9,8 +9,7 @@ import Studies
 import Training
 import TrialResults
 
-/// Decodes and trains trials, which are opaque data to the cluster. The trials of an external test classify images
-/// instead.
+/// Decodes and trains trials, which are opaque data to the cluster. Also runs inference on external test sets.
 package struct StudyTrialRunner: TrialRunner {
   private let imageCache: ImageCache
   private let weightsCache = WeightsCache()
@@ -101,9 +100,9 @@ package struct StudyTrialRunner: TrialRunner {
     trainer.didSaveCheckpoint = { try session.didSaveCheckpoint($0) }
     trainer.didLoadCheckpoint = { session.log("continuing from \($0)") }
     trainer.shouldPrune = { epochs in
-      let validationAccuracy = epochs.last?.selectionAccuracy ?? 0
+      let validationScore = epochs.last?.selectionAccuracy ?? 0
       let isLast = trial.arm.isComplete(after: epochs)
-      return try session.ask(.shouldPrune(epoch: epochs.count, value: validationAccuracy, isLast: isLast))
+      return try session.ask(.shouldPrune(epoch: epochs.count, value: validationScore, isLast: isLast))
     }
   }
 }
@@ -128,6 +127,9 @@ extension TrialSession {
 }
 
 extension TrialResult {
+  /// Whether the trial has saved weights. Diverged and pruned trials save none, and are not tested.
+  var hasModel: Bool { test != nil }
+
   var kind: ResultKind {
     if divergence != nil { return .diverged }
     return isPruned ? .pruned : .done
@@ -135,10 +137,9 @@ extension TrialResult {
 
   /// Returns the result in the form in which it is sent to the coordinator.
   fileprivate func outcome() throws -> TrialOutcome {
-    // Diverged and pruned trials are not tested, and save no weights.
     TrialOutcome(
       payload: try JSONEncoder.stable.encode(self), reproducible: try JSONEncoder.stable.encode(reproduciblePart),
-      kind: kind, outputFiles: test == nil ? [] : Self.fileNames)
+      kind: kind, outputFiles: hasModel ? Self.fileNames : [])
   }
 }
 

@@ -4,8 +4,8 @@ import Foundation
 
 /// Passes the trials that change in a study's store to a handler, once per second, on a thread of its own.
 package final class StudyWatcher: Sendable {
-  /// A closure that is called with the trials that have changed, at first with all trials. `isLastCall` is true
-  /// for the one call that `finish` causes.
+  /// A closure that is called with the trials that have changed, which may be none; at first with all trials.
+  /// `isLastCall` is true for the one call that `finish` causes.
   package typealias ChangeHandler = (_ changes: [StoredTrial], _ isLastCall: Bool) -> Void
 
   private let finishRequest = DispatchSemaphore(value: 0)
@@ -24,7 +24,7 @@ package final class StudyWatcher: Sendable {
     thread.start()
   }
 
-  /// Calls the handler a last time, and waits for it, at most until `timeout`. Without this, the thread never ends.
+  /// Calls the handler a last time, and waits for it, at most until `timeout`. Must be called, or the thread leaks.
   package func finish(timeout: DispatchTime = .distantFuture) {
     finishRequest.signal()
     _ = exitGroup.wait(timeout: timeout)

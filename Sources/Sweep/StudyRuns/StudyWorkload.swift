@@ -10,7 +10,7 @@ import TrialResults
 
 /// The coordinator's side of a study's trials: serves their data, answers their queries, and validates their results.
 final class StudyWorkload: Workload {
-  /// Ranking a hyperparameter search is throttled if it takes longer than this, since it blocks the coordinator.
+  /// Computing the leaderboard of a search is throttled if it takes longer than this, since it blocks the coordinator.
   private static let throttleThreshold = Duration.milliseconds(250)
 
   private let run: StudyRun

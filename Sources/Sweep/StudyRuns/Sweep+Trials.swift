@@ -20,11 +20,11 @@ extension Sweep {
     try parallelMap(trials.count) { try Trial(payload: trials[$0].payload) }
   }
 
-  /// Returns the sweep with a study and trials that differ only in the paths of their files.
-  func moved(to study: Study, trials movedTrials: [Trial]) throws -> Sweep {
+  /// Returns a copy with new paths of files. Each trial keeps its `identity` (input digest), and so its result.
+  func relocated(study: Study, trials movedTrials: [Trial]) throws -> Sweep {
     precondition(movedTrials.count == trials.count)
-    let planned = try zip(trials, movedTrials).map {
-      PlannedTrial(id: $0.id, payload: try $1.payload(), identity: $0.identity)
+    let planned = try zip(trials, movedTrials).map { old, moved in
+      PlannedTrial(id: old.id, payload: try moved.payload(), identity: old.identity)
     }
     return try Sweep(
       name: name, studyText: studyText, resolvedStudy: try JSONEncoder.stable.encode(study), analysisPlan: analysisPlan,

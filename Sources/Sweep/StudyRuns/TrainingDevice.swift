@@ -19,7 +19,7 @@ package enum TrainingDevice: Sendable {
 
   private static let slots = GPUSlots()
 
-  /// The name of PyTorch's device, which results record as their GPU; `nil` for heatsweep's own kernels.
+  /// The name of PyTorch's device, stored in the field `gpu` of trial results; `nil` for heatsweep's own kernels.
   package var gpu: String? { if case .torch(_, let name, _) = self { name } else { nil } }
 
   /// Finds the device for this process, which keeps it until it exits.
@@ -66,29 +66,24 @@ package enum TrainingDevice: Sendable {
   /// then resumes in another process.
   func run<Value>(_ body: () throws -> Value) throws -> Value {
     guard case .torch(let device, let name, let slot) = self else { return try body() }
-
-    /// Returns only after an out-of-memory error of a worker that has the GPU to itself.
-    func throwOrExitUnlessRetryable(_ error: DeviceError) throws {
-      guard case .outOfMemory = error else {
-        if (try? device.check()) == nil { Self.endProcess("\(name): \(error); the GPU has stopped working") }
-        throw error
+    var isFirstAttempt = true
+    while true {
+      do {
+        return try device.run(body)
+      } catch let error as DeviceError {
+        guard case .outOfMemory = error else {
+          if (try? device.check()) == nil { Self.endProcess("\(name): \(error); the GPU has stopped working") }
+          throw error
+        }
+        if let slot, try Self.slots.lowerWorkerLimit(for: slot) {
+          Self.endProcess("\(name): \(error); continuing with fewer workers on this GPU")
+        }
+        // This worker is alone on the GPU. Others that have just exited may have freed enough memory to try again.
+        guard isFirstAttempt else {
+          throw HeatsweepError("\(name): \(error). Reduce `batch_size`, or use a GPU with more memory")
+        }
+        isFirstAttempt = false
       }
-      if let slot, try Self.slots.lowerWorkerLimit(for: slot) {
-        Self.endProcess("\(name): \(error); continuing with fewer workers on this GPU")
-      }
-    }
-
-    do {
-      return try device.run(body)
-    } catch let error as DeviceError {
-      try throwOrExitUnlessRetryable(error)
-    }
-    // Workers that have just exited may have freed enough memory for a second attempt.
-    do {
-      return try device.run(body)
-    } catch let error as DeviceError {
-      try throwOrExitUnlessRetryable(error)
-      throw HeatsweepError("\(name): \(error). Reduce `batch_size`, or use a GPU with more memory")
     }
   }
 

@@ -13,13 +13,13 @@ final class TrialRecordCache: Sendable {
 
   /// Returns the records of all trials as the store has them now, ordered by number.
   func current() throws -> [TrialRecord] {
-    try cache.withLock { cache in
-      // The store does not exist before the coordinator has started.
-      var (reader, records) = try cache ?? (StudyReader(directory: run.directory), [:])
+    try cache.withLock { cached in
+      // The reader is created lazily, since the store does not exist before the coordinator has started.
+      var (reader, records) = try cached ?? (StudyReader(directory: run.directory), [:])
       for stored in try reader.changedTrials() {
         records[stored.number] = TrialRecord(run.trials[stored.number], stored, in: run.study)
       }
-      cache = (reader, records)
+      cached = (reader, records)
       return run.trials.indices.compactMap { records[$0] }
     }
   }

@@ -7,20 +7,20 @@ extension [Trial] {
   /// The trial numbers in the order of training: by replicate (seed index), over all experiments and arms, so that
   /// early results are balanced.
   ///
-  /// If the images and features of all trials exceed a worker's caches, switching between them is slow. Replicates are
-  /// then trained in blocks that double in size, and within a block, trials that share cached data are adjacent.
+  /// Switching between trials is slow if they use different cached features, or synthetic images that exceed the cache.
+  /// Replicates are then trained in blocks that double in size, in which trials that share cached data are adjacent.
   package var trainingOrder: [Int] {
     let featureKeys = featureKeys
     guard Set(featureKeys.values).count > 1 || !imagesFitCache else {
       return sorted { ($0.replicate, $0.number) < ($1.replicate, $1.number) }.map(\.number)
     }
     // A feature key includes the name of the experiment, which identifies the images.
-    let inputs = map { featureKeys[$0.number] ?? $0.experiment.name }
-    // Trials with the same inputs form a group, and groups are ordered by their first trial.
-    let firstNumbers = Dictionary(zip(inputs, map(\.number)), uniquingKeysWith: Swift.min)
-    let sortKeys = zip(self, inputs).map { trial, input in
+    let cacheKeys = map { featureKeys[$0.number] ?? $0.experiment.name }
+    // Trials with the same key form a group, and groups are ordered by their first trial.
+    let firstNumbers = Dictionary(zip(cacheKeys, map(\.number)), uniquingKeysWith: Swift.min)
+    let sortKeys = zip(self, cacheKeys).map { trial, key in
       let block = Int(log2(Double(trial.replicate + 1)))
-      return (block: block, group: firstNumbers[input, default: 0], replicate: trial.replicate, number: trial.number)
+      return (block: block, group: firstNumbers[key, default: 0], replicate: trial.replicate, number: trial.number)
     }
     return sortKeys.sorted(by: <).map(\.number)
   }

@@ -53,9 +53,11 @@ extension StudyDirectory {
   package func test(on dataset: ExternalDataset, datasets: DatasetStore, using evaluator: DistributedEvaluator?) throws
   {
     let warn = { (line: String) in Logger.console.warning("\(line)") }
-    guard let evaluator else { return try test(on: dataset, datasets: datasets, warn: warn) }
+    // This clears the progress line.
+    defer { datasets.report(nil) }
     var run: ExternalTestWorkload?
     try test(on: dataset, datasets: datasets, warn: warn) { jobs in
+      guard let evaluator else { return try jobs.map { try $0.predictions(progress: datasets.report) } }
       // The coordinator's display replaces the progress line.
       datasets.report(nil)
       let started = try ExternalTestWorkload(jobs, of: self)

@@ -64,7 +64,7 @@ package struct StudySession {
     try BatchSystem.submittedJobs(of: directory)?.cleanUpPreviousSubmission()
     try checkTrainingVersion(retrying: retry)
     try retry?.requeue(in: directory)
-    guard studyRun.isResumed else { return }
+    guard case .outputDirectory = studyRun.origin else { return }
     let place = settings.backend == .local ? " on this machine" : ""
     let options = settings.options.isEmpty ? "" : " with \(settings.text)"
     Logger.console.info("resuming\(place)\(options)")

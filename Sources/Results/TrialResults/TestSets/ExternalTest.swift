@@ -6,6 +6,11 @@ import Studies
 /// The results of a study's models on an external test set: images that were used neither for training nor for any
 /// decision.
 package struct ExternalTest: Codable, Sendable, Equatable {
+  private enum CodingKeys: String, CodingKey {
+    case name, dataset, imageCounts, metrics, predictions, regionOverlaps, regionExamples, modelDigests, unusableFiles
+    case warnings = "omissions"
+  }
+
   package var name: String
 
   /// The location of the images, on which later models are tested too.
@@ -32,7 +37,7 @@ package struct ExternalTest: Codable, Sendable, Equatable {
 
   /// A warning for each reason for which images were left out or are no evidence, or for which their results may
   /// mislead.
-  package var omissions: [DatasetWarning] = []
+  package var warnings: [DatasetWarning] = []
 
   /// A line for each file that `--skip-damaged` has left out, with its problem.
   package var unusableFiles: [String] = []

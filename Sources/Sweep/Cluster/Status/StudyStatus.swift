@@ -101,6 +101,9 @@ package struct StudyStatus: JSONRepresentable, Sendable, Equatable {
   /// Whether the study is running, or will be without the user's help.
   package var isRunningOrQueued: Bool { isRunning || state == .queued }
 
+  /// Whether the study has run to its end, so that its report gives a final answer to the study's question.
+  package var hasVerdict: Bool { [.complete, .incomplete, .failed].contains(state) && error == nil }
+
   /// Whether no trial is left to run.
   package var isComplete: Bool { trials.finished == trials.planned }
 }

@@ -4,10 +4,11 @@ import Studies
 
 /// The error for an edit of a study file that changes the settings of arms with results.
 package struct EditConflict: Error {
+  /// The changes of all affected arms together.
   let changes: [SettingChange]
 
   /// The first arm whose results have the old settings.
-  let arm: ArmID
+  let firstArm: ArmID
 
   let otherArmCount: Int
 
@@ -16,7 +17,7 @@ package struct EditConflict: Error {
   package var changeList: String { changes.map(\.description).joined(separator: ", ") }
 
   var problem: String {
-    let first = "arm `\(arm.arm)` of experiment `\(arm.experiment)`"
+    let first = "arm `\(firstArm.arm)` of experiment `\(firstArm.experiment)`"
     let subject = otherArmCount == 0 ? "\(first) has" : "\(first) and \(otherArmCount) more have"
     return "\(subject) results with other settings: \(changeList)"
   }
@@ -45,8 +46,8 @@ extension TrialMatching {
     if isEdited || versions.allSatisfy({ $0 == TrainingVersion.current }) { throw conflict }
     throw HeatsweepError(
       """
-      \(edited.directory.path): \(conflict.problem). These results are from a heatsweep with other defaults; choose \
-      another directory with --output, or resume the stored study: heatsweep run \
+      \(edited.directory.path): \(conflict.problem). These results are from a version of heatsweep with other \
+      defaults; choose another directory with --output, or resume the stored study: heatsweep run \
       \(edited.directory.relativePath.shellWord)
       """)
   }
@@ -66,6 +67,6 @@ extension TrialMatching {
       arms.append(new.armID)
       changes += diff.changes(from: .init(old, in: oldFile), to: .init(new, in: newFile))
     }
-    return EditConflict(changes: changes.uniqued(), arm: arms[0], otherArmCount: arms.count - 1)
+    return EditConflict(changes: changes.uniqued(), firstArm: arms[0], otherArmCount: arms.count - 1)
   }
 }

@@ -34,7 +34,7 @@ package struct StudyDiff {
   private let datasets: DatasetStore
 
   /// The descriptions of changed images by their old and new digests, since a comparison reads all pixels.
-  private var imageChanges: [String: String] = [:]
+  private var imageChangeCache: [String: String] = [:]
 
   package init(datasets: DatasetStore) {
     self.datasets = datasets
@@ -46,7 +46,7 @@ package struct StudyDiff {
     // If the seed has changed, `trainingChanges` reports nothing else.
     if old.trial.seed != new.trial.seed { changes += Self.editsExceptSeed(from: old, to: new) }
     if changes.contains(where: \.isDataset) {
-      // Settings that neither file has are derived from the data, such as the default of `batch_size`.
+      // Settings that neither file has, such as a default `batch_size`, have changed only because the data has.
       changes = changes.filter { change in
         let field = change.topLevelField
         return change.isDataset || old.value(atPath: field) != nil || new.value(atPath: field) != nil
@@ -58,7 +58,7 @@ package struct StudyDiff {
   /// Returns the YAML differences of a field or, if there are none, the changes of the files that it names.
   private mutating func details(of change: SettingChange, from old: Revision, to new: Revision) -> [SettingChange] {
     let field = Self.fileFields[change.field] ?? change.field
-    let edits = Self.edits(of: field, from: old.value(atPath: field), to: new.value(atPath: field))
+    let edits = Self.yamlDifferences(of: field, from: old.value(atPath: field), to: new.value(atPath: field))
     guard edits.isEmpty else { return edits }
     if change.isDataset, let before = old.dataset, let after = new.dataset {
       return [SettingChange(field, .contents(imageChange(from: before, to: after)))]
@@ -79,10 +79,10 @@ package struct StudyDiff {
     }
   }
 
-  private static func edits(of field: String, from old: YAMLNode?, to new: YAMLNode?) -> [SettingChange] {
+  private static func yamlDifferences(of field: String, from old: YAMLNode?, to new: YAMLNode?) -> [SettingChange] {
     if let oldFields = old?.fields, let newFields = new?.fields {
       return (oldFields + newFields).compactMap(\.name.text).uniqued().flatMap { name in
-        edits(of: "\(field).\(name)", from: old?.value(of: name), to: new?.value(of: name))
+        yamlDifferences(of: "\(field).\(name)", from: old?.value(of: name), to: new?.value(of: name))
       }
     }
     guard old?.flowText != new?.flowText else { return [] }
@@ -91,14 +91,14 @@ package struct StudyDiff {
 
   private mutating func imageChange(from old: CustomDataset, to new: CustomDataset) -> String {
     let key = old.fileDigest + new.fileDigest
-    if let known = imageChanges[key] { return known }
+    if let known = imageChangeCache[key] { return known }
     var text = "the images, labels, masks or splits in \(new.settings.name) have changed"
     // The old images may have been evicted from the cache.
     if let before = datasets.dataset(digest: old.fileDigest), let after = datasets.dataset(digest: new.fileDigest) {
       let differences = after.sets.differences(from: before.sets).joined(separator: "; ")
       text = differences.isEmpty ? "the names, patients or splits in \(new.settings.name) have changed" : differences
     }
-    imageChanges[key] = text
+    imageChangeCache[key] = text
     return text
   }
 }
@@ -109,6 +109,7 @@ extension YAMLNode {
   }
 
   /// Returns the list item whose `name` is the longest prefix of `name`: arms of a grid have their values as a suffix.
+  /// A wrong match only affects the wording of a message.
   fileprivate func item(named name: String) -> YAMLNode? {
     let items = (list ?? []).map { (name: $0.value(of: "name")?.text ?? "", node: $0) }
     return items.filter { name.hasPrefix($0.name) }.max { $0.name.count < $1.name.count }?.node

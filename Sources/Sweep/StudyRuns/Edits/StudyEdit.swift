@@ -9,32 +9,32 @@ import TrialResults
 
 /// The changes that an edit of a study file requires in the output directory of its last run.
 struct StudyEdit {
-  /// A trial of the edited study, and the stored one with the same training settings, whose decoded payload is `old`.
+  /// A trial that has the same training settings before and after the edit, so that its model is kept.
   private struct Match {
-    let new: Trial
     let old: Trial
-    let stored: StoredTrial
+    let new: Trial
+
+    /// The state and the result of `old`.
+    let row: StoredTrial
   }
 
-  private let edited: StudyRun
+  /// A finished model that is evaluated again, since the field `evaluation` or `data.group` has changed.
+  private typealias Reevaluation = (match: Match, result: TrialResult)
+
   private let stored: StoredStudy
+  private let edited: StudyRun
   private let matching: TrialMatching
   private let matches: [Match]
-
-  /// The finished models that are evaluated again, since the field `evaluation` or `data.group` has changed.
-  private let reevaluated: [(match: Match, result: TrialResult)]
+  private let reevaluations: [Reevaluation]
 
   /// - Throws: `EditConflict` if the settings of an arm with results have changed; `HeatsweepError` for another study.
   init(of stored: StoredStudy, to edited: StudyRun) throws {
-    self.edited = edited
     self.stored = stored
+    self.edited = edited
     matching = TrialMatching(of: edited.sweep, in: stored)
-    matches = try parallelMap(edited.trials.count) { [numbers = matching.storedNumbers] index -> Match? in
-      guard let number = numbers[index] else { return nil }
-      let trial = stored.allTrials[number]
-      return Match(new: edited.trials[index], old: try Trial(payload: trial.plan.payload), stored: trial)
-    }.compactMap(\.self)
-    guard stored.sweep.name == edited.study.name || !matches.isEmpty else {
+    matches = try Self.match(edited.trials, in: stored, by: matching)
+    // A study may be renamed, but then it must have a trial in common with the stored one.
+    guard !matches.isEmpty || stored.sweep.name == edited.study.name else {
       throw HeatsweepError(
         """
         \(edited.directory.path): contains the results of another study, `\(stored.sweep.name)`; choose another \
@@ -42,17 +42,28 @@ struct StudyEdit {
         """)
     }
     try matching.requireNoConflicts(between: stored, and: edited)
-    reevaluated = try matches.compactMap { match in
-      guard !match.new.hasSameEvaluation(as: match.old), let data = match.stored.result else { return nil }
-      let result = try JSONDecoder().decode(TrialResult.self, from: data)
-      // Diverged and pruned trials have no model.
-      return result.test == nil ? nil : (match, result)
-    }
+    reevaluations = try matches.compactMap(Self.reevaluation(of:))
+  }
+
+  /// Returns `nil` if the evaluation is unchanged, or if the trial has no model: it is unfinished, diverged or pruned.
+  private static func reevaluation(of match: Match) throws -> Reevaluation? {
+    guard !match.new.hasSameEvaluation(as: match.old), let json = match.row.result else { return nil }
+    let result = try JSONDecoder().decode(TrialResult.self, from: json)
+    return result.hasModel ? (match, result) : nil
+  }
+
+  private static func match(_ trials: [Trial], in stored: StoredStudy, by matching: TrialMatching) throws -> [Match] {
+    try parallelMap(trials.count) { [storedNumbers = matching.storedNumbers] index -> Match? in
+      guard let number = storedNumbers[index] else { return nil }
+      let row = stored.allTrials[number]
+      return Match(old: try Trial(payload: row.plan.payload), new: trials[index], row: row)
+    }.compactMap(\.self)
   }
 
   var summary: String {
     let counts = [
-      (count: edited.trials.count - matches.count, label: "new"), (count: reevaluated.count, label: "evaluated again"),
+      (count: edited.trials.count - matches.count, label: "new"),
+      (count: reevaluations.count, label: "evaluated again"),
       (count: matching.omittedNumbers.count, label: "left out of the report, with their results kept"),
     ]
     let parts = counts.filter { $0.count > 0 }.map { "\($0.count) \($0.label)" }
@@ -60,6 +71,7 @@ struct StudyEdit {
     return "the study file has changed: \(edited.trials.count) trials, \(parts.joined(separator: ", "))"
   }
 
+  /// Changes the output directory. If this is interrupted, applying the same edit again completes it.
   func apply() throws {
     let store = try StudyStore(stored)
     // This fails if weights are missing, so it precedes all removals.
@@ -67,47 +79,45 @@ struct StudyEdit {
     try removeStaleTrialState()
     // Trials are requeued before the study is replaced, or a crash in between would leave results without the new
     // metrics.
-    if !reevaluated.isEmpty { try store.retry(reevaluated.map(\.match.stored.number), checkpoints: checkpoints) }
+    if !reevaluations.isEmpty { try store.retry(reevaluations.map(\.match.row.number), checkpoints: checkpoints) }
     let plan = try JSONEncoder.stable.encode(updatedAnalysisPlan())
-    let sweep = try Sweep(
+    let serializedStudy = try Sweep(
       name: edited.study.name, studyText: edited.sweep.studyText, resolvedStudy: edited.sweep.resolvedStudy,
       analysisPlan: plan, trials: edited.sweep.trials)
-    try store.update(to: sweep, matching)
+    try store.update(to: serializedStudy, matching)
   }
 
   /// Writes the checkpoints from which finished models are evaluated again, and returns them by stored trial number.
   /// Models from another version of the training code get none, and are trained again.
   private func makeCheckpoints() throws -> [Int: TrialFile] {
     var checkpoints: [Int: TrialFile] = [:]
-    for (match, result) in reevaluated where result.trainingVersion == TrainingVersion.current {
+    for (match, result) in reevaluations where result.trainingVersion == TrainingVersion.current {
       let trial = result.sampledValues.flatMap { edited.study.applying($0, to: match.new) } ?? match.new
-      let directory = OutputEntry.modelDirectory(ofTrial: match.stored.id, in: edited.directory)
+      let directory = OutputEntry.modelDirectory(ofTrial: match.row.id, in: edited.directory)
       do {
         let name = try Checkpoints(directory: directory).save(result, of: trial)
         let bytes = try Data(contentsOf: directory.appending(path: name), options: .mappedIfSafe)
-        checkpoints[match.stored.number] = TrialFile(name: name, digest: blake2b(bytes), size: bytes.count)
+        checkpoints[match.row.number] = TrialFile(name: name, digest: blake2b(bytes), size: bytes.count)
       } catch let error as WeightsError {
-        throw HeatsweepError(
-          "\(error); since `evaluation` or `group` has changed, the weights are needed: restore them or the old setting"
-        )
+        throw HeatsweepError("\(error); restore the weights file, or revert the edit of `evaluation` or `data.group`")
       }
     }
     return checkpoints
   }
 
-  /// Removes the TensorBoard files of changed trials, and what the sampler and the pruner have stored about them.
+  /// Removes the TensorBoard files and the hyperparameter search state of the trials that are replaced or renamed.
   private func removeStaleTrialState() throws {
     let renamedIDs = matches.filter { $0.old.id != $0.new.id }.flatMap { [$0.old.id, $0.new.id] }
     let changedIDs = Set(matching.replacements.map(\.stored.id) + renamedIDs)
     OutputEntry.removeTensorBoardFiles(
-      ofTrials: changedIDs.union(reevaluated.map(\.match.new.id)), in: edited.directory)
+      ofTrials: changedIDs.union(reevaluations.map(\.match.new.id)), in: edited.directory)
     var search = try SearchState(in: edited.directory)
     guard search.trials.keys.contains(where: changedIDs.contains) else { return }
     search.trials = search.trials.filter { !changedIDs.contains($0.key) }
     try search.write(to: edited.directory)
   }
 
-  /// Returns the analysis plan of the edited study, which marks comparisons edited after results as post hoc.
+  /// Returns the new analysis plan, in which comparisons changed after results existed are post hoc.
   private func updatedAnalysisPlan() throws -> AnalysisPlan {
     let newIDs = Dictionary(matches.map { ($0.old.armID, $0.new.armID) }) { _, last in last }
     var armsWithResults: Set<ArmID> = []

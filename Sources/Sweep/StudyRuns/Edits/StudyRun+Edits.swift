@@ -19,10 +19,10 @@ extension StudyRun {
     return hasMovedFiles ? "the files of the study were moved, and are unchanged" : edit.summary
   }
 
-  /// Whether the output directory has exactly this study.
+  /// Whether the stored study is identical to this one.
   package var isStored: Bool { (try? StoreHeader(directory: directory)).map { !differs(from: $0) } ?? false }
 
-  /// Whether the output directory has exactly this study, and the results of all its trials, in all shards.
+  /// Whether the stored study is identical to this one, and has the results of all trials, in all shards.
   package func isComplete() throws -> Bool {
     guard isStored else { return false }
     let status = try StudyDirectory.status(of: directory)
@@ -34,7 +34,7 @@ extension StudyRun {
   }
 
   /// Throws if the output directory contains results with another value of `--images`, the option that limits the
-  /// number of images per split. Such results are not comparable.
+  /// number of images per split. Such results are not comparable. `StudyEdit` checks studies with another name.
   private func requireSameImageLimit(as storedStudy: Study) throws {
     guard storedStudy.name == study.name, storedStudy.subset?.imagesPerSplit != study.subset?.imagesPerSplit
     else { return }

@@ -40,10 +40,8 @@ package struct TrainingVersionMismatch: CustomStringConvertible {
     guard let stored = try? StoredStudy(directory: run.directory) else { return nil }
     let storedNumbers = TrialMatching(of: run.sweep, in: stored).storedNumbers
     let actions = parallelMap(run.trials.count) { number in
-      guard let storedNumber = storedNumbers[number], !retried.contains(storedNumber) else {
-        return Self.action(for: run.trials[number], stored: nil, in: run)
-      }
-      return Self.action(for: run.trials[number], stored: stored.allTrials[storedNumber], in: run)
+      let previous = storedNumbers[number].flatMap { retried.contains($0) ? nil : stored.allTrials[$0] }
+      return Self.action(for: run.trials[number], stored: previous, in: run)
     }
     restarted = run.trials.filter { actions[$0.number] == .restart }
     // Trials are compared within experiments. A result of the current version shows that the user has already accepted.
@@ -61,7 +59,11 @@ package struct TrainingVersionMismatch: CustomStringConvertible {
   /// - Parameter stored: `nil` for a trial that is new or retried.
   private static func action(for trial: Trial, stored: StoredTrial?, in run: StudyRun) -> Action {
     if let stored, stored.state == .done { return action(forFinished: stored, as: trial) }
-    let isInOtherShard = run.trialsOfOtherShards?.contains(trial.number) ?? (stored?.state == .otherShard)
+    let isInOtherShard =
+      switch run.origin {
+      case .studyFile(_, let excludedTrials): excludedTrials.contains(trial.number)
+      case .outputDirectory: stored?.state == .otherShard
+      }
     if isInOtherShard || stored?.isCancelledByUser == true { return .skip }
     guard let stored, stored.attempts > 0 else { return .train }
     let checkpoints = Checkpoints(directory: OutputEntry.modelDirectory(ofTrial: stored.id, in: run.directory))
@@ -71,6 +73,7 @@ package struct TrainingVersionMismatch: CustomStringConvertible {
 
   private static func action(forFinished stored: StoredTrial, as trial: Trial) -> Action {
     guard let version = TrialProvenance(result: stored.result)?.trainingVersion else { return .skip }
+    // Diverged and pruned trials have no model to reload, so they are always kept.
     guard version != TrainingVersion.current, stored.resultKind == .done,
       let old = try? Trial(payload: stored.plan.payload)
     else { return .keep(version: version) }

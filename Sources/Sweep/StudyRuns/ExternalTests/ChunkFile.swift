@@ -10,6 +10,7 @@ enum ChunkFile {
     let metadata: SplitMetadata
   }
 
+  /// The footer begins after the last line break, since `JSONEncoder.stable` writes none.
   private static let separator = UInt8(ascii: "\n")
 
   static func encode(_ images: ImageDataset) throws -> Data {

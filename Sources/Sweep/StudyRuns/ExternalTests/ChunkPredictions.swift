@@ -3,35 +3,39 @@ import Models
 import Studies
 import TrialResults
 
-/// A model's predictions for a chunk of an external test set or, once joined, for the whole set.
+/// A model's predictions for a chunk (a subset of the images) of an external test set. Each property has a row per
+/// image, or none: it is then an empty array, or `nil` if its type cannot be empty.
 package struct ChunkPredictions: Codable, Sendable {
+  /// The calibrated logits; no rows only if there are no images.
   let logits: ClassLogits?
+
+  /// The prediction for each image's patient; no rows unless the images have patient IDs.
   let patientDecisions: PatientDecisions?
 
-  /// How far each image is out of distribution; empty if the model has no out-of-distribution detector.
+  /// How far each image is out of distribution; no rows unless the model has an out-of-distribution detector.
   let oodLevels: [OODLevel]
 
-  /// The overlap of predicted region and mask per image; empty unless the model has a localizer (segmentation head).
+  /// The overlap (Dice) of the predicted and the true mask; no rows unless the model has a segmentation head.
   let regionOverlaps: [RegionOverlap]
 
   /// Runs models on the images of a chunk. Models share the forward pass of a frozen backbone.
   /// - Parameter progress: receives the number of finished images. Its errors stop the work.
   /// - Returns: the predictions of each model.
-  static func all(
-    of models: [TrainedModel], for images: ImageDataset, progress: (Int) throws -> Void
+  static func predict(
+    with models: [TrainedModel], for images: ImageDataset, progress: (Int) throws -> Void
   ) throws -> [ChunkPredictions] {
     var overlaps = models.map { _ in [RegionOverlap]() }
     var oodLevels = models.map { _ in [OODLevel]() }
-    let all = try Predictions.all(of: models, for: BatchedImages(images)) { batch, range, _ in
+    let predictionsByModel = try Predictions.all(of: models, for: BatchedImages(images)) { batch, range, _ in
       for (index, model) in models.enumerated() {
         oodLevels[index] += try model.oodLevels(in: batch)
-        overlaps[index] += zip(try model.regions(in: batch) ?? [], range).map { region, image in
-          RegionOverlap([region], of: images.subset([image]))
+        overlaps[index] += zip(try model.regions(in: batch) ?? [], range).map { predictedMask, image in
+          RegionOverlap([predictedMask], of: images.subset([image]))
         }
       }
       try progress(range.upperBound)
     }
-    return all.enumerated().map { index, predictions in
+    return predictionsByModel.enumerated().map { index, predictions in
       ChunkPredictions(
         logits: ClassLogits(of: predictions.images), patientDecisions: PatientDecisions(predictions.patients),
         oodLevels: oodLevels[index], regionOverlaps: overlaps[index])
@@ -40,10 +44,12 @@ package struct ChunkPredictions: Codable, Sendable {
 
   /// Returns an upper bound of the bytes that one image adds to the JSON of a model's predictions.
   static func maxBytesPerImage(classCount: Int) -> Int {
-    // Each class has a logit for the image and one for its patient, in Base64. The other fields have a fixed size.
-    let bytesPerClass = 12
-    let otherBytes = 62
-    return bytesPerClass * classCount + otherBytes
+    let logits = 6 * classCount  // A Float32 takes 5.3 bytes in Base64.
+    let patientDecision = logits + 2  // It also has a one-byte index in Base64.
+    let oodLevel = "2,".count
+    let regionOverlap = #"{"dice":1.2345678901234567e-05,"missingFraction":1},"#.count
+    let margin = 6
+    return logits + patientDecision + oodLevel + regionOverlap + margin
   }
 
   /// Returns whether the shapes and ranges match `images`. Logits may be NaN, as those of a diverged model are.
@@ -61,27 +67,30 @@ package struct ChunkPredictions: Codable, Sendable {
 }
 
 extension ChunkPredictions {
-  /// Joins the predictions of a model for all chunks, in the order of the images.
-  /// - Parameter chunks: for each element of `parts`, the indices of its images in the test set.
-  init(joining parts: [ChunkPredictions], of chunks: [[Int]]) {
-    let locations = chunks.enumerated()
-      .flatMap { part, images in images.enumerated().map { (image: $1, part: part, row: $0) } }
-      .sorted { $0.image < $1.image }
-    logits = parts.first?.logits.map { first in
-      ClassLogits(locations.flatMap { parts[$0.part].logits?[$0.row] ?? [] }, classCount: first.classCount)
+  /// Joins a model's predictions for all chunks into those for the whole test set.
+  /// - Parameter imageIndices: for each chunk, the indices of its images in the test set.
+  init(joining chunks: [ChunkPredictions], imageIndices: [[Int]]) {
+    /// Returns the rows of all chunks in the order of the test set; none unless every image has one.
+    func joined<Row>(_ rows: (ChunkPredictions) -> [Row]) -> [Row] {
+      let rowsByChunk = chunks.map(rows)
+      guard rowsByChunk.map(\.count) == imageIndices.map(\.count) else { return [] }
+      return zip(imageIndices.joined(), rowsByChunk.joined()).sorted { $0.0 < $1.0 }.map { _, row in row }
     }
-    // Without patients, these arrays are empty, so `dropFirst(_:).first` serves as a checked subscript.
-    let decisions = parts.map { $0.patientDecisions?.all ?? [] }
-    patientDecisions = PatientDecisions(locations.compactMap { decisions[$0.part].dropFirst($0.row).first })
-    let hasOODLevels = parts.allSatisfy { !$0.oodLevels.isEmpty }
-    oodLevels = hasOODLevels ? locations.map { parts[$0.part].oodLevels[$0.row] } : []
-    let hasRegions = parts.allSatisfy { !$0.regionOverlaps.isEmpty }
-    regionOverlaps = hasRegions ? locations.map { parts[$0.part].regionOverlaps[$0.row] } : []
+
+    let logitRows = joined { $0.logits?.rows ?? [] }
+    logits = logitRows.first.map { ClassLogits(Array(logitRows.joined()), classCount: $0.count) }
+    patientDecisions = PatientDecisions(joined { $0.patientDecisions?.all ?? [] })
+    oodLevels = joined(\.oodLevels)
+    regionOverlaps = joined(\.regionOverlaps)
   }
 
-  /// The overlap of predicted regions and masks over all images; `nil` unless the model has a localizer.
-  var regionOverlap: RegionOverlap? {
+  /// The mean of `regionOverlaps`; `nil` if there are none.
+  var meanRegionOverlap: RegionOverlap? {
     guard let missingFraction = regionOverlaps.map(\.missingFraction).mean else { return nil }
     return RegionOverlap(dice: regionOverlaps.compactMap(\.dice).mean, missingFraction: missingFraction)
   }
+}
+
+extension ClassLogits {
+  fileprivate var rows: [ArraySlice<Float>] { (0..<imageCount).map { self[$0] } }
 }

@@ -6,8 +6,8 @@ import Processes
 import Studies
 import Synchronization
 
-/// A task of an `ExternalTestWorkload`: the evaluation of some models on a chunk of images. Workers request both by
-/// digest.
+/// A task of an `ExternalTestWorkload`: the evaluation of some models on a chunk of images. Workers download the
+/// models and the images by digest.
 package struct ChunkTask: Codable {
   struct Model: Codable {
     let trial: Trial
@@ -31,7 +31,7 @@ final class ChunkRunner: Sendable {
   func run(_ task: ChunkTask, in session: TrialSession) throws -> TrialOutcome {
     let models = try models(of: task, in: session)
     let images = try ChunkFile.decode(try session.data(named: task.chunk).contents())
-    let predictions = try ChunkPredictions.all(of: models, for: images) { count in
+    let predictions = try ChunkPredictions.predict(with: models, for: images) { count in
       if session.isCancelled { throw CancellationError() }
       session.report(fraction: Double(count) / Double(images.count), description: "image \(count)/\(images.count)")
     }
@@ -56,7 +56,7 @@ final class ChunkRunner: Sendable {
 
   /// Returns the file of a model, which the workers of a host share. It is removed with the files of the trials.
   private func file(_ digest: String, in session: TrialSession) throws -> URL {
-    guard digest.allSatisfy(\.isHexDigit) else { throw HeatsweepError("invalid digest of a model") }
+    guard !digest.isEmpty, digest.allSatisfy(\.isHexDigit) else { throw HeatsweepError("invalid digest of a model") }
     let file = session.directory.deletingLastPathComponent().appending(path: ".\(digest)")
     try FileLock.withLock(file.path + ".lock") {
       guard !FileManager.default.fileExists(atPath: file.path) else { return }

@@ -11,8 +11,8 @@ package struct ExternalTestJob: Sendable {
   /// Classifies all chunks. Returns the predictions by experiment, chunk and model.
   package typealias Executor = ([ExternalTestJob]) throws -> [[[ChunkPredictions]]]
 
-  /// A chunk of this size takes about a minute with a large frozen network, and bounds the work that is lost if a
-  /// worker dies.
+  /// The number of images at which a chunk takes no further patient. They take about a minute with a large frozen
+  /// network, which bounds the work that is lost if a worker dies.
   private static let maxChunkSize = 200
 
   /// Small test sets are divided into about this many chunks, so that many workers can share them.
@@ -30,6 +30,7 @@ package struct ExternalTestJob: Sendable {
   let chunks: [[Int]]
 
   init(_ experiment: Experiment, testSet: ExternalImages, models: [TrainedModel], records: [TrialRecord]) {
+    precondition(!records.isEmpty && models.count == records.count)
     self.models = models
     self.experiment = experiment
     self.testSet = testSet
@@ -60,7 +61,7 @@ package struct ExternalTestJob: Sendable {
     var finishedCount = 0
     return try chunks.indices.map { index in
       defer { finishedCount += chunks[index].count }
-      return try ChunkPredictions.all(of: models, for: images(ofChunk: index)) {
+      return try ChunkPredictions.predict(with: models, for: images(ofChunk: index)) {
         progress("Classifying images: \(finishedCount + $0) of \(testSet.images.count)")
       }
     }

@@ -3,7 +3,7 @@ import Coordination
 import Files
 import Foundation
 
-/// The evaluation on an external test set as a cluster workload, with a task (a "trial") per chunk of images. It runs
+/// The evaluation on an external test set as a cluster workload, with one `PlannedTrial` per chunk of images. It runs
 /// in a subdirectory of the study that is named after its models and images, so that an interrupted test is resumed.
 package struct ExternalTestWorkload: Workload {
   private typealias Loader = @Sendable () throws -> (bytes: Data, path: String?)?
@@ -12,16 +12,17 @@ package struct ExternalTestWorkload: Workload {
   package let directory: URL
   private let jobs: [ExternalTestJob]
 
-  /// The index in `jobs` and the index of the chunk, by trial number.
-  private let trialChunks: [(job: Int, chunk: Int)]
+  /// The chunk of each task, by trial number.
+  private let trialChunks: [(jobIndex: Int, chunkIndex: Int)]
 
-  /// The loaders of the data that workers request, and of its local path, by name: see `Workload.data(named:)`.
+  /// Closures that return a blob for workers and its local path, keyed by blob name; see `Workload.data(named:)`.
   private let loaders: [String: Loader]
 
   package init(_ jobs: [ExternalTestJob], of results: StudyDirectory) throws {
     var loaders: [String: Loader] = [:]
     var trials: [PlannedTrial] = []
-    for job in jobs {
+    var trialChunks: [(jobIndex: Int, chunkIndex: Int)] = []
+    for (jobIndex, job) in jobs.enumerated() {
       let listDigest = try Self.addModels(of: job, in: results, to: &loaders)
       for index in job.chunks.indices {
         let encode: @Sendable () throws -> Data = { try ChunkFile.encode(job.images(ofChunk: index)) }
@@ -29,11 +30,12 @@ package struct ExternalTestWorkload: Workload {
         loaders[task.chunk] = { (try encode(), nil) }
         let payload = try WorkerTask.classify(chunk: task).payload()
         trials.append(PlannedTrial(id: "\(job.experiment.name)-chunk-\(index)", payload: payload))
+        trialChunks.append((jobIndex, index))
       }
     }
     self.jobs = jobs
     self.loaders = loaders
-    trialChunks = jobs.indices.flatMap { job in jobs[job].chunks.indices.map { (job, $0) } }
+    self.trialChunks = trialChunks
     sweep = try Sweep(name: "\(results.study.name)-test", studyText: "", trials: trials)
     directory = OutputEntry.tests.url(in: results.url).appending(path: sweep.fingerprint.prefix(16))
   }
@@ -66,24 +68,24 @@ package struct ExternalTestWorkload: Workload {
   }
 
   package func rejectionReason(of report: ResultReport, files: URL?) -> String? {
-    let (job, chunk) = trialChunks[report.attempt.trialNumber]
-    let images = jobs[job].images(ofChunk: chunk)
-    let all = Self.predictions(in: report.payload) ?? []
-    let isValid = all.count == jobs[job].records.count && all.allSatisfy { $0.isValid(for: images) }
+    let (jobIndex, chunkIndex) = trialChunks[report.attempt.trialNumber]
+    let images = jobs[jobIndex].images(ofChunk: chunkIndex)
+    let byModel = Self.predictions(in: report.payload) ?? []
+    let isValid = byModel.count == jobs[jobIndex].records.count && byModel.allSatisfy { $0.isValid(for: images) }
     return isValid ? nil : "expected the logits of each model for \(images.count) images"
   }
 
   /// Returns the results of the finished tasks by experiment, chunk and model.
   package func predictions() throws -> [[[ChunkPredictions]]] {
-    var all = jobs.map { _ in [[ChunkPredictions]]() }
+    var byJob = jobs.map { _ in [[ChunkPredictions]]() }
     for (trial, chunk) in zip(try StoredStudy(directory: directory).trials, trialChunks) {
       guard let predictions = trial.result.flatMap(Self.predictions(in:)) else {
         throw HeatsweepError(
           "\(directory.path): \(trial.id) has no result: \(trial.failureReason?.firstLine ?? trial.state.rawValue)")
       }
-      all[chunk.job].append(predictions)
+      byJob[chunk.jobIndex].append(predictions)
     }
-    return all
+    return byJob
   }
 
   /// Removes the directory of the test, once its results are stored with the study.

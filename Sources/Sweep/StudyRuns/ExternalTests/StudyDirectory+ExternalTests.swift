@@ -7,7 +7,7 @@ import Studies
 import TrialResults
 
 extension StudyDirectory {
-  private var externalFile: URL { OutputEntry.externalTests.url(in: url) }
+  private var testsFile: URL { OutputEntry.externalTests.url(in: url) }
 
   /// The results of `readExternalTests()`; empty if they cannot be read. The report then has a warning.
   package var externalTests: [ExternalTest] { (try? readExternalTests()) ?? [] }
@@ -24,15 +24,15 @@ extension StudyDirectory {
 
   /// Returns all stored results, including those of models that are older or newer than `records`.
   private func readAllExternalTests() throws -> [ExternalTest] {
-    guard FileManager.default.fileExists(atPath: externalFile.path) else { return [] }
-    return try JSONDecoder().decode([ExternalTest].self, from: Data(contentsOf: externalFile)).map { stored in
+    guard FileManager.default.fileExists(atPath: testsFile.path) else { return [] }
+    return try JSONDecoder().decode([ExternalTest].self, from: Data(contentsOf: testsFile)).map { stored in
       var test = stored
       test.dataset = FileRelocation(near: url).relocated(test.dataset)
       return test
     }
   }
 
-  /// The external test sets of the study file, and earlier ones that some models have not been tested on.
+  /// The external test sets of the study file, and previously used ones that lack results for some models.
   package var pendingExternalTests: [ExternalDataset] {
     let trials = records.filter(\.isIncluded).map(\.trial)
     let incomplete = externalTests.filter { test in trials.contains { !test.hasResults(of: $0) } }
@@ -47,14 +47,14 @@ extension StudyDirectory {
       do {
         others = try readAllExternalTests()
       } catch is DecodingError {
-        let backup = "\(externalFile.path).damaged-\(Int(Date().timeIntervalSince1970))"
-        try DurableFile.rename(externalFile.path, to: backup)
-        warn("\(externalFile.path): the file is damaged, and is kept as \(backup); repeat the tests on other test sets")
+        let backup = "\(testsFile.path).damaged-\(Int(Date().timeIntervalSince1970))"
+        try DurableFile.rename(testsFile.path, to: backup)
+        warn("\(testsFile.path): the file is damaged, and is kept as \(backup); repeat the tests on other test sets")
       }
       var test = test
       test.name = Self.name(of: test.dataset, among: others)
       let tests = others.filter { $0.name != test.name } + [test]
-      try DurableFile.write(try JSONEncoder.stable.encode(tests), to: externalFile.path)
+      try DurableFile.write(try JSONEncoder.stable.encode(tests), to: testsFile.path)
     }
   }
 
@@ -63,14 +63,15 @@ extension StudyDirectory {
   private static func name(of dataset: ExternalDataset, among tests: [ExternalTest]) -> String {
     if let earlier = tests.first(where: { $0.dataset.hasSameImages(as: dataset) }) { return earlier.name }
     let location = URL(fileURLWithPath: dataset.path)
-    let selection = dataset.selection.map { " \($0.text)" }.joined()
-    let others = tests.filter { FileManager.default.fileExists(atPath: $0.dataset.path) }
+    let filePattern = dataset.selection.map { " \($0.text)" }.joined()
+    let existing = tests.filter { FileManager.default.fileExists(atPath: $0.dataset.path) }
     // CSV files of different datasets often have the same name, so the name of their folder is added.
     let minLength = location.hasDirectoryPath ? 1 : 2
-    for length in stride(from: minLength, to: max(location.pathComponents.count, 2), by: 1) {
-      let name = location.pathComponents.suffix(length).joined(separator: "/") + selection
-      if !others.contains(where: { $0.name == name }) { return name }
+    let maxLength = max(location.pathComponents.count - 1, 1)  // The first component is "/".
+    for length in stride(from: minLength, through: maxLength, by: 1) {
+      let name = location.pathComponents.suffix(length).joined(separator: "/") + filePattern
+      if !existing.contains(where: { $0.name == name }) { return name }
     }
-    return location.path + selection
+    return location.path + filePattern
   }
 }

@@ -3,31 +3,18 @@ import Coordination
 import Dashboard
 import Documents
 import Files
+import Foundation
 import Report
 import Search
 import Studies
 import TrialResults
 
 extension DashboardStudy {
-  /// Describes a study, with the colors that its arms have in the report.
+  /// Describes the study in an output directory.
   package init(_ study: Study, directory: String) {
-    let experiments: [Experiment] = study.experiments.map { experiment in
-      let metrics = study.dashboardMetrics(of: experiment).map {
-        Metric(name: $0.name, title: $0.title(in: experiment.source))
-      }
-      let arms: [Arm] = experiment.arms.enumerated().map { index, arm in
-        func color(_ palette: Palette) -> String {
-          palette.arms[index % palette.arms.count].css
-        }
-
-        return Arm(name: arm.name, lightColor: color(.light), darkColor: color(.dark))
-      }
-      return Experiment(
-        name: experiment.name, arms: arms, metrics: metrics, settings: experiment.sweptSettings.map(Setting.init),
-        isSearch: experiment.isSearch)
-    }
-    self.init(name: study.name, question: study.question, subset: study.subset?.description, experiments: experiments)
-    self.directory = directory.shellWord
+    self.init(
+      name: study.name, question: study.question, subset: study.subset?.description,
+      experiments: study.experiments.map(study.dashboardExperiment), shellQuotedDirectory: directory.shellWord)
   }
 }
 
@@ -36,7 +23,7 @@ extension Study {
   private static let maxDashboardMetrics = 6
 
   /// Returns the metrics of the planned comparisons, or else the default metrics, and the accuracy if there is room.
-  fileprivate func dashboardMetrics(of experiment: Experiment) -> [Metric] {
+  package func dashboardMetrics(of experiment: Experiment) -> [Metric] {
     let source = experiment.source
     let planned = plannedComparisons.filter { $0.experiment == experiment.name }.map(\.metric)
     // Metrics that a trial's result does not contain are only computed for the report.
@@ -44,65 +31,81 @@ extension Study {
     let metrics = available.isEmpty ? Self.defaultMetrics(for: source).filter(experiment.evaluates) : available
     return Array((metrics + [source.accuracyMetric]).uniqued().prefix(Self.maxDashboardMetrics))
   }
+
+  fileprivate func dashboardExperiment(_ experiment: Experiment) -> DashboardStudy.Experiment {
+    let arms = experiment.arms.enumerated().map { index, arm in
+      // An arm has the same colors as in the report.
+      let color = { (palette: Palette) in palette.arms[index % palette.arms.count].css }
+      return DashboardStudy.Arm(name: arm.name, lightColor: color(.light), darkColor: color(.dark))
+    }
+    let metrics = dashboardMetrics(of: experiment).map { metric in
+      DashboardStudy.Metric(name: metric.name, title: metric.title(in: experiment.source))
+    }
+    return DashboardStudy.Experiment(
+      name: experiment.name, arms: arms, metrics: metrics,
+      settings: experiment.sweptSettings.map(DashboardStudy.Setting.init), isSearch: experiment.isSearch)
+  }
 }
 
 extension DashboardStudy.Setting {
-  fileprivate init(_ setting: SearchDimension) {
-    let distribution = setting.distribution
-    let scale: Spacing = distribution.isLogarithmic ? .logarithmic : .linear
-    let spacing = distribution.bounds == nil ? .categories : scale
+  /// Describes a hyperparameter that is searched, as the axis of a plot.
+  fileprivate init(_ hyperparameter: SearchDimension) {
+    let distribution = hyperparameter.distribution
+    let numericScale: DashboardStudy.Setting.Spacing = distribution.isLogarithmic ? .logarithmic : .linear
     self.init(
-      name: setting.name, spacing: spacing, categories: distribution.choices.map(\.description),
-      labels: setting.categoryLabels)
+      name: hyperparameter.name, spacing: distribution.bounds == nil ? .categories : numericScale,
+      categories: distribution.choices.map(\.description), labels: hyperparameter.categoryLabels)
   }
 }
 
 extension DashboardLeaderboard {
   init(_ leaderboard: Leaderboard, records: [TrialRecord]) {
     let metric = leaderboard.ranking.metric
-    var values: [String: Double] = [:]
+    var valuesByTrial: [String: Double] = [:]
     for record in records where record.trial.experiment.name == leaderboard.experiment.name {
-      values[record.trial.id] = metric.value(of: record)
+      valuesByTrial[record.trial.id] = metric.value(of: record)
     }
-    let configurations = leaderboard.ranking.configurations.prefix(Leaderboard.maxListedCount).map { configuration in
-      let settings = leaderboard.values(of: configuration).map { ($0.name, $0.value.description) }
-      return Configuration(
+    let best = leaderboard.ranking.configurations.prefix(Leaderboard.maxListedCount).map { configuration in
+      let hyperparameters = leaderboard.values(of: configuration).map { ($0.name, $0.value.description) }
+      return DashboardLeaderboard.Configuration(
         name: leaderboard.name(of: configuration), trials: configuration.members.map(\.trial.id),
-        settings: Dictionary(uniqueKeysWithValues: settings), value: configuration.value, loss: configuration.loss)
+        settings: Dictionary(uniqueKeysWithValues: hyperparameters), value: configuration.value,
+        loss: configuration.loss)
     }
+    let meansByConfiguration = leaderboard.plotsConfigurations ? leaderboard.finalValues : nil
     self.init(
-      experiment: leaderboard.experiment.name, metric: metric.title, values: values, configurations: configurations)
-    means = leaderboard.plotsConfigurations ? leaderboard.finalValues : nil
-    title = leaderboard.title
+      experiment: leaderboard.experiment.name, metric: metric.title, values: valuesByTrial, configurations: best,
+      means: meansByConfiguration, title: leaderboard.title)
   }
 }
 
-extension DashboardTrial {
-  /// A stored trial, with the metrics that the dashboard shows for its experiment.
-  package init(_ record: TrialRecord, _ stored: StoredTrial, in study: DashboardStudy) {
-    let trial = record.trial
+extension TrialRecord {
+  /// Returns the trial's row in the dashboard, without its hyperparameters.
+  /// - Parameter stored: the trial's scheduling state.
+  package func dashboardRow(_ stored: StoredTrial, metrics: [Metric]) -> DashboardTrial {
     // The dashboard lists every trial that has a `reason` as a problem. Pruned trials are not problems.
-    let problem = record.state == .pruned ? nil : record.exclusionReason
+    let problem = state == .pruned ? nil : exclusionReason
     let reason = problem ?? (stored.state == .backoff ? stored.failureReason : nil)
-    self.init(
+    var row = DashboardTrial(
       number: stored.number, id: stored.id, experiment: trial.experiment.name, arm: trial.arm.name,
-      state: State(record, stored), worker: stored.worker, reason: reason?.firstLine)
-    attempts = stored.attempts
-    replicate = trial.replicate
-    fold = trial.fold
-    for metric in study.experiments.first(where: { $0.name == experiment })?.metrics ?? [] {
-      guard let value = Metric(name: metric.name)?.value(of: record), value.isFinite else { continue }
-      metrics[metric.name] = value.rounded(places: 4)
+      state: DashboardTrial.State(self, stored), worker: stored.worker, reason: reason?.firstLine)
+    row.attempts = stored.attempts
+    row.replicate = trial.replicate
+    row.fold = trial.fold
+    for metric in metrics {
+      guard let value = metric.value(of: self), value.isFinite else { continue }
+      row.metrics[metric.name] = value.rounded(places: 4)
     }
-    guard let result = record.result else { return }
-    seconds = result.trainingSeconds + result.evaluationSeconds
-    validationLoss = result.epochs.map { $0.validationLoss.rounded(places: 5) }
-    validationAccuracy = result.epochs.map { $0.validationAccuracy.rounded(places: 4) }
+    guard let result else { return row }
+    row.seconds = result.trainingSeconds + result.evaluationSeconds
+    row.validationLoss = result.epochs.map { $0.validationLoss.rounded(places: 5) }
+    row.validationAccuracy = result.epochs.map { $0.validationAccuracy.rounded(places: 4) }
+    return row
   }
 }
 
 extension DashboardTrial.State {
-  init(_ record: TrialRecord, _ stored: StoredTrial) {
+  fileprivate init(_ record: TrialRecord, _ stored: StoredTrial) {
     self =
       switch record.state {
       case .done: record.isIncluded ? .done : .excluded
@@ -114,9 +117,19 @@ extension DashboardTrial.State {
         switch stored.state {
         case .leased, .running: .running
         case .backoff: .retrying
-        case .otherShard: .elsewhere
-        default: .pending
+        case .otherShard: .otherShard
+        case .pending, .done, .failed, .cancelled: .pending
         }
       }
+  }
+}
+
+extension DashboardConclusion {
+  /// - Parameter report: the HTML file of the report.
+  package init(_ summary: ExecutiveSummary, report: URL) throws {
+    let (title, lead) = summary.page
+    self.init(
+      finding: title, sentences: (lead.isEmpty ? [] : [lead]) + summary.models, caveats: summary.caveats,
+      report: try String(contentsOf: report, encoding: .utf8))
   }
 }

@@ -7,7 +7,7 @@ import Report
 /// Serves the dashboard of a study. It reads results from the study's directory, and receives its status from the
 /// caller.
 package final class DashboardObserver: StudyObserver {
-  /// The longest wait for the last results when the study ends.
+  /// The longest wait for the final results when the study ends.
   private static let finishTimeout = DispatchTimeInterval.seconds(15)
 
   package let page: WebUIServer
@@ -39,7 +39,7 @@ package final class DashboardObserver: StudyObserver {
     page.server.open(study, token: link.token, reportStyle: StudyReport.style, logs: StudyLogs(of: directory))
     // The feeds are created on the watcher's thread, which is the only one that uses them.
     watcher = StudyWatcher(directory: directory) { [server = page.server, renderer] in
-      var trials = TrialFeed(directory: results, dashboardStudy: study)
+      var trials = TrialFeed(directory: results)
       var heatmaps = HeatmapFeed(directory: results, render: renderer)
       return { changes, isLastCall in
         trials.updates(for: changes).forEach(server.publish)
@@ -59,7 +59,7 @@ package final class DashboardObserver: StudyObserver {
     if status.time >= (self.status?.time ?? 0) + 1 { publish(status) }
   }
 
-  /// Shows the last results and the final state, and stops watching the directory. The server keeps running.
+  /// Shows the final results and the final state, and stops watching the directory. Call it before exiting.
   package func finish(_ state: StudyState, _ conclusion: DashboardConclusion? = nil) {
     if let conclusion { page.server.publish(.conclusion(conclusion)) }
     watcher?.finish(timeout: .now() + Self.finishTimeout)

@@ -5,7 +5,7 @@ import Foundation
 import Report
 import TrialResults
 
-/// Turns the models that have finished most recently into the heatmaps of a study's dashboard.
+/// Renders the dashboard's heatmaps for the most recently finished trials.
 package struct HeatmapFeed {
   /// Reads the example heatmaps of a trial from the study's folder `models`, and renders them.
   package typealias Renderer = @Sendable (TrialRecord, _ modelsDirectory: URL) throws -> [ClassHeatmap]

@@ -2,13 +2,14 @@ import Coordination
 import Dashboard
 import Foundation
 import Search
+import Studies
 import TrialResults
 
 /// Turns the trials that change in a study's store into updates of its dashboard.
 struct TrialFeed {
   private let directory: StudyDirectory
-  private let dashboardStudy: DashboardStudy
-  private let dimensionsByExperiment: [String: [SearchDimension]]
+  private let metricsByExperiment: [String: [Metric]]
+  private let hyperparametersByExperiment: [String: [SearchDimension]]
   private var records: [TrialRecord]
   private var areLeaderboardsOutdated = true
 
@@ -16,13 +17,15 @@ struct TrialFeed {
   /// to `SearchState` and not to the store.
   private var awaitingSampler: [Int: StoredTrial] = [:]
 
-  init(directory: StudyDirectory, dashboardStudy: DashboardStudy) {
+  init(directory: StudyDirectory) {
     self.directory = directory
-    self.dashboardStudy = dashboardStudy
-    dimensionsByExperiment = Dictionary(directory.study.experiments.map { ($0.name, $0.sweptSettings) }) { $1 }
+    let study = directory.study
+    metricsByExperiment = Dictionary(study.experiments.map { ($0.name, study.dashboardMetrics(of: $0)) }) { $1 }
+    hyperparametersByExperiment = Dictionary(study.experiments.map { ($0.name, $0.sweptSettings) }) { $1 }
     records = directory.records
   }
 
+  /// Returns the rows of the changed trials, and the leaderboards if a trial has or had finished.
   mutating func updates(for changes: [StoredTrial]) -> [DashboardUpdate] {
     var latest = awaitingSampler
     for stored in changes where directory.contains(stored) {
@@ -47,9 +50,9 @@ struct TrialFeed {
   }
 
   private func row(of record: TrialRecord, _ stored: StoredTrial) -> DashboardTrial {
-    var row = DashboardTrial(record, stored, in: dashboardStudy)
-    for setting in dimensionsByExperiment[row.experiment] ?? [] {
-      row.settings[setting.name] = record.trial.value(of: setting)?.description
+    var row = record.dashboardRow(stored, metrics: metricsByExperiment[record.trial.experiment.name] ?? [])
+    for hyperparameter in hyperparametersByExperiment[row.experiment] ?? [] {
+      row.settings[hyperparameter.name] = record.trial.value(of: hyperparameter)?.description
     }
     return row
   }

@@ -4,10 +4,10 @@ import Files
 import Foundation
 import Processes
 
-/// The private files that keep the link of a web page stable across restarts: its access token and previous address.
+/// The access token and previous address of a web app, stored in private files, so that its URL survives restarts.
 package struct WebServerState {
-  /// The kind of web page: a dashboard or the mask editor.
-  package enum Page {
+  /// A web app: a dashboard or the mask editor.
+  package enum App {
     /// The dashboard of the study in an output directory.
     case study(URL)
 
@@ -52,10 +52,10 @@ package struct WebServerState {
   private let folder: URL
   private let token: AccessToken
 
-  /// Returns the files of a page; `nil` if this user has never served it.
+  /// Returns the stored state of an app; `nil` if this user has never served it.
   /// - Throws: `HeatsweepError` if the token is damaged, or if other users can read it.
-  package static func existing(for page: Page) throws -> WebServerState? {
-    for folder in page.folders {
+  package static func existing(for app: App) throws -> WebServerState? {
+    for folder in app.folders {
       let path = folder.appending(path: tokenName).path
       guard FileManager.default.fileExists(atPath: path), let text = try SecretFile.read(path) else { continue }
       guard let token = AccessToken(text.trimmingCharacters(in: .newlines)) else {
@@ -67,10 +67,10 @@ package struct WebServerState {
   }
 
   /// Stores a new token in the first folder that can keep it private.
-  static func create(for page: Page) throws -> WebServerState {
-    let folders = page.folders
+  static func create(for app: App) throws -> WebServerState {
+    let folders = app.folders
     for folder in folders.dropLast() {
-      if let files = try? create(in: folder) { return files }
+      if let state = try? create(in: folder) { return state }
     }
     return try create(in: folders[folders.count - 1])
   }
@@ -90,7 +90,7 @@ package struct WebServerState {
     return WebServerState(folder: folder, token: token)
   }
 
-  /// The link with which the page was served last; `nil` if it is unknown.
+  /// The link with which the app was served last; `nil` if it is unknown.
   var lastLink: WebUILink? {
     guard let text = try? SecretFile.read(path(Self.addressName)),
       let stored = try? JSONDecoder().decode(StoredLocation.self, from: Data(text.utf8)),
@@ -99,10 +99,10 @@ package struct WebServerState {
     return link(to: address, on: stored.machine)
   }
 
-  /// The link of the process that is serving the page; `nil` if there is none.
+  /// The link of the process that is serving the app; `nil` if there is none.
   package var servedLink: WebUILink? { FileLock.holder(path(Self.lockName)) == nil ? nil : lastLink }
 
-  /// Returns the link of a process on this machine that is serving the page at an address; `nil` if there is none.
+  /// Returns the link of a process on this machine that is serving the app at an address; `nil` if there is none.
   /// - Parameter address: `nil` for any address. Port 0 stands for any port.
   package func localServedLink(at address: WebAddress?) -> WebUILink? {
     guard let link = servedLink, link.isOnThisMachine else { return nil }

@@ -7,42 +7,48 @@ package final class WebUIServer {
   private static let defaultPort = 8080
 
   package let server: DashboardServer
-  private let page: WebServerState.Page
-  private var files: WebServerState?
+  private let app: WebServerState.App
+
+  /// The stored access token and address; `nil` until this user has served the app once.
+  private var state: WebServerState?
+
+  /// The lock that marks the stored address as this server's.
   private var lock: FileLock?
 
-  /// Starts to listen, without writing a file.
-  /// - Parameter address: `nil` for the previous address, or else the loopback address with `defaultPort`. Port 0
-  ///   selects the previous port if it is free, and otherwise any.
+  /// Starts to listen. Does not store the token or the address; see `registerLink()`.
+  /// - Parameter address: `nil` to choose an address, and port 0 to choose only the port.
   /// - Throws: `HeatsweepError` if it cannot listen, or if the stored token cannot be used.
-  package init(at address: WebAddress?, for page: WebServerState.Page) throws {
-    self.page = page
-    files = try WebServerState.existing(for: page)
-    let previous = files?.lastLink?.address
-    let fallback = try address ?? WebAddress("127.0.0.1:0")
-    var candidates: [WebAddress] = []
-    if let previous {
-      if address == nil { candidates.append(previous) }
-      if fallback.port == 0 { candidates.append(fallback.with(port: previous.port)) }
-    } else if address == nil {
-      candidates.append(fallback.with(port: Self.defaultPort))
+  package init(at address: WebAddress?, for app: WebServerState.App) throws {
+    self.app = app
+    state = try WebServerState.existing(for: app)
+    let addresses = try Self.candidateAddresses(requested: address, previous: state?.lastLink?.address)
+    var preferredServer: DashboardServer?
+    for address in addresses.preferred where preferredServer == nil {
+      preferredServer = try? DashboardServer(at: address)
     }
-    // A preferred address that is in use is skipped. Only a failure at `fallback` is an error.
-    for candidate in candidates {
-      guard let server = try? DashboardServer(at: candidate) else { continue }
-      self.server = server
-      return
+    server = try preferredServer ?? DashboardServer(at: addresses.last)
+  }
+
+  /// Returns the addresses to try in order. Only a failure at `last` is an error. Port 0 stands for any free port.
+  private static func candidateAddresses(
+    requested: WebAddress?, previous: WebAddress?
+  ) throws -> (preferred: [WebAddress], last: WebAddress) {
+    let loopback = try WebAddress("127.0.0.1:0")
+    return switch (requested, previous) {
+    case (nil, nil): ([loopback.with(port: defaultPort)], loopback)
+    case (nil, let previous?): ([previous, loopback.with(port: previous.port)], loopback)
+    case (let requested?, let previous?) where requested.port == 0: ([requested.with(port: previous.port)], requested)
+    case (let requested?, _): ([], requested)
     }
-    server = try DashboardServer(at: fallback)
   }
 
   /// Returns the link to open, and stores it for `heatsweep status` unless another server has stored its own.
   package func registerLink() throws -> WebUILink {
-    let files = try files ?? WebServerState.create(for: page)
-    self.files = files
-    let link = files.link(to: server.address)
+    let state = try state ?? WebServerState.create(for: app)
+    self.state = state
+    let link = state.link(to: server.address)
     // Errors are ignored, since serving needs no stored address, as in a directory that has become read-only.
-    if lock == nil { lock = try? files.register(link) }
+    if lock == nil { lock = try? state.register(link) }
     return link
   }
 
