@@ -131,7 +131,7 @@ import Testing
       try annotate(folder, ["."], [(0, 1)])
       try folder.write(speckles(32 * 32), to: "../masks/cat/0.png")
       let message = message { _ = try prepare(folder, "annotations: .\nmasks: ../masks") }
-      #expect(message?.contains("Remove `annotations`, which have no effect") == true, "\(message ?? "")")
+      #expect(message?.contains("Remove `annotations`, which has no effect") == true, "\(message ?? "")")
     }
   }
 

@@ -92,7 +92,9 @@ import Testing
         ("_{view}.png", "_{view}.jpg", "`images`: `{patient}/{patient}_{view}.jpg` matches no file"),
         ("_seg.png", "_gt.png", "`masks`: `{patient}/{patient}_gt.png` matches no file"),
         ("patient: Id, ", "", "no column matches a placeholder in the paths"),
-        ("patient: Id, label: Category", "patient: Category", "no row matches an image in `{patient}`"),
+        (
+          "patient: Id, label: Category", "patient: Category", "no row matches the `{patient}` in the path of any image"
+        ),
         ("{patient}/{patient}_seg", "*_seg", "In `images` and `masks`, give the same name"),
       ]
       for (old, new, problem) in cases {

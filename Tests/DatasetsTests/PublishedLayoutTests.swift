@@ -52,7 +52,8 @@ private func expectLesions(
       #expect(prepared.byName["benign/images/benign (100).png"]?.mask == united)
       #expect(prepared.byName.count == 12)
       #expect(prepared.hasWarning("Merged the masks of 1 image with more than one mask."))
-      #expect(prepared.hasWarning("Ignored masks that match no image, or several: 1"))
+      #expect(prepared.hasWarning("Ignored masks that match no image"))
+      #expect(prepared.hasWarning(": 1, such as `benign/mask/benign (7)_mask.png`"))
     }
   }
 

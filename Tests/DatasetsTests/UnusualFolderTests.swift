@@ -161,7 +161,7 @@ import Testing
         #expect(mask?.count { $0 != 0 } == 50, "\(box)")
       }
       try write(box: "[2,3,10,5]")
-      #expect(folder.message("table: boxes.csv")?.contains("found `[2 / 3 / 10 / 5]`") == true)
+      #expect(folder.message("table: boxes.csv")?.contains("found `[2 3 10 5]`") == true)
     }
   }
 

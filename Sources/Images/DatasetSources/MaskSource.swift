@@ -46,7 +46,13 @@ package struct MaskShape: Hashable, Sendable {
   package init?(boxText text: String) {
     let parts = text.split { $0.isWhitespace || ",;[](){}".contains($0) }
     let numbers = parts.compactMap { Double($0) }
-    guard parts.count == 4, numbers.count == 4, numbers.allSatisfy(\.isFinite) else { return nil }
+    guard numbers.count == parts.count else { return nil }
+    self.init(boxCorners: numbers)
+  }
+
+  /// Creates a box from left, top, right and bottom; `nil` unless it has an area.
+  init?(boxCorners numbers: [Double]) {
+    guard numbers.count == 4, numbers.allSatisfy(\.isFinite) else { return nil }
     let (left, top, right, bottom) = (numbers[0], numbers[1], numbers[2], numbers[3])
     guard left < right, top < bottom else { return nil }
     let imageSize: PixelSize? = right <= 1 && bottom <= 1 ? .unit : nil

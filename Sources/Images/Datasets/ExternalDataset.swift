@@ -110,7 +110,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     settings.maskFolder = maskFolder
     if layout.maskClass != nil { settings.maskValues = training.maskValues }
     let listed = try settings.labeledImages(
-      patients: model.patientPatterns, override: patients)
+      patientPatterns: model.patientPatterns, patientRule: patients)
     let manifest = try MaskClassReader(settings: settings).addingClasses(to: listed)
     let labels = Set(manifest.entries.map(\.label))
     guard labels.contains(where: { ClassName.matching($0, among: model.format.classes) != nil }) else {

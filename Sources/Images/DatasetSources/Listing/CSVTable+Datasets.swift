@@ -5,13 +5,6 @@ extension CSVTable {
   /// The maximum size of a file. A table with 300,000 long paths has about 40 MB.
   private static let maxBytes = 200_000_000
 
-  /// The normalized names of the columns of a box: two corners, or the top left corner and the size.
-  private static let boxFormats: [(names: [String], hasSize: Bool)] = [
-    (["xmin", "ymin", "xmax", "ymax"], false), (["x1", "y1", "x2", "y2"], false),
-    (["left", "top", "right", "bottom"], false), (["x", "y", "width", "height"], true), (["x", "y", "w", "h"], true),
-    (["bboxx", "y", "w", "h"], true),  // The header `Bbox [x,y,w,h]` of NIH ChestX-ray.
-  ]
-
   /// Reads a CSV file without its empty rows, which spreadsheet programs may write.
   static func read(_ path: String, isHeader: ([String]) -> Bool = { _ in true }) throws -> CSVTable {
     var table = try withErrorLocation(path) {
@@ -27,63 +20,45 @@ extension CSVTable {
     cells.contains { ImageFileName(trimmed($0)).fileExtension != nil }
   }
 
-  private var normalizedNames: [String] { columns.map(TableColumns.normalized) }
+  /// Whether the file has a header. Without one, the columns are named `1`, `2`, and so on.
+  var hasHeader: Bool { !columns.enumerated().allSatisfy { index, name in Int(name) == index + 1 } }
 
-  /// The four columns that together contain a box; `nil` if there are none.
-  private var boxColumns: (indices: [Int], hasSize: Bool)? {
-    for (names, hasSize) in Self.boxFormats {
-      let indices = names.compactMap { normalizedNames.firstIndex(of: $0) }
-      if indices.count == names.count { return (indices, hasSize) }
-    }
-    return nil
-  }
+  /// The indices of the columns that have a name. All others are ignored.
+  var namedColumns: [Int] { columns.indices.filter { !columns[$0].isEmpty } }
+
+  private var normalizedNames: [String] { columns.map(TableColumns.normalized) }
 
   /// Whether a file is a table whose column names suggest boxes, even in an unsupported form.
   package static func seemsToHaveBoxes(_ path: String) -> Bool {
     guard let table = try? read(path) else { return false }
     let names: Set = ["box", "boxes", "bbox", "bboxes", "boundingbox", "bboxx", "xmin", "xcenter", "centerx"]
-    return table.boxColumns != nil || !names.isDisjoint(with: table.normalizedNames)
-  }
-
-  /// A note on how the coordinates of boxes are interpreted; `nil` if the names of their columns are unambiguous.
-  var boxNote: ManifestNote? {
-    guard let (indices, hasSize) = boxColumns else {
-      return "Boxes are read as left, top, right and bottom. For sizes, use columns `x`, `y`, `width` and `height`."
-    }
-    guard hasSize else { return nil }
-    let names = indices.prefix(2).map { quoted(columns[$0]) }.list("and")
-    let advice = "If they are its center, subtract half of its size."
-    return "The columns \(names) are read as the top left corner of a box. \(advice)"
+    return BoxColumns.find(in: table.columns) != nil || !names.isDisjoint(with: table.normalizedNames)
   }
 
   /// Merges the four columns of a box into a column `box`, unless the table has a column of boxes or of masks.
-  /// - Parameter mapping: the columns that the study file selects, by field.
-  mutating func mergeBoxColumns(mapping: [String: String] = [:]) {
-    let hasRegions = ["mask", "box"].contains { mapping[$0] != nil || normalizedNames.contains($0) }
-    guard !hasRegions, let (indices, hasSize) = boxColumns,
-      !indices.contains(where: { mapping.values.contains(columns[$0]) })
-    else { return }
-    merge(indices, into: "box") { cells in
-      guard hasSize, !trimmed(cells.joined()).isEmpty else { return cells.joined(separator: " ") }
-      let numbers = cells.map(trimmed).compactMap(decimalNumber)
-      // The slashes make the box invalid, so that it is reported instead of being read as two corners.
-      guard numbers.count == 4 else { return cells.joined(separator: " / ") }
-      return "\(numbers[0]) \(numbers[1]) \(numbers[0] + numbers[2]) \(numbers[1] + numbers[3])"
-    }
+  /// - Parameter mapping: the columns that the study file selects, by field. They are never merged.
+  /// - Returns: the merged columns, which know how to read the box; `nil` if nothing was merged.
+  @discardableResult
+  mutating func mergeBoxColumns(mapping: [String: String] = [:]) -> BoxColumns? {
+    let hasMaskOrBox = [FieldName.mask, FieldName.box].contains { mapping[$0] != nil || normalizedNames.contains($0) }
+    guard !hasMaskOrBox, let box = BoxColumns.find(in: columns) else { return nil }
+    guard !box.names.contains(where: mapping.values.contains) else { return nil }
+    let cells = rows.map { row in box.indices.map { row.cells[$0] }.joined(separator: " ") }
+    supersede(box.indices, byColumn: FieldName.box, cells: cells)
+    return box
   }
 
   /// Decodes one-hot encoded classes into a column `label`, unless the table or the study's `mapping` has one.
+  /// For example, the cells `0,1` in the columns `cat,dog` become `dog`.
   mutating func mergeOneHotColumns(mapping: [String: String] = [:]) {
-    guard mapping["label"] == nil, TableColumns.suggestion(for: "label", among: columns) == nil,
-      let indices = oneHotColumns, hasOnlyKnownColumns(besides: indices, mapping: mapping)
-    else { return }
-    let classes = indices.map { columns[$0] }
-    merge(indices, into: "label") { cells in
-      zip(classes, cells).first { _, cell in decimalNumber(trimmed(cell)) == 1 }?.0 ?? ""
+    let hasLabel =
+      mapping[FieldName.label] != nil || columns.contains { TableColumns.isAlias($0, for: FieldName.label) }
+    guard !hasLabel, let indices = oneHotColumns, hasOnlyKnownColumns(besides: indices, mapping: mapping) else {
+      return
     }
+    let labels = rows.map { row in indices.first { row.number(at: $0) == 1 }.map { columns[$0] } ?? "" }
+    supersede(indices, byColumn: FieldName.label, cells: labels)
   }
-
-  var namedColumns: [Int] { columns.indices.filter { !columns[$0].isEmpty } }
 
   /// The columns that contain only 0 and 1; `nil` unless there are several, and each row has exactly one 1 in them.
   private var oneHotColumns: [Int]? {
@@ -95,19 +70,19 @@ extension CSVTable {
   /// Whether all other columns have a known meaning. In a table with other metadata, one-hot columns may encode an
   /// attribute such as sex instead of the label.
   private func hasOnlyKnownColumns(besides indices: [Int], mapping: [String: String]) -> Bool {
-    let suggested = ["image", "patient"].compactMap { TableColumns.suggestion(for: $0, among: columns) }
-    let knownNames = Array(mapping.values) + FieldName.files + FieldName.attributes + ["phase"]
+    let suggested = [FieldName.image, FieldName.patient].compactMap { TableColumns.suggestion(for: $0, among: columns) }
+    let knownNames = Array(mapping.values) + FieldName.files + FieldName.attributes + [FieldName.phase]
     return namedColumns.allSatisfy { (indices + suggested).contains($0) || knownNames.contains(columns[$0]) }
   }
 
-  /// Appends a column that is computed from others. Their names are cleared, since columns without a name are ignored.
-  private mutating func merge(_ indices: [Int], into name: String, _ text: ([String]) -> String) {
+  /// Appends a column that replaces others. They only lose their names, since a study file may select by number.
+  private mutating func supersede(_ indices: [Int], byColumn name: String, cells: [String]) {
     for index in indices {
       columns[index] = ""
     }
     columns.append(name)
-    for row in rows.indices {
-      rows[row].cells.append(text(indices.map { rows[row].cells[$0] }))
+    for (index, cell) in cells.enumerated() {
+      rows[index].cells.append(cell)
     }
   }
 }

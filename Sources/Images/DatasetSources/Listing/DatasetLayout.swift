@@ -9,7 +9,7 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   /// The base directory of the patterns, the paths in the table, and the names of the images.
   package var root: String
 
-  /// Whether links and paths may lead outside `root`. A folder that the user has named is trusted.
+  /// Whether symbolic links, `..` and absolute paths may lead outside `root`. A folder that the user names is trusted.
   package var followsLinks = true
 
   /// The patterns of the images. The first one that matches a path is used.
@@ -31,14 +31,20 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
 
   package var labelRule = LabelRule.name
 
-  package static func isReservedField(_ name: String) -> Bool {
-    (FieldName.attributes + FieldName.files).contains(name)
-  }
-
   package init(root: String, images: [WildcardPattern], masks: WildcardPattern? = nil) {
     self.root = root
     self.images = images
     self.masks = masks
+  }
+
+  package static func isReservedField(_ name: String) -> Bool {
+    (FieldName.attributes + FieldName.files).contains(name)
+  }
+
+  /// The folder at `root`, which enforces `followsLinks`.
+  var rootFolder: DatasetFolder {
+    let advice = isTableOnly ? "To allow it, set `root` to the folder where the table's paths begin" : nil
+    return DatasetFolder(URL(fileURLWithPath: root), allowsOutsidePaths: followsLinks, advice: advice)
   }
 
   /// Whether a pattern or `table.columns` has the field `label`.
@@ -57,6 +63,9 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   var imageFields: [String] { images.flatMap(\.fields).uniqued() }
 
   var pathFields: [String] { patterns.flatMap(\.fields).uniqued() }
+
+  /// The placeholders that the patterns of images and masks have in common.
+  var sharedMaskFields: [String] { imageFields.filter((masks?.fields ?? []).contains) }
 
   /// The path fields that describe an image. With a `maskTable`, the fields of masks are only its join keys.
   var perImageFields: [String] { maskTable == nil ? pathFields : imageFields }
@@ -85,7 +94,7 @@ extension DatasetLayout {
   static let folderPatterns = [[splitField, labelField], [labelField, splitField], [labelField]]
     .map(WildcardPattern.init(folders:))
 
-  /// Returns the layout with a folder per class. Split folders may be around the class folders, or inside them.
+  /// Returns the layout with a folder per class. It accepts `cat/`, `train/cat/` and `cat/train/`.
   package static func folder(_ path: String) -> DatasetLayout {
     var layout = DatasetLayout(root: path, images: folderPatterns)
     layout.recognizesMasks = true
@@ -109,9 +118,13 @@ extension DatasetLayout {
     return layout
   }
 
+  /// Whether this is the layout of the key `folder`.
   package var isFolder: Bool { images == Self.folderPatterns }
 
   package var isACDC: Bool { table?.file == .acdcInfo }
+
+  /// Whether `masks` may match no file. The test set of the ACDC dataset may come without masks.
+  var masksAreOptional: Bool { isACDC }
 
   /// The path of the table if it lists the files, and otherwise `root`.
   package var path: String { isTableOnly ? table?.path ?? root : root }

@@ -5,7 +5,7 @@ import Images
 extension DatasetSettings {
   /// Lists the images of a study, with their classes and the splits that the dataset defines.
   package func manifest() throws -> DatasetManifest {
-    var manifest = try labeledImages(patients: patients.patterns)
+    var manifest = try labeledImages(patientPatterns: patients.patterns)
     try validatePatients(in: &manifest)
     // Leave-one-site-out cross-validation replaces the splits of the dataset.
     if folds == .sites { manifest.entries.set(\.split, to: nil) }
@@ -15,40 +15,56 @@ extension DatasetSettings {
     return manifest
   }
 
-  /// Lists the labeled images, or all if masks define the classes. `ImageLister.manifest` describes the parameters.
-  package func labeledImages(patients: [WildcardPattern], override: PatientRule = .unstated) throws -> DatasetManifest {
-    var manifest =
-      switch source {
-      case .files(let layout): try listFiles(of: layout, patients: patients, override: override)
-      case .archive(let path, let names): DatasetManifest(entries: try NumPyLister.entries(archive: path, names: names))
-      case .arrays(let names): DatasetManifest(entries: try NumPyLister.entries(files: names))
-      }
-    // For files, `ImageLister` has already merged the different spellings of patients' names.
-    if source.layout == nil { manifest.notes += manifest.entries.mergePatients() }
-    if source.layout?.maskClass == nil { removeUnlabeledImages(from: &manifest) }
+  /// Lists the images that have a label. If labels are derived from masks, which are not read yet, it lists all images.
+  /// - Parameters:
+  ///   - patientPatterns: capture a missing `{patient}` at the end of a path. Arrays have no paths, and ignore them.
+  ///   - patientRule: the user's rule for new image files, which overrides `patientPatterns`.
+  package func labeledImages(
+    patientPatterns: [WildcardPattern], patientRule: PatientRule = .unstated
+  ) throws -> DatasetManifest {
+    switch source {
+    case .files(let layout):
+      let listing = try ImageLister(layout, classes: classes ?? [], needsLabels: true)
+      return try labeledFiles(listing.manifest(patientPatterns: patientPatterns, patientRule: patientRule), of: listing)
+    case .archive(let path, let names): return labeledArrays(try NumPyLister.entries(archive: path, names: names))
+    case .arrays(let names): return labeledArrays(try NumPyLister.entries(files: names))
+    }
+  }
+
+  private func labeledArrays(_ entries: [ManifestEntry]) -> DatasetManifest {
+    var manifest = DatasetManifest(entries: entries)
+    manifest.notes += manifest.entries.mergePatients()
+    resolveMissingLabels(in: &manifest)
     return manifest
   }
 
-  private func listFiles(
-    of layout: DatasetLayout, patients: [WildcardPattern], override: PatientRule
-  ) throws -> DatasetManifest {
-    let lister = try ImageLister(layout, classes: classes ?? [], needsLabels: true)
-    var manifest = try lister.manifest(patients: patients, override: override)
+  private func labeledFiles(_ all: DatasetManifest, of listing: ImageLister) throws -> DatasetManifest {
+    let layout = listing.layout
+    var manifest = all
     try layout.labelRule.requireLabel(in: manifest.entries, location: layout.path)
     // In the ACDC cardiac MRI dataset, the views are cardiac phases, of which the study selects some.
     if layout.isACDC { manifest.entries.removeAll { entry in !phases.contains { $0.rawValue == entry.view } } }
     if layout.hasClassFolders { manifest.notes += Self.notes(onClassFoldersOf: manifest.entries) }
-    if !lister.hasClasses {
-      // The categories of annotations become the classes only if no placeholder or column could be the label.
-      let candidates = LabelCandidates(lister)
-      guard candidates.isEmpty, let labeled = try labeledByAnnotations(manifest) else { throw candidates.error() }
-      return labeled
-    }
-    guard annotations == nil || maskFolder == nil else {
-      throw DatasetError(
-        layout.path, "`label` defines the classes, and `masks` the masks. Remove `annotations`, which have no effect")
-    }
+    try ensureLabelSource(of: listing, in: &manifest)
+
+    let labelsComeFromMasks = layout.maskClass != nil
+    // The name of a class folder is never a missing value, even if it is `NA`.
+    let labelsAreFolderNames = layout.hasClassFolders && layout.labelRule == .name
+    if !labelsComeFromMasks, !labelsAreFolderNames { resolveMissingLabels(in: &manifest) }
     return manifest
+  }
+
+  /// Takes the labels from the annotations if the layout has none, and rejects annotations that would be unused.
+  private func ensureLabelSource(of listing: ImageLister, in manifest: inout DatasetManifest) throws {
+    if listing.lacksLabels {
+      // The categories of annotations become the classes only if no path placeholder or column could be the label.
+      let candidates = LabelCandidates(listing)
+      guard candidates.isEmpty, let labeled = try labeledByAnnotations(manifest) else { throw candidates.error() }
+      manifest = labeled
+    } else if annotations != nil, maskFolder != nil {
+      let problem = "`label` defines the classes, and `masks` the masks. Remove `annotations`, which has no effect"
+      throw DatasetError(listing.layout.path, problem)
+    }
   }
 
   /// Rejects patterns in `patients` that match no image. If only some images lack a patient, it adds a note.
@@ -59,19 +75,18 @@ extension DatasetSettings {
     } else if let first = unnamed.first, let pattern = patients.patterns.first {
       throw DatasetError(
         source.path,
-        "`patients`: \(quoted(pattern.text)) does not match the end of \(quoted(first.path)), or of any path")
+        "`patients`: \(quoted(pattern.text)) does not match the end of \(quoted(first.path)), nor of any other path")
     }
   }
 
-  /// Adds the counterexamples, images in which the shortcut points to the wrong class, as a group of their own.
+  /// Adds the counterexamples, images in which the shortcut conflicts with the label, as a group of their own.
   private func addCounterexamples(in folder: String, to manifest: inout DatasetManifest) throws {
     guard group == nil, manifest.entries.allSatisfy({ $0.group == nil }) else {
       throw DatasetError(source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
     }
     let names = Set(classes ?? manifest.entries.map(\.label))
-    let added = try ImageLister(.folder(folder)).manifest(patients: patients.patterns).entries.filter {
-      classes == nil || names.contains($0.label)
-    }
+    let listed = try ImageLister(.folder(folder)).manifest(patientPatterns: patients.patterns)
+    let added = listed.entries.filter { classes == nil || names.contains($0.label) }
     let counts = Dictionary(grouping: added, by: \.label).mapValues(\.count)
     // The counterexamples are cross-validated, so every fold needs an image of each class.
     guard Set(counts.keys) == names, counts.values.allSatisfy({ $0 >= SplitFractions.minFolds }) else {
@@ -92,9 +107,7 @@ extension DatasetSettings {
   }
 
   /// Leaves out images whose label means "missing" and is no listed class, and records the spellings of all labels.
-  private func removeUnlabeledImages(from manifest: inout DatasetManifest) {
-    // The name of a class folder is never a missing value, even if it is `NA`.
-    if let layout = source.layout, layout.hasClassFolders, layout.labelRule == .name { return }
+  private func resolveMissingLabels(in manifest: inout DatasetManifest) {
     let labels = Set(manifest.entries.map(\.label))
     let numbers = Set(labels.compactMap(decimalNumber))
     let missing = labels.subtracting(classes ?? []).filter { label in

@@ -12,7 +12,11 @@ enum FieldName {
   static let box = "box"
   static let id = "id"
 
-  /// The fields that describe an image. `view` is the imaging view, such as frontal or lateral.
+  /// A column that stands for `view`, as cardiac phases do, unless it contains only names of splits.
+  static let phase = "phase"
+
+  /// The fields that describe an image. `view` is the imaging view, such as frontal or lateral, `site` the hospital,
+  /// and `group` the subgroup for worst-group accuracy.
   static let attributes = [label, patient, view, slice, split, site, group]
 
   /// The fields that belong to one file: the path of an image, the path of its mask, and a box around an object in it.

@@ -37,12 +37,13 @@ struct FieldValues: CustomStringConvertible {
     let sizes = patientsByValue.values.map(\.count)
     let frequent = sizes.filter { $0 >= Self.minClassSize }
     let halfAreFrequent = 2 * frequent.count >= count
-    let rareValuesCoverFewPatients = 5 * frequent.reduce(0, +) >= 4 * sizes.reduce(0, +)
+    let rareValuesCoverFewPatients = 5 * sizes.filter { $0 < Self.minClassSize }.reduce(0, +) <= sizes.reduce(0, +)
     return frequent.count > 1 && (halfAreFrequent || (allowsRareValues && rareValuesCoverFewPatients))
   }
 
   /// A summary of the values, such as `benign (20), malignant (22)`, or the number and the range of many values.
   var description: String {
+    let counts = counts
     let names = counts.map { $0.value.isEmpty ? "empty" : DocumentField.truncated($0.value) }
     let sizes = counts.map(\.count)
     guard names.count > Self.maxListed else { return zip(names, sizes).map { "\($0) (\($1))" }.joined(separator: ", ") }

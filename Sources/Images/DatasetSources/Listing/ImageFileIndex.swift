@@ -13,6 +13,7 @@ struct ImageFileIndex {
   }
 
   /// Returns the files whose paths end with `path` or, if it is outside the root, share the most folders with it.
+  /// Among files of the same name, `kind` selects either the masks or the images.
   func files(matching path: TablePath, kind: TableFileFinder.FileKind) -> [String] {
     guard let fileName = path.components.last else { return [] }
     let candidates = files(named: ImageFileName(fileName))
@@ -21,7 +22,7 @@ struct ImageFileIndex {
     let matches = candidates.filter { path.commonFolderCount(with: $0) >= minCount }
     let knownMasks = matches.filter(masks.paths.contains)
     if kind == .mask { return knownMasks.isEmpty ? matches : knownMasks }
-    // A mask must not stand in for its missing image. One that has an image is accepted if it is the only match.
+    // An unpaired mask is never an image. A paired one is if it is the sole match, as the table then lists it.
     let excluded = matches.count == 1 ? masks.unpairedPaths : masks.paths
     return matches.filter { !excluded.contains($0) }
   }

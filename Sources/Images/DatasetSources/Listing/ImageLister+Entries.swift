@@ -3,33 +3,34 @@ import Images
 
 /// Converts the records of the images to the entries of a manifest.
 extension ImageLister {
-  private typealias PatientAndView = (patient: String?, view: String?)
-
   /// Returns the manifest of the images, with their auto-detected masks. An image without a label gets an empty one.
   /// - Parameters:
-  ///   - patients: patterns that capture a missing patient or view (such as CC or MLO) at the end of a path.
-  ///   - override: the user's rule for the patients of images to test or predict.
-  package func manifest(patients: [WildcardPattern] = [], override: PatientRule = .unstated) throws -> DatasetManifest {
+  ///   - patientPatterns: capture `{patient}` and `{view}` at the end of a path, if the layout gives no value.
+  ///   - patientRule: the user's rule for new images. It overrides `patientPatterns` and the layout's placeholders.
+  package func manifest(
+    patientPatterns: [WildcardPattern] = [], patientRule: PatientRule = .unstated
+  ) throws -> DatasetManifest {
     guard records.count <= DatasetManifest.maxImages else {
       throw DatasetError(
         layout.path, expected: "at most \(DatasetManifest.maxImages) images", found: "\(records.count)")
     }
     var finder = finder
-    var entries = try entries(with: patientsAndViews(patterns: patients, rule: override), finder: &finder)
+    var entries = try entries(of: recordsWithPatients(patterns: patientPatterns, rule: patientRule), finder: &finder)
     let patientNotes = entries.mergePatients()
-    var manifest = DatasetManifest(entries: entries, missingFiles: missingFiles, unusableFiles: unusableFiles)
-    manifest.notes = notes + finder.drainSeriesNotes() + patientNotes
-    describeLayout(in: &manifest)
+    var manifest = DatasetManifest(
+      entries: entries, missingFiles: found.missingFiles, unusableFiles: found.unusableFiles)
+    manifest.notes = found.notes + finder.takeDICOMSeriesNotes() + patientNotes
+    addMetadata(to: &manifest)
 
-    // With patterns, `detectMasks` has already found the masks. With only a table, the folder is searched now.
+    // With patterns, `PatternSearch` has already detected the masks. With only a table, the folder is searched now.
     let needsSearch = layout.recognizesMasks && layout.isTableOnly && !manifest.entries.hasMasks
-    let masks = needsSearch ? try manifest.findMasks(in: finder.folder.url.path) : detectedMasks
+    let masks = needsSearch ? try manifest.findMasks(in: finder.folder.url.path) : found.detectedMasks
     masks.add(to: &manifest)
     return manifest
   }
 
   /// Sets the names of the columns, the order of the classes, and the texts that explain how the files were read.
-  private func describeLayout(in manifest: inout DatasetManifest) {
+  private func addMetadata(to manifest: inout DatasetManifest) {
     manifest.columnNames = table?.columnNames ?? ColumnNames()
     manifest.columnNames.others.insert(contentsOf: layout.customFields, at: 0)
     manifest.suspectedPatientColumn = suspectedPatientColumn
@@ -37,52 +38,62 @@ extension ImageLister {
     let hasCustomPatterns = !layout.isTableOnly && !layout.isFolder && !layout.isACDC
     if hasCustomPatterns { manifest.layoutDescription = summaryLines.joined(separator: "\n") }
     let hasBoxes = manifest.entries.contains { if case .shapes = $0.mask { true } else { false } }
-    if hasBoxes, let note = table?.boxNote { manifest.notes.append(note) }
+    if hasBoxes, let note = table?.boxFormatNote { manifest.notes.append(note) }
   }
 
-  /// Returns the patient and the view of each record. A value in the table takes precedence. Next come the patterns of
-  /// `rule` or, if it is unstated, those of the layout and then `patterns`. The rule `eachFile` discards all patients.
-  private func patientsAndViews(patterns: [WildcardPattern], rule: PatientRule) -> [PatientAndView] {
-    let captures = (rule == .unstated ? patterns : rule.patterns).firstValues(in: records.map(\.scan.path), atEnd: true)
-    return zip(records, captures).map { record, captured in
-      func value(of field: String) -> String? {
-        guard let value = record[field] else { return captured?[field] }
-        let applies = table?.columns[field] == nil ? rule == .unstated : TextNormalization.normalizedValue(value) != nil
-        return applies ? value : captured?[field]
+  /// Returns the records with their final patients and views.
+  private func recordsWithPatients(patterns: [WildcardPattern], rule: PatientRule) -> [ImageRecord] {
+    let captures = (rule == .unstated ? patterns : rule.patterns).firstValues(in: records.map(\.file.path), atEnd: true)
+    return zip(records, captures).map { original, captured in
+      var record = original
+      for field in [FieldName.patient, FieldName.view] where !keepsValue(of: field, in: record, rule: rule) {
+        record.values[field] = captured?[field]
       }
-      return (rule == .eachFile ? nil : value(of: FieldName.patient), value(of: FieldName.view))
+      if rule == .eachFile { record.values[FieldName.patient] = nil }
+      return record
     }
   }
 
-  private func entries(with patients: [PatientAndView], finder: inout TableFileFinder) throws -> [ManifestEntry] {
+  /// Whether a record's own patient or view takes precedence over the one that a patient pattern captures. A table cell
+  /// does, unless it stands for a missing value. A placeholder of the layout does, unless the user has set a rule.
+  private func keepsValue(of field: String, in record: ImageRecord, rule: PatientRule) -> Bool {
+    guard let value = record[field] else { return false }
+    let isFromTable = table?.columns[field] != nil
+    if isFromTable { return TextNormalization.normalizedValue(value) != nil }
+    return rule == .unstated
+  }
+
+  /// Returns an entry per record. Its `cells` are in the order of the column names that `addMetadata` sets.
+  private func entries(of records: [ImageRecord], finder: inout TableFileFinder) throws -> [ManifestEntry] {
     let splits = DatasetSplit.splits(named: Set(records.compactMap { $0.values[FieldName.split] }))
     let customFields = layout.customFields
     let unusedColumns = table?.unusedColumns ?? []
-    return try zip(records, patients).map { record, inferred in
+    return try records.map { record in
       let mask = try mask(of: record, finder: &finder)
       let split = try split(of: record, among: splits)
       let label = record[FieldName.label] ?? ""
       let labels = [label] + record.rows.compactMap { table?.values(of: $0)[FieldName.label] }
-      let pathCells = customFields.map { record.values[$0] ?? "" }
+      let patient = record.values[FieldName.patient].map(Patient.named) ?? .unknown(file: record.file.name)
+      let placeholderValues = customFields.map { record.values[$0] ?? "" }
       let tableCells = unusedColumns.map { record.rows.first?.cells[$0] ?? "" }
       return ManifestEntry(
-        pixels: record.scan.pixels, mask: mask, slice: try slice(of: record),
+        pixels: record.file.pixels, mask: mask, slice: try slice(of: record),
         label: try layout.labelRule.className(labels: labels, location: location(of: record, field: FieldName.label)),
-        patient: inferred.patient.map(Patient.named) ?? .unknown(file: record.scan.name), split: split,
-        group: record[FieldName.group], view: inferred.view, site: record[FieldName.site],
-        cells: pathCells + tableCells, rawLabel: hasCSVColumn(for: FieldName.label) ? label : nil,
-        location: location(of: record), name: record.scan.name, path: record.scan.path)
+        patient: patient, split: split, group: record[FieldName.group], view: record.values[FieldName.view],
+        site: record[FieldName.site], cells: placeholderValues + tableCells,
+        rawLabel: hasCSVColumn(for: FieldName.label) ? label : nil, location: location(of: record),
+        name: record.file.name, path: record.file.path)
     }
   }
 
-  private func split(of record: Record, among splits: [String: DatasetSplit]) throws -> DatasetSplit? {
+  private func split(of record: ImageRecord, among splits: [String: DatasetSplit]) throws -> DatasetSplit? {
     guard let name = record.values[FieldName.split] else { return nil }
     if let split = splits[name] { return split }
     throw error(in: FieldName.split, of: record, expected: DatasetSplit.expectedNames)
   }
 
-  /// Returns the slice to read from a volume. A field `slice` in the path of an image only numbers the file.
-  private func slice(of record: Record) throws -> Int? {
+  /// Returns the slice to read from a volume. A placeholder `{slice}` in the path of an image only numbers the file.
+  private func slice(of record: ImageRecord) throws -> Int? {
     guard let text = record[FieldName.slice], !layout.imageFields.contains(FieldName.slice) else { return nil }
     if let number = Int(text), number >= 0 { return number }
     throw error(in: FieldName.slice, of: record, expected: "a slice number from 0")
@@ -93,7 +104,7 @@ extension ImageLister {
     table?.columns[field] != nil && !layout.isACDC
   }
 
-  /// The name of an unused column that seems to have the patients, if some of its values repeat.
+  /// The name of an unused column that seems to contain patient IDs, if some of its values repeat.
   private var suspectedPatientColumn: String? {
     guard let table, let index = table.patientCandidate else { return nil }
     let cells = records.compactMap { $0.rows.first?.cells[index] }
@@ -101,11 +112,12 @@ extension ImageLister {
   }
 
   /// Returns the boxes or the mask in the table, or else those of the patterns. A bad mask file is `unusable`.
-  private func mask(of record: Record, finder: inout TableFileFinder) throws -> MaskSource? {
-    let image = record.scan.pixels
+  private func mask(of record: ImageRecord, finder: inout TableFileFinder) throws -> MaskSource? {
+    let image = record.file.pixels
     let patternMask = MaskSource(record.masks, of: image, location: location(of: record))
-    guard let table, table.listsFiles, layout.masks == nil, !record.rows.isEmpty else { return patternMask }
-    let shapes = try record.rows.compactMap { try box(in: $0, of: table, isVolume: image.isVolume) }
+    // A pattern for masks overrides the table, and only a row that lists a file can have its mask.
+    guard layout.masks == nil, let table, table.listsFiles, !record.rows.isEmpty else { return patternMask }
+    let shapes = try record.rows.compactMap { try table.box(in: $0, isVolume: image.isVolume) }
     guard shapes.isEmpty else { return .shapes(shapes) }
     guard let path = record[FieldName.mask] else { return patternMask }
     let location = location(of: record, field: FieldName.mask)
@@ -119,29 +131,20 @@ extension ImageLister {
       }
       return MaskSource([mask], of: image, location: location)
     } catch let error as DatasetError where error.defect != nil {
+      // The problem concerns only this file, so the other images remain usable.
       return .unusable(error)
     }
   }
 
-  private func box(in row: CSVTable.Row, of table: MetadataTable, isVolume: Bool) throws -> MaskShape? {
-    let values = table.values(of: row)
-    guard let text = values[FieldName.box], !text.isEmpty else { return nil }
-    let hasMask = !values[FieldName.mask, default: ""].isEmpty
-    if !hasMask, !isVolume, let shape = MaskShape(boxText: text) { return shape }
-    let emptyCell = "an empty cell, as the image \(hasMask ? "has a mask" : "is a volume")"
-    let expected = hasMask || isVolume ? emptyCell : "left, top, right and bottom in pixels, such as `10 20 110 80`"
-    throw DatasetError(table.location(of: row, field: FieldName.box), expected: expected, found: quoted(text))
-  }
-
   /// Returns, for errors, the table cell or placeholder that supplied a field; without a field, the row or the path.
-  private func location(of record: Record, field: String? = nil) -> String {
-    let isInTable = layout.isTableOnly || field.map(hasCSVColumn) ?? false
+  private func location(of record: ImageRecord, field: String? = nil) -> String {
+    let isInTable = layout.isTableOnly || (field.map(hasCSVColumn) ?? false)
     if isInTable, let table, let row = record.rows.first { return table.location(of: row, field: field) }
-    let path = layout.root.isEmpty ? record.scan.name : "\(layout.root)/\(record.scan.name)"
+    let path = layout.root.isEmpty ? record.file.name : "\(layout.root)/\(record.file.name)"
     return field.map { "\(path): `{\($0)}`" } ?? path
   }
 
-  private func error(in field: String, of record: Record, expected: String) -> DatasetError {
+  private func error(in field: String, of record: ImageRecord, expected: String) -> DatasetError {
     DatasetError(
       location(of: record, field: field), expected: expected, found: record[field].map(quoted) ?? "an empty cell")
   }

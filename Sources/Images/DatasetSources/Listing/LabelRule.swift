@@ -47,7 +47,7 @@ package enum LabelRule: Codable, Sendable, Equatable {
     throw DatasetError(location, "`single_label`: no image has the label \(quoted(singleLabel))\(known)")
   }
 
-  /// Returns the class of an image; empty if it has none.
+  /// Returns the class of an image. An empty label, or one for a missing value such as `n/a`, is returned unchanged.
   /// - Parameter labels: the image's own label, which may be empty, followed by those in its other rows.
   func className(labels: [String], location: @autoclosure () -> String) throws -> String {
     if let singleLabel {

@@ -1,21 +1,25 @@
 import Documents
-import Images
 
-/// A CSV table whose columns are bound to fields, the named values of an image such as `label`; see `DatasetLayout`.
+/// A CSV table whose columns are bound to fields, the named values of an image such as `label`.
+///
+/// Its rows are joined to images in one of two ways. If it shares fields with the path patterns, such as `{patient}`,
+/// they are the `joinKeys`. Otherwise, or if its column `image` has file names, it `listsFiles`.
 struct MetadataTable {
-  private(set) var csv: CSVTable
-  private let hasHeader: Bool
-  let boxNote: ManifestNote?
+  let csv: CSVTable
 
   /// The index of each field's column.
-  private(set) var columns: [String: Int] = [:]
+  let columns: [String: Int]
 
-  /// The fields on which rows are joined to the paths of images; empty if the column `image` has each row's file.
-  private(set) var joinKeys: [String] = []
+  /// The fields on which rows are joined to the paths of images; empty if the table is not joined on placeholders.
+  let joinKeys: [String]
+
+  /// The columns that were merged into the column `box`.
+  private let boxColumns: BoxColumns?
 
   private var rowsByKey: [[String]: [CSVTable.Row]] = [:]
 
-  var listsFiles: Bool { joinKeys.isEmpty }
+  /// Whether each row is joined to the file in its column `image`.
+  var listsFiles: Bool { joinKeys.isEmpty && columns[FieldName.image] != nil }
 
   /// - Parameters:
   ///   - placeholders: the fields of the path patterns, such as `patient` for `{patient}`.
@@ -25,52 +29,24 @@ struct MetadataTable {
     _ source: TableSource, in folder: DatasetFolder, placeholders: [String], fileFields: [String] = [],
     extraFields: [String] = []
   ) throws {
-    csv = try source.read(in: folder)
-    // `CSVTable` numbers the columns of a file without a header.
-    hasHeader = !csv.columns.enumerated().allSatisfy { index, name in Int(name) == index + 1 }
-    // The note names the columns of a box, so it precedes their merging.
-    boxNote = csv.boxNote
+    var csv = try source.read(in: folder)
+    boxColumns = fileFields.contains(FieldName.box) ? csv.mergeBoxColumns(mapping: source.columns) : nil
     let needsLabel = !(placeholders + source.ignoredFields).contains(FieldName.label)
-    if hasHeader, fileFields.contains(FieldName.box) { csv.mergeBoxColumns(mapping: source.columns) }
-    if hasHeader, needsLabel { csv.mergeOneHotColumns(mapping: source.columns) }
-    try bindColumns(of: source, to: placeholders + fileFields + extraFields + FieldName.attributes)
-    chooseJoin(placeholders: placeholders, fileFields: fileFields, source: source)
-  }
+    if needsLabel, csv.hasHeader { csv.mergeOneHotColumns(mapping: source.columns) }
+    self.csv = csv
 
-  /// Joins on the columns that match placeholders, unless there are none or the column `image` lists the files.
-  private mutating func chooseJoin(placeholders: [String], fileFields: [String], source: TableSource) {
-    let shared = placeholders.filter { columns[$0] != nil }
-    guard !shared.isEmpty else { return }
-    if let image = columns[FieldName.image], fileFields.contains(FieldName.image), !shared.contains(FieldName.image) {
-      // Unless the study file selects the column, it may just hold row numbers.
-      let hasFileNames = CSVTable.containsImageName(csv.rows.prefix(1).map { $0.cells[image] })
-      if hasFileNames || source.columns[FieldName.image] != nil { return }
+    let bound = try source.columnIndices(of: placeholders + fileFields + extraFields + FieldName.attributes, in: csv)
+    let mayListFiles = fileFields.contains(FieldName.image) && !placeholders.contains(FieldName.image)
+    let keys = placeholders.filter { bound[$0] != nil }
+    if keys.isEmpty || (mayListFiles && source.hasFileNames(inColumn: bound[FieldName.image], of: csv)) {
+      joinKeys = []
+      columns = bound
+    } else {
+      joinKeys = keys
+      // A row can now apply to several images, so it cannot refer to a file or a box.
+      columns = bound.filter { keys.contains($0.key) || !fileFields.contains($0.key) }
+      rowsByKey = Dictionary(grouping: csv.rows) { key(values(of: $0)) }
     }
-    joinKeys = shared
-    // When joined on fields, a row can apply to several images, so it cannot refer to a file or a box.
-    columns = columns.filter { shared.contains($0.key) || !fileFields.contains($0.key) }
-    rowsByKey = Dictionary(grouping: csv.rows) { key(values(of: $0)) }
-  }
-
-  private mutating func bindColumns(of source: TableSource, to fields: [String]) throws {
-    columns = try source.columns.mapValues { name in
-      // The study file selects a column by its name or by its 1-based number.
-      if let index = TableColumns.index(of: name, among: csv.columns) { return index }
-      if let number = Int(name), (1...csv.columns.count).contains(number) { return number - 1 }
-      let names = csv.columns.quotedList()
-      throw DatasetError(csv.file, "no column \(quoted(name)), which is specified in `columns`; the table has \(names)")
-    }
-    for field in fields where columns[field] == nil && !source.ignoredFields.contains(field) {
-      columns[field] = unboundColumn(named: field)
-    }
-    // A column `phase` contains views, such as cardiac phases, unless all its cells are names of splits.
-    guard columns[FieldName.view] == nil, let phase = unboundColumn(named: "phase") else { return }
-    let hasViews = csv.rows.isEmpty || csv.rows.contains { DatasetSplit(name: trimmed($0.cells[phase])) == nil }
-    if hasViews { columns[FieldName.view] = phase }
-  }
-
-  private func unboundColumn(named name: String) -> Int? {
-    TableColumns.index(of: name, among: csv.columns).flatMap { columns.values.contains($0) ? nil : $0 }
   }
 
   private func key(_ values: [String: String]) -> [String] {
@@ -81,14 +57,41 @@ struct MetadataTable {
     columns.mapValues { trimmed(row.cells[$0]) }
   }
 
-  /// Returns the rows that have the same values as a file in the join keys.
+  /// Returns the rows whose join keys have the given values.
   func rows(for values: [String: String]) -> [CSVTable.Row] {
     rowsByKey[key(values)] ?? []
   }
 
-  /// Returns the cells on which a row is joined, for messages.
+  /// Returns the cells on which a row is joined: its file, or the values of its join keys.
   func name(of row: CSVTable.Row) -> String {
-    (listsFiles ? [FieldName.image] : joinKeys).compactMap { values(of: row)[$0] }.joined(separator: ", ")
+    let values = values(of: row)
+    return (listsFiles ? [FieldName.image] : joinKeys).compactMap { values[$0] }.joined(separator: ", ")
+  }
+
+  /// Returns the bounding box in a row; `nil` if it has none. A volume, or an image with a mask, must not have one.
+  func box(in row: CSVTable.Row, isVolume: Bool) throws -> MaskShape? {
+    let values = values(of: row)
+    guard let text = values[FieldName.box], !text.isEmpty else { return nil }
+    func error(expected: String) -> DatasetError {
+      DatasetError(location(of: row, field: FieldName.box), expected: expected, found: quoted(text))
+    }
+    if values[FieldName.mask]?.isEmpty == false { throw error(expected: "an empty cell, as the image has a mask") }
+    if isVolume { throw error(expected: "an empty cell, as the image is a volume") }
+    let box = if let boxColumns { boxColumns.box(in: row) } else { MaskShape(boxText: text) }
+    if let box { return box }
+    let lastTwo = boxColumns?.hasSize == true ? "width and height" : "right and bottom"
+    throw error(expected: "left, top, \(lastTwo) in pixels, such as `10 20 110 80`")
+  }
+
+  /// A note on how coordinates are interpreted, for a table with boxes; `nil` if its column names leave no doubt.
+  var boxFormatNote: ManifestNote? {
+    guard let boxColumns else {
+      return "Boxes are read as left, top, right and bottom. For sizes, use columns `x`, `y`, `width` and `height`."
+    }
+    guard boxColumns.hasSize else { return nil }
+    let names = boxColumns.names.prefix(2).map(quoted).list("and")
+    let advice = "If they are its center, subtract half of its size."
+    return "The columns \(names) are read as the top left corner of a box. \(advice)"
   }
 
   /// Returns the line of a row and, if a field is given and has a column, that column.
@@ -108,7 +111,7 @@ struct MetadataTable {
       view: names[FieldName.view] ?? "view", others: unusedColumns.map { csv.columns[$0] })
   }
 
-  /// The index of an unused column that probably has the patients; `nil` if there is none.
+  /// The index of an unused column that probably contains patient IDs; `nil` if there is none.
   var patientCandidate: Int? {
     let index = TableColumns.suggestion(for: FieldName.patient, among: csv.columns)
     return columns[FieldName.patient] == nil ? unusedColumns.first { $0 == index } : nil
@@ -116,7 +119,7 @@ struct MetadataTable {
 
   /// Checks that the table can be joined with the paths.
   func requireJoinColumn(placeholders: [String]) throws {
-    guard listsFiles, columns[FieldName.image] == nil else { return }
+    guard joinKeys.isEmpty, !listsFiles else { return }
     let fields = [FieldName.image] + placeholders.filter { $0 != FieldName.label }.prefix(1)
     let examples = fields.map { "`columns: {\($0): NAME}`" }.list("or")
     let advice = "Name the column of the files or of a placeholder, such as \(examples)"
@@ -128,7 +131,7 @@ struct MetadataTable {
   func requireColumns(for fields: [String]) throws {
     let missing = fields.filter { columns[$0] == nil }
     guard !missing.isEmpty else { return }
-    guard hasHeader else {
+    guard csv.hasHeader else {
       let advice = "Set the columns by their numbers, such as `columns: {image: 1, label: 2}`"
       throw DatasetError(csv.file, "the first row is not a header. \(advice)")
     }

@@ -1,6 +1,6 @@
 import Documents
 
-/// The way to derive patient IDs if the layout provides none: the YAML key `patients`, or the option `--patients`.
+/// The way to derive patient IDs if paths and tables provide none: the YAML key `patients`, or `--patients`.
 package enum PatientRule: Codable, Sendable, Equatable {
   /// The user has set no rule, so patients come only from the layout or are inferred from the files.
   case unstated
@@ -8,7 +8,8 @@ package enum PatientRule: Codable, Sendable, Equatable {
   /// Each file is a separate patient.
   case eachFile
 
-  /// The first pattern that matches the end of an image's path captures its `{patient}`, and possibly its `{view}`.
+  /// The first pattern that matches the end of an image's path captures its `{patient}`, and any `{view}` (e.g.
+  /// lateral).
   case patterns([WildcardPattern])
 
   package init(_ field: DocumentField) throws {
@@ -23,7 +24,7 @@ package enum PatientRule: Codable, Sendable, Equatable {
     self = .patterns(patterns)
   }
 
-  /// Parses `none`, or a pattern. Unlike in a study file, it need not have `{patient}`.
+  /// Parses `none`, or a pattern. Unlike in a study file, it may capture only `{view}`.
   package init(_ text: String) throws(WildcardPattern.SyntaxError) {
     self = text == "none" ? .eachFile : .patterns([try WildcardPattern(text)])
   }

@@ -1,17 +1,19 @@
 /// Finds the columns of a table by their names.
 enum TableColumns {
-  /// The normalized column names for each field, the most likely first. They are only suggested to the user.
+  /// The normalized column names for each field, the most likely first.
   private static let aliases: [String: [String]] = [
-    "image": [
+    FieldName.image: [
       "image", "imagefilename", "imgfilename", "imagefile", "imagepath", "imgpath", "imgfile", "filename", "filepath",
       "file", "path", "imagename", "imgname", "img", "picture", "photo", "imageindex", "imageid", "isicid", "id",
       "patientid",
     ],
-    "label": [
+    FieldName.label: [
       "label", "labels", "labelname", "class", "classname", "category", "target", "y", "classification", "diagnosis",
       "dx", "findinglabels", "finding",
     ],
-    "patient": ["patient", "patientid", "subject", "subjectid", "lesionid", "participantid", "caseid", "studyid"],
+    FieldName.patient: [
+      "patient", "patientid", "subject", "subjectid", "lesionid", "participantid", "caseid", "studyid",
+    ],
   ]
 
   /// Returns the index of the column with exactly this name, or else of the first whose name differs only in case.
@@ -35,11 +37,11 @@ enum TableColumns {
 
   /// Suggests the `columns` mapping of a study file, given the image column. It omits columns named like their field.
   static func suggestions(for names: [String], image: Int) -> [String: String] {
-    var indices = ["image": image]
-    indices["patient"] = suggestion(for: "patient", among: names)
+    var indices = [FieldName.image: image]
+    indices[FieldName.patient] = suggestion(for: FieldName.patient, among: names)
     // In a table of two columns, such as `id,breed`, the one without another use is the label.
     let unused = names.indices.first { !indices.values.contains($0) && !DatasetLayout.isReservedField(names[$0]) }
-    indices["label"] = suggestion(for: "label", among: names) ?? (names.count == 2 ? unused : nil)
+    indices[FieldName.label] = suggestion(for: FieldName.label, among: names) ?? (names.count == 2 ? unused : nil)
     return indices.mapValues { names[$0] }.filter { $0.value.lowercased() != $0.key }
   }
 }

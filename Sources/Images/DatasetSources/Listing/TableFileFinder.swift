@@ -3,8 +3,8 @@ import Foundation
 
 /// Finds the image files to which the cells of a table refer.
 ///
-/// Tables are often written on another computer. So if a path does not exist, the finder tries it without its first
-/// folders, and then searches all subfolders for the file's name.
+/// Tables are often written on another computer. So if a path does not exist, the finder removes its leading
+/// components, and then searches all subfolders for the file's name.
 struct TableFileFinder {
   /// The kind of file that a column lists. It decides between an image and a mask with the same name.
   enum FileKind {
@@ -29,7 +29,7 @@ struct TableFileFinder {
   }
 
   /// Removes and returns the notes about the DICOM series that have been found since the last call.
-  mutating func drainSeriesNotes() -> [ManifestNote] {
+  mutating func takeDICOMSeriesNotes() -> [ManifestNote] {
     defer { seriesNotes = [] }
     return seriesNotes.uniqued()
   }
@@ -92,7 +92,7 @@ struct TableFileFinder {
   /// - Returns: its URL, and its path relative to the folder.
   private mutating func findFile(_ cell: String, kind: FileKind, location: String) throws -> (url: URL, path: String)? {
     let tablePath = TablePath(cell, in: folder)
-    // `existingFile` would throw for a folder, or for a path from another computer, although the file may be found.
+    // Skip the literal path if it is a folder or an absolute path from another computer: `existingFile` would throw.
     let isUsableAsWritten = !tablePath.isNonexistentAbsolute && !isBareFolderName(folder.relativePath(cell))
     for path in (isUsableAsWritten ? [cell] : []) + tablePath.trailingSubpaths {
       if let url = try folder.existingFile(path, location: location) { return (url, folder.relativePath(path)) }
@@ -102,7 +102,7 @@ struct TableFileFinder {
     guard let match = matches.first else { return nil }
     // The file is listed in its folder, so this fails only for a broken link, which callers can skip.
     let url = try folder.file(match, location: location)
-    guard matches.count > 1 else { return (url, match) }
+    if matches.count == 1 { return (url, match) }
     let problem = "\(matches.count) files match \(quoted(cell)), such as \(quoted(match)) and \(quoted(matches[1]))"
     throw DatasetError(location, "\(problem). Set `data.root` (or `external.root`) to the folder with the right files")
   }
@@ -113,6 +113,7 @@ struct TableFileFinder {
     return PathKind(of: folder.url.appending(path: path).path) == .directory
   }
 
+  /// Returns the index for the search by name. The first call walks the whole folder.
   mutating func index() throws -> ImageFileIndex {
     if let searchIndex { return searchIndex }
     let paths = try FileTree(below: folder.url, skipsUnreadable: true).files.filter(ImageFileName.isVisibleImage)

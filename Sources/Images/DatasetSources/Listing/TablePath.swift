@@ -1,4 +1,4 @@
-/// The path in a cell of a table, whose first folders need not exist on this computer.
+/// The path in a cell of a table, whose leading directories need not exist on this computer.
 struct TablePath {
   /// The names of the folders and of the file.
   let components: [String]
@@ -18,7 +18,8 @@ struct TablePath {
     components = startsInParent ? Array(names.drop { $0 == ".." }) : names
   }
 
-  /// The paths that remain when leading folders are dropped, the longest first. The bare file name is not among them.
+  /// The paths that remain when leading folders are dropped, the longest first. The bare file name is not among them,
+  /// nor is the whole path, unless a leading `../` was removed from it.
   var trailingSubpaths: [String] {
     components.indices.dropFirst(startsInParent ? 0 : 1).dropLast().map { components[$0...].joined(separator: "/") }
   }

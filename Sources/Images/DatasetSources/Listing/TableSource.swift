@@ -1,6 +1,7 @@
 import Documents
+import Images
 
-/// The location of a table, and the mapping from fields (values of an image, such as `label`) to its columns.
+/// The location of a table, and the mapping from fields (attributes of an image, such as `label`) to its columns.
 package struct TableSource: Codable, Sendable, Equatable {
   package enum File: Codable, Sendable, Equatable {
     case csv(String)
@@ -26,7 +27,7 @@ package struct TableSource: Codable, Sendable, Equatable {
 
   func read(in folder: DatasetFolder) throws -> CSVTable {
     guard case .csv(let path) = file else { return try ACDC.table(in: folder) }
-    // If all columns are selected by number, the first row is a header only if it has a name such as `label`.
+    // A header has no image file name. If all columns are selected by number, it must also have a name such as `label`.
     let areNumbered = !columns.isEmpty && columns.values.allSatisfy { Int($0) != nil }
     return try CSVTable.read(path) { cells in
       let hasReservedName = cells.contains { FieldName.attributes.contains($0.lowercased()) }
@@ -34,20 +35,48 @@ package struct TableSource: Codable, Sendable, Equatable {
     }
   }
 
+  /// Returns the column index of each field: the one that `columns` selects, or else the one with the field's name.
+  func columnIndices(of fields: [String], in csv: CSVTable) throws -> [String: Int] {
+    var indices = try columns.mapValues { name in
+      if let index = TableColumns.index(of: name, among: csv.columns) { return index }
+      if let number = Int(name), (1...csv.columns.count).contains(number) { return number - 1 }
+      let names = csv.columns.quotedList()
+      throw DatasetError(csv.file, "no column \(quoted(name)), which is specified in `columns`; the table has \(names)")
+    }
+    func unusedColumn(named name: String) -> Int? {
+      TableColumns.index(of: name, among: csv.columns).flatMap { indices.values.contains($0) ? nil : $0 }
+    }
+    for field in fields where indices[field] == nil && !ignoredFields.contains(field) {
+      indices[field] = unusedColumn(named: field)
+    }
+    if indices[FieldName.view] == nil, let phase = unusedColumn(named: FieldName.phase) {
+      let hasSplits = !csv.rows.isEmpty && csv.rows.allSatisfy { DatasetSplit(name: trimmed($0.cells[phase])) != nil }
+      if !hasSplits { indices[FieldName.view] = phase }
+    }
+    return indices
+  }
+
+  /// Whether the column of the field `image` has file names. Unless `columns` selects it, it may hold row numbers.
+  func hasFileNames(inColumn index: Int?, of csv: CSVTable) -> Bool {
+    guard let index else { return false }
+    return columns[FieldName.image] != nil || CSVTable.containsImageName(csv.rows.prefix(1).map { $0.cells[index] })
+  }
+
   /// Finds a table in which one column lists most images, and another most masks. The latter becomes the field `mask`.
   /// Images are identified by their `values` of `field`, and masks by their paths.
   static func find(among tables: [String], field: String, values: [String], masks: [String]) -> TableSource? {
     for table in tables.compactMap({ try? CSVTable.read($0) }) {
-      guard let mask = column(of: table, withMostOf: masks), let image = column(of: table, withMostOf: values),
+      guard let mask = column(of: table, containingMajorityOf: masks),
+        let image = column(of: table, containingMajorityOf: values),
         image != mask
       else { continue }
-      return TableSource(.csv(table.file), columns: [field: table.columns[image], "mask": table.columns[mask]])
+      return TableSource(.csv(table.file), columns: [field: table.columns[image], FieldName.mask: table.columns[mask]])
     }
     return nil
   }
 
   /// Returns the column that contains more than half of the values. Of several, the one with most exact matches wins.
-  private static func column(of table: CSVTable, withMostOf values: [String]) -> Int? {
+  private static func column(of table: CSVTable, containingMajorityOf values: [String]) -> Int? {
     let keys = values.map(TextNormalization.normalizedID)
     return table.columns.indices.compactMap { column -> (index: Int, exactCount: Int)? in
       let cells = Set(table.rows.map { trimmed($0.cells[column]) })

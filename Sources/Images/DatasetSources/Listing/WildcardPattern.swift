@@ -1,11 +1,14 @@
 import Documents
 import Foundation
 
-/// A path with named fields, such as `{label}/{patient}_*.png`, as in Snakemake.
+/// A path with placeholders, such as `{label}/{patient}_*.png`, as in Snakemake. Each captures the field of its name.
 ///
-/// A field matches a part of a name, or what the regular expression in `{name,REGEX}` matches. If it occurs twice, it
-/// has the same value. `*` matches anything, and a final `.*` ignores the extension of an image file.
-/// `{{` and `}}` stand for braces.
+/// - `{name}` matches one or more characters within a path component, and `{name,REGEX}` a regular expression.
+/// - A placeholder that occurs twice has the same value both times.
+/// - Before a `*` in the same component, a placeholder is as short as possible: `{label}_*` ends it at the first `_`.
+/// - `*` matches any characters within a component. It crosses `/` only if the path does not match otherwise.
+/// - A final `.*` ignores the extension of an image file.
+/// - `{{` and `}}` stand for braces.
 package struct WildcardPattern: Codable, Sendable, Equatable {
   package enum Part: Equatable, Sendable {
     case literal(String)
@@ -36,21 +39,21 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
     self.parts = joined
   }
 
-  /// Creates a pattern that matches all files below some levels of folders.
+  /// Creates a pattern that matches all files under the given directory components.
   init(folders: [Part]) {
     self.init(parts: folders.flatMap { [$0, .literal("/")] } + [.anything])
   }
 
   package init(_ text: String) throws(SyntaxError) {
+    // This matches `{name}` and `{name,REGEX}`. The only braces in REGEX are quantifiers, such as `{2,3}`.
+    let placeholder = /\{([A-Za-z_][A-Za-z0-9_]*)(?:,\s*((?:[^{}]|\{[0-9,]+\})+))?\}/
     var parts: [Part] = []
     var rest = text[...]
     while let character = rest.first {
       if rest.hasPrefix("{{") || rest.hasPrefix("}}") {
         parts.append(.literal(String(character)))
         rest = rest.dropFirst(2)
-      } else if character == "{",
-        let match = rest.prefixMatch(of: /\{([A-Za-z_][A-Za-z0-9_]*)(?:,\s*((?:[^{}]|\{[0-9,]+\})+))?\}/)
-      {
+      } else if character == "{", let match = rest.prefixMatch(of: placeholder) {
         parts.append(.field(String(match.1), constraint: match.2.map(String.init)))
         rest = rest[match.range.upperBound...]
       } else if "{}".contains(character) {
@@ -105,7 +108,7 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
     components.dropLast().contains { $0.last == .field(field) }
   }
 
-  /// - Parameter prefix: a prefix of `leadingFolders`.
+  /// Returns the pattern with another beginning. `prefix` must be a prefix of `leadingFolders`.
   func replacingPrefix(_ prefix: String, with newPrefix: String) -> WildcardPattern {
     guard let text = parts.first?.literalText else { return WildcardPattern(parts: [.literal(newPrefix)] + parts) }
     return WildcardPattern(parts: [.literal(newPrefix + text.dropFirst(prefix.count))] + parts.dropFirst())
@@ -121,8 +124,9 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
 
   /// Returns the values of the fields in each path; `nil` for paths that do not match.
   package func values(in paths: [String]) -> [[String: String]?] {
-    // `*` spans folders only if the path does not match otherwise.
-    let expressions = (parts.contains(.anything) ? ["[^/]*", ".*"] : [".*"]).compactMap(expression)
+    // `*` is first confined to one component. The parser has checked that the expressions compile.
+    let wildcards = parts.contains(.anything) ? ["[^/]*", ".*"] : [".*"]
+    let expressions = wildcards.compactMap(expression)
     let fields = fields
     let ignoresExtension = partsWithoutExtension != nil
     return paths.map { original in
@@ -152,18 +156,17 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
   /// Compiles the pattern, with `wildcard` as the expression for `*`. The group `f0` captures `fields[0]`, and so on.
   private func expression(wildcard: String) -> NSRegularExpression? {
     let parts = partsWithoutExtension ?? parts
-    let fields = fields
-    var defined: Set<String> = []
+    var captured: [String] = []
     let pieces = parts.indices.map { index -> String in
       switch parts[index] {
       case .literal(let text): return NSRegularExpression.escapedPattern(for: Self.normalized(text))
       case .anything: return wildcard
       case .field(let name, let constraint):
-        let group = "f\(fields.firstIndex(of: name) ?? 0)"
-        guard defined.insert(name).inserted else { return "\\k<\(group)>" }
-        // In `{label}_*`, the field ends at the first underscore.
-        let restOfName = parts[index...].prefix { $0.literalText?.contains("/") != true }
-        return "(?<\(group)>\(constraint ?? (restOfName.contains(.anything) ? "[^/]+?" : "[^/]+")))"
+        if let earlier = captured.firstIndex(of: name) { return "\\k<f\(earlier)>" }
+        captured.append(name)
+        let restOfComponent = parts[index...].prefix { $0.literalText?.contains("/") != true }
+        let unconstrained = restOfComponent.contains(.anything) ? "[^/]+?" : "[^/]+"
+        return "(?<f\(captured.count - 1)>\(constraint ?? unconstrained))"
       }
     }
     return try? NSRegularExpression(pattern: "\\A\(pieces.joined())\\z")

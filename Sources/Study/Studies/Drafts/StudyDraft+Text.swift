@@ -90,7 +90,7 @@ extension StudyDraft {
   private func sourceEntries(of dataset: DatasetSettings) -> [YAMLEntry] {
     // The scan of a folder always finds a `DatasetLayout`: the path patterns or the table that list the images.
     guard let layout = dataset.source.layout else { return [] }
-    var fields = layout.fields(path: directory.abbreviating)
+    var fields = layout.yamlEntries(formatPath: directory.abbreviating)
     if !layout.isFolder, !layout.images.isEmpty {
       let explanation = """
         Inferred pattern. Placeholders other than {label}, {patient}, {view}, {slice}, {split} and {site}

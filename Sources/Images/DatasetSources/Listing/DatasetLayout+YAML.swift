@@ -4,6 +4,7 @@ import Foundation
 
 /// Reads and writes the YAML keys of a study file that describe a layout.
 extension DatasetLayout {
+  /// The keys that apply to tables.
   package static let tableFields =
     [
       FieldDefinition(
@@ -11,13 +12,13 @@ extension DatasetLayout {
         """
         The names of a table's columns, if they differ from the default names: `{image: img_filename, label: y, site: \
         clinic}`. Columns without a header have numbers: `{image: 1, label: 2}`. With `images`, the table is joined \
-        on `image`, or else on the fields that it shares with the paths: `{patient: Id, label: Category}`.
+        on `image`, or else on the placeholders of the paths: `{patient: Id, label: Category}`.
         """),
       FieldDefinition(
         "root",
         """
-        The base directory of patterns or of a table's paths. They may then be absolute, and links may lead to other \
-        folders. Nothing is written there.
+        The base directory of patterns or of a table's paths. If it is set, paths may be absolute, and symbolic links \
+        may point outside it. Nothing is written there.
         """),
     ] + LabelRule.fields
 
@@ -26,21 +27,22 @@ extension DatasetLayout {
     FieldDefinition(
       "mask_table",
       "With a pattern in `masks`, a table with a row per mask, if the paths do not identify the image of a mask."),
-    FieldDefinition("mask_columns", "The column of each field in `mask_table`: `{id: Filename, mask: Mask}`."),
+    FieldDefinition("mask_columns", "The columns of `mask_table`, by placeholder: `{id: Filename, mask: Mask}`."),
     MaskClass.field,
   ]
 
   /// Reads a layout with the key `images` or `table`.
   /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.
   init(_ keys: DocumentFields, directory: URL?) throws {
-    let root = try keys["root"]?.path(directory, expected: "a directory", kind: .directory)
+    let explicitRoot = try keys["root"]?.path(directory, expected: "a directory", kind: .directory)
     let tablePath = try keys["table"]?.path(directory, expected: "a CSV file")
     if let tablePath, keys["images"] == nil {
-      self = .table(tablePath, root: root)
+      self = .table(tablePath, root: explicitRoot)
     } else {
-      let masks = try keys["masks"].flatMap { $0.isPattern ? try $0.pattern() : nil }
-      self.init(root: root ?? "", images: try keys.required("images").patterns(), masks: masks)
-      if let directory { resolveRoot(explicitRoot: root, in: directory) }
+      let maskPattern = try keys["masks"].flatMap { $0.isPattern ? try $0.pattern() : nil }
+      // An empty root is the working directory.
+      self.init(root: explicitRoot ?? "", images: try keys.required("images").patterns(), masks: maskPattern)
+      if let directory { resolveRoot(explicitRoot: explicitRoot, in: directory) }
     }
     table = try tableSource(at: tablePath, columns: keys["columns"], key: "table")
     labelRule = try LabelRule(keys)
@@ -54,13 +56,14 @@ extension DatasetLayout {
     maskTable = try tableSource(at: tablePath, columns: keys["mask_columns"], key: "mask_table")
     guard let labelFromMask = keys["label_from_mask"] else { return }
     maskClass = try labelFromMask.choice(MaskClass.self)
-    if hasLabelField { try labelFromMask.reject("the field `label` already defines the classes") }
+    if hasLabelField { try labelFromMask.reject("the placeholder or column `label` already defines the classes") }
+    // Counterexamples, extra images that contradict a shortcut, are labeled by their folders.
     try keys["counterexamples"]?.reject("with `label_from_mask`, only masks define classes")
   }
 
-  /// Reads which column has each value of an image, such as its label. `key` is the YAML key of the table.
+  /// Parses the mapping from placeholders and attributes to column names. `key` is the YAML key of the table.
   private func tableSource(at path: String?, columns node: DocumentField?, key: String) throws -> TableSource? {
-    if path == nil { try node?.reject("it describes a `\(key)`") }
+    if path == nil { try node?.reject("it requires `\(key)`") }
     let names = (pathFields + FieldName.files + FieldName.attributes).uniqued()
     let mapping = try node?.fields(known: names)
     let columns = try names.compactMap { name in try mapping?[name].map { (name, try DatasetSettings.columnName($0)) } }
@@ -87,17 +90,17 @@ extension DatasetLayout {
 
   /// Returns the YAML entries that describe the layout in a study file, except for `labelRule`, `masks: auto`, and
   /// the `root` of a table that lists the files.
-  /// - Parameter path: formats the path of a file or a folder.
-  package func fields(path: (String) -> String) -> [YAMLEntry] {
-    guard !isFolder else { return [.field("folder", .text(path(root)))] }
+  /// - Parameter formatPath: formats the path of a file or a folder.
+  package func yamlEntries(formatPath: (String) -> String) -> [YAMLEntry] {
+    guard !isFolder else { return [.field("folder", .text(formatPath(root)))] }
     var entries: [YAMLEntry] = []
-    if !isTableOnly { entries += [.field("root", .text(path(root))), .field("images", images.yamlValue)] }
+    if !isTableOnly { entries += [.field("root", .text(formatPath(root))), .field("images", images.yamlValue)] }
     if let masks { entries.append(.field("masks", .text(masks.text))) }
     for (table, prefix) in [(table, ""), (maskTable, "mask_")] {
       guard let table, let file = table.path else { continue }
-      entries.append(.field(prefix + "table", .text(path(file))))
+      entries.append(.field(prefix + "table", .text(formatPath(file))))
       // The label comes last, where it is easy to find.
-      let names = table.columns.keys.filter { $0 != "label" }.sorted() + ["label"]
+      let names = table.columns.keys.filter { $0 != FieldName.label }.sorted() + [FieldName.label]
       let columns = names.compactMap { name in table.columns[name].map { (name: name, value: YAMLValue.text($0)) } }
       if !columns.isEmpty { entries.append(.field(prefix + "columns", .mapping(columns))) }
     }
@@ -105,9 +108,10 @@ extension DatasetLayout {
     return entries
   }
 
-  /// The YAML lines of `fields(path:)` for messages, shortened by omitting `root` and the folders of tables.
+  /// The YAML lines of the layout for messages, shortened by omitting `root` and the folders of tables.
   var summaryLines: [String] {
-    let text = fields { NSString(string: $0).lastPathComponent }.yaml
-    return text.split(separator: "\n").map(String.init).filter { !$0.hasPrefix("root:") }
+    let entries = yamlEntries { NSString(string: $0).lastPathComponent }
+    let withoutRoot = entries.filter { if case .field("root", _, _) = $0 { false } else { true } }
+    return withoutRoot.yaml.split(separator: "\n").map(String.init)
   }
 }

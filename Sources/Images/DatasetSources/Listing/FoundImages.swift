@@ -1,0 +1,34 @@
+import Documents
+
+/// The images of a dataset, as `PatternSearch`, `MaskJoin` and `TableJoin` collect them.
+struct FoundImages {
+  var records: [ImageRecord] = []
+
+  /// The masks that were detected from file names and contents, if the layout has no pattern for masks.
+  var detectedMasks = FoundMasks()
+
+  var notes: [ManifestNote] = []
+
+  /// The files that the table lists, but that do not exist.
+  var missingFiles: [UnusableFile] = []
+
+  /// The files that the table lists, and that exist but cannot be read.
+  var unusableFiles: [UnusableFile] = []
+}
+
+/// An image, a volume or a mask, with its metadata.
+struct ImageRecord {
+  let file: Scan
+  var masks: [PixelSource] = []
+
+  /// The value of each field, such as `label`, from a path placeholder or a table cell. Empty cells are included.
+  var values: [String: String] = [:]
+
+  /// The table rows of the image. They differ only in their boxes and, if `single_label` is set, in their labels.
+  var rows: [CSVTable.Row] = []
+
+  /// The value of a field; `nil` if it is missing or empty.
+  subscript(field: String) -> String? {
+    values[field].flatMap { $0.isEmpty ? nil : $0 }
+  }
+}

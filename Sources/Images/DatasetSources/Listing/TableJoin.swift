@@ -1,0 +1,146 @@
+import Documents
+
+/// Joins the rows of a metadata table to images: on the file in the column `image`, or on path placeholders.
+struct TableJoin {
+  private struct Matches {
+    /// Each image with its rows, of which it may have none.
+    var images: [(record: ImageRecord, rows: [CSVTable.Row])] = []
+
+    /// The listed files that exist but cannot be read, each with the line of its row.
+    var unusable: [(file: UnusableFile, line: Int)] = []
+
+    var notes: [ManifestNote] = []
+  }
+
+  let table: MetadataTable
+  let layout: DatasetLayout
+  let folder: DatasetFolder
+
+  /// Adds the fields of the rows to the images, and records the images without a row and the rows without an image.
+  func apply(to found: inout FoundImages, finder: inout TableFileFinder) throws {
+    let matches = table.listsFiles ? try matchByFile(found.records, finder: &finder) : matchByJoinKeys(found.records)
+    let matchedLines = Set(matches.images.flatMap { $0.rows.map(\.line) } + matches.unusable.map(\.line))
+    guard !matchedLines.isEmpty else { throw noMatchError(image: found.records.first) }
+    found.records = try matches.images.flatMap { try joining($0.rows, to: $0.record) }
+    found.unusableFiles = matches.unusable.map(\.file)
+    found.notes += matches.notes + notes(onSharedRowsOf: found.records)
+
+    let unlisted = matches.images.filter { $0.rows.isEmpty && needsRow($0.record) }
+    found.notes.add(.omission, "Left out images that have no row in the table", files: unlisted.map(\.record.file.name))
+    try addMissingFiles(of: table.csv.rows.filter { !matchedLines.contains($0.line) }, to: &found)
+    let encoding = table.csv.encoding
+    if encoding == .windows1252 {
+      found.notes.append(ManifestNote("The table is not in UTF-8. It was read as \(encoding.rawValue)."))
+    }
+  }
+
+  private func matchByJoinKeys(_ records: [ImageRecord]) -> Matches {
+    Matches(images: records.map { ($0, table.rows(for: $0.values)) })
+  }
+
+  /// Matches the files in the column `image` to the records. Without path patterns, these files are the images.
+  private func matchByFile(_ records: [ImageRecord], finder: inout TableFileFinder) throws -> Matches {
+    if !layout.isTableOnly { finder.restrict(toImages: records.map(\.file.path)) }
+    var matches = Matches()
+    var listed: [ImageRecord] = []
+    var rowsByFile: [PixelSource: [CSVTable.Row]] = [:]
+    for row in table.csv.rows {
+      let cell = table.name(of: row)
+      let location = table.location(of: row, field: FieldName.image)
+      do {
+        guard let file = try finder.findScan(cell, kind: .image, location: location) else { continue }
+        if rowsByFile[file.pixels] == nil { listed.append(ImageRecord(file: file)) }
+        rowsByFile[file.pixels, default: []].append(row)
+      } catch {
+        matches.unusable.append((try UnusableFile(cell, error), row.line))
+      }
+    }
+    // If patterns have found the DICOM series, their notes have already been added.
+    let seriesNotes = finder.takeDICOMSeriesNotes()
+    if layout.isTableOnly { matches.notes = seriesNotes }
+    matches.images = (layout.isTableOnly ? listed : records).map { ($0, rowsByFile[$0.file.pixels, default: []]) }
+    return matches
+  }
+
+  /// Whether an image needs a row: if rows are joined on placeholders, or have a field that its path does not give.
+  private func needsRow(_ record: ImageRecord) -> Bool {
+    !table.listsFiles || table.columns.keys.contains { $0 != FieldName.image && record.values[$0] == nil }
+  }
+
+  /// Returns the record with the fields of its rows. A volume can have a row, and so a record, per slice.
+  private func joining(_ rows: [CSVTable.Row], to record: ImageRecord) throws -> [ImageRecord] {
+    guard !rows.isEmpty else { return needsRow(record) ? [] : [record] }
+    let bySlice = Dictionary(grouping: rows) { table.values(of: $0)[FieldName.slice] ?? "" }
+    // A row without a slice covers the whole volume, so no other row may select a slice: it would be read twice.
+    let hasRowWithoutSlice = bySlice[""] != nil
+    try rejectContradictions(rows, fields: [FieldName.patient] + (hasRowWithoutSlice ? [FieldName.slice] : []))
+    return try bySlice.values.sorted { $0[0].line < $1[0].line }.map { try merging($0, into: record) }
+  }
+
+  /// Returns the record with the fields of the rows of one image or slice.
+  private func merging(_ rows: [CSVTable.Row], into record: ImageRecord) throws -> ImageRecord {
+    // Rows may differ in the box, the spelling of the path and, for one-vs-rest classes (`single_label`), the label.
+    var perRowFields = [FieldName.image, FieldName.box]
+    if layout.labelRule.singleLabel != nil { perRowFields.append(FieldName.label) }
+    try rejectContradictions(rows, fields: Set(table.columns.keys).subtracting(perRowFields).sorted())
+    var record = record
+    record.rows = rows
+    for (field, cell) in table.values(of: rows[0]) {
+      // The value from the path is kept if the cell is empty, or is a join key, which differs only in formatting.
+      let isKept = record.values[field] != nil && (cell.isEmpty || table.joinKeys.contains(field))
+      if !isKept { record.values[field] = cell }
+    }
+    return record
+  }
+
+  /// Rejects rows of one image that differ in some fields, since it would count twice or be in two splits.
+  private func rejectContradictions(_ rows: [CSVTable.Row], fields: [String]) throws {
+    let first = table.values(of: rows[0])
+    let compared = fields.filter { !table.joinKeys.contains($0) }
+    for row in rows.dropFirst() {
+      let values = table.values(of: row)
+      guard let field = compared.first(where: { values[$0] != first[$0] }) else { continue }
+      var problem = "\(quoted(table.name(of: row))) is already listed in line \(rows[0].line) with another `\(field)`"
+      if !table.listsFiles {
+        problem += ". If the rows are for different files, name the column of the files in `columns`: `image: NAME`"
+      } else if field == FieldName.label, let label = values[field], !label.isEmpty {
+        problem += ", but \(MultiLabel.problem). \(MultiLabel.advice(label: label))"
+      }
+      throw DatasetError(table.location(of: row), problem)
+    }
+  }
+
+  private func addMissingFiles(of rows: [CSVTable.Row], to found: inout FoundImages) throws {
+    guard let first = rows.first else { return }
+    found.missingFiles = try rows.map { try UnusableFile(table.name(of: $0), missingFileError(of: $0)) }
+    let count = "\(rows.count) of \(table.csv.rows.count.counted("row"))"
+    let example = "\(quoted(table.name(of: first))) in line \(first.line)"
+    let text = "Left out \(count) of the table, whose images are absent, such as \(example)."
+    found.notes.append(ManifestNote(text, kind: .missingImages))
+  }
+
+  private func missingFileError(of row: CSVTable.Row) -> DatasetError {
+    folder.missingFileError(table.name(of: row), location: table.location(of: row, field: FieldName.image))
+  }
+
+  /// Returns the error for a table of which no row belongs to an image. `image` serves as an example.
+  private func noMatchError(image: ImageRecord?) -> DatasetError {
+    guard let row = table.csv.rows.first else { return DatasetError(table.csv.file, "the table has no rows") }
+    guard let field = table.joinKeys.first else { return missingFileError(of: row) }
+    let pathValue = quoted(image?.values[field] ?? "")
+    let examples = "the paths have values such as \(pathValue), and the table \(quoted(table.name(of: row)))"
+    return DatasetError(table.csv.file, "no row matches the `{\(field)}` in the path of any image: \(examples)")
+  }
+
+  /// Returns a note if rows apply to several files. IDs may repeat across folders, so that the matches may be wrong.
+  private func notes(onSharedRowsOf records: [ImageRecord]) -> [ManifestNote] {
+    // If the patients are known, it is normal that a row describes all images of a patient.
+    guard records.contains(where: { $0.values[FieldName.patient] == nil }) else { return [] }
+    let byLine = Dictionary(grouping: records.filter { !$0.rows.isEmpty }) { $0.rows[0].line }
+    let shared = byLine.filter { $0.value.count > 1 }
+    guard let sharing = shared.min(by: { $0.key < $1.key })?.value else { return [] }
+    let names = sharing.prefix(2).map { quoted($0.file.name) }.list("and")
+    let advice = "If they show one patient, call the placeholder `{patient}`; otherwise make `images` more specific."
+    return ["Rows of the table that apply to several files: \(shared.count), for example to \(names). \(advice)"]
+  }
+}
