@@ -72,6 +72,20 @@ import Testing
     }
   }
 
+  @Test func `patients that are spelled differently among the counterexamples are in one split`() throws {
+    func paths(_ folder: String, prefix: String) -> [String] {
+      (1...24).map { "\(folder)/\(["cat", "dog"][$0 % 2])/\(prefix)\($0)_a.png" }
+    }
+
+    try withImages(paths("photos", prefix: "P0") + paths("reversed", prefix: "p")) { folder in
+      let prepared = try folder.prepare("folder: photos\ncounterexamples: reversed\npatients: \"{patient}_*\"")
+      let patients = DatasetSplit.allCases.map { split in
+        Set(prepared.sets[split].names.compactMap { $0.firstMatch(of: /([1-9]\d*)_a/)?.1 })
+      }
+      #expect(patients.map(\.count).reduce(0, +) == 24)
+    }
+  }
+
   @Test func `invalid counterexamples are rejected`() throws {
     try withImages(paths("photos", 12) + paths("reversed", 12, ["cat", "cow"]) + paths("few", 4)) { folder in
       let expected = "expected at least 3 images of each class: `cat` and `dog`, found"

@@ -104,6 +104,8 @@ extension DatasetSettings {
       if !entry.patient.isNamed { entry.patient = .unknown(file: entry.name) }
       manifest.entries.append(entry)
     }
+    // A patient may be spelled differently in the two folders, such as `P01` and `p1`.
+    manifest.notes += manifest.entries.mergePatients()
   }
 
   /// Leaves out images whose label means "missing" and is no listed class, and records the spellings of all labels.
