@@ -28,6 +28,7 @@ import Testing
   @Test(arguments: [
     ("images: '{label/*.png'", "data.images: expected a field such as `{label}` at `{label/*.png`"),
     ("images: '{label,(}/*.png'", "invalid regular expression"),
+    ("images: '{label,a)|(b}/*.png'", "invalid regular expression"),
     ("images: {label}", "a pattern of paths in quotation marks"),
     ("folder: .\nmasks: '{id}.png'", "a pattern of masks needs one in `images`"),
     ("images: '{id}.png'\nlabel_from_mask: value", "it needs a pattern in `masks`"),

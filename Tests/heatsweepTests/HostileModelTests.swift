@@ -117,8 +117,8 @@ struct HostileModelTests {
     #expect(Preprocessing(nil, format: format).rejectionReason?.hasPrefix("invalid window") == true)
   }
 
-  @Test func `path that matches a pattern without one of its fields does not match`() throws {
-    #expect(try WildcardPattern("{a,x)|(.*}{patient}").values(in: ["name"]) == [nil])
+  @Test func `constraint that closes its group is rejected`() {
+    #expect(throws: WildcardPattern.SyntaxError.self) { try WildcardPattern("{a,x)|(.*}{patient}") }
   }
 }
 

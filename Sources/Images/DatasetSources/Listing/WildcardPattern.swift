@@ -18,6 +18,12 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
 
     package var name: String? { if case .field(let name, _) = self { name } else { nil } }
     var literalText: String? { if case .literal(let text) = self { text } else { nil } }
+
+    /// Whether the constraint, if any, compiles both alone and in a group, so that it cannot escape as `a)|(b` would.
+    fileprivate var hasValidConstraint: Bool {
+      guard case .field(_, let constraint?) = self else { return true }
+      return [constraint, "(\(constraint))"].allSatisfy { (try? NSRegularExpression(pattern: $0)) != nil }
+    }
   }
 
   package struct SyntaxError: Error, CustomStringConvertible {
@@ -64,7 +70,7 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
       }
     }
     self.init(parts: parts)
-    guard expression(wildcard: ".*") != nil else {
+    guard parts.allSatisfy(\.hasValidConstraint), expression(wildcard: ".*") != nil else {
       throw SyntaxError(description: "a field has an invalid regular expression after its comma")
     }
   }
@@ -135,8 +141,6 @@ package struct WildcardPattern: Codable, Sendable, Equatable {
       let range = NSRange(location: 0, length: text.length)
       guard let match = expressions.lazy.compactMap({ $0.firstMatch(in: path, range: range) }).first else { return nil }
       let ranges = fields.indices.map { match.range(withName: "f\($0)") }
-      // A constraint such as `a)|(b` closes its group, so that a path can match without the field.
-      guard ranges.allSatisfy({ $0.location != NSNotFound }) else { return nil }
       return Dictionary(uniqueKeysWithValues: zip(fields, ranges.map(text.substring(with:))))
     }
   }
