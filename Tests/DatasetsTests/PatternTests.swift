@@ -28,6 +28,7 @@ import Testing
   @Test(arguments: [
     ("images: '{label/*.png'", "data.images: expected a field such as `{label}` at `{label/*.png`"),
     ("images: '{label,(}/*.png'", "invalid regular expression"),
+    ("images: '{label,a)|(b}/*.png'", "invalid regular expression"),
     ("images: {label}", "a pattern of paths in quotation marks"),
     ("folder: .\nmasks: '{id}.png'", "a pattern of masks needs one in `images`"),
     ("images: '{id}.png'\nlabel_from_mask: value", "it needs a pattern in `masks`"),
@@ -92,7 +93,9 @@ import Testing
         ("_{view}.png", "_{view}.jpg", "`images`: `{patient}/{patient}_{view}.jpg` matches no file"),
         ("_seg.png", "_gt.png", "`masks`: `{patient}/{patient}_gt.png` matches no file"),
         ("patient: Id, ", "", "no column matches a placeholder in the paths"),
-        ("patient: Id, label: Category", "patient: Category", "no row matches an image in `{patient}`"),
+        (
+          "patient: Id, label: Category", "patient: Category", "no row matches the `{patient}` in the path of any image"
+        ),
         ("{patient}/{patient}_seg", "*_seg", "In `images` and `masks`, give the same name"),
       ]
       for (old, new, problem) in cases {
