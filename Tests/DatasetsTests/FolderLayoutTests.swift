@@ -210,7 +210,7 @@ import Testing
     try inFolder(splits) { folder in
       let warnings = try prepare(folder).summary.warnings.map(\.text)
       #expect(
-        warnings.contains { $0.hasPrefix("Augmented copies of 2 photographs are in several splits") }, "\(warnings)")
+        warnings.contains { $0.hasPrefix("Augmented copies of 2 images are in several splits") }, "\(warnings)")
     }
   }
 
@@ -270,7 +270,7 @@ import Testing
     }
     // Folders with the same names as those of the classes contain masks; others are classes.
     try inFolder(images(["cat", "dog", "masks/cat", "masks/dog"])) { folder in
-      #expect(folder.message("folder: .")?.contains("the folder `masks` is named after a file type") == true)
+      #expect(folder.message("folder: .")?.contains("the folder `masks` holds images or masks") == true)
       let classes = try DatasetSurvey(folder: folder.url.path).classes
       #expect(classes == ["cat", "dog"])
     }

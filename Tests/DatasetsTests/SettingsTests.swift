@@ -121,7 +121,7 @@ import Testing
     ),
     (
       "npz: arrays/all.npz\nslices: all",
-      "study.yaml:3: data.slices: not allowed: arrays have no volumes"
+      "study.yaml:3: data.slices: not allowed: NumPy datasets have only 2D images"
     ),
     ("TABLE\nframes: [ED]", "study.yaml:3: data.frames: not allowed: only `acdc` has frames"),
     ("acdc: acdc\nframes: [ED, ED]", "study.yaml:3: data.frames: duplicate frame"),
@@ -149,7 +149,7 @@ import Testing
     ),
     (
       "TABLE\ncrop: {size: [8, 8]}",
-      "study.yaml:1: data: missing field `size`: the crop does not have 28 to 512 rows and columns"
+      "study.yaml:1: data: missing field `size`: required unless each side of the crop is 28 to 512 pixels"
     ),
     (
       "TABLE\nintensities: {}",

@@ -7,6 +7,7 @@ package enum ClassName {
 
   /// The valid range of the number of classes. ImageNet has 1000.
   package static let allowedCount = 2...1000
+  static let countRequirement = "\(allowedCount.lowerBound) to \(allowedCount.upperBound) classes"
 
   /// The labels that stand for a missing value, in lower case.
   package static let missingValues: Set = ["", "#n/a", "<na>", "n/a", "na", "nan", "null"]

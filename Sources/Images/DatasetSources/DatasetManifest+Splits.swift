@@ -1,6 +1,8 @@
 import Documents
 import Images
 
+/// Decides which images keep the split that the dataset defines. The others get `split == nil`, which means that they
+/// are assigned later, at random, to one of `randomSplits`.
 extension DatasetManifest {
   /// Leaves out the images without a split if others have one, such as those in a folder next to `train` and `test`.
   mutating func removeImagesOutsideSplits() {
@@ -10,29 +12,31 @@ extension DatasetManifest {
     notes.add(.omission, "Left out images outside the splits", files: outside.map(\.name))
   }
 
-  /// Randomly assigns images to the splits that the files do not define. Missing test images are taken from the
-  /// validation images, on which models are not trained. If several splits are missing, all images are reassigned.
-  mutating func assignMissingSplits() {
-    let defined = Set(entries.compactMap(\.split))
-    let missing = DatasetSplit.allCases.filter { !defined.contains($0) }
-    // Without training images, the dataset is not split again; `ensureSplitsContain` rejects it later.
-    guard !missing.isEmpty, defined != [.validation, .test] else { return }
-    guard missing.count == 1 else {
+  /// Marks the images from which the splits that the dataset lacks will be sampled.
+  mutating func markSplitsForRandomAssignment() {
+    switch Set(entries.compactMap(\.split)) {
+    case [.training, .validation, .test]: break
+    case [.training, .test]: markImages(of: .training, asSourceOf: .validation)
+    case [.training, .validation]: markImages(of: .validation, asSourceOf: .test)
+    case [.validation, .test]:
+      // Training images are never taken from these. `requireTrainingAndTestImages` reports their absence.
+      break
+    default:
+      // A single split, such as a lone folder `test`, is treated like none.
       entries.set(\.split, to: nil)
       randomSplits = DatasetSplit.allCases
-      return
     }
-    let source: DatasetSplit = missing == [.test] ? .validation : .training
-    entries.set(\.split, to: nil) { $0.split == source }
-    randomSplits = [source] + missing
-    notes.append("The dataset has no \(missing[0].rawValue) images: they are taken from the \(source.rawValue) images.")
   }
 
-  /// Splits the training and validation images again if the latter lack a class. The test images never change, since
-  /// results on them are compared with published results.
-  /// - Throws: `DatasetError` if the training or test images lack a class.
-  package mutating func ensureSplitsContain(classes: [String], location: String) throws {
-    try requireTrainingAndTestImages(of: classes, location: location)
+  private mutating func markImages(of source: DatasetSplit, asSourceOf missing: DatasetSplit) {
+    entries.set(\.split, to: nil) { $0.split == source }
+    randomSplits = [source, missing]
+    notes.append("The dataset has no \(missing.rawValue) images: they are taken from the \(source.rawValue) images.")
+  }
+
+  /// Marks the training and validation images for random assignment if the dataset's validation split lacks a class.
+  /// The test images never change, since results on them are compared with published results.
+  package mutating func discardValidationSplit(ifLackingAnyOf classes: [String]) {
     guard randomSplits.isEmpty, let name = missingClasses(classes, in: .validation).first else { return }
     entries.set(\.split, to: nil) { $0.split != .test }
     randomSplits = [.training, .validation]
@@ -40,7 +44,8 @@ extension DatasetManifest {
       "The dataset's validation images lack the class \(quoted(name)): training and validation images are split again.")
   }
 
-  private func requireTrainingAndTestImages(of classes: [String], location: String) throws {
+  /// - Throws: `DatasetError` if the training or test split is not among `randomSplits`, and lacks a class.
+  package func requireTrainingAndTestImages(of classes: [String], location: String) throws {
     var missing: [String] = []
     var causes: [String] = []
     for split in [DatasetSplit.training, .test] where !randomSplits.contains(split) {
@@ -49,7 +54,7 @@ extension DatasetManifest {
       if !names.isEmpty { causes.append("no images of \(ClassName.phrase(names)) in \(split.rawValue)") }
     }
     guard !missing.isEmpty else { return }
-    // The suggested `classes` also excludes those that are too small for the random splits, or it would fail too.
+    // The `classes` setting that the error suggests must also omit classes with too few images, or the next run fails.
     let unassigned = Dictionary(grouping: entries.filter { $0.split == nil }, by: \.label)
     let rare = classes.filter { !missing.contains($0) && unassigned[$0, default: []].count < randomSplits.count }
     if !rare.isEmpty {
@@ -76,12 +81,12 @@ extension DatasetManifest {
       else { continue }
       let original = "\(entry.label)/\(name[..<suffix.range.lowerBound])"
       splits[original, default: []].insert(entry.split)
-      // Treating the copies of an original as one patient keeps them in the same random split.
+      // Images of an unknown patient are grouped by their file, so the copies get the name of the original file.
       if entry.split == nil { entries[index].patient = .unknown(file: original) }
     }
     let count = splits.values.count { $0.count > 1 }
     guard count > 0 else { return }
-    let copies = "Augmented copies of \(count.counted("photograph"))"
+    let copies = "Augmented copies of \(count.counted("image"))"
     notes.append("\(copies) are in several splits, according to their file names: the splits are not independent.")
   }
 }

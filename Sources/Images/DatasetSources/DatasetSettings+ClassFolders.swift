@@ -6,16 +6,22 @@ extension DatasetSettings {
   /// - Throws: `DatasetError` if the folders of the classes seem to be something else.
   package func checkClassFolders(_ manifest: DatasetManifest) throws {
     guard let layout = source.layout, layout.hasClassFolders else { return }
+    // Counterexamples, the additional images without the shortcut, are in a separate folder with its own subfolders.
     let entries = manifest.entries.filter {
       counterexampleFolder == nil || $0.group != CounterexampleGroup.counterexamples.name
     }
-    let names = Set(entries.map(\.label))
+    let names = Set(entries.map(\.label)).sorted()
     guard names.count > 1 else {
       let advice = entries.hasMasks ? " (if the masks are a class, list all classes in `classes`)" : ""
       throw layout.classFolderError(found: names.first.map { "only \(quoted($0))\(advice)" } ?? "no images")
     }
-    if let problem = Self.problem(withClassFolders: names, of: entries) {
-      let advice = "Describe the paths in `images` or, if these folders are the classes, list them in `classes`"
+    let advice = "Describe the paths in `images` or, if these folders are the classes, list them in `classes`"
+    if Self.arePatientFolders(names, of: entries) {
+      let problem = "the folders, such as \(quoted(names[0])), seem to be patients or series, not classes"
+      throw DatasetError(layout.root, "\(problem). \(advice)", lacksClasses: true)
+    }
+    if let name = Self.firstImageOrMaskFolder(among: names, of: entries) {
+      let problem = "the folder \(quoted(name)) holds images or masks, and is not a class"
       throw DatasetError(layout.root, "\(problem). \(advice)", lacksClasses: true)
     }
     // A series is named after its folder, so this finds the class folders that directly contain one DICOM series.
@@ -31,29 +37,32 @@ extension DatasetSettings {
       """, lacksClasses: areAllFoldersSeries)
   }
 
-  private static func problem(withClassFolders names: Set<String>, of entries: [ManifestEntry]) -> String? {
-    // Names such as `D007` can also be classes, but not with fewer images than there are splits.
+  /// Whether the folders seem to be patients, videos or examinations.
+  private static func arePatientFolders(_ names: [String], of entries: [ManifestEntry]) -> Bool {
+    // `patient07` or `video_3`: the name says so.
+    if names.allSatisfy(PathKeywords.hasGroupKeywordBeforeNumber) { return true }
+    // `D007`: this may also be a class, but not with fewer images per folder than there are splits.
     let hasFewImages = entries.count < DatasetSplit.allCases.count * names.count
-    let arePatientIDs = hasFewImages && names.allSatisfy(PathKeywords.isPatient)
-    // Names such as `TCGA_4941_19960909` identify examinations. For volumes, a single number suffices.
-    let minNumbers = entries.contains(where: \.pixels.isVolume) ? 1 : 2
-    let numberCounts = names.map { name in name.split { !$0.isNumber }.count }
-    let areExaminationIDs = names.count > FieldValues.maxNumericClasses && numberCounts.allSatisfy { $0 >= minNumbers }
-    if arePatientIDs || areExaminationIDs || names.allSatisfy(PathKeywords.hasKeywordBeforeNumber) {
-      return "the folders, such as \(quoted(names.min() ?? "")), seem to be patients or series, not classes"
-    }
-    let subfolders = Self.subfolders(of: entries)
-    for name in names.sorted() {
-      let isMaskFolder = name.lowercased().hasPrefix("mask") || ImagePath.annotationFolders.contains(name.lowercased())
-      let containsClassFolders = !subfolders[name, default: []].subtracting([name]).isDisjoint(with: names)
-      if ImagePath.imageFolders.contains(name.lowercased()) || (isMaskFolder && containsClassFolders) {
-        return "the folder \(quoted(name)) is named after a file type, not a class"
-      }
-    }
-    return nil
+    if hasFewImages, names.allSatisfy(PathKeywords.isPatient) { return true }
+    // `TCGA_4941_19960909`: there are more folders than is usual for numbered classes, and each has several numbers.
+    // Classes of 2D images may have one number, as ImageNet's `n01443537`; those of volumes rarely do.
+    guard names.count > FieldValues.maxNumericClasses else { return false }
+    let minDigitRuns = entries.contains(where: \.pixels.isVolume) ? 1 : 2
+    return names.allSatisfy { name in name.split { !$0.isNumber }.count >= minDigitRuns }
   }
 
-  /// Returns a note if the folders of all classes contain the same folders, which may be the real classes.
+  /// Returns the first folder that separates images from masks, such as `images`, rather than one class from another.
+  private static func firstImageOrMaskFolder(among names: [String], of entries: [ManifestEntry]) -> String? {
+    let subfolders = subfolders(of: entries)
+    return names.first { name in
+      if ImagePath.imageFolders.contains(name.lowercased()) { return true }
+      // `mask` can be a class (face masks), unless it repeats other class folders, as `masks/cat` next to `cat`.
+      let hasMaskName = name.lowercased().hasPrefix("mask") || ImagePath.annotationFolders.contains(name.lowercased())
+      return hasMaskName && subfolders[name, default: []].contains { $0 != name && names.contains($0) }
+    }
+  }
+
+  /// Returns one note if all class folders contain the same folders, which may be the real classes; otherwise none.
   static func notes(onClassFoldersOf entries: [ManifestEntry]) -> [ManifestNote] {
     let subfolders = subfolders(of: entries)
     let names = Set(entries.map(\.label)).sorted()

@@ -3,73 +3,94 @@ import Foundation
 import Images
 
 extension DatasetSettings {
+  /// Parses the `data` field of a study file. Fields that are omitted keep their defaults.
   /// - Parameter directory: the base of relative paths; `nil` to keep paths as written, without looking for files.
-  package init(_ field: DocumentField, directory: URL?) throws {
-    let fields = try field.fields(known: Self.fields.names)
+  package init(_ mapping: DocumentField, directory: URL?) throws {
+    let fields = try mapping.fields(known: Self.fields.names)
     self.init(source: try DatasetSource(fields, directory: directory))
     try rejectInapplicableFields(fields)
-    slices = try fields["slices"]?.choice(SliceSelection.self) ?? .masked
-    phases = try fields["frames"].map(Self.phases) ?? CardiacPhase.allCases
+    try readSelection(fields, directory: directory)
+    try readMasks(fields, directory: directory)
+    try readGeometry(fields)
+    try readAppearance(fields)
+    try readMetadata(fields)
+    try readSplit(fields)
+  }
+
+  /// Reads which images and classes the dataset has.
+  private mutating func readSelection(_ fields: DocumentFields, directory: URL?) throws {
+    if let field = fields["slices"] { slices = try field.choice(SliceSelection.self) }
+    if let field = fields["frames"] {
+      phases = try field.items(expected: "frames, `ED` and `ES`").map { try $0.choice(CardiacPhase.self) }
+      guard Set(phases).count == phases.count else { throw field.error("duplicate frame") }
+    }
     classes = try fields["classes"].map(Self.classes)
     positive = try fields["positive"]?.text(expected: ClassName.requirement, where: ClassName.isValid)
-    maskValues = try MaskValues(fields, defaults: .defaults(for: source))
-    try readMasks(fields, directory: directory)
     counterexampleFolder = try fields["counterexamples"]?.path(directory, expected: "a folder", kind: .directory)
+  }
+
+  private mutating func readMasks(_ fields: DocumentFields, directory: URL?) throws {
+    maskValues = try MaskValues(fields, defaults: .defaults(for: source))
+    if let field = fields["masks"] {
+      // The two can be combined only if a folder has the masks, and the annotations are needed for the classes.
+      if fields["annotations"] != nil, !(field.isMaskFolder && canTakeClassesFromAnnotations) {
+        try field.reject("`annotations` already defines the masks")
+      }
+      maskSearch = field.node.text.flatMap(MaskSearch.init)
+      if field.isMaskFolder { maskFolder = try field.path(directory, expected: "a folder of masks", kind: .directory) }
+    }
     annotations = try fields["annotations"]?.path(directory, expected: "annotations", kind: nil)
-    irrelevantBoxes = try fields["irrelevant_boxes"].map(PixelBox.list) ?? []
+    if let field = fields["irrelevant_boxes"] { irrelevantBoxes = try PixelBox.list(field) }
+  }
+
+  /// `false` for NumPy arrays and for tables that list the images, since both have their own labels.
+  private var canTakeClassesFromAnnotations: Bool { source.layout.map { !$0.isTableOnly } ?? false }
+
+  private mutating func readGeometry(_ fields: DocumentFields) throws {
     spacing = try fields["spacing"]?.number(in: Self.allowedSpacings)
     crop = try fields["crop"].map(Crop.init)
     size = try fields["size"].map { try PixelSize($0, in: PixelSize.allowedSides) }
     if let crop, size == nil, !crop.size.isAllowed {
-      throw field.error(
-        "missing field `size`: the crop does not have \(PixelSize.allowedSidesDescription) rows and columns")
+      throw fields.mapping.error(
+        "missing field `size`: required unless each side of the crop is \(PixelSize.allowedSidesDescription) pixels")
     }
-    maxResolution = try fields["max_resolution"].map(checkedResolution)
+    if let field = fields["max_resolution"] { maxResolution = try Self.resolution(field, limitedBy: size) }
+  }
+
+  private mutating func readAppearance(_ fields: DocumentFields) throws {
     stampedClass = try fields["stamp"]?.text(expected: "the name of a class") { !$0.isEmpty }
     intensities = try fields["intensities"].map(IntensityScaling.init)
     color = try fields["color"]?.choice(ColorMode.self)
-    patients = try fields["patients"].map(PatientRule.init) ?? .unstated
+  }
+
+  private mutating func readMetadata(_ fields: DocumentFields) throws {
+    if let field = fields["patients"] { patients = try PatientRule(field) }
     group = try fields["group"].map(Self.columnName)
-    dismissedColumns = try fields["not_shortcuts"]?.itemOrItems(expected: "names of columns").map(Self.columnName) ?? []
-    if let split = fields["split"] { try readSplit(split) }
-    balance = try fields["balance"]?.choice(ClassBalance.self) ?? .none
+    if let field = fields["not_shortcuts"] {
+      dismissedColumns = try field.itemOrItems(expected: "names of columns").map(Self.columnName)
+    }
+  }
+
+  /// Reads `split`, which has either `folds` or a fraction per split, and `balance`, which needs the latter.
+  private mutating func readSplit(_ fields: DocumentFields) throws {
+    let split = try fields["split"]?.fields(known: ["folds", "training", "validation", "test"])
+    if let field = split?["folds"] {
+      try split?.reject(DatasetSplit.allCases.map(\.rawValue), "all folds have the same size")
+      folds = try Folds(field)
+    } else {
+      splitFractions = try split.map(SplitFractions.init)
+    }
+    guard let field = fields["balance"] else { return }
+    balance = try field.choice(ClassBalance.self)
     if folds != nil, balance != .none {
-      try fields["balance"]?.reject("images are divided into folds; set `class_weights: balanced` instead")
+      try field.reject("the study uses cross-validation; set `class_weights: balanced` instead")
     }
-  }
-
-  private mutating func readMasks(_ fields: DocumentFields, directory: URL?) throws {
-    guard let field = fields["masks"] else { return }
-    maskSearch = field.node.text.flatMap(MaskSearch.init)
-    // Unless a table lists the images, annotations can define the classes while a folder has the masks.
-    let allowsAnnotations = field.isMaskFolder && source.layout?.isTableOnly == false
-    if fields["annotations"] != nil, !allowsAnnotations { try field.reject("`annotations` already defines the masks") }
-    if field.isMaskFolder { maskFolder = try field.path(directory, expected: "a folder of masks", kind: .directory) }
-  }
-
-  package static let minResolution = 8
-
-  private func checkedResolution(_ field: DocumentField) throws -> Int {
-    guard let size else { throw field.error("not allowed without `size`") }
-    let sides = Self.minResolution...size.longerSide
-    if let resolution = try? field.integer(in: sides) { return resolution }
-    throw field.error(expected: "an integer from \(sides.lowerBound) to \(sides.upperBound), the longer side of `size`")
-  }
-
-  private mutating func readSplit(_ field: DocumentField) throws {
-    let fields = try field.fields(known: ["folds", "training", "validation", "test"])
-    guard let folds = fields["folds"] else {
-      splitFractions = try SplitFractions(fields)
-      return
-    }
-    try fields.reject(DatasetSplit.allCases.map(\.rawValue), "all folds have the same size")
-    self.folds = try Folds(folds)
   }
 
   private func rejectInapplicableFields(_ fields: DocumentFields) throws {
     guard let layout = source.layout else {
-      try fields.reject(["slices", "spacing", "frames"], "arrays have no volumes")
-      if fields["patients"]?.isPattern == true { try fields["patients"]?.reject("arrays have no paths") }
+      try fields.reject(["slices", "spacing", "frames"], "NumPy datasets have only 2D images")
+      if let field = fields["patients"], field.isPattern { try field.reject("NumPy datasets have no file paths") }
       return
     }
     if layout.isACDC {
@@ -80,14 +101,15 @@ extension DatasetSettings {
     }
   }
 
-  static func columnName(_ field: DocumentField) throws -> String {
-    try field.text(expected: "the name of a column") { !$0.isEmpty }
+  private static func resolution(_ field: DocumentField, limitedBy size: PixelSize?) throws -> Int {
+    guard let size else { throw field.error("not allowed without `size`") }
+    let sides = minResolution...size.longerSide
+    if let resolution = try? field.integer(in: sides) { return resolution }
+    throw field.error(expected: "an integer from \(sides.lowerBound) to \(sides.upperBound), the longer side of `size`")
   }
 
-  private static func phases(_ field: DocumentField) throws -> [CardiacPhase] {
-    let phases = try field.items(expected: "frames, `ED` and `ES`").map { try $0.choice(CardiacPhase.self) }
-    guard Set(phases).count == phases.count else { throw field.error("duplicate frame") }
-    return phases
+  static func columnName(_ field: DocumentField) throws -> String {
+    try field.text(expected: "the name of a column") { !$0.isEmpty }
   }
 
   private static func classes(_ field: DocumentField) throws -> [String] {
@@ -98,7 +120,7 @@ extension DatasetSettings {
       names.append(name)
     }
     guard ClassName.allowedCount.contains(names.count) else {
-      throw field.error(expected: "2 to 1000 classes", found: "\(names.count)")
+      throw field.error(expected: ClassName.countRequirement, found: "\(names.count)")
     }
     return names
   }

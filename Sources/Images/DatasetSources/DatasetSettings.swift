@@ -2,8 +2,12 @@ import Files
 import Images
 
 /// The `data` field of a study file: how to read and prepare a custom dataset. It is stored with studies and models,
-/// and sent to workers, so its properties are part of those formats.
+/// and sent to workers, so the names and types of its properties are fixed by those formats. That is why the choices
+/// `masks` and `split` are each a pair of optionals; `validationMessage` checks that at most one of a pair is set.
 package struct DatasetSettings: Codable, Sendable, Equatable {
+  static let allowedSpacings = 0.01...100
+  package static let minResolution = 8
+
   package var source: DatasetSource
   package var slices = SliceSelection.masked
 
@@ -21,7 +25,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// A folder with a mask file per image: the field `masks`. `nil` for the masks that the source lists.
   package var maskFolder: String?
 
-  /// The field `masks` if it is `auto` or `none`; otherwise `nil`.
+  /// The field `masks` if it is `auto` or `none`; otherwise `nil`. It excludes `maskFolder`.
   package var maskSearch: MaskSearch?
 
   /// A folder of additional images per class, in which a shortcut is absent or misleading: the field `counterexamples`.
@@ -33,15 +37,16 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// A file or folder of annotated objects, from which masks are rasterized; `nil` for none.
   package var annotations: String?
 
-  /// Boxes that are irrelevant in every image, regardless of its mask: the field `irrelevant_boxes`.
+  /// Boxes that a model should ignore in every image, regardless of its mask: the field `irrelevant_boxes`.
   package var irrelevantBoxes: [PixelBox] = []
 
   /// Millimeters per pixel to which volumes are resampled; `nil` to keep their spacing.
   package var spacing: Double?
 
-  static let allowedSpacings = 0.01...100
-
+  /// The rectangle that is cut out after resampling to `spacing`; `nil` for the whole image.
   package var crop: Crop?
+
+  /// The size to which images are resized after cropping; `nil` to keep their size.
   package var size: PixelSize?
 
   /// The longer side to which images, but not masks, are downsampled before they are resized; `nil` to keep all detail.
@@ -51,7 +56,8 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// `full` for files of 8 bits, else percentiles 0.5 and 99.5.
   package var intensities: IntensityScaling?
 
-  /// The intensity window of all CT files (see `ImageFormat.ctWindow`); `nil` until the images have been read.
+  /// The intensity window to apply to all CT files; `nil` if there is no common one. It is not a field of study files:
+  /// it is derived from the DICOM headers of the dataset, and passed on so that new images are scaled the same way.
   package var ctWindow: DisplayWindow?
 
   /// The colors of the prepared images; `nil` for RGB if any image has three channels, else gray.
@@ -68,7 +74,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   package var balance = ClassBalance.none
 
-  /// The name of the column whose values are the groups of the images; `nil` for the field `group`, if there is one.
+  /// The name of the column whose values are the groups of the images; `nil` to use a column named `group`, if any.
   package var group: String?
 
   /// The columns that are not reported as shortcuts, even if they correlate with the class: the field `not_shortcuts`.
@@ -94,15 +100,18 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     return settings
   }
 
-  /// The reason why pixels cannot be prepared with these settings; `nil` if they can. Settings that are decoded from
-  /// a model file bypass the parser of study files, so their ranges are checked here.
+  /// The reason why the settings are invalid; `nil` if they are valid. Settings that are decoded from a model file
+  /// bypass the parser of study files, so they are checked here.
   package var validationMessage: String? {
+    if maskFolder != nil, maskSearch != nil { return "masks: expected either a folder or a search, found both" }
+    if splitFractions != nil, folds != nil { return "split: expected either fractions or folds, found both" }
     let sides = 1...PixelSize.maxDecodedSide
     var errors = [
       spacing.flatMap { Self.allowedSpacings.error(for: $0, of: "spacing") },
       maxResolution.flatMap { sides.error(for: $0, of: "max_resolution") },
-      intensities.flatMap { $0.isValid ? nil : "intensities: invalid bounds \($0)" }, ctWindow?.rejectionReason,
+      intensities.flatMap { $0.isValid ? nil : "intensities: invalid bounds \($0)" },
     ]
+    errors.append(ctWindow?.rejectionReason)
     for (field, size) in [("size", size), ("crop", crop?.size)] {
       guard let size else { continue }
       errors += [size.rows, size.columns].map { sides.error(for: $0, of: field) }
@@ -116,7 +125,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 package enum SliceSelection: String, Codable, Sendable, CaseIterable {
   case all
 
-  /// Slices with a relevant region in their mask; the middle slice of a volume without a mask.
+  /// Slices whose mask has foreground pixels; the middle slice of a volume without a mask.
   case masked
 
   case middle

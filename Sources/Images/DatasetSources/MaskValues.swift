@@ -7,21 +7,23 @@ extension Region {
 }
 
 /// The meaning of the pixel values in masks: the region that each value belongs to, and its name and color.
-/// For the relevant region, `marksIrrelevantRegion` overrides `areSoft`, which overrides `relevant`.
+///
+/// The properties record what the study file says; `regionByValue` combines them. They are stored with studies and
+/// models, which fixes their types and coding keys.
 package struct MaskValues: Codable, Sendable, Equatable {
-  /// The relevant region, where a model should look; `nil` for all values except 0 and the values of other regions.
+  /// The values that are listed for the relevant region, where a model should look; `nil` if none are listed.
   package var relevant: [UInt8]?
 
-  /// The values of each region other than the relevant and the irrelevant one, by its name.
-  package var valuesByRegionName: [String: [UInt8]] = [:]
-
-  /// The values of the irrelevant region.
+  /// The values that are listed for the irrelevant region.
   package var irrelevant: [UInt8] = []
+
+  /// The values that are listed for each custom region, such as `hair`.
+  package var valuesByRegionName: [String: [UInt8]] = [:]
 
   /// Whether masks mark only the irrelevant region, so that everything else is relevant.
   package var marksIrrelevantRegion = false
 
-  /// The names that stand for mask values in the study file or the annotations.
+  /// The category names and colors that the study file or the annotations use for mask values.
   package var labels: [MaskLabel] = []
 
   /// The color of each name in RGB masks, such as `#ff0000`; `nil` unless a `labelmap.txt` has been read.
@@ -43,31 +45,32 @@ package struct MaskValues: Codable, Sendable, Equatable {
   package init() {}
 
   /// The entries of `valuesByRegionName`, sorted by name.
-  var namedRegions: [(name: String, values: [UInt8])] {
+  var customRegions: [(name: String, values: [UInt8])] {
     valuesByRegionName.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
   }
 
-  /// The values of all regions except the relevant one.
-  var valuesOfOtherRegions: [UInt8] { namedRegions.flatMap(\.values) + irrelevant }
+  /// All values that are listed for a region, by the study file or by `defaults(for:)`.
+  package var regionValues: [UInt8] { (relevant ?? []) + customRegions.flatMap(\.values) + irrelevant }
 
-  private var relevantValues: [UInt8] {
-    if marksIrrelevantRegion { return Array(0...UInt8.max) }
-    if areSoft == true { return Array(ImageFormat.minSoftMaskValue...UInt8.max) }
-    return relevant ?? Array(1...UInt8.max)
-  }
+  /// Whether no value other than 255 is listed, so that thresholding a noisy binary mask loses no region.
+  package var areBinary: Bool { regionValues.allSatisfy { $0 == 255 } }
 
   /// The region of each of the 256 mask values; `nil` for values without a region, such as the background.
-  package var regions: [Region?] {
-    var regions = [Region?](repeating: nil, count: 256)
-    // Later regions take precedence.
-    let named = namedRegions.map { ($0.values, Region.named($0.name)) }
-    for (values, region) in [(relevantValues, .inside), (irrelevant, .marker)] + named {
-      for value in values {
-        regions[Int(value)] = region
-      }
-    }
-    if let irrelevantBoxValue { regions[Int(irrelevantBoxValue)] = .marker }
-    return regions
+  package var regionByValue: [Region?] { (0...UInt8.max).map(region(of:)) }
+
+  /// Returns the region of a value by the first rule that applies.
+  private func region(of value: UInt8) -> Region? {
+    if value == irrelevantBoxValue { return .marker }
+    if let custom = customRegions.last(where: { $0.values.contains(value) }) { return .named(custom.name) }
+    if irrelevant.contains(value) { return .marker }
+    return isRelevant(value) ? .inside : nil
+  }
+
+  /// Whether a value that no other region lists belongs to the relevant region.
+  private func isRelevant(_ value: UInt8) -> Bool {
+    if marksIrrelevantRegion { return true }
+    if areSoft == true { return value >= ImageFormat.minSoftMaskValue }
+    return relevant?.contains(value) ?? (value != 0)
   }
 
   package static func defaults(for source: DatasetSource) -> MaskValues {
@@ -78,19 +81,14 @@ package struct MaskValues: Codable, Sendable, Equatable {
 
   /// Returns the name that stands for a mask value in the study file or the annotations; `nil` if it has none.
   package func name(of value: UInt8) -> String? {
+    // Stored datasets and reports use this name for `DatasetSettings.irrelevantBoxes`.
     value == irrelevantBoxValue ? "ignored box" : labels.first { $0.value == value }?.name
   }
-
-  /// The values that the study file or the defaults of the dataset's layout assign to a region.
-  package var regionValues: [UInt8] { (relevant ?? []) + valuesOfOtherRegions }
-
-  /// Whether masks need only the values 0 and 255. Compression noise can then be removed by a threshold.
-  package var areBinary: Bool { regionValues.allSatisfy { $0 == 255 } }
 
   /// Returns the fields of the study file that list mask values, except those that equal `defaults`.
   package func explicitValues(except defaults: MaskValues) -> [(field: String, values: [UInt8])] {
     var fields = [(field: "relevant", values: relevant == defaults.relevant ? [] : relevant ?? [])]
-    fields += namedRegions.map { (field: "regions.\($0.name)", values: $0.values) }
+    fields += customRegions.map { (field: "regions.\($0.name)", values: $0.values) }
     fields.append((field: marksIrrelevantRegion ? "irrelevant" : "regions.marker", values: irrelevant))
     return fields.filter { !$0.values.isEmpty }
   }

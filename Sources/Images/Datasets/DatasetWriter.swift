@@ -19,7 +19,8 @@ struct DatasetWriter {
     do {
       let chosen = try settings.classNames(in: labeled)
       manifest.entries.removeAll { !chosen.contains($0.label) }
-      try manifest.ensureSplitsContain(classes: chosen, location: settings.source.path)
+      try manifest.requireTrainingAndTestImages(of: chosen, location: settings.source.path)
+      manifest.discardValidationSplit(ifLackingAnyOf: chosen)
       classes = chosen
     } catch let error as DatasetError {
       // The images of a class may be lacking because they are unusable.

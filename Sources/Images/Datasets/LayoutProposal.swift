@@ -167,7 +167,7 @@ extension LayoutProposal {
     let counts = Dictionary(grouping: manifest.entries.map(\.label).filter { !main.contains($0) }, by: \.self)
       .values.map(\.count)
     return counts.contains { $0 < SplitFractions.minFolds }
-      || counts.reduce(0, +) * PatternProposal.outlierSizeRatio < manifest.entries.count
+      || counts.reduce(0, +) * FolderSample.outlierSizeRatio < manifest.entries.count
   }
 
   /// Whether this has the classes of some patterns, and has more images or masks, or is as good and simpler.

@@ -7,12 +7,12 @@ extension DatasetSettings {
     let categoriesByEntry = try categories(of: unlabeled.entries, annotatedIn: path)
     guard Set(categoriesByEntry.filter { $0.count == 1 }.joined()).count > 1 else { return nil }
     var manifest = unlabeled
-    let images = zip(manifest.entries.map(\.name), categoriesByEntry)
+    let named = zip(manifest.entries.map(\.name), categoriesByEntry)
     manifest.notes.add(
-      .omission, "Ignored images without annotated objects", files: images.filter { $1.isEmpty }.map(\.0))
+      .omission, "Ignored images without annotated objects", files: named.filter { $1.isEmpty }.map(\.0))
     manifest.notes.add(
       .omission, "Ignored images with objects of several categories, since an image has one class",
-      files: images.filter { $1.count > 1 }.map(\.0))
+      files: named.filter { $1.count > 1 }.map(\.0))
     manifest.entries = []
     for (var entry, categories) in zip(unlabeled.entries, categoriesByEntry) {
       guard categories.count == 1, let category = categories.first else { continue }
@@ -26,11 +26,12 @@ extension DatasetSettings {
   }
 
   /// Returns the categories of each entry that can be classes. These are the listed `classes` or, by default, all
-  /// except those outside the relevant region, such as `ruler`.
+  /// except those that are listed for the irrelevant or a custom region, such as `ruler`.
   private func categories(of entries: [ManifestEntry], annotatedIn path: String) throws -> [Set<String>] {
     let annotatedImages = try AnnotationFiles(path: path).images
-    let images = try ImageMatcher(entries).images(for: annotatedImages.map(\.imagePaths), location: path)
-    let excluded = maskValues.labels.filter { maskValues.valuesOfOtherRegions.contains($0.value) }.map(\.name)
+    let images = try ImageMatcher(entries).images(for: annotatedImages.map(\.matchKeys), location: path)
+    let excludedValues = maskValues.irrelevant + maskValues.customRegions.flatMap(\.values)
+    let excluded = maskValues.labels.filter { excludedValues.contains($0.value) }.map(\.name)
     var categories = [Set<String>](repeating: [], count: entries.count)
     for case (let annotated, let image?) in zip(annotatedImages, images) {
       let found = annotated.objects.map(\.category).filter { classes?.contains($0) ?? !excluded.contains($0) }

@@ -32,25 +32,25 @@ extension DatasetSettings {
 
   private mutating func addObjects(of path: String, to manifest: inout DatasetManifest) throws {
     let files = try AnnotationFiles(path: path)
-    try maskValues.requireLabels(among: files.categories, location: path)
+    try maskValues.validateCategoryNames(against: files.categories, location: path)
     let values = maskValues.assignValues(to: files.categories)
     let matched = try MatchedAnnotations(files, entries: manifest.entries, location: path)
     let shapesByImage = matched.shapesByImage(values: values)
     guard !shapesByImage.isEmpty else {
       let names = maskValues.labels.map { quoted($0.name) }.joined(separator: " or ")
-      throw DatasetError(path, "no image of the dataset has an object of \(names); found \(matched.objectCounts)")
+      throw DatasetError(path, "no image of the dataset has an object of \(names); found \(matched.objectCountSummary)")
     }
-    // Objects can overlap. Those of the irrelevant region (`marker`) are drawn last, over relevant ones (`inside`).
-    let regions = maskValues.regions
-    let drawingOrder = [.inside] + maskValues.namedRegions.map { Region.named($0.name) } + [.marker]
+    // Objects can overlap, so the relevant region is drawn first and the irrelevant one last. Others are not drawn.
+    let regions = maskValues.regionByValue
+    let drawingOrder = [.inside] + maskValues.customRegions.map { Region.named($0.name) } + [.marker]
     for (image, shapes) in shapesByImage {
       guard !image.pixels.isVolume else {
         throw DatasetError(
           path, expected: "annotations of images", found: "annotations of the volume \(quoted(image.name))")
       }
-      let sorted = drawingOrder.flatMap { region in shapes.filter { regions[Int($0.value)] == region } }
-      manifest.setMask(.shapes(sorted), of: image)
+      let drawn = drawingOrder.flatMap { region in shapes.filter { regions[Int($0.value)] == region } }
+      manifest.setMask(.shapes(drawn), of: image)
     }
-    try matched.reportProblems(in: &manifest)
+    try matched.update(&manifest)
   }
 }

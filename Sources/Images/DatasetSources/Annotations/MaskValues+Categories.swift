@@ -14,7 +14,7 @@ extension MaskValues {
     if let file = files.first(where: { PathKind(of: $0) != nil }) {
       let colors = try Self.colors(inLabelMap: file)
       let categories = colors.keys.sorted()
-      try requireLabels(among: categories + labels.filter(\.isColor).map(\.name), location: file)
+      try validateCategoryNames(against: categories + labels.filter(\.isColor).map(\.name), location: file)
       // A background that is not black also has the value 0, unless the study file puts it in a region.
       for name in categories where name.lowercased() == "background" && !labels.contains(where: { $0.name == name }) {
         labels.append(MaskLabel(name: name, value: 0))
@@ -30,7 +30,7 @@ extension MaskValues {
   /// Returns the color of each category, except for black, which always has the mask value 0.
   private static func colors(inLabelMap file: String) throws -> [String: String] {
     let text = try withErrorLocation(file) {
-      try DocumentFile.text(path: file, expected: "names of colors", maxBytes: 1_000_000)
+      try DocumentFile.text(path: file, expected: "a CVAT label map", maxBytes: 1_000_000)
     }
     var colors: [String: String] = [:]
     // A line consists of name, color, parts and actions, such as `lesion:250,50,83::`.
@@ -43,7 +43,7 @@ extension MaskValues {
   }
 
   /// Checks that every name in `labels` is among `categories`. `location` is the file that defines them, for errors.
-  func requireLabels(among categories: [String], location: String) throws {
+  func validateCategoryNames(against categories: [String], location: String) throws {
     guard let label = labels.first(where: { !categories.contains($0.name) }) else { return }
     let suggestion = SpellingSuggestion.text(for: label.name, among: categories)
     let hint = suggestion.isEmpty ? "; the categories are \(categories.quotedList())" : suggestion
@@ -51,7 +51,7 @@ extension MaskValues {
   }
 
   /// Unless the study file defines the relevant region, gives each unlisted category its own value, so that the report
-  /// can name it. Categories beyond `maxCategoryValue` get no label, and share that value in the result.
+  /// can name it. Categories beyond `maxCategoryValue` get no `MaskLabel`, and share that value in the result.
   /// - Returns: the value of each category that has one.
   @discardableResult
   mutating func assignValues(to categories: [String]) -> [String: UInt8] {
@@ -66,7 +66,7 @@ extension MaskValues {
     return values
   }
 
-  /// Sets `irrelevantBoxValue` to an unused value. If the dataset has neither masks nor regions of its own, also sets
+  /// Sets `irrelevantBoxValue` to an unused value. If there are neither masks nor regions in the study file, also sets
   /// `marksIrrelevantRegion`, so that everything outside the boxes is relevant.
   mutating func reserveValueForIrrelevantBoxes(hasMasks: Bool) {
     if regionValues.isEmpty, !hasMasks { marksIrrelevantRegion = true }

@@ -14,7 +14,7 @@ struct MatchedAnnotations {
     self.files = files
     self.location = location
     matcher = ImageMatcher(entries)
-    pairs = Array(zip(files.images, try matcher.images(for: files.images.map(\.imagePaths), location: location)))
+    pairs = Array(zip(files.images, try matcher.images(for: files.images.map(\.matchKeys), location: location)))
     guard pairs.contains(where: { $0.image != nil }) else {
       let examples = "the annotations name \(quoted(files.images[0].paths[0])), the dataset \(matcher.exampleName)"
       throw DatasetError(location, "no annotated image is in the dataset: \(examples)")
@@ -22,7 +22,7 @@ struct MatchedAnnotations {
   }
 
   /// The numbers of objects in the most frequent categories, for messages.
-  var objectCounts: String {
+  var objectCountSummary: String {
     let objects = pairs.filter { $0.image != nil }.flatMap(\.annotated.objects)
     let counts = Dictionary(grouping: objects, by: \.category).mapValues(\.count)
     let mostFrequent = counts.sorted { (-$0.value, $0.key) < (-$1.value, $1.key) }.prefix(10)
@@ -41,9 +41,9 @@ struct MatchedAnnotations {
     return matcher.images.compactMap { image in shapes[image].map { (image, $0) } }
   }
 
-  /// Marks the masks whose files are damaged, adds the formats to the layout's description, and notes unmatched files.
-  /// - Throws: the error of a damaged file that is not named after an image, since it may have objects of all images.
-  func reportProblems(in manifest: inout DatasetManifest) throws {
+  /// Marks the masks whose files are damaged, appends to `layoutDescription`, and notes unmatched files.
+  /// - Throws: the error of a damaged file that is not named after an image, since it may annotate any image.
+  func update(_ manifest: inout DatasetManifest) throws {
     for (file, error) in files.damagedFiles {
       guard let image = try matcher.images(for: [[ImagePath(file)]], location: location)[0] else { throw error }
       manifest.setMask(.unusable(error.caused(by: .damagedMask)), of: image)
@@ -53,10 +53,10 @@ struct MatchedAnnotations {
     let count = Set(pairs.compactMap(\.image)).count
     if count < matcher.images.count {
       let total = matcher.images.count.counted("image")
-      manifest.notes.append("Objects are annotated in \(count) of \(total): \(objectCounts).")
+      manifest.notes.append("Objects are annotated in \(count) of \(total): \(objectCountSummary).")
     }
     let unmatched = pairs.filter { $0.image == nil }.map(\.annotated.paths[0])
     manifest.notes.add(.remark, "Annotated images that are not in the dataset", files: unmatched)
-    manifest.notes.add(.remark, "Files in \(location) without annotations", files: files.otherFiles)
+    manifest.notes.add(.remark, "Files in \(location) without annotations", files: files.unrecognizedFiles)
   }
 }

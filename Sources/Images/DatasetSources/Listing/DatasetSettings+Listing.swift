@@ -10,7 +10,7 @@ extension DatasetSettings {
     // Leave-one-site-out cross-validation replaces the splits of the dataset.
     if folds == .sites { manifest.entries.set(\.split, to: nil) }
     manifest.removeImagesOutsideSplits()
-    manifest.assignMissingSplits()
+    manifest.markSplitsForRandomAssignment()
     if let counterexampleFolder { try addCounterexamples(in: counterexampleFolder, to: &manifest) }
     return manifest
   }

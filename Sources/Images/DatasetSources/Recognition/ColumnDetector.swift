@@ -1,12 +1,20 @@
 import Documents
 import Foundation
 
-/// Proposes the columns of a table that lists files, by their names and by their cells.
+/// Infers which columns of a CSV table have the image files, the labels and the masks. The names in the header are
+/// tried first. If they do not help, the image column is the one whose cells most often refer to image files.
 package struct ColumnDetector {
+  /// Column names by field name, as in `columns` of a study file: `["image": "filename", "label": "class"]`. A field
+  /// is omitted if its column has the field's own name.
+  package typealias Mapping = [String: String]
+
   /// The number of rows that are sampled. It is large, since only a few of the listed images may have been downloaded.
   private static let sampleSize = 200
 
-  /// The table, with the first row among its rows, since it may not be a header.
+  /// The cells of the first row, which may or may not be a header.
+  package let firstRow: [String]
+
+  /// The table as if it had no header: its rows include the first, and its columns are named by their numbers.
   private let table: CSVTable
 
   /// The finder builds its index on first use, so the queries below are mutating.
@@ -16,6 +24,7 @@ package struct ColumnDetector {
   package init?(path: String) {
     guard let table = try? CSVTable.read(path, isHeader: { _ in false }), !table.rows.isEmpty else { return nil }
     self.table = table
+    firstRow = table.rows[0].cells.map(trimmed)
     files = TableFileFinder(DatasetFolder(URL(fileURLWithPath: path).deletingLastPathComponent()))
   }
 
@@ -25,53 +34,57 @@ package struct ColumnDetector {
     return !name.lastPathComponent.hasPrefix(".") && ["csv", "tab", "tsv"].contains(name.pathExtension.lowercased())
   }
 
-  /// Returns the `columns` key from well-known names such as `filename` and `class`, or `nil`. It checks no cells.
-  package static func wellKnownColumns(in path: String) -> [String: String]? {
-    guard var table = try? CSVTable.read(path) else { return nil }
-    table.mergeBoxColumns()
-    table.mergeOneHotColumns()
-    let names = table.columns
-    guard let image = TableColumns.suggestion(for: FieldName.image, among: names),
-      names.count == 2 || TableColumns.suggestion(for: FieldName.label, among: names) != nil
-    else { return nil }
-    return TableColumns.suggestions(for: names, image: image)
-  }
-
-  /// Returns the layout of a table with well-known column names; `nil` if the image in its first row does not exist.
+  /// Returns the layout of a table if the names in its header suffice, and its first image exists.
   package static func layout(withWellKnownNamesIn path: String) -> DatasetLayout? {
-    guard var suggestion = ColumnDetector(path: path), let columns = suggestion.columnsByName() else { return nil }
-    return .table(path, columns: columns)
+    var detector = ColumnDetector(path: path)
+    return detector?.columnsFromHeader().map { .table(path, columns: $0) }
   }
 
-  /// The cells of the first row.
-  package var header: [String] { table.rows[0].cells.map(trimmed) }
-
-  /// Returns the `columns` key of a study file: by well-known names, or else with the image column inferred from
-  /// the cells. It is `nil` if no column lists images, and may lack the label.
-  package mutating func columns() -> [String: String]? {
-    if let columns = columnsByName() { return columns }
-    let counts = header.indices.map { sample(ofColumn: $0).count { cell in refersToFile(cell, kind: .image) } }
-    guard let maxCount = counts.max(), maxCount > 0, let image = counts.firstIndex(of: maxCount) else { return nil }
-    let hasHeader = !CSVTable.containsImageName(header) && !refersToFile(header[image], kind: .image)
-    if hasHeader { return addingMaskColumn(to: TableColumns.suggestions(for: header, image: image)) }
-    // Without a header, the columns are named by their numbers. Of two columns, the other one has the labels.
-    var columns = [FieldName.image: table.columns[image]]
-    if header.count == 2 { columns[FieldName.label] = table.columns.first { $0 != table.columns[image] } }
-    return columns
+  /// Returns the inferred columns, which may lack the label; `nil` if no column lists images.
+  package mutating func columns() -> Mapping? {
+    columnsFromHeader() ?? columnsFromCells()
   }
 
-  /// Returns the columns with well-known names, if the image in the first row below the header exists.
-  private mutating func columnsByName() -> [String: String]? {
+  /// Returns the columns with well-known names, if the image in the row below the header exists.
+  private mutating func columnsFromHeader() -> Mapping? {
     guard table.rows.count > 1, let columns = Self.wellKnownColumns(in: table.file) else { return nil }
-    guard let image = TableColumns.index(of: columns[FieldName.image] ?? "image", among: header) else { return nil }
+    let imageColumnName = columns[FieldName.image, default: FieldName.image]
+    guard let image = TableColumns.index(of: imageColumnName, among: firstRow) else { return nil }
     let firstImage = try? files.findScan(trimmed(table.rows[1].cells[image]), kind: .image, location: table.file)
     return firstImage == nil ? nil : addingMaskColumn(to: columns)
   }
 
-  /// Adds a column such as `mask_filename` if the table has no other masks, and all its sampled cells refer to files.
-  private mutating func addingMaskColumn(to columns: [String: String]) -> [String: String] {
-    guard !header.contains(where: { [FieldName.mask, FieldName.box].contains($0.lowercased()) }) else { return columns }
-    for (index, name) in header.enumerated() where name.lowercased().contains("mask") {
+  /// Returns the columns for well-known names such as `filename` and `class`, without looking for any image.
+  ///
+  /// It reads the file as a dataset does, with a header and with one-hot columns merged, since the names must be those
+  /// that the dataset will have.
+  package static func wellKnownColumns(in path: String) -> Mapping? {
+    guard var table = try? CSVTable.read(path) else { return nil }
+    table.mergeBoxColumns()
+    table.mergeOneHotColumns()
+    let names = table.columns
+    guard let image = TableColumns.suggestion(for: FieldName.image, among: names) else { return nil }
+    let hasLabel = names.count == 2 || TableColumns.suggestion(for: FieldName.label, among: names) != nil
+    return hasLabel ? TableColumns.suggestions(for: names, image: image) : nil
+  }
+
+  /// Returns the columns if the image column is taken to be the one with the most references to images.
+  private mutating func columnsFromCells() -> Mapping? {
+    let counts = firstRow.indices.map { sample(ofColumn: $0).count { cell in refersToFile(cell, kind: .image) } }
+    guard let maxCount = counts.max(), maxCount > 0, let image = counts.firstIndex(of: maxCount) else { return nil }
+    let hasHeader = !CSVTable.containsImageName(firstRow) && !refersToFile(firstRow[image], kind: .image)
+    if hasHeader { return addingMaskColumn(to: TableColumns.suggestions(for: firstRow, image: image)) }
+    // Without a header, the label column is known only if it is the only other one.
+    var columns = [FieldName.image: table.columns[image]]
+    if firstRow.count == 2 { columns[FieldName.label] = table.columns.first { $0 != table.columns[image] } }
+    return columns
+  }
+
+  /// Adds a column such as `mask_filename` if all its sampled cells refer to files. A table with a column named `mask`
+  /// or `box` already has masks, and needs no entry for them.
+  private mutating func addingMaskColumn(to columns: Mapping) -> Mapping {
+    if firstRow.contains(where: { [FieldName.mask, FieldName.box].contains($0.lowercased()) }) { return columns }
+    for (index, name) in firstRow.enumerated() where name.lowercased().contains("mask") {
       let cells = sample(ofColumn: index)
       guard !columns.values.contains(name), cells.count > 1 else { continue }
       if cells.allSatisfy({ refersToFile($0, kind: .mask) }) { return columns.merging([FieldName.mask: name]) { $1 } }
@@ -87,9 +100,9 @@ package struct ColumnDetector {
 
   /// Whether a cell refers to a file of some kind. A mask never counts as an image, even if its exact path is listed.
   private mutating func refersToFile(_ cell: String, kind: TableFileFinder.FileKind) -> Bool {
-    guard let scan = try? files.findScan(cell, kind: kind, location: table.file) else { return false }
+    guard let file = try? files.findScan(cell, kind: kind, location: table.file) else { return false }
     if kind == .mask { return true }
     guard let masks = try? files.index().masks else { return false }
-    return !masks.paths.contains(scan.name)
+    return !masks.paths.contains(file.name)
   }
 }

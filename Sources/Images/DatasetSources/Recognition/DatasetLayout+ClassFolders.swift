@@ -2,9 +2,6 @@ import Foundation
 import Images
 
 extension DatasetLayout {
-  /// The folders in the path of an image, from some level on.
-  private typealias Folders = ArraySlice<String>
-
   /// Proposes a layout with a folder per class, such as `data/cat/1.png`, `train/cat/1.png`, `cat/train/1.png` or
   /// `p01/benign/1.png`. The pattern has no `{label}` if no level of folders remains for the classes.
   package init(proposingClassFoldersIn root: String) throws {
@@ -12,56 +9,11 @@ extension DatasetLayout {
     let url = URL(fileURLWithPath: root)
     let files = Scans(try FileTree(below: url).visibleFiles, in: url).images
     guard !files.isEmpty else { return }
-    let masks = MaskFinder.masks(among: files).paths
-    let (levels, hasPartialSplits) = Self.folderLevels(of: files.filter { !masks.contains($0.name) }.map(\.path))
-    // If only some images are in folders such as `test`, the default patterns would mistake those for splits.
-    let pattern = WildcardPattern(folders: levels)
-    if hasPartialSplits || !Self.folderPatterns.contains(pattern) { images = [pattern] }
-  }
-
-  /// Returns a pattern part per level of folders, and whether the classes contain split folders that are no level.
-  private static func folderLevels(of imagePaths: [String]) -> ([WildcardPattern.Part], hasPartialSplits: Bool) {
-    var paths: [Folders] = imagePaths.map { $0.split(separator: "/").map(String.init).dropLast() }
-    var levels: [WildcardPattern.Part] = []
-    while levels.last != labelField, let (level, names) = outermostLevel(of: paths, below: levels) {
-      levels.append(level)
-      paths = paths.filter { $0.first.map(names.contains) ?? false }.map { $0.dropFirst() }
-    }
-    if levels.contains(splitField) { return (levels, false) }
-    let splitsInClasses = paths.compactMap { $0.first.flatMap(DatasetSplit.init(name:)) }
-    let isFullySplit = splitsInClasses.count == paths.count && splitsInClasses.contains(.training)
-    return isFullySplit ? (levels + [splitField], false) : (levels, !splitsInClasses.isEmpty)
-  }
-
-  /// Returns the pattern part (split, literal, patient or label) for the outermost folders, and the names it matches.
-  private static func outermostLevel(
-    of paths: [Folders], below levels: [WildcardPattern.Part]
-  ) -> (WildcardPattern.Part, Set<String>)? {
-    var names = Set(paths.compactMap(\.first))
-    // Folders such as `masks` next to `images` contain no images.
-    if names.contains(where: { ImagePath.imageFolders.contains($0.lowercased()) }) {
-      names = names.filter { !ImagePath.annotationFolders.contains($0.lowercased()) }
-    }
-    guard let name = names.first else { return nil }
-    let splits = names.filter { DatasetSplit(name: $0) != nil }
-    let hasTrainingSplit = names.contains { DatasetSplit(name: $0) == .training }
-    // `train` next to `car` and `bus` is a class.
-    let isLoneSplitName = splits.count == 1 && names.count > 1
-    if hasTrainingSplit, !isLoneSplitName, !levels.contains(splitField) { return (splitField, splits) }
-    if names.count == 1 { return (.literal(name), names) }
-    let arePatients = !levels.contains(.field(FieldName.patient)) && arePatientsWithClassFolders(paths)
-    return (.field(arePatients ? FieldName.patient : FieldName.label), names)
-  }
-
-  /// Whether the outermost folders are those of patients, and contain the folders of the classes.
-  private static func arePatientsWithClassFolders(_ paths: [Folders]) -> Bool {
-    let names = Set(paths.compactMap(\.first))
-    let pathsBySubfolder = Dictionary(grouping: paths.filter { $0.count > 1 }) { $0[$0.startIndex + 1] }
-    let classes = pathsBySubfolder.keys
-    guard ClassName.allowedCount.contains(classes.count), names.count > classes.count else { return false }
-    guard names.allSatisfy(PathKeywords.isPatient), !classes.allSatisfy(PathKeywords.isPatient) else { return false }
-    // Few patients have images of a rare class, but most classes have images of several patients.
-    return 2 * pathsBySubfolder.values.count { Set($0.map(\.first)).count > 1 } > classes.count
+    let maskPaths = MaskFinder.masks(among: files).paths
+    let levels = FolderLevels(imagePaths: files.filter { !maskPaths.contains($0.name) }.map(\.path))
+    let pattern = WildcardPattern(folders: levels.parts)
+    // The default patterns are kept if they include this one, unless they would mistake a stray `cat/test` for a split.
+    if levels.hasStraySplitFolders || !Self.folderPatterns.contains(pattern) { self.images = [pattern] }
   }
 
   /// Returns the error for a folder that has no class folders.
@@ -69,5 +21,75 @@ extension DatasetLayout {
     let expected = "a folder per class with images, such as \(root)/cat and \(root)/dog"
     let advice = "For other layouts, `heatsweep check FOLDER` suggests path patterns for the key `images`"
     return DatasetError(root, "expected \(expected), found \(found). \(advice)", lacksClasses: true)
+  }
+}
+
+/// The meaning of each level of folders, from the root down to the classes.
+private struct FolderLevels {
+  /// A part of a pattern per level: `data`, `{split}` and `{label}` for `data/train/cat/1.png`.
+  private(set) var parts: [WildcardPattern.Part] = []
+
+  /// Whether class folders contain split folders that do not split the dataset: `cat/test/1.png`, but `dog/2.png`.
+  private(set) var hasStraySplitFolders = false
+
+  /// For each image, its folders below the levels in `parts`.
+  private var paths: [ArraySlice<String>]
+
+  init(imagePaths: [String]) {
+    paths = imagePaths.map { $0.split(separator: "/").map(String.init).dropLast() }
+    while !parts.contains(DatasetLayout.labelField) {
+      guard let level = nextLevel() else { break }
+      parts.append(level.part)
+      paths = paths.filter { $0.first.map(level.folders.contains) ?? false }.map { $0.dropFirst() }
+    }
+    if !parts.contains(DatasetLayout.splitField) { addSplitsInsideClasses() }
+  }
+
+  /// Returns the meaning of the next level, and the folders to descend into; `nil` if there are no more folders.
+  private func nextLevel() -> (part: WildcardPattern.Part, folders: Set<String>)? {
+    var names = Set(paths.compactMap(\.first))
+    // Next to `images`, folders such as `masks` hold annotations, not input images.
+    if names.contains(where: { ImagePath.imageFolders.contains($0.lowercased()) }) {
+      names = names.filter { !ImagePath.annotationFolders.contains($0.lowercased()) }
+    }
+    if names.isEmpty { return nil }
+    if let splits = splitFolders(among: names) { return (DatasetLayout.splitField, splits) }
+    if names.count == 1, let onlyName = names.first { return (.literal(onlyName), names) }
+    return (isNextLevelPatients ? .field(FieldName.patient) : DatasetLayout.labelField, names)
+  }
+
+  /// Returns the folders such as `train` and `test`; `nil` if the level is not that of the splits.
+  private func splitFolders(among names: Set<String>) -> Set<String>? {
+    guard !parts.contains(DatasetLayout.splitField) else { return nil }
+    guard names.contains(where: { DatasetSplit(name: $0) == .training }) else { return nil }
+    let splits = names.filter { DatasetSplit(name: $0) != nil }
+    // `train` next to `car` and `bus` is a class.
+    return splits.count == 1 && names.count > 1 ? nil : splits
+  }
+
+  /// Whether the next level has many patients, and the level below it has fewer classes, as in `p01/benign`.
+  private var isNextLevelPatients: Bool {
+    guard !parts.contains(.field(FieldName.patient)) else { return false }
+    let patients = Set(paths.compactMap(\.first))
+    var patientsByClass: [String: Set<String>] = [:]
+    for folders in paths.map(Array.init) where folders.count > 1 {
+      patientsByClass[folders[1], default: []].insert(folders[0])
+    }
+    let classes = patientsByClass.keys
+    guard ClassName.allowedCount.contains(classes.count), patients.count > classes.count else { return false }
+    guard patients.allSatisfy(PathKeywords.isPatient), !classes.allSatisfy(PathKeywords.isPatient) else { return false }
+    // A rare class may have a single patient, but most classes have several.
+    let classesWithSeveralPatients = patientsByClass.values.count { $0.count > 1 }
+    return classesWithSeveralPatients > classes.count / 2
+  }
+
+  /// Adds a level for the splits if every image is in a folder such as `cat/train`.
+  private mutating func addSplitsInsideClasses() {
+    let splits = paths.compactMap { $0.first.flatMap(DatasetSplit.init(name:)) }
+    if splits.count == paths.count, splits.contains(.training) {
+      parts.append(DatasetLayout.splitField)
+    } else {
+      hasStraySplitFolders = !splits.isEmpty
+    }
   }
 }

@@ -1,6 +1,6 @@
 import Images
 
-/// Infers the roles of path fields, such as `patient`, from their values and the words before them.
+/// Infers the roles of the placeholders in a path template, such as `{patient}`, from their values and the words before them.
 struct FieldRoles {
   private typealias Field = PathTemplate.Field
 
@@ -17,7 +17,7 @@ struct FieldRoles {
   private let hasMasks: Bool
 
   /// The index of the field that has each role, by `FieldName`.
-  private(set) var indices: [String: Int]
+  private var fieldIndexByRole: [String: Int]
 
   /// The indices of the fields without a role that can be the class.
   private(set) var classCandidates: [Int] = []
@@ -28,7 +28,7 @@ struct FieldRoles {
     self.fields = fields
     self.hasVolumes = hasVolumes
     self.hasMasks = hasMasks
-    indices = known
+    fieldIndexByRole = known
     assign(FieldName.split, to: unassigned.first { isSplit(fields[$0]) })
     assign(FieldName.site, to: unassigned.first { PathKeywords.sites.contains(fields[$0].precedingWord) })
     assign(FieldName.patient, to: unassigned.first { isPatient(at: $0) })
@@ -37,9 +37,11 @@ struct FieldRoles {
     classCandidates = unassigned.filter { canBeClass(fields[$0]) }
   }
 
-  var patient: PathTemplate.Field? { indices[FieldName.patient].map { fields[$0] } }
+  var roleByFieldIndex: [Int: String] { Dictionary(uniqueKeysWithValues: fieldIndexByRole.map { ($1, $0) }) }
 
-  /// Whether folders could be mistaken for the classes: those of patients, or one of several possible levels.
+  var patient: PathTemplate.Field? { fieldIndexByRole[FieldName.patient].map { fields[$0] } }
+
+  /// Whether folders could be mistaken for the classes: they are patients, or several levels could be the class.
   var hasAmbiguousFolders: Bool { patient?.isInFolder == true || classCandidates.count { fields[$0].isInFolder } > 1 }
 
   /// The index of the outermost folder field that can be the class, if all other such fields are nested in it.
@@ -52,14 +54,14 @@ struct FieldRoles {
     // Names such as `group00041` are serial numbers, unlike `grade2`, or `n01443537` in ImageNet.
     if values.allSatisfy({ $0.wholeMatch(of: /[A-Za-z]{2,}[ _-]?[0-9]{4,}/) != nil }) { return nil }
     // Folders that each have their own splits and masks may be separate datasets that were merged.
-    if hasMasks, let split = indices[FieldName.split], split > outer { return nil }
+    if hasMasks, let split = fieldIndexByRole[FieldName.split], split > outer { return nil }
     return outer
   }
 
-  private var unassigned: [Int] { fields.indices.filter { !indices.values.contains($0) } }
+  private var unassigned: [Int] { fields.indices.filter { !fieldIndexByRole.values.contains($0) } }
 
   private mutating func assign(_ role: String, to index: Int?) {
-    if indices[role] == nil { indices[role] = index }
+    if fieldIndexByRole[role] == nil { fieldIndexByRole[role] = index }
   }
 
   private func canBeClass(_ field: Field) -> Bool {

@@ -21,12 +21,12 @@ package enum PathKeywords {
   }
 
   /// Whether the first number in a text follows a word in `patientsAndGroups`.
-  static func hasKeywordBeforeNumber(_ text: some StringProtocol) -> Bool {
+  static func hasGroupKeywordBeforeNumber(_ text: some StringProtocol) -> Bool {
     patientsAndGroups.contains(wordBeforeNumber(in: text))
   }
 
-  /// Whether a folder has the name of a patient, such as `patient07`, `p07` or `007`, rather than the name of a class.
+  /// Whether a folder is named like a patient or a similar unit, not like a class: `patient07`, `p07`, `video_3`.
   static func isPatient(folder: some StringProtocol) -> Bool {
-    String(folder).wholeMatch(of: /\D{0,2}\d{2,}/) != nil || hasKeywordBeforeNumber(folder)
+    String(folder).wholeMatch(of: /\D{0,2}\d{2,}/) != nil || hasGroupKeywordBeforeNumber(folder)
   }
 }

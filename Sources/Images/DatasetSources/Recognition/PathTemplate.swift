@@ -1,26 +1,19 @@
-/// The common structure of some paths of the same depth, and the fields in which they differ.
+/// The common structure of some paths of the same depth: literals, and fields (placeholders) where the paths differ.
 ///
-/// For example, `cat/img_01.png` and `dog/img_02.png` give a field, the literal `/img_`, a field, and `.png`. A word is
-/// the text between separators, such as `cat01`, and a token is a run of digits or of letters in it, such as `cat`.
+/// For example, `cat/img_01.png` and `dog/img_02.png` give a field, the literal `/img_`, a field, and `.png`.
 struct PathTemplate {
-  /// A segment of the paths. It is kept as a field if it differs between them, and otherwise becomes a literal.
+  /// A placeholder, with the text that it stands for in each path.
   struct Field {
-    /// One value per path.
     var values: [String]
 
     /// A regular expression, if the text after the field does not delimit it.
-    let constraint: String?
+    var constraint: String?
 
     /// The text before the field in its file name or folder name, in lower case.
     var prefix = ""
 
     /// Whether it first occurs in the name of a folder.
     var isInFolder = false
-
-    init(_ values: [some StringProtocol], constraint: String? = nil) {
-      self.values = values.map { String($0) }
-      self.constraint = constraint
-    }
 
     var distinctValues: Set<String> { Set(values) }
 
@@ -52,31 +45,28 @@ struct PathTemplate {
     var literal: String? { if case .literal(let text) = self { text } else { nil } }
   }
 
-  private static let separators = Set("_-. ()[]+,")
-
   /// The fields that were known before, then the new ones.
   private(set) var fields: [Field]
 
   private(set) var parts: [Part] = []
 
   /// - Parameters:
-  ///   - paths: at least one path, all with the same number of folders. A final `*` stands for the files of a series.
+  ///   - paths: at least one path, all with the same number of folders. A final `*` stands for a DICOM series.
   ///   - known: fields found earlier, such as a table's join key. They are reused wherever the paths have their values.
   init(_ paths: [String], known: [Field] = []) {
     fields = known
-    let names = paths.map(ImageFileName.init)
-    let hasSeries = paths.contains { $0.hasSuffix("*") }
-    let components = names.map { $0.stem.split(separator: "/", omittingEmptySubsequences: false) }
+    let stems = paths.map { ImageFileName($0).stem }
+    let components = stems.map { $0.split(separator: "/", omittingEmptySubsequences: false) }
     for level in components[0].indices.dropLast() {
       add(components.map { $0[level] }, isFolder: true)
       parts.append(.literal("/"))
     }
     add(components.map { ($0.last ?? "").prefix { $0 != "*" } }, isFolder: false)
-    let extensions = Set(zip(paths, names).map { String($0[$1.stem.endIndex...]) })
-    if hasSeries {
+    let extensions = zip(paths, stems).map { path, stem in String(path.dropFirst(stem.count)) }
+    if paths.contains(where: { $0.hasSuffix("*") }) {
       parts.append(.anything)
     } else {
-      parts += extensions.count == 1 ? extensions.map(Part.literal) : [.literal("."), .anything]
+      parts += Set(extensions).count == 1 ? [.literal(extensions[0])] : [.literal("."), .anything]
     }
   }
 
@@ -109,25 +99,26 @@ struct PathTemplate {
     let hasKnownField = fields.contains { field in zip(names, field.values).allSatisfy { $0.contains($1) } }
     // The name of a folder is not split into words, unless it contains a known field.
     if isFolder, !hasKnownField, !names.contains(where: \.isEmpty) {
-      addPart(Field(Self.withoutTypeWordSuffix(names)), consuming: &remainders, isFolder: true)
+      addPart(PathSegmenter.segment(ofFolders: names), consuming: &remainders, isFolder: true)
     }
     while !remainders.contains(where: \.isEmpty) {
       if let index = knownField(atStartOf: remainders) {
         addField(at: index, consuming: &remainders, isFolder: isFolder)
       } else {
-        addPart(Self.nextSegment(of: remainders), consuming: &remainders, isFolder: isFolder)
+        addPart(PathSegmenter(remainders).firstSegment, consuming: &remainders, isFolder: isFolder)
       }
     }
     if !remainders.allSatisfy(\.isEmpty) { parts.append(.anything) }
   }
 
-  /// Adds a new field, or a literal if its value is the same in all paths, and removes it from the texts.
-  private mutating func addPart(_ field: Field, consuming texts: inout [Substring], isFolder: Bool) {
-    if field.distinctValues.count == 1 {
-      parts.append(.literal(field.values[0]))
-      texts = texts.map { $0.dropFirst(field.values[0].count) }
+  /// Adds a literal if a segment is the same in all paths, and otherwise a new field. Removes it from the texts.
+  private mutating func addPart(_ segment: PathSegment, consuming texts: inout [Substring], isFolder: Bool) {
+    let values = segment.values.map(String.init)
+    if Set(values).count == 1 {
+      parts.append(.literal(values[0]))
+      texts = texts.map { $0.dropFirst(values[0].count) }
     } else {
-      fields.append(field)
+      fields.append(Field(values: values, constraint: segment.constraint))
       addField(at: fields.count - 1, consuming: &texts, isFolder: isFolder)
     }
   }
@@ -147,81 +138,8 @@ struct PathTemplate {
     fields.indices.filter { index in
       zip(texts, fields[index].values).allSatisfy { text, value in
         guard text.hasPrefix(value), let last = value.last else { return false }
-        return text.dropFirst(value.count).first.map { Self.isBoundary(last, $0) } ?? true
+        return text.dropFirst(value.count).first.map { PathSegmenter.isBoundary(last, $0) } ?? true
       }
     }.max { fields[$0].values[0].count < fields[$1].values[0].count }
-  }
-
-  /// Whether a word, a number or a separator ends between two characters.
-  static func isBoundary(_ first: Character, _ second: Character) -> Bool {
-    separators.contains(first) || separators.contains(second) || first.isNumber != second.isNumber
-  }
-
-  /// Returns the names of folders without a common suffix such as `_images`.
-  private static func withoutTypeWordSuffix(_ names: [Substring]) -> [Substring] {
-    guard let index = names[0].lastIndex(where: separators.contains) else { return names }
-    let suffix = names[0][index...]
-    let isTypeWord = PathWords.isTypeWord(suffix.dropFirst().lowercased())
-    guard isTypeWord, names.allSatisfy({ $0.hasSuffix(suffix) && $0 != suffix }) else { return names }
-    return names.map { $0.dropLast(suffix.count) }
-  }
-
-  /// Returns the non-empty prefixes of some texts that form the next literal or field: the first tokens if they are
-  /// constant, could be class labels or have a constant suffix, and otherwise whole words.
-  private static func nextSegment(of texts: [Substring]) -> Field {
-    let tokens = texts.map(firstToken)
-    let words = texts.map { $0.prefix { !separators.contains($0) } }
-    if tokens.allSatisfy({ $0 == tokens[0] }) {
-      // The ID of a patient is `case07` rather than `07`, since another dataset may have `patient07`.
-      return Field(PathKeywords.patients.contains(tokens[0].lowercased()) ? words : tokens)
-    }
-    guard !words.contains(where: \.isEmpty) else { return Field(texts) }
-    let suffixes = zip(words, tokens).map { $0.dropFirst($1.count) }
-    // The field may be the letters before a number, as in `cat01` and `dog01`.
-    let areNumbered = suffixes.allSatisfy { !$0.isEmpty && $0.allSatisfy(\.isNumber) }
-    if areNumbered, tokens.joined().allSatisfy(\.isLetter), couldBeLabels(tokens) {
-      return Field(tokens, constraint: "[^0-9/]+")
-    }
-    // All words may have the same suffix, as in `01mask`.
-    if Set(suffixes).count == 1, !suffixes[0].isEmpty { return Field(tokens) }
-    return multiWordSegment(of: texts, firstWords: words)
-  }
-
-  /// Returns the first word of each text, or several words if the texts differ in their numbers of words.
-  private static func multiWordSegment(of texts: [Substring], firstWords: [Substring]) -> Field {
-    let separatorPatterns = Set(texts.map { $0.filter(separators.contains) })
-    guard separatorPatterns.count > 1 else { return Field(firstWords) }
-    let prefixes = withoutTrailingWords(texts, separatorPatterns: separatorPatterns)
-    // The class may have several words, as in `pit_bull_7` and `pug_8`.
-    if !prefixes.joined().contains(where: \.isNumber), couldBeLabels(prefixes) { return Field(prefixes) }
-    // The class may be followed by an ID with a varying number of words, as in `cat_a_7` and `dog_a_b_8`.
-    let separator = separatorPatterns.first?.first
-    let haveSameFirstSeparator = separatorPatterns.allSatisfy { $0.count > 1 && $0.first == separator }
-    guard let separator, haveSameFirstSeparator, couldBeLabels(firstWords) else { return Field(prefixes) }
-    // Separators other than the underscore and the space are escaped in the regular expression.
-    let escape = separator == "_" || separator == " " ? "" : #"\"#
-    return Field(firstWords, constraint: "[^/\(escape)\(separator)]+")
-  }
-
-  /// Returns the text up to its first boundary.
-  private static func firstToken(of text: Substring) -> Substring {
-    let innerPairs = zip(text, text.dropFirst()).prefix { !isBoundary($0, $1) }
-    return text.prefix(innerPairs.count + 1)
-  }
-
-  /// Removes the trailing words that all texts have: `pit_bull_7` and `pug_8` become `pit_bull` and `pug`.
-  /// - Parameter separatorPatterns: the texts without their words, here `__` and `_`.
-  private static func withoutTrailingWords(_ texts: [Substring], separatorPatterns: Set<String>) -> [Substring] {
-    let reversed = separatorPatterns.map { String($0.reversed()) }
-    let count = reversed.reduce(reversed[0]) { $0.commonPrefix(with: $1) }.count
-    let prefixes = texts.map { text in
-      let end = text.indices.filter { separators.contains(text[$0]) }.suffix(count).first
-      return text[..<(end ?? text.endIndex)]
-    }
-    return prefixes.contains(where: \.isEmpty) ? texts : prefixes
-  }
-
-  private static func couldBeLabels(_ texts: [Substring]) -> Bool {
-    FieldValues(values: texts.map(String.init)).canBeClass()
   }
 }

@@ -1,6 +1,6 @@
 /// The words and numbers in the path of an image file, by which masks are paired with images.
 ///
-/// Type words, such as `mask` and `img`, describe the type of a file, but do not identify an image.
+/// Role words, such as `mask` and `img`, tell masks from images, but do not identify an image.
 struct PathWords {
   /// Words that are evidence of a mask.
   private static let maskWords: Set = [
@@ -8,13 +8,13 @@ struct PathWords {
     "segmentationobject", "segmentations", "segs", "truth",
   ]
 
-  /// Type words that are no evidence of a mask. `lesion` can also be a class.
-  private static let otherTypeWords: Set = [
+  /// Role words that are no evidence of a mask. `lesion` can also be a class.
+  private static let otherRoleWords: Set = [
     "ground", "image", "images", "img", "imgs", "jpegimages", "lesion", "lesions",
   ]
 
   /// The maximum number of words and numbers by which the name of a mask is longer than the name of its image.
-  private static let maxSuffixLength = 4
+  private static let maxSuffixWordCount = 4
 
   /// The words of each folder, outermost first.
   let folders: [[String]]
@@ -22,7 +22,7 @@ struct PathWords {
   /// The words of the file's name, without the extension.
   let name: [String]
 
-  /// The words that identify the image: `name` without type words. They are equal for `img_07.png` and `07_mask.png`.
+  /// The words that identify the image: `name` without role words. They are equal for `img_07.png` and `07_mask.png`.
   let key: [String]
 
   let fileExtension: String
@@ -32,16 +32,16 @@ struct PathWords {
     let fileName = ImageFileName(String(components.last ?? ""))
     folders = components.dropLast().map(Self.words)
     name = Self.words(in: fileName.stem)
-    key = name.filter { !Self.isTypeWord($0) }
+    key = name.filter { !Self.isRoleWord($0) }
     fileExtension = fileName.fileExtension ?? ""
   }
 
   /// Whether the file's name or one of its folders has a word such as `mask`.
   var mentionsMask: Bool { (name + folders.joined()).contains(where: Self.isMaskWord) }
 
-  /// The proper prefixes of `key`, longest first: `[case, 7]` and `[case]` for `case7_tumor`.
+  /// The longest proper prefixes of `key`, longest first: `[case, 7]` and `[case]` for `case7_tumor`.
   var keyPrefixes: [[String]] {
-    key.indices.dropFirst().suffix(Self.maxSuffixLength).reversed().map { Array(key[..<$0]) }
+    key.indices.dropFirst().suffix(Self.maxSuffixWordCount).reversed().map { Array(key[..<$0]) }
   }
 
   /// The possible keys of the file's image if the file is a mask, the most likely first.
@@ -53,12 +53,12 @@ struct PathWords {
     return [Array(key.dropLast())] + keys
   }
 
-  /// The folders without type words: equal for `p7/p7_image` and `p7/p7_mask`, or for `cat` and `masks/cat`.
+  /// The folders without role words: equal for `p7/p7_image` and `p7/p7_mask`, or for `cat` and `masks/cat`.
   var identifyingFolders: [[String]] {
-    folders.map { $0.filter { !Self.isTypeWord($0) } }.filter { !$0.isEmpty }
+    folders.map { $0.filter { !Self.isRoleWord($0) } }.filter { !$0.isEmpty }
   }
 
-  /// The folders, each with and without its type words.
+  /// The folders, each with and without its role words.
   var folderKeys: Set<[String]> { Set(folders + identifyingFolders) }
 
   /// The folders without numbers and the hex digits of hashes or UUIDs: equal for the folders of all patients.
@@ -82,8 +82,8 @@ struct PathWords {
     maskWords.contains(word) || word.hasSuffix("mask") || word.hasSuffix("masks")
   }
 
-  static func isTypeWord(_ word: String) -> Bool {
-    isMaskWord(word) || otherTypeWords.contains(word)
+  static func isRoleWord(_ word: String) -> Bool {
+    isMaskWord(word) || otherRoleWords.contains(word)
   }
 
   /// Returns the runs of letters and the runs of digits, in lower case.

@@ -12,7 +12,9 @@ struct WordPairing {
     imagesByWord = Dictionary(grouping: occurrences, by: \.word).mapValues { $0.map(\.image) }
   }
 
-  func image(ofMask path: String) -> Int? {
+  /// Returns the index of the image that shares the rarest word with a mask. Of equally rare words, the first in
+  /// alphabetical order counts.
+  func imageIndex(forMask path: String) -> Int? {
     let maskWords = Self.words(path)
     guard let candidates = maskWords.sorted().compactMap({ imagesByWord[$0] }).min(by: { $0.count < $1.count }),
       candidates.count <= min(Self.maxImages, wordSets.count / 2)

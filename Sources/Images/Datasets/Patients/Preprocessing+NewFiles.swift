@@ -33,7 +33,7 @@ extension Preprocessing {
   func layout(ofTable path: String) -> DatasetLayout {
     let training = settings.source.layout
     var suggestion = ColumnDetector(path: path)
-    let header = suggestion?.header ?? []
+    let header = suggestion?.firstRow ?? []
     let known = (training?.table?.columns ?? [:]).filter {
       DatasetLayout.isReservedField($0.key) && header.contains($0.value)
     }

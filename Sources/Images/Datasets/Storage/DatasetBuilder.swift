@@ -124,7 +124,7 @@ struct DatasetBuilder {
   }
 
   private var segments: [Segment] {
-    let regions = settings.maskValues.regions
+    let regions = settings.maskValues.regionByValue
     // Value 0 has a region only if masks mark the irrelevant region. It is then included even if no pixel has it, since
     // `ImageFormat.masksMarkIrrelevantRegion` looks for it.
     let values = Set(images.masks.preparedValues + [0])

@@ -42,7 +42,7 @@ package struct PropertyTest {
     let classes = chosenByClass.enumerated().flatMap { repeatElement($0, count: $1.count) }
     // If only some images have a mask, different parts of the images would be compared.
     let isMasked = maskValues.marksIrrelevantRegion || samples.allSatisfy { $0.maskPosition != nil }
-    let isRelevant = isMasked ? maskValues.regions.map { $0 == .inside } : nil
+    let isRelevant = isMasked ? maskValues.regionByValue.map { $0 == .inside } : nil
     let all = concurrentMap(chosen.count, threads: AvailableCores.count) {
       ImageProperties(samples[chosen[$0]], pixels, isRelevant: isRelevant)
     }

@@ -36,7 +36,7 @@ package struct ImagePreparation {
   package init(_ settings: DatasetSettings, _ stack: PixelStack, location: String) throws {
     self.settings = settings
     self.stack = stack
-    regions = settings.maskValues.regions
+    regions = settings.maskValues.regionByValue
     isInside = regions.map { $0 == .inside }
     isMarked = regions.enumerated().map { value, region in
       guard settings.maskValues.marksIrrelevantRegion else { return region == .inside }

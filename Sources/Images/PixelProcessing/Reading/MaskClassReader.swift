@@ -50,7 +50,7 @@ package struct MaskClassReader {
     if MaskEncoding(settings.maskValues, histogram) == .noisyBinary {
       masks = MaskEncoding.noisyBinary.normalized(masks)
     }
-    let regions = settings.maskValues.regions
+    let regions = settings.maskValues.regionByValue
     // Unless the study file lists colors, all of them have one value.
     let colors = stack.maskRemarks.compactMap { if case .otherColor(let color) = $0 { color.name } else { nil } }
     let usesColors = !colors.isEmpty && settings.maskValues.regionValues.isEmpty && !stack.isVolume

@@ -2,21 +2,25 @@ import Foundation
 
 /// Patterns that describe a folder, derived from the names of its files and the pixels of a few of them.
 package struct PatternProposal {
-  /// A folder is an outlier, such as the figures of a paper, if the dataset is more than this many times as large.
-  package static let outlierSizeRatio = 50
-
   package fileprivate(set) var layout: DatasetLayout
 
   /// Whether a path field or a table column was clearly identified as the class label.
   package let hasClass: Bool
 
-  /// Whether the paths have folders that are, or may be, something other than the classes.
+  /// Whether the paths have a level of folders that could be mistaken for the classes, such as patients.
   package let hasAmbiguousFolders: Bool
 }
 
 /// Derives a proposal from a sample of images, and from the table column that matches their paths, if there is one.
 /// For example, `cat/7.png` and `masks/7.png` give the patterns `{label}/{id}.png` and `masks/{id}.png`.
 package struct PatternProposer {
+  /// Where the class of an image comes from. Fields are given by their indices in the templates.
+  private enum LabelSource {
+    case tableColumn
+    case classFolder(field: Int)
+    case undecided(candidates: [Int])
+  }
+
   /// The index of the field that has the values of `joinColumn`. The template is given it as its first field.
   private static let joinField = 0
 
@@ -36,20 +40,24 @@ package struct PatternProposer {
     root = folder
     tables = files.filter(ColumnDetector.isTable).map { "\(folder)/\($0)" }
     unpairedMasks = sample.unpairedMasks
-    let column = JoinColumn.find(for: sample.images.map(\.scan.globPath), inTables: tables)
-    images = column.map { zip(sample.images, $0.values).filter { $1 != nil }.map(\.0) } ?? sample.images
-    template = PathTemplate(images.map(\.scan.globPath), known: column.map { [.init($0.matchedValues)] } ?? [])
+    let column = JoinColumn.find(for: sample.images.map(\.file.globPath), inTables: tables)
+    // Images that the table does not list, such as unlabeled test images, would only make the pattern less specific.
+    images = column.map { zip(sample.images, $0.matches).filter { $1 != nil }.map(\.0) } ?? sample.images
+    let knownFields = column.map { [PathTemplate.Field(values: $0.matchedValues)] } ?? []
+    template = PathTemplate(images.map(\.file.globPath), known: knownFields)
+    // The table can be joined only if its IDs have become a placeholder, and are not inside a longer one.
     joinColumn = template.parts.contains(.field(Self.joinField)) ? column : nil
   }
 
   /// The proposed layout. Pairing masks by a table takes precedence over pairing by names, which may match by chance.
-  package var proposal: PatternProposal { withMaskTable() ?? withMaskPattern() }
+  package var proposal: PatternProposal { maskTableProposal() ?? maskPatternProposal() }
 
   /// Returns a proposal in which a table pairs the masks of one folder with the images; `nil` if no table lists both.
-  private func withMaskTable() -> PatternProposal? {
+  private func maskTableProposal() -> PatternProposal? {
     let folders = Set(unpairedMasks.map(\.parentFolder))
     // Names have failed to pair the masks if more than a third of them are left over.
-    let areManyUnpaired = 2 * unpairedMasks.count > images.flatMap(\.maskPaths).count
+    let maskCount = unpairedMasks.count + images.flatMap(\.maskPaths).count
+    let areManyUnpaired = unpairedMasks.count > maskCount / 3
     guard let joinColumn, areManyUnpaired, folders.count == 1, let folder = folders.first, !folder.isEmpty
     else { return nil }
     var result = makeProposal(masksOfImages: [])
@@ -62,49 +70,68 @@ package struct PatternProposer {
     return result
   }
 
-  private func withMaskPattern() -> PatternProposal {
+  /// Returns a proposal in which masks, if there are any, are paired with the images by their paths.
+  private func maskPatternProposal() -> PatternProposal {
     var result = makeProposal(masksOfImages: images.map(\.maskPaths))
     // DICOM segmentations that the image patterns match name their images by UID, and need no pattern.
-    let areSegmentations = images.allSatisfy { $0.maskPaths.count == $0.scan.segmentations.count }
+    let areSegmentations = images.allSatisfy { $0.maskPaths.count == $0.file.segmentations.count }
     let matchImagePatterns = !result.layout.images.firstValues(in: images.flatMap(\.maskPaths)).contains(nil)
     if areSegmentations, matchImagePatterns { result.layout.masks = nil }
     return result
   }
 
+  /// Names the fields of the templates, which turns them into patterns. Fields that get no name become `*`.
   private func makeProposal(masksOfImages: [[String]]) -> PatternProposal {
-    let roles = roles(hasMasks: !masksOfImages.joined().isEmpty)
+    let roles = fieldRoles(hasMasks: !masksOfImages.joined().isEmpty)
     let masks = MaskTemplate(masksOfImages, images: template, patients: roles.patient?.values)
-    var names = Dictionary(uniqueKeysWithValues: roles.indices.map { role, index in (index, role) })
-    let table = names[Self.joinField].flatMap { joinColumn?.tableSource(joinedOn: $0, pathFields: Set(names.values)) }
-    let hasLabelColumn = table?.columns[FieldName.label] != nil
-    let masksHaveClassFolders = masks?.hasClassFolders ?? false
-    let classFolder = hasLabelColumn || masksHaveClassFolders ? nil : roles.classFolder
-    if let classFolder { names[classFolder] = FieldName.label }
-    let hasClass = hasLabelColumn || classFolder != nil
-    let candidates = hasClass ? [] : roles.classCandidates + (masks?.classCandidates ?? [])
-    nameRemainingFields(in: &names, classCandidates: candidates, masks: masks)
+    var names = roles.roleByFieldIndex
+    var table = names[Self.joinField].flatMap { joinColumn?.tableSource(joinedOn: $0, pathFields: Set(names.values)) }
+    var hasClass = true
+    switch labelSource(table: table, roles: roles, masks: masks) {
+    case .tableColumn: break
+    case .classFolder(let field):
+      names[field] = FieldName.label
+      // If folders are the classes, the table is probably unrelated to them.
+      table = nil
+    case .undecided(let candidates):
+      // The user can choose among `field1`, `field2`, ...
+      hasClass = false
+      for (field, number) in zip(candidates, 1...) {
+        names[field] = "field\(number)"
+      }
+    }
+    if let masks { namePairingFields(of: masks, in: &names) }
+
     var layout = DatasetLayout(
       root: root, images: [template.pattern(names: names)], masks: masks?.paths.pattern(names: names))
-    // If folders are the classes, the table is probably unrelated to them.
-    if classFolder == nil { layout.table = table }
-    let areMasksAmbiguous = masksHaveClassFolders || (masks != nil && !roles.classCandidates.isEmpty)
+    layout.table = table
+    let areMasksAmbiguous = masks.map { $0.hasClassFolders || !roles.classCandidates.isEmpty } ?? false
     return PatternProposal(
       layout: layout, hasClass: hasClass, hasAmbiguousFolders: roles.hasAmbiguousFolders || areMasksAmbiguous)
   }
 
-  private func roles(hasMasks: Bool) -> FieldRoles {
-    let hasVolumes = 2 * images.count(where: \.scan.pixels.isVolume) > images.count
-    let joinRole = joinColumn?.role(isInFolder: template.fields[Self.joinField].isInFolder, hasVolumes: hasVolumes)
-    let known = joinRole.map { [$0: Self.joinField] } ?? [:]
+  /// Returns the fields that are the patient, the split and so on. The join column decides the role of its own field.
+  private func fieldRoles(hasMasks: Bool) -> FieldRoles {
+    let hasVolumes = images.count(where: \.file.pixels.isVolume) > images.count / 2
+    var known: [String: Int] = [:]
+    if let joinColumn {
+      let isInFolder = template.fields[Self.joinField].isInFolder
+      let isPatient = joinColumn.identifiesPatients(isInFolder: isInFolder, hasVolumes: hasVolumes)
+      known[isPatient ? FieldName.patient : FieldName.id] = Self.joinField
+    }
     return FieldRoles(template.fields, known: known, hasVolumes: hasVolumes, hasMasks: hasMasks)
   }
 
-  /// Names the candidates for the label `field1`, `field2`, ..., and the fields that pair the masks `id`, `id2`, ...
-  private func nameRemainingFields(in names: inout [Int: String], classCandidates: [Int], masks: MaskTemplate?) {
-    for (index, number) in zip(classCandidates, 1...) {
-      names[index] = "field\(number)"
-    }
-    let pairing = template.fields.indices.filter { names[$0] == nil && masks?.paths.parts.contains(.field($0)) == true }
+  private func labelSource(table: TableSource?, roles: FieldRoles, masks: MaskTemplate?) -> LabelSource {
+    if table?.columns[FieldName.label] != nil { return .tableColumn }
+    // If the masks have class folders of their own, as in `masks/benign/7.png`, either could be the label.
+    if let field = roles.classFolder, masks?.hasClassFolders != true { return .classFolder(field: field) }
+    return .undecided(candidates: roles.classCandidates + (masks?.classCandidates ?? []))
+  }
+
+  /// Gives the unnamed fields that occur in the paths of both images and masks the names `id`, `id2`, ...
+  private func namePairingFields(of masks: MaskTemplate, in names: inout [Int: String]) {
+    let pairing = template.fields.indices.filter { names[$0] == nil && masks.paths.parts.contains(.field($0)) }
     let firstNumber = names.values.contains(FieldName.id) ? 2 : 1
     for (index, number) in zip(pairing, firstNumber...) {
       names[index] = number == 1 ? FieldName.id : "id\(number)"
