@@ -263,7 +263,7 @@ import Testing
     ),
     ("a.xml", String(repeating: "<a>", count: 60), "a.xml line 1: the XML cannot be read: parsing aborted"),
     ("a.txt", "1 0.5 0.5 0.1 0.1\nx 1 2 3 4", "a.txt line 2: expected a class number, found `x`"),
-    ("a.txt", "1 20 30 40 50", "a.txt line 1: expected fractions of the image's sides, 0 to 1, found `20`"),
+    ("a.txt", "1 20 30 40 50", "a.txt line 1: expected normalized coordinates, 0 to 1, found `20`"),
     (
       "a.txt", "1 0.5 0.5 0.1 0.1 0.1 0.1 0.1",
       """

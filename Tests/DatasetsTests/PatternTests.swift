@@ -29,7 +29,7 @@ import Testing
     ("images: '{label/*.png'", "data.images: expected a field such as `{label}` at `{label/*.png`"),
     ("images: '{label,(}/*.png'", "invalid regular expression"),
     ("images: {label}", "a pattern of paths in quotation marks"),
-    ("folder: .\nmasks: '{id}.png'", "a pattern of masks needs one in `images`"),
+    ("folder: .\nmasks: '{id}.png'", "a `masks` pattern requires an `images` pattern"),
     ("images: '{id}.png'\nlabel_from_mask: value", "it needs a pattern in `masks`"),
     ("images: '{label}/{id}.png'\nmasks: '{id}.png'\nlabel_from_mask: value", "`label` already defines the classes"),
     ("images: '{id}.jpg'\nmasks: '{id}.png'\nlabel_from_mask: value\ncounterexamples: .", "only masks define classes"),

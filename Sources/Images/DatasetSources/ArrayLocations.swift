@@ -1,7 +1,8 @@
 import Documents
 
-/// Names of arrays in a NumPy `.npz` archive (`nil` for the default), or paths of `.npy` files (`nil` for none).
-/// `images` and `masks` have the shape (N, H, W), and `images` also (N, H, W, C). The others hold strings or integers.
+/// The arrays of a NumPy dataset. For an `.npz` archive, these are names, which default to those of the properties.
+/// For `.npy` files, they are paths, and `nil` means that there is no such array.
+/// `images` and `masks` have the shape (N, H, W); `images` may also be (N, H, W, C). The others hold text or integers.
 package struct ArrayLocations: Codable, Sendable, Equatable {
   package var images: String?
   package var labels: String?

@@ -3,7 +3,7 @@ import Documents
 /// A rectangle that is cropped from images. Pixels outside an image are black.
 package struct Crop: Codable, Sendable, Equatable {
   package enum Center: String, Codable, Sendable, CaseIterable {
-    /// The bounding box of the relevant region, over all slices of a volume. Test images then need a mask too.
+    /// The center of the bounding box of the mask's foreground, over all slices. Test images then need a mask too.
     case mask
 
     case image

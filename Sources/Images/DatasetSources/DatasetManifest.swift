@@ -14,7 +14,7 @@ package struct DatasetManifest {
   /// The class order if the study file gives none; `nil` to sort the classes.
   package var classOrder: [String]?
 
-  /// The column of a table that probably contains the patient, although the study file does not select it.
+  /// The column of a table that probably contains the patient ID, although the study file does not select it.
   package var suspectedPatientColumn: String?
 
   /// The names of the metadata columns, such as the site.
@@ -30,7 +30,7 @@ package struct DatasetManifest {
   /// apply.
   package var layoutDescription: String?
 
-  /// The distinct values in the label column, also of images that are left out; empty without a label column.
+  /// The distinct values in the label column, including those of excluded images; empty without a label column.
   package var rawLabels: [RawLabel] = []
 
   /// The images that are known to be unusable before their pixels are read, and have no entry. A file that is missing,

@@ -23,9 +23,10 @@ extension DatasetSettings {
     guard ClassName.allowedCount.contains(classes.count) else {
       // Missing images may be the cause, so their notes are appended, without their trailing period.
       let cause = manifest.notes(ofKinds: .missingImages).map { ". \($0.dropLast())" }.joined()
-      throw classError("expected 2 to 1000 classes, found \(classes.count): \(classes.quotedList(5))\(cause)")
+      let examples = classes.quotedList(maxCount: 5)
+      throw classError("expected \(ClassName.countRequirement), found \(classes.count): \(examples)\(cause)")
     }
-    try checkPositive(among: classes)
+    try validatePositiveClass(among: classes)
     return classes
   }
 
@@ -78,7 +79,7 @@ extension DatasetSettings {
       """)
   }
 
-  private func checkPositive(among names: [String]) throws {
+  private func validatePositiveClass(among names: [String]) throws {
     guard let positive else { return }
     guard names.contains(positive) else { throw classError("`positive`: expected one of \(names.quotedList())") }
     guard names.count == 2 else { throw classError("`positive` applies only to two classes, found \(names.count)") }

@@ -6,13 +6,14 @@ extension DatasetSettings {
 
   private static let ownFields = [
     FieldDefinition(
-      "slices", "For volumes, also those in DICOM and TIFF files: `masked` (default), `all` or `middle`."),
+      "slices",
+      "For volumes, also those in DICOM and TIFF files: `masked` (slices with a mask; default), `all` or `middle`."),
     FieldDefinition("frames", "For `acdc`, the cardiac phases: end-diastole `ED`, end-systole `ES`; both by default."),
     FieldDefinition("classes", "The names of the classes in the desired order. Images of other classes are excluded."),
     FieldDefinition(
       "positive",
       """
-      The positive class of a binary task, for sensitivity and the threshold. By default the one with a name \
+      The positive class of a binary task, for sensitivity and the decision threshold. By default the one with a name \
       such as `abnormal`, `ill` or `defective`, or else the second. It does not change the order of the classes.
       """),
     FieldDefinition(
@@ -108,7 +109,7 @@ extension DatasetSettings {
     FieldDefinition(
       "group",
       """
-      The name of a [column](shortcuts-in-columns.md) of the table or of a field of the paths, such as `scanner`, for \
+      The name of a [column](shortcuts-in-columns.md) of the table or a path placeholder, such as `scanner`, for \
       `group_adjustment` and `worst_group_accuracy`. By default the column or field `group`, if there is one.
       """),
     FieldDefinition(
@@ -121,8 +122,8 @@ extension DatasetSettings {
       "split",
       """
       `{training: 0.7, validation: 0.15, test: 0.15}` by default: a random split by patient, stratified by class. If \
-      the dataset defines splits, missing validation images are taken from the training images, and missing test \
-      images from the validation images. Or `{folds: 10}` for a [cross-validation](testing.md#cross-validation), or \
+      the dataset defines splits, a missing validation split is taken from the training images, and a missing test \
+      split from the validation images. Or `{folds: 10}` for a [cross-validation](testing.md#cross-validation), or \
       `{folds: site}` to test each [site](testing.md#sites) with models that have not seen it.
       """),
     FieldDefinition(

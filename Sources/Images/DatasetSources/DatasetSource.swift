@@ -51,7 +51,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
         A NumPy archive with the arrays `images` (n x rows x columns, x 3 for color) and `labels`, and optionally \
         `masks`, `patients`, `split` and `groups`. Files of MedMNIST are read as they are.
         """
-      case .npy: "The same as separate files: `{images: a.npy, labels: b.npy, masks: c.npy}`."
+      case .npy: "The arrays of `npz`, each in its own file: `{images: a.npy, labels: b.npy, masks: c.npy}`."
       case .acdc:
         """
         A folder in the layout of the ACDC challenge: `patientNNN/Info.cfg`, `patientNNN_frameFF.nii.gz` and \
@@ -79,7 +79,7 @@ package enum DatasetSource: Codable, Sendable, Equatable {
       if self != .npz { try fields["arrays"]?.reject("only `npz` has array names") }
       guard self != .images else { return }
       if let masks = fields["masks"], masks.isPattern {
-        try masks.reject("a pattern of masks needs one in `images` with the same placeholders")
+        try masks.reject("a `masks` pattern requires an `images` pattern with the same placeholders")
       }
       try fields.reject(DatasetLayout.maskFields.names, "it needs patterns in `images` and `masks`")
       if self != .table { try fields.reject(DatasetLayout.tableFields.names, "it describes a `table`") }

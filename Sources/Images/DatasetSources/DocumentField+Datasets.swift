@@ -36,7 +36,7 @@ extension DocumentField {
   /// Whether the value is a path with `*` or placeholders such as `{id}`, which YAML reads as a mapping if unquoted.
   package var isPattern: Bool { node.text?.contains(where: "{*".contains) ?? (node.fields != nil) }
 
-  /// Parses a pattern, or a list of patterns. An empty list gets the error of an invalid pattern.
+  /// Parses a pattern, or a list of patterns. An empty list is rejected like an invalid pattern.
   func patterns() throws -> [WildcardPattern] {
     guard node.list?.isEmpty == false else { return [try pattern()] }
     return try items(expected: "patterns").map { try $0.pattern() }

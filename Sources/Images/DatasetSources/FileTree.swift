@@ -13,7 +13,7 @@ package struct FileTree {
     "#snapshot", "$recycle.bin", "lost+found", "system volume information",
   ]
 
-  /// Relative paths, sorted by folder and name. Linked folders are searched, but hidden and ignored ones are not.
+  /// Relative paths, sorted by folder and name. Symbolic links are followed; hidden and ignored folders are skipped.
   package private(set) var files: [String] = []
 
   /// The paths of the files, without hidden files, which macOS adds to archives, for example.

@@ -8,6 +8,7 @@ package enum IntensityScaling: Codable, Sendable, Equatable {
   /// Percentiles of each image or volume, 0 to 100, interpolated linearly.
   case percentiles(low: Double, high: Double)
 
+  /// Fixed intensities, the same for all images.
   case range(low: Double, high: Double)
 
   private static let allowedPercentiles = 0.0...100

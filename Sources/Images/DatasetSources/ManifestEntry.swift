@@ -20,7 +20,7 @@ package struct ManifestEntry {
   /// The subgroup for metrics such as worst-group accuracy; `nil` if the dataset defines none.
   package var group: String?
 
-  /// The view or cardiac phase of the image; `nil` if it is unknown.
+  /// The imaging view (such as CC or MLO in mammography) or the cardiac phase; `nil` if it is unknown.
   package var view: String?
 
   /// The hospital or other source of the image; `nil` if it is unknown.
@@ -61,12 +61,12 @@ extension [ManifestEntry] {
     var renamed: [(name: String, canonical: String)] = []
     for index in indices {
       guard case .named(let name) = self[index].patient else { continue }
-      guard let spelling = TextNormalization.normalizedPatient(name) else {
+      guard let key = TextNormalization.normalizedPatient(name) else {
         self[index].patient = .unknown(file: self[index].name)
         continue
       }
-      let canonical = canonicalNames[spelling] ?? name
-      canonicalNames[spelling] = canonical
+      let canonical = canonicalNames[key] ?? name
+      canonicalNames[key] = canonical
       self[index].patient = .named(canonical)
       if canonical != name { renamed.append((name, canonical)) }
     }

@@ -13,8 +13,8 @@ package enum MaskSource: Hashable {
   /// `defect` property gives the cause. The error is thrown only if the mask is read.
   case unusable(DatasetError)
 
-  /// Combines an image's mask files; `nil` if there are none. Mixing 2D and 3D gives `unusable`, an error at
-  /// `location`.
+  /// Combines an image's mask files; `nil` if there are none. The result is `unusable` if a mask is 2D and its image
+  /// 3D, or vice versa. `location` prefixes that error.
   init?(_ files: [PixelSource], of image: PixelSource, location: String) {
     guard let first = files.first else { return nil }
     guard let other = files.first(where: { !$0.canBeMask(of: image) }) else {
@@ -42,7 +42,7 @@ package struct MaskShape: Hashable, Sendable {
     self.imageSize = imageSize
   }
 
-  /// Parses a box such as `10 20 110 80` or `[0.1, 0.2, 0.5, 0.8]`. Coordinates of at most 1 are taken as normalized.
+  /// Parses left, top, right and bottom, as in `10 20 110 80` or, normalized, `[0.1, 0.2, 0.5, 0.8]` (all at most 1).
   package init?(boxText text: String) {
     let parts = text.split { $0.isWhitespace || ",;[](){}".contains($0) }
     let numbers = parts.compactMap { Double($0) }

@@ -6,7 +6,7 @@ extension MaskValues {
     self = defaults
     areSoft = try fields["soft_masks"]?.bool()
     if areSoft == true {
-      // The masks of the ACDC dataset always denote regions.
+      // `acdc` is included, since the masks of that dataset always denote regions.
       let regionFields = ["relevant", "irrelevant", "regions", "annotations", "acdc"]
       try fields.reject(regionFields, "the values of `soft_masks` are weights, and do not denote regions")
     }
@@ -33,6 +33,7 @@ extension MaskValues {
       let name = try key.text(expected: "a name of one lowercase word, such as `hair`") {
         $0.wholeMatch(of: /[a-z][a-z0-9]{0,29}/) != nil
       }
+      // In `regions`, the irrelevant region is called `marker`.
       if name == Region.marker.name {
         irrelevant = try parser.parseList(list)
       } else if [Region.inside.name, "relevant", "irrelevant"].contains(name) {

@@ -41,7 +41,7 @@ package enum Outline: Hashable, Sendable {
     return rotated(corners, by: degrees, around: center ?? middle)
   }
 
-  /// Approximates an ellipse by a polygon. A circle with a radius of 1000 pixels is exact to 0.2 pixels.
+  /// Approximates an ellipse by a polygon. A circle with a radius of 1000 pixels is accurate to within 0.2 pixels.
   static func ellipse(around center: Point, radii: Point, rotatedBy degrees: Double = 0) -> Outline {
     let cornerCount = 180
     let corners = (0..<cornerCount).map { corner in
@@ -61,7 +61,7 @@ package enum Outline: Hashable, Sendable {
     return .polygons([rotated])
   }
 
-  /// Whether the outline extends beyond an image by more than a tenth, so that it probably refers to another size.
+  /// Whether a box or polygon exceeds an image by over 10 % of a side, so that it probably refers to another size.
   package func exceeds(_ size: PixelSize) -> Bool {
     let points: [Point] =
       switch self {

@@ -4,7 +4,7 @@ import Foundation
 package enum PathKind: Sendable {
   case file, directory
 
-  /// Follows links, and fails if the path does not exist.
+  /// Follows symbolic links. Returns `nil` if the path does not exist.
   package init?(of path: String) {
     var isDirectory: ObjCBool = false
     guard FileManager.default.fileExists(atPath: path, isDirectory: &isDirectory) else { return nil }

@@ -1,5 +1,6 @@
 import Documents
 
+/// The size of an image in pixels: its height (`rows`) and its width (`columns`).
 package struct PixelSize: Codable, Sendable, Hashable, CustomStringConvertible {
   package var rows: Int
   package var columns: Int
@@ -27,7 +28,8 @@ package struct PixelSize: Codable, Sendable, Hashable, CustomStringConvertible {
   /// The maximum number of rows or columns of a decoded image.
   package static let maxDecodedSide = 16_384
 
-  /// The maximum number of rows or columns in a file, as in JPEG files. Panoramas are reduced while they are decoded.
+  /// The maximum number of rows or columns in a file, as in JPEG files. Panoramas are downscaled while they are
+  /// decoded.
   package static let maxEncodedSide = 65_535
 
   package var isAllowed: Bool { Self.allowedSides.contains(rows) && Self.allowedSides.contains(columns) }

@@ -7,7 +7,7 @@ package func quoted(_ text: String) -> String {
 
 extension [String] {
   /// Returns up to `maxCount` non-empty strings as examples for a message, quoted and separated by commas.
-  package func quotedList(_ maxCount: Int = 20) -> String {
+  package func quotedList(maxCount: Int = 20) -> String {
     filter { !$0.isEmpty }.prefix(maxCount).map(quoted).joined(separator: ", ")
   }
 }

@@ -27,7 +27,7 @@ package struct RawLabel: Codable, Sendable, Equatable {
 
   private enum CodingKeys: String, CodingKey {
     case text, count
-    case outcome = "fate"
+    case outcome = "fate"  // The key in stored studies.
   }
 
   /// Counts the values in the label column.
@@ -44,20 +44,22 @@ package struct RawLabel: Codable, Sendable, Equatable {
   }
 
   /// Returns warnings about ambiguous labels (-1, empty, `unknown`), each with the setting that changes their meaning.
-  package static func warnings(among spellings: [RawLabel]) -> [String] {
-    let classes = spellings.filter { $0.outcome == .className($0.text) }.map(\.text)
-    let missing = spellings.filter { $0.outcome == .missing }.map(\.text)
-    let missingWarnings = [uncertainWarning(classes, missing: missing), emptyWarning(classes, missing: missing)]
+  package static func warnings(among labels: [RawLabel]) -> [String] {
+    let classes = labels.filter { $0.outcome == .className($0.text) }.map(\.text)
+    let missing = labels.filter { $0.outcome == .missing }.map(\.text)
+    let missingWarnings = [
+      uncertainLabelWarning(classes, missing: missing), emptyLabelWarning(classes, missing: missing),
+    ]
     return (missingWarnings + [placeholderWarning(classes)]).compactMap(\.self)
   }
 
-  private static func uncertainWarning(_ classes: [String], missing: [String]) -> String? {
+  private static func uncertainLabelWarning(_ classes: [String], missing: [String]) -> String? {
     guard let uncertain = missing.first(where: { decimalNumber($0) == -1 }) else { return nil }
     let hint = "If it is a class, set \(ClassName.yamlLine([uncertain] + classes))"
     return "The label -1, together with 0 and 1, commonly means uncertain, and is left out. \(hint)."
   }
 
-  private static func emptyWarning(_ classes: [String], missing: [String]) -> String? {
+  private static func emptyLabelWarning(_ classes: [String], missing: [String]) -> String? {
     guard missing.contains(""), classes.allSatisfy({ [0, 1].contains(decimalNumber($0)) }),
       let positive = classes.first(where: { decimalNumber($0) == 1 })
     else { return nil }

@@ -36,7 +36,7 @@ extension Scan {
     return (common.lastIndex { "/_- ".contains($0) }.map { String(common[...$0]) } ?? "") + "*"
   }
 
-  /// The possible paths of the file's image if the file is a mask, the most likely first.
+  /// The candidate paths of the image to which this mask belongs, the most likely first.
   var candidateImagePaths: [ImagePath] {
     let path = ImagePath(path)
     // This matches names such as `a_mask`, `a-seg` or, if an image has several masks, `a_mask_1`.

@@ -35,7 +35,7 @@ package struct Scans {
     self.init(Scan.files(among: paths, in: folder))
   }
 
-  /// - Parameter volumeKeys: a key per path, such as the values that its pattern captures, equal within a volume.
+  /// - Parameter volumeKeys: a key per path. Only files with equal keys are grouped into a volume.
   init(_ allFiles: [Scan], volumeKeys: [String: AnyHashable] = [:]) {
     // `DICOMDIR` is the index of a DICOM medium.
     let imageFiles = allFiles.filter { NSString(string: $0.path).lastPathComponent != "DICOMDIR" }

@@ -22,7 +22,7 @@ struct VolumeAssembler {
   /// The first file of each series whose slice positions differ too much in their numbers of files to form volumes.
   private var irregularSeries: [Scans.File] = []
 
-  /// - Parameter volumeKeys: a key per path. Files with different keys are never in one volume.
+  /// - Parameter volumeKeys: the values that its pattern captures, by path. They are equal within a volume.
   init(_ files: [Scans.File], volumeKeys: [String: AnyHashable]) {
     var series: [SeriesKey: [Slice]] = [:]
     for file in files {
@@ -62,9 +62,11 @@ struct VolumeAssembler {
   private static func groupedByOrientation(_ slices: [Slice]) -> [[Slice]] {
     var stacks: [[Slice]] = []
     for slice in slices {
-      let index = stacks.firstIndex { $0[0].plane.hasSameOrientationAndSpacing(of: slice.plane) } ?? stacks.count
-      if index == stacks.count { stacks.append([]) }
-      stacks[index].append(slice)
+      if let index = stacks.firstIndex(where: { $0[0].plane.hasSameOrientationAndSpacing(of: slice.plane) }) {
+        stacks[index].append(slice)
+      } else {
+        stacks.append([slice])
+      }
     }
     return stacks
   }

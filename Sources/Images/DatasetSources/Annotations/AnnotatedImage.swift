@@ -8,8 +8,8 @@ struct AnnotatedImage {
 
   var objects: [AnnotatedObject]
 
-  /// The keys of `paths`, then their variants without Label Studio's upload prefix, as in `3f2a1b9c-cat.jpg`.
-  var imagePaths: [ImagePath] {
+  /// The lookup keys for `paths`, then their variants without Label Studio's upload prefix, as in `3f2a1b9c-cat.jpg`.
+  var matchKeys: [ImagePath] {
     let keys = paths.map(ImagePath.init)
     let uploads = keys.compactMap { $0.name.wholeMatch(of: /[0-9a-f]{8}-(?<name>.+)/) }
     return keys + uploads.map { ImagePath(String($0.name)) }

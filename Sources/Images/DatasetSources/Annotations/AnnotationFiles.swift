@@ -3,6 +3,7 @@ import Foundation
 
 /// The annotations of a file or a folder.
 package struct AnnotationFiles {
+  /// The names of all formats as one phrase, for messages.
   package static let formats = annotationFormats.map { $0.name }.list("or")
 
   package static let fileExtensions = annotationFormats.map { $0.fileExtension }.uniqued()
@@ -16,7 +17,7 @@ package struct AnnotationFiles {
   private(set) var formatNotes: Set<String> = []
 
   /// JSON, XML and text files without annotations.
-  private(set) var otherFiles: [String] = []
+  private(set) var unrecognizedFiles: [String] = []
 
   /// The unreadable files, with paths relative to the folder.
   private(set) var damagedFiles: [(path: String, error: DatasetError)] = []
@@ -43,12 +44,12 @@ package struct AnnotationFiles {
       if let first = damagedFiles.first { throw first.error }
       throw DatasetError(
         path, expected: "annotated objects: \(Self.formatDescriptions.list("and"))",
-        found: otherFiles.first.map { "an unrecognized format in \(quoted($0))" } ?? "none")
+        found: unrecognizedFiles.first.map { "an unrecognized format in \(quoted($0))" } ?? "none")
     }
     categories = (categories + images.flatMap(\.objects).map(\.category)).uniqued()
   }
 
-  /// Whether a file has the extension of annotations, in any case.
+  /// Whether a file has an annotation file extension, ignoring case.
   package static func hasAnnotationExtension(_ path: String) -> Bool {
     fileExtensions.contains(where: path.lowercased().hasSuffix)
   }
@@ -75,7 +76,7 @@ package struct AnnotationFiles {
       throw DatasetError(file.location, "the file is empty")
     }
     guard let annotations = try Self.parse(data, firstByte: firstByte, location: file.location) else {
-      otherFiles.append(file.path)
+      unrecognizedFiles.append(file.path)
       return
     }
     let format = type(of: annotations)

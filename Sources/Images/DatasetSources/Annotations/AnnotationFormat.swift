@@ -15,6 +15,7 @@ protocol AnnotationFormat: Sendable {
   func images(in file: AnnotationFile) throws -> [AnnotatedImage]
 }
 
+/// The file from which annotations were parsed.
 struct AnnotationFile {
   /// The path relative to the folder of annotations.
   let path: String

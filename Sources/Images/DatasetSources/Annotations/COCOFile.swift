@@ -123,6 +123,7 @@ struct COCOFile: AnnotationFormat, Decodable {
     }
   }
 
+  /// Rejects an ID that stands for two files. An image that is merely listed twice is harmless.
   private func rejectDuplicateIDs(location: String) throws {
     var indices: [Identifier: Int] = [:]
     for (index, image) in images.enumerated() {

@@ -50,7 +50,7 @@ extension DatasetManifest {
     let url = URL(fileURLWithPath: folder)
     var sources: Set<PixelSource> = []
     let images = entries.filter { sources.insert($0.pixels).inserted }.map { Scan(path: $0.name, pixels: $0.pixels) }
-    // The folder around a CSV table may contain many unrelated files, which are not read.
+    // The directory that contains a CSV file may have many unrelated files, which are not read.
     let keys = Set(images.map { PathWords($0.path).key })
     let paths = try FileTree(below: url, skipsUnreadable: true).files.filter { path in
       ImageFileName.isVisibleImage(path) && PathWords(path).candidateImageKeys.contains(where: keys.contains)

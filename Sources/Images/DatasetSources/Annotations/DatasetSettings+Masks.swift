@@ -40,7 +40,7 @@ extension DatasetSettings {
       let names = maskValues.labels.map { quoted($0.name) }.joined(separator: " or ")
       throw DatasetError(path, "no image of the dataset has an object of \(names); found \(matched.objectCountSummary)")
     }
-    // Objects can overlap, so the relevant region is drawn first and the irrelevant one last. Others are not drawn.
+    // Where objects overlap, the irrelevant region (`marker`) wins. Objects that are in no region are not drawn.
     let regions = maskValues.regionByValue
     let drawingOrder = [.inside] + maskValues.customRegions.map { Region.named($0.name) } + [.marker]
     for (image, shapes) in shapesByImage {

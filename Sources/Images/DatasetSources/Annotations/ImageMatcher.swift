@@ -18,7 +18,7 @@ struct ImageMatcher {
     images = groups.map { indices in
       let entry = entries[indices[0]]
       // Samples in arrays have indices instead of names.
-      let path = if case .arrayEntry(_, let number) = entry.pixels { "\(number)" } else { entry.name }
+      let path = if case .arrayEntry(_, let index) = entry.pixels { "\(index)" } else { entry.name }
       return Image(path: ImagePath(path), name: entry.name, pixels: entry.pixels, entryIndices: indices)
     }
     imagesByName = Dictionary(grouping: images, by: \.path.name)
@@ -27,8 +27,9 @@ struct ImageMatcher {
   /// The name of some image, for errors.
   var exampleName: String { quoted(images.first?.name ?? "no images") }
 
-  /// Returns the image of each mask or annotation, or `nil` if it is not in the dataset. Errors begin with `location`.
+  /// Returns the image of each mask or annotation, or `nil` if it is not in the dataset.
   /// - Parameter candidatePaths: for each mask or annotation, the possible paths of its image, the most likely first.
+  /// - Throws: `DatasetError` if a path matches several images, or files from different folders match one image.
   func images(for candidatePaths: [[ImagePath]], location: String) throws -> [Image?] {
     // The longest path by which each image has been found. Its other paths are suffixes of it.
     var longestPaths: [Image: ImagePath] = [:]
@@ -36,25 +37,21 @@ struct ImageMatcher {
     for (index, paths) in candidatePaths.enumerated() {
       guard let (image, path) = try firstMatch(among: paths, location: location) else { continue }
       // An image can have several masks, such as `1_mask_1` and `1_mask_2`, but not from different folders.
-      let other = longestPaths[image, default: path]
-      guard other.suffixMatchLength(with: path) != nil else {
+      let longest = longestPaths[image, default: path]
+      guard longest.suffixMatchLength(with: path) != nil else {
         let advice = "Select the folder that belongs to this dataset"
         throw DatasetError(location, "several files match the image \(quoted(image.name)). \(advice)")
       }
-      longestPaths[image] = other.folders.count > path.folders.count ? other : path
+      longestPaths[image] = longest.folders.count > path.folders.count ? longest : path
       matches[index] = image
     }
-    // Annotations often have paths of another computer. A file name suffices if no other annotation or image has it.
+    // Annotations often have absolute paths from the machine on which they were made, so a unique file name suffices.
     let pathsByName = Dictionary(grouping: Set(candidatePaths.compactMap(\.first)), by: \.name)
     for (index, paths) in candidatePaths.enumerated() where matches[index] == nil {
       guard let name = paths.first?.name, pathsByName[name]?.count == 1 else { continue }
-      if let image = uniqueImage(named: name), longestPaths[image] == nil { matches[index] = image }
+      if let named = imagesByName[name], named.count == 1, longestPaths[named[0]] == nil { matches[index] = named[0] }
     }
     return matches
-  }
-
-  private func uniqueImage(named name: String) -> Image? {
-    imagesByName[name]?.count == 1 ? imagesByName[name]?.first : nil
   }
 
   /// Returns the first path that ends with the path of an image, or the other way round, and the best such image.

@@ -1,4 +1,4 @@
-/// The key by which masks and annotations are matched: a lowercase path without extension and folders like `images`.
+/// The key that matches masks to images: a lowercase path without its extension or generic folders such as `images`.
 package struct ImagePath: Hashable {
   static let imageFolders: Set = ["images", "imgs", "jpegimages"]
 

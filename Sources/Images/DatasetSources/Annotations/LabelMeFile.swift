@@ -66,7 +66,7 @@ struct LabelMeFile: AnnotationFormat, Decodable {
     case "circle":
       let radius = hypot(points[1].x - points[0].x, points[1].y - points[0].y)
       return .ellipse(around: points[0], radii: Outline.Point(x: radius, y: radius))
-    case "mask": return .runs(try runs(shape.mask, at: points[0], imageSize: imageSize, location: location))
+    case "mask": return .runs(try runLengths(shape.mask, at: points[0], imageSize: imageSize, location: location))
     case "line", "linestrip", "point", "points": return nil
     default:
       throw DatasetError("\(location).shape_type", expected: "polygon, rectangle, circle or mask", found: quoted(type))
@@ -74,7 +74,7 @@ struct LabelMeFile: AnnotationFormat, Decodable {
   }
 
   /// Decodes the mask of an object, whose upper left corner is at `corner`.
-  private static func runs(
+  private static func runLengths(
     _ mask: String?, at corner: Outline.Point, imageSize: PixelSize?, location: String
   ) throws -> RunLengths {
     guard let imageSize, let png = mask.flatMap({ Data(base64Encoded: $0) }) else {

@@ -86,7 +86,7 @@ struct LabelStudioFile: AnnotationFormat {
 }
 
 extension LabelStudioFile.Region.Value {
-  /// - Returns: `nil` for points and other regions without an area.
+  /// Returns the object, with the first label as its category; `nil` for points and other regions without an area.
   fileprivate func object(in size: PixelSize, location: String) throws -> AnnotatedObject? {
     guard let category = (brushlabels ?? ellipselabels ?? polygonlabels ?? rectanglelabels ?? labels)?.first else {
       return nil
@@ -129,20 +129,20 @@ extension LabelStudioFile.Region.Value {
       return number
     }
 
-    // The header has the number of values (32 bits), their size (5 bits) and four sizes of lengths (4 bits each).
+    // The header has the number of values (32 bits), their bit width (5) and four bit widths for run lengths (4 each).
     guard read(32) == 4 * count else { return nil }
-    let valueSize = read(5) + 1
-    let lengthSizes = (0..<4).map { _ in read(4) + 1 }
+    let valueBitWidth = read(5) + 1
+    let lengthBitWidths = (0..<4).map { _ in read(4) + 1 }
     var pixels = [Bool](repeating: false, count: count)
     var index = 0
     while index < 4 * count {
       // A run repeats one value; any other block stores each of its values.
       let isRun = read(1) == 1
-      let end = index + 1 + read(lengthSizes[read(2)])
+      let end = index + 1 + read(lengthBitWidths[read(2)])
       guard end <= 4 * count, position < 8 * bytes.count else { return nil }
-      var value = isRun ? read(valueSize) : 0
+      var value = isRun ? read(valueBitWidth) : 0
       while index < end {
-        if !isRun { value = read(valueSize) }
+        if !isRun { value = read(valueBitWidth) }
         if index % 4 == 3, value > 0 { pixels[index / 4] = true }
         index += 1
       }

@@ -38,6 +38,6 @@ struct PascalVOCFile: AnnotationFormat {
     let corners = polygon.children.filter { $0.name == "pt" }
     if !corners.isEmpty { return try corners.map { try $0.point("x", "y", errorLocation: location) } }
     let count = polygon.children.count { $0.name.hasPrefix("x") }
-    return try (1..<count + 1).map { try polygon.point("x\($0)", "y\($0)", errorLocation: location) }
+    return try (0..<count).map { try polygon.point("x\($0 + 1)", "y\($0 + 1)", errorLocation: location) }
   }
 }

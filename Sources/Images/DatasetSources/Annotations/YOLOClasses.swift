@@ -15,13 +15,13 @@ struct YOLOClasses {
 
   /// Reads the class files among the `paths` in `folder`, or else the nearest one up to two levels above.
   init(folder: URL, paths: [String]) throws {
-    let pathsInFolder = paths.filter(Self.isClassFile)
+    let classPaths = paths.filter(Self.isClassFile)
     let parent = folder.deletingLastPathComponent()
     // `folder` is included, since `paths` is empty if the user gave a single file.
     let folders = [folder, parent, parent.deletingLastPathComponent()]
     let nearbyFiles = folders.flatMap { folder in Self.fileNames.map { folder.appending(path: $0) } }
       .filter { FileManager.default.fileExists(atPath: $0.path) }
-    let files = pathsInFolder.isEmpty ? Array(nearbyFiles.prefix(1)) : pathsInFolder.map { folder.appending(path: $0) }
+    let files = classPaths.isEmpty ? Array(nearbyFiles.prefix(1)) : classPaths.map { folder.appending(path: $0) }
     let classFiles = try files.map { (path: $0.path, names: try Self.names(in: $0.path)) }
     if let other = classFiles.first(where: { $0.names != classFiles[0].names }) {
       throw DatasetError(other.path, "the class names differ from those in \(classFiles[0].path)")

@@ -27,7 +27,7 @@ struct YOLOFile: AnnotationFormat {
       let numbers = try words.dropFirst().map { word in
         // Boxes can extend slightly beyond the image's edge.
         guard let number = Double(word), (-0.5...1.5).contains(number) else {
-          throw DatasetError(location, expected: "fractions of the image's sides, 0 to 1", found: quoted(String(word)))
+          throw DatasetError(location, expected: "normalized coordinates, 0 to 1", found: quoted(String(word)))
         }
         return number
       }

@@ -1,6 +1,7 @@
 import Images
 
-/// Infers the roles of the placeholders in a path template, such as `{patient}`, from their values and the words before them.
+/// Infers the roles of the placeholders in a path template, such as `{patient}`, from their values and the words before
+/// them.
 struct FieldRoles {
   private typealias Field = PathTemplate.Field
 

@@ -23,7 +23,7 @@ struct FileAppearance {
   private static let maxLabels = 32
   private static let maxEdgePercent = 30
 
-  /// Gray values. Even a resized or compressed binary mask has few of them.
+  /// Mid-gray intensities. Even a resized or compressed binary mask has few of them.
   private static let midtones: ClosedRange<Float> = 0.125...0.75
 
   /// A row of a soft mask, such as an eye-gaze map, has few peaks, while a row of a natural image has many.
@@ -39,7 +39,7 @@ struct FileAppearance {
 
   private let aspectRatio: Double
 
-  /// Fails if the file cannot be read.
+  /// Fails if the source is not a readable file with a supported shape.
   init?(_ source: PixelSource) {
     guard let (values, size) = try? Self.read(source), let minimum = values.min(), let maximum = values.max() else {
       return nil
@@ -99,7 +99,7 @@ struct FileAppearance {
     return count
   }
 
-  /// Returns one value per pixel of some rows or slices; `nil` for arrays that are not 2D, or 3D with channels last.
+  /// Returns one value per pixel of some rows or slices; `nil` if unsupported. 3D arrays must have channels last.
   private static func read(_ source: PixelSource) throws -> (values: [Float], size: PixelSize)? {
     switch source {
     case .image(let url):

@@ -95,7 +95,8 @@ package struct FolderSample {
     let paths = images.map(\.file.path)
     let commonPrefix = paths.reduce(paths.first ?? "") { $0.commonPrefix(with: $1) }
     let commonDepth = depth(of: commonPrefix)
-    return Array(Dictionary(grouping: images) { $0.file.path.split(separator: "/").dropFirst(commonDepth).first }.values)
+    return Array(
+      Dictionary(grouping: images) { $0.file.path.split(separator: "/").dropFirst(commonDepth).first }.values)
   }
 
   /// Whether a folder is the dataset, as `data/cat/1.png` is next to `docs/figure.png`. It must have nearly all images.

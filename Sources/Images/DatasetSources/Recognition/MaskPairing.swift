@@ -20,7 +20,7 @@ struct MaskPairing {
     }
   }
 
-  /// Returns the index of a mask's image, preferring the fewest folders; `nil` if there is none, or a tie.
+  /// Returns the index of a mask's image, preferring the shallowest path; `nil` if there is none, or a tie.
   func image(ofMask index: Int) -> Int? {
     // `masks/cat/1.png` does not belong to `dog/1.png`, even if `cat/1.png` is missing.
     let required = paths[index].folderKeys.intersection(imageFolders)

@@ -46,7 +46,7 @@ struct TargetFormat: Sendable {
     trainingValues = (0...UInt8.max).map { value in
       if let drawn { return value == 0 ? 0 : drawn.markedValue }
       // If the study file selects some values, others stand for other structures, except for white.
-      let isMarked = settings.maskValues.areBinary || value == 255
+      let isMarked = settings.maskValues.allowsThresholding || value == 255
       return isMarked && !known.contains(value) ? marked ?? value : value
     }
     hasManyLabels = known.count > Self.maxLabels

@@ -15,7 +15,7 @@ package enum MaskEncoding {
   package init(_ values: MaskValues, _ histogram: MaskHistogram) {
     if values.areSoft == true {
       self = .weights
-    } else if values.areBinary, histogram.isBinaryWithNoise {
+    } else if values.allowsThresholding, histogram.isBinaryWithNoise {
       self = .noisyBinary
     } else if values.mayBeSoft, histogram.isGradual {
       self = .weights
