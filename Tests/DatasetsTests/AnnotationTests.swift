@@ -281,6 +281,16 @@ import Testing
     }
   }
 
+  @Test(arguments: [("classes.txt", "lesion\n\nruler\n"), ("data.yaml", "names: [lesion, [hair], ruler]\n")])
+  func `gap in the names of YOLO classes is rejected`(file: String, text: String) throws {
+    try inTemporaryDirectory { url in
+      let folder = try AnnotatedFolder(url)
+      try folder.write(text, to: file)
+      try folder.write("1 0.5 0.5 0.1 0.1", to: "image0.txt")
+      #expect(folder.message("annotations: image0.txt")?.contains("the name of class 1 is missing") == true)
+    }
+  }
+
   @Test func `boxes are parsed from text`() {
     let box = MaskShape(value: 1, outline: .box(left: 10, top: 20.5, right: 110, bottom: 80))
     for text in ["10 20.5 110 80", "[10, 20.5, 110, 80]", "10;20.5;110;80", " (10,20.5 , 110,80) "] {

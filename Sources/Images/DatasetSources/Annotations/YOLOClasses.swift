@@ -39,13 +39,14 @@ struct YOLOClasses {
     try withErrorLocation(path) {
       let text = try DocumentFile.text(path: path, expected: "class names", maxBytes: 1_000_000)
       guard path.hasSuffix(".yaml") || path.hasSuffix(".yml") else {
-        let lines = text.split(whereSeparator: \.isNewline).map(trimmed)
-        return Dictionary(uniqueKeysWithValues: zip(0..., lines.filter { !$0.isEmpty }))
+        let content = text.trimmingCharacters(in: .whitespacesAndNewlines)
+        let lines = content.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map(trimmed)
+        return content.isEmpty ? [:] : try numbered(lines, path: path)
       }
       let document = try DocumentField(document: text, file: path, expected: "class names")
       let names = document.node.fields?.first { $0.name.text == "names" }?.value
       // The names are a list, or a mapping from numbers to names.
-      if let list = names?.list { return Dictionary(uniqueKeysWithValues: zip(0..., list.compactMap(\.text))) }
+      if let list = names?.list { return try numbered(list.map { $0.text ?? "" }, path: path) }
       let fields = (names?.fields ?? []).compactMap { field -> (Int, String)? in
         guard let key = field.name.text, let number = Int(key), let name = field.value.text else { return nil }
         return (number, name)
@@ -53,5 +54,11 @@ struct YOLOClasses {
       guard !fields.isEmpty else { throw DatasetError(path, "missing field `names` with the class names") }
       return Dictionary(fields, uniquingKeysWith: { first, _ in first })
     }
+  }
+
+  /// Numbers the names from 0. A gap is an error, since tools disagree on whether it takes a number.
+  private static func numbered(_ names: [String], path: String) throws -> [Int: String] {
+    if let gap = names.firstIndex(of: "") { throw DatasetError(path, "the name of class \(gap) is missing") }
+    return Dictionary(uniqueKeysWithValues: zip(0..., names))
   }
 }
