@@ -74,8 +74,8 @@ import Testing
     #expect(
       try errorMessage(["labels": numbers([6], .nan)]) == "labels.npy[0]: expected a string or an integer, found nan")
     #expect(
-      try errorMessage(["labels": numbers([6], 1e30)])?.hasPrefix(
-        "labels.npy[0]: expected a string or an integer, found ")
+      try errorMessage(["labels": numbers([6], 0x1p53)])?.hasPrefix(
+        "labels.npy[0]: expected a string or an integer below 2^53, found ")
         == true)
     #expect(
       try errorMessage(["images": numbers([6, 32, 33], .infinity)])

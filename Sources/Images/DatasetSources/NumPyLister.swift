@@ -97,9 +97,10 @@ enum NumPyLister {
       return try withErrorLocation(array.file) { try array.strings() }.map(trimmed)
     }
     return try withErrorLocation(array.file) { try array.numbers() }.enumerated().map { index, number in
-      // Above 2^53, a Double cannot represent every integer.
-      guard number == number.rounded(), abs(number) <= 0x1p53 else {
-        throw DatasetError("\(array.file)[\(index)]", expected: "a string or an integer", found: "\(number)")
+      // From 2^53 on, different integers are read as the same Double.
+      guard number == number.rounded(), abs(number) < 0x1p53 else {
+        let expected = abs(number) >= 0x1p53 ? "a string or an integer below 2^53" : "a string or an integer"
+        throw DatasetError("\(array.file)[\(index)]", expected: expected, found: "\(number)")
       }
       return "\(Int(number))"
     }
