@@ -436,6 +436,18 @@ import Testing
     }
   }
 
+  @Test func `tables that name folders are ranked by the matches in their own folders`() throws {
+    try LesionFolder.with { set in
+      for (name, count) in [("set 1", 8), ("set 2", 12)] {
+        for number in 0..<count {
+          try set.writeImage(number, to: "\(name)/\(number).png")
+        }
+        try set.writeTable(header: "number,class", row: "N,C", to: "labels of \(name).csv")
+      }
+      #expect(PatternProposer(folder: set.url.path)?.proposal.layout.images[0].text == "set 2/{id}.png")
+    }
+  }
+
   @Test func `table that names a folder is not joined to others with the same numbers`() throws {
     try LesionFolder.with { set in
       for name in ["set 1", "set 2"] {

@@ -42,12 +42,12 @@ struct JoinColumn {
   /// Returns a candidate for each column and each of the `parts` of the paths that matches its cells.
   private static func candidates(in table: CSVTable, parts: [PathPart], paths: [String]) -> [JoinColumn] {
     let applies = tableApplies(table.file, to: paths)
+    let applicableParts = applies.contains(false) ? parts.map { $0.restricted(to: applies) } : parts
     return table.namedColumns.flatMap { column in
       let ids = Set(table.rows.map { id(inCell: $0.cells[column]) })
-      return parts.compactMap { part -> JoinColumn? in
+      return applicableParts.compactMap { part -> JoinColumn? in
         guard let count = part.matchCount(with: ids) else { return nil }
-        let matches = zip(part.substrings(among: ids), applies).map { $1 ? $0 : nil }
-        return JoinColumn(table: table, column: column, matches: matches, distinctMatchCount: count)
+        return JoinColumn(table: table, column: column, matches: part.substrings(among: ids), distinctMatchCount: count)
       }
     }
   }

@@ -67,6 +67,11 @@ struct PathPart {
     return ranges.filter { name[$0.lowerBound].isLetter || name[$0.lowerBound].isNumber }
   }
 
+  /// Returns the part with `nil` for the paths that are not included.
+  func restricted(to isIncluded: [Bool]) -> PathPart {
+    PathPart(zip(substrings, isIncluded).map { $1 ? $0 : nil })
+  }
+
   /// Returns the number of distinct IDs in common with a table column; `nil` if they may match by accident.
   func matchCount(with tableIDs: Set<String>) -> Int? {
     let count = ids.intersection(tableIDs).count
