@@ -1,7 +1,8 @@
 import Foundation
 import Images
 
-/// Lists datasets that are stored as NumPy arrays of images, masks, classes, patients, splits and groups.
+/// Builds the manifest entries of datasets stored as NumPy arrays of images, masks, classes, patients, splits and
+/// groups.
 enum NumPyLister {
   /// Lists the images of an archive, which can have `train_images`, `val_images` and `test_images` instead of `images`.
   static func entries(archive path: String, names: ArrayLocations) throws -> [ManifestEntry] {
@@ -96,9 +97,10 @@ enum NumPyLister {
       return try withErrorLocation(array.file) { try array.strings() }.map(trimmed)
     }
     return try withErrorLocation(array.file) { try array.numbers() }.enumerated().map { index, number in
-      // Above 2^53, a Double cannot represent every integer.
-      guard number == number.rounded(), abs(number) <= 0x1p53 else {
-        throw DatasetError("\(array.file)[\(index)]", expected: "a string or an integer", found: "\(number)")
+      // From 2^53 on, different integers are read as the same Double.
+      guard number == number.rounded(), abs(number) < 0x1p53 else {
+        let expected = abs(number) >= 0x1p53 ? "a string or an integer below 2^53" : "a string or an integer"
+        throw DatasetError("\(array.file)[\(index)]", expected: expected, found: "\(number)")
       }
       return "\(Int(number))"
     }
