@@ -116,7 +116,7 @@ struct KubernetesFaultTests {
     let cluster = try SimulatedCluster()
     try cluster.submit(finishes: false)
     var user = cluster.user
-    user.environment["HEATSWEEP_KUBERNETES_SPEEDUP"] = nil
+    user.environment["HEATSWEEP_TEST_SPEEDUP"] = nil
     user.environment["PATH"] = ProgramRun.program.deletingLastPathComponent().path
     let start = ContinuousClock.now
     #expect(try user.run("heatsweep \(command) output", code: 1).contains("kubectl is not on the PATH"))
@@ -128,7 +128,7 @@ struct KubernetesFaultTests {
     let cluster = try SimulatedCluster()
     var user = cluster.user
     // Without a signal, the call would end with an error after its time limit.
-    user.environment["HEATSWEEP_KUBERNETES_SPEEDUP"] = nil
+    user.environment["HEATSWEEP_TEST_SPEEDUP"] = nil
     try user.inject(.hang, at: "whoami")
     let run = try user.start("exec \(SimulatedCluster.run)")
     try eventually("the call hangs: \(run.errors)") { user.isFaultInjected }

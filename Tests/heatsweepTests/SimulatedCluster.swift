@@ -72,7 +72,7 @@ struct SimulatedCluster {
     let environment = [
       "PATH": "\(folder.path):\(programs):\(ProcessInfo.processInfo.environment["PATH"] ?? "")",
       "PYTHONPATH": repositoryRoot.appending(path: "Tests/Fixtures").path, "SIMULATED_CLUSTER": folder.path,
-      "SIMULATED_USER": "ada", "HEATSWEEP_KUBERNETES_SPEEDUP": "10",
+      "SIMULATED_USER": "ada", "HEATSWEEP_TEST_SPEEDUP": "10",
     ]
     user = try KubernetesUser(sandbox: sandbox, environment: environment).withFaults()
   }

@@ -196,7 +196,7 @@ final class KubernetesSession {
         try monitor.detach()
         isDetaching = false
       }
-      try KubernetesTiming.pause(for: interval, signals.check)
+      try interruptibleSleep(for: interval, signals.check)
     }
   }
 

@@ -6,13 +6,16 @@ extension KubernetesManifests {
   /// The exit codes after SIGTERM, which are not failures: 143 if the signal arrives before its handler is installed.
   static let interruptionCodes = [Int(EX_TEMPFAIL), 128 + Int(SIGTERM)]
 
+  /// The time between SIGTERM and SIGKILL, in which workers upload their checkpoints.
+  static let terminationGraceSeconds = 120
+
   private static let nonRetryableExitCodes = [Int(EXIT_FAILURE), Int(EX_USAGE)]
 
   /// The conventional ID of an unprivileged user and group in containers.
   private static let nonrootID = 65532
 
-  /// Returns the YAML of a Job. Users can raise the memory with a patch. The termination grace period lets workers
-  /// upload checkpoints. The pods share their process namespace, since PID 1 would ignore SIGTERM while it starts.
+  /// Returns the YAML of a Job. `component` is the coordinator or the workers; for the third, see `addingTransferJob`.
+  /// The pods share their process namespace, since heatsweep would ignore SIGTERM during its startup if it were PID 1.
   func job(_ component: SubmissionObjects.Component) throws -> String {
     let isWorker = component == .workers
     let arguments = isWorker ? workerArguments : ["pod", "coordinator"] + coordinatorOptions
@@ -38,7 +41,7 @@ extension KubernetesManifests {
         metadata: {labels: \(labels)}
         spec:
           restartPolicy: Never
-          terminationGracePeriodSeconds: 120
+          terminationGracePeriodSeconds: \(Self.terminationGraceSeconds)
           automountServiceAccountToken: false
           enableServiceLinks: false
           shareProcessNamespace: true

@@ -10,7 +10,7 @@ package struct StepProgress {
 
   /// Displays a text, and returns after `duration`.
   func show(_ text: String, for duration: Duration = .zero) throws {
-    try KubernetesTiming.pause(for: duration) {
+    try interruptibleSleep(for: duration) {
       try checkInterruption()
       line.update(text)
     }
