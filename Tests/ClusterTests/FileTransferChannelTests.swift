@@ -45,13 +45,32 @@ import Testing
 
   @Test func `interrupted copy leaves only whole files, and is continued`() throws {
     let paths = ["models/a", "models/b"]
-    #expect(throws: FileTransferChannel.Failure.closed) { try copy(paths, breakingAfter: 4_000_000) }
+    #expect(throws: PipeConnection.Failure.closed) { try copy(paths, breakingAfter: 4_000_000) }
     #expect(try FileManager.default.contentsOfDirectory(atPath: "\(folder.path)/models") == ["a"])
     #expect(try copy(paths) == 3_000_000)
     let file = URL(filePath: "\(folder.path)/models/a")
     try Data(count: 3_000_000).write(to: file)
     #expect(try copy(paths) == 3_000_000)
     #expect(try Data(contentsOf: file) == Data(repeating: 7, count: 3_000_000))
+  }
+
+  @Test func `invalid descriptor is reported with its error number`() {
+    #expect(throws: PipeConnection.Failure.systemCall("fcntl", errno: EBADF)) {
+      try FileTransferChannel(input: -1, output: -1)
+    }
+  }
+
+  @Test func `oversized message is rejected before it is read`() throws {
+    let pipe = try makePipe(isBlocking: true)
+    defer {
+      close(pipe.readEnd)
+      close(pipe.writeEnd)
+    }
+    try FileHandle(fileDescriptor: pipe.writeEnd).write(contentsOf: Data("ffffffff".utf8))
+    let channel = try FileTransferChannel(input: pipe.readEnd, output: pipe.writeEnd)
+    #expect(throws: PipeConnection.Failure.corrupted) {
+      try channel.receive(into: URL(filePath: folder.path), allowedPaths: [])
+    }
   }
 
   @Test(arguments: [false, true]) func `unreadable store does not replace the study`(isLockedElsewhere: Bool) throws {

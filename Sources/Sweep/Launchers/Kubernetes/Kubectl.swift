@@ -133,11 +133,11 @@ package struct Kubectl: CustomStringConvertible {
     let process = try PipedProcess(["kubectl"] + options + ["exec", "--stdin", pod] + Self.execTarget + arguments)
     // The stream confirms each transfer, so `kubectl` can be killed as soon as `body` has returned.
     defer { process.kill() }
-    let stream = FileTransferChannel(
+    let stream = try FileTransferChannel(
       input: process.output.fileDescriptor, output: process.input.fileDescriptor, checkInterruption: checkInterruption)
     do {
       try body(stream)
-    } catch let failure as FileTransferChannel.Failure {
+    } catch let failure as PipeConnection.Failure {
       process.kill()
       let exitError = BatchCommand.error(of: "kubectl", process.wait(), standardError: process.errorText)
       throw KubernetesError("the copy was interrupted: \(failure == .closed ? "\(exitError)" : "\(failure)")")
