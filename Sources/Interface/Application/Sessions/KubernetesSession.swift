@@ -112,6 +112,8 @@ final class KubernetesSession {
   }
 
   private func submitAndMonitor(_ signals: Signals) throws -> MonitorResult {
+    // A closed output, as in `heatsweep run | head`, must not kill the process that fetches the results.
+    signal(SIGPIPE, SIG_IGN)
     let isNew = try jobs.activeSubmissionName == nil
     if isNew {
       try submit(signals)

@@ -5,7 +5,7 @@ import Foundation
 import Processes
 
 /// The user's `kubectl`, tied to a context and a namespace. Calls to the cluster have timeouts, and throw
-/// `KubernetesError` if they fail.
+/// `KubernetesError` if they fail. Mistakes in the user's kubeconfig or permissions are thrown as `HeatsweepError`.
 package struct Kubectl: CustomStringConvertible {
   /// A kubeconfig context and a namespace. They are stored, so that a study can still be found after the user switches
   /// the current context. Both may be empty in a pod, where `kubectl` needs no configuration.
@@ -49,13 +49,13 @@ package struct Kubectl: CustomStringConvertible {
     return try BatchCommand("kubectl", command: ["kubectl"] + arguments, timeout: timeout)
   }
 
-  /// Writes manifests to a temporary file, and calls `body` with the option `--filename=PATH` for it.
-  static func withFile<Value>(of manifests: [String], _ body: (String) throws -> Value) throws -> Value {
+  /// Writes manifests to a temporary file, and calls `body` with its path.
+  static func withFile<Value>(of manifests: [String], _ body: (_ path: String) throws -> Value) throws -> Value {
     let scratch = try PrivateDirectory()
     defer { withExtendedLifetime(scratch) {} }
     let path = "\(scratch.path)/manifests"
     try DurableFile.write(Data(manifests.joined(separator: KubernetesManifests.separator).utf8), to: path)
-    return try body("--filename=\(path)")
+    return try body(path)
   }
 
   /// Runs `kubectl` in the context and the namespace, and returns its output.
@@ -69,6 +69,7 @@ package struct Kubectl: CustomStringConvertible {
     do {
       return try body()
     } catch let error as HeatsweepError {
+      // The API server, an admission webhook or the validation in `kubectl` has rejected the request itself.
       let permanentRejection = /\((Forbidden|Invalid|BadRequest)\)|is invalid|denied the request|error validating data/
       // The path of a temporary manifest means nothing to the user.
       let reason = error.description.replacing(/error when creating "[^"]*":\s/, with: "")
@@ -83,13 +84,13 @@ package struct Kubectl: CustomStringConvertible {
   /// Creates an object, unless an attempt whose response was lost has done so.
   func createIfMissing(_ manifest: String) throws {
     do {
-      try Self.withFile(of: [manifest]) { _ = try run(["create", $0]) }
+      try Self.withFile(of: [manifest]) { path in _ = try run(["create", "--filename=\(path)"]) }
     } catch let error as KubernetesError where error.reason.contains("(AlreadyExists)") {
       return
     }
   }
 
-  /// Returns the user's names on this machine and on the cluster, since either account may be shared.
+  /// Returns the user's names on this machine and on the cluster, since several people may use the same account.
   package func user() throws -> String {
     let name = try run(["auth", "whoami", "--output=jsonpath={.status.userInfo.username}"]).firstLine
     guard !name.isEmpty else { throw KubernetesError("kubectl: `auth whoami` did not name a user") }
@@ -100,25 +101,27 @@ package struct Kubectl: CustomStringConvertible {
   /// Throws `HeatsweepError` with all permissions that the user lacks. Without the permission to delete, a study would
   /// start and leave its volume behind.
   package func requirePermissions() throws {
-    var missing: [String] = []
-    for (resource, verbs) in Self.permissions {
-      // `auth can-i` would read `pods/exec` as the pod named `exec`.
-      let resourceArguments = resource == "pods/exec" ? ["pods", "--subresource=exec"] : [resource]
-      let checks = try verbs.map {
-        try Self.start(options + ["auth", "can-i", $0] + resourceArguments, timeout: timeout)
-      }
-      for (verb, check) in zip(verbs, checks) {
-        do {
-          _ = try Self.classifyingErrors { try check.wait(checkInterruption) }
-        } catch {
-          guard check.output.starts(with: "no".utf8) else { throw error }
-          missing.append("\(verb) \(resource)")
-        }
-      }
+    let missing = try Self.permissions.flatMap { resource, verbs in
+      try forbiddenVerbs(among: verbs, on: resource).map { "\($0) \(resource)" }
     }
     guard !missing.isEmpty else { return }
     throw HeatsweepError(
       "\(self): you may not \(missing.joined(separator: ", ")); ask for the role `edit`, or choose another --namespace")
+  }
+
+  /// Runs `kubectl auth can-i` for all verbs concurrently. For a forbidden verb, it prints "no" and fails.
+  private func forbiddenVerbs(among verbs: [String], on resource: String) throws -> [String] {
+    // `auth can-i` would read `pods/exec` as the pod named `exec`.
+    let arguments = resource == "pods/exec" ? ["pods", "--subresource=exec"] : [resource]
+    let queries = try verbs.map { try Self.start(options + ["auth", "can-i", $0] + arguments, timeout: timeout) }
+    return try zip(verbs, queries).compactMap { verb, query in
+      do {
+        _ = try Self.classifyingErrors { try query.wait(checkInterruption) }
+        return nil
+      } catch is KubernetesError where query.output.starts(with: "no".utf8) {
+        return verb
+      }
+    }
   }
 
   /// Runs heatsweep in a pod, and returns its output.
@@ -127,20 +130,23 @@ package struct Kubectl: CustomStringConvertible {
   }
 
   /// Runs heatsweep in a pod, and lets `body` exchange files with it, for as long as the pod responds.
+  /// SIGPIPE is ignored during this call, so that a broken connection throws an error instead of killing the process.
   func execute(_ arguments: [String], in pod: String, _ body: (FileTransferChannel) throws -> Void) throws {
-    // A broken connection has to throw an error instead of killing this process.
-    signal(SIGPIPE, SIG_IGN)
+    let previousHandler = signal(SIGPIPE, SIG_IGN)
+    defer { signal(SIGPIPE, previousHandler) }
     let process = try PipedProcess(["kubectl"] + options + ["exec", "--stdin", pod] + Self.execTarget + arguments)
-    // The stream confirms each transfer, so `kubectl` can be killed as soon as `body` has returned.
+    // The receiver confirms each transfer, so `kubectl` can be killed as soon as `body` has returned.
     defer { process.kill() }
-    let stream = try FileTransferChannel(
-      input: process.output.fileDescriptor, output: process.input.fileDescriptor, checkInterruption: checkInterruption)
     do {
-      try body(stream)
-    } catch let failure as PipeConnection.Failure {
+      let (input, output) = (process.output.fileDescriptor, process.input.fileDescriptor)
+      try body(FileTransferChannel(input: input, output: output, checkInterruption: checkInterruption))
+    } catch PipeConnection.Failure.closed {
+      // The standard error of `kubectl` says why the connection was closed.
       process.kill()
-      let exitError = BatchCommand.error(of: "kubectl", process.wait(), standardError: process.errorText)
-      throw KubernetesError("the copy was interrupted: \(failure == .closed ? "\(exitError)" : "\(failure)")")
+      let reason = BatchCommand.error(of: "kubectl", process.wait(), standardError: process.errorText)
+      throw KubernetesError("the copy was interrupted: \(reason)")
+    } catch let failure as PipeConnection.Failure {
+      throw KubernetesError("the copy was interrupted: \(failure)")
     }
   }
 }

@@ -91,7 +91,9 @@ package struct KubernetesJobs: BatchJobs {
     ]
     var rendered = try request.manifests.render(keys: keyFiles.compactMapValues(SecretFile.read))
     do {
-      try Kubectl.withFile(of: rendered.jobs) { _ = try request.kubectl.run(["create", $0, "--dry-run=server"]) }
+      try Kubectl.withFile(of: rendered.jobs) { path in
+        _ = try request.kubectl.run(["create", "--filename=\(path)", "--dry-run=server"])
+      }
     } catch let error as KubernetesError where error.isPermanent && !request.manifests.patches.isEmpty {
       let files = request.manifests.patches.joined(separator: ", ")
       throw HeatsweepError("\(error); check --patch \(files), in which the container is called `heatsweep`")

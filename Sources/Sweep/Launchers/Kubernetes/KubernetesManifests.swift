@@ -133,8 +133,8 @@ package struct KubernetesManifests {
   }
 
   private static func applying(_ patch: String, to manifest: String, format: String) throws -> String {
-    try Kubectl.withFile(of: [manifest]) {
-      try Kubectl.start(["patch", "--local", $0, "--patch=\(patch)", "--output=\(format)"]).wait()
+    try Kubectl.withFile(of: [manifest]) { path in
+      try Kubectl.start(["patch", "--local", "--filename=\(path)", "--patch=\(patch)", "--output=\(format)"]).wait()
     }
   }
 
