@@ -65,7 +65,7 @@ import Testing
     try jobsFolder.makeDirectory()
     try Data(record.utf8).write(to: jobsFolder.appending(path: "submission.json"))
     try cached.json().write(to: jobsFolder.appending(path: "status.json"))
-    let status = KubernetesJobs(directory: directory).remoteStatus(in: BatchQueue(.kubernetes, error: "no answer"))
+    let status = KubernetesJobs(directory: directory).fetchRemoteStatus(in: BatchQueue(.kubernetes, error: "no answer"))
     #expect(status?.state == .running && status?.trials.running == 1)
   }
 

@@ -7,7 +7,7 @@ import Launchers
 /// A study on a Kubernetes persistent volume. It keeps the paths of the user's machine, so that its results work there.
 /// Its images and weights are found by their digests.
 extension StudyRun {
-  private static let volumeImages = PodFiles.volume.appending(path: PodFiles.imageFolder)
+  private static let volumeImages = PodFiles.volume.appending(path: PodFiles.imageDirectoryName)
 
   /// The preprocessed images on the volume. The build ID is empty, since pods only read them and never preprocess.
   private static let volumeCache = DatasetCache(url: volumeImages) { "" }
@@ -25,11 +25,11 @@ extension StudyRun {
     // Synthetic datasets are also generated on the user's machine, since some start from downloaded files.
     for source in trials.map(ImageSets.Source.init) {
       let cached = source.imageSource.customDataset.map { URL(filePath: Self.volumeCache.path(digest: $0.fileDigest)) }
-      let path = "\(PodFiles.imageFolder)/\(cached?.lastPathComponent ?? source.fileName)"
+      let path = "\(PodFiles.imageDirectoryName)/\(cached?.lastPathComponent ?? source.fileName)"
       if inputs[path] == nil { inputs[path] = try source.encodedImages(from: datasets).bytes }
     }
     for weights in Set(trials.compactMap(\.arm.weights)) {
-      inputs["\(PodFiles.dataFolder)/\(weights.pathOfCopy)"] = try weights.contents()
+      inputs["\(PodFiles.dataDirectoryName)/\(weights.pathOfCopy)"] = try weights.contents()
     }
     return inputs
   }

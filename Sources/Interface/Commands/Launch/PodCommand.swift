@@ -79,7 +79,7 @@ struct PodCommand: ParsableCommand {
         try recordFailure(
           "the jobs ended before the study was complete: they were deleted, or their pods failed; a new run shows why")
         try FileTransferChannel().receive(
-          into: PodFiles.volume, allowedPaths: [PodFiles.imageFolder, PodFiles.dataFolder])
+          into: PodFiles.volume, allowedPaths: [PodFiles.imageDirectoryName, PodFiles.dataDirectoryName])
       }
     }
   }

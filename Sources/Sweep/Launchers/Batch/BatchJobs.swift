@@ -20,7 +20,7 @@ package protocol BatchJobs {
   func queue() throws -> BatchQueue
 
   /// Returns the status of a coordinator elsewhere; `nil` if the status can be read from the output directory.
-  func remoteStatus(in queue: BatchQueue) -> StudyStatus?
+  func fetchRemoteStatus(in queue: BatchQueue) -> StudyStatus?
 
   /// Ends the jobs, and waits until their results and last checkpoints have been written to the output directory.
   /// - Returns: whether there were any.

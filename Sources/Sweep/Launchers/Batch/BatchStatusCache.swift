@@ -51,7 +51,7 @@ package final class BatchStatusCache {
     } catch {
       queue = BatchQueue(jobs.system, error: "\(error)")
     }
-    let snapshot = Snapshot(queue: queue, remoteStatus: jobs.remoteStatus(in: queue), state: state)
+    let snapshot = Snapshot(queue: queue, remoteStatus: jobs.fetchRemoteStatus(in: queue), state: state)
     last = snapshot
     return snapshot
   }

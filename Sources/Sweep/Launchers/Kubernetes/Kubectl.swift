@@ -49,13 +49,13 @@ package struct Kubectl: CustomStringConvertible {
     return try BatchCommand("kubectl", command: ["kubectl"] + arguments, timeout: timeout)
   }
 
-  /// Writes manifests to a temporary file, and calls `body` with its path.
-  static func withFile<Value>(of manifests: [String], _ body: (_ path: String) throws -> Value) throws -> Value {
+  /// Writes manifests to a temporary file, and calls `body` with the option `--filename=PATH` for it.
+  static func withFilenameOption<Value>(for manifests: [String], _ body: (String) throws -> Value) throws -> Value {
     let scratch = try PrivateDirectory()
     defer { withExtendedLifetime(scratch) {} }
     let path = "\(scratch.path)/manifests"
     try DurableFile.write(Data(manifests.joined(separator: KubernetesManifests.separator).utf8), to: path)
-    return try body(path)
+    return try body("--filename=\(path)")
   }
 
   /// Runs `kubectl` in the context and the namespace, and returns its output.
@@ -84,7 +84,7 @@ package struct Kubectl: CustomStringConvertible {
   /// Creates an object, unless an attempt whose response was lost has done so.
   func createIfMissing(_ manifest: String) throws {
     do {
-      try Self.withFile(of: [manifest]) { path in _ = try run(["create", "--filename=\(path)"]) }
+      try Self.withFilenameOption(for: [manifest]) { option in _ = try run(["create", option]) }
     } catch let error as KubernetesError where error.reason.contains("(AlreadyExists)") {
       return
     }

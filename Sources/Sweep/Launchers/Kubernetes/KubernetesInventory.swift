@@ -28,7 +28,7 @@ package struct KubernetesInventory {
     /// The path that the output directory had at the submission, perhaps on another machine.
     package let directory: String
 
-    /// Omits `directory`, which the list of studies encodes beside this entry.
+    /// Omits `directory`, since `heatsweep list --json` already has it in the enclosing object.
     package func encode(to encoder: any Encoder) throws {
       let target = submission.kubectl.target
       try ["name": submission.name, "context": target.context, "namespace": target.namespace, "state": state.rawValue]
@@ -50,7 +50,7 @@ package struct KubernetesInventory {
   }
 
   func remove(_ submission: KubernetesSubmission) {
-    unlink(folder.appending(path: submission.name).path)
+    try? FileManager.default.removeItem(at: folder.appending(path: submission.name))
   }
 
   private var recordedSubmissions: [KubernetesSubmission.Reference] {
@@ -102,7 +102,7 @@ package struct KubernetesInventory {
     }
   }
 
-  /// Returns the submission of a name, in the current namespace unless another one is known.
+  /// Returns the submission with the given name, in the current namespace unless another one is known.
   package func submission(named name: String) throws -> KubernetesSubmission {
     let known = recordedSubmissions.first { $0.name == name }.map { Kubectl(target: $0.kubectl) }
     return try KubernetesSubmission(kubectl: known ?? Kubectl(context: nil, namespace: nil), name: name)

@@ -5,7 +5,7 @@ import Logging
 import Processes
 import Terminal
 
-/// Fetches the results and deletes the cluster's objects. Any command can resume from the stored `KubernetesRecord`.
+/// Stops the Jobs, fetches the results and deletes the cluster's objects. `advance` is the state machine for this.
 extension KubernetesJobs {
   /// Copies the results so far from the running coordinator, unless the output directory has all of them.
   package func fetchSnapshot() throws {
@@ -21,46 +21,45 @@ extension KubernetesJobs {
   /// Whether the cluster may have objects of the study, and no other process is uploading or downloading it.
   package var needsCleanup: Bool { (try? readRecord()) != nil && FileLock.holder(lockPath) == nil }
 
-  /// Makes one attempt to fetch the results if the Jobs have ended, and to delete what is left on the cluster. Does
+  /// Makes one attempt to fetch the results and delete the objects, if the Jobs have ended or are being stopped. Does
   /// nothing while another command transfers the study.
   /// - Returns: whether this call has fetched the results.
   /// - Throws: `KubernetesError` if a later attempt may succeed.
   @discardableResult package func fetchIfEnded() throws -> Bool {
     guard try readRecord() != nil, let lock = try FileLock.acquire(lockPath) else { return false }
     defer { withExtendedLifetime(lock) {} }
-    try storeEndOfJobs(stopsJobs: false)
-    let hasFetched = try withProgress(fetchResultsIfEnded)
+    guard var record = try readRecord() else { return false }
+    let wasFetched = record.phase == .fetched
     do {
-      try deleteUnneededObjects()
-    } catch let error as KubernetesError {
+      try withProgress { try advance(&record, stopsJobs: false, $0) }
+    } catch let error as KubernetesError where !record.phase.mayHaveUnfetchedResults {
       // The directory has all results, so objects that could not be deleted are only worth a warning.
       Logger.console.warning("\(error)")
     }
-    return hasFetched
+    return record.phase == .fetched && !wasFetched
   }
 
   @discardableResult package func cancel() throws -> Bool {
     guard try readRecord() != nil else { return false }
     do {
-      try tearDown(stopsJobs: true)
+      try advanceWithRetries(stopsJobs: true)
     } catch let error as KubernetesError where error.recoverySuggestion == nil {
-      let fix = "the study is still running. To stop it, run again: \(command("stop"))"
-      throw KubernetesError(error.reason, isPermanent: error.isPermanent, fix: fix)
+      throw error.suggesting("the study is still running. To stop it, run again: \(command("stop"))")
     }
     return true
   }
 
-  /// Makes the next `fetchIfEnded` end the Jobs, and keeps the reason for `heatsweep status`.
+  /// Makes the next `fetchIfEnded` stop the Jobs, and keeps the reason for `heatsweep status`.
   package func fail(reason: String) throws {
     try withLock { _ in
-      guard let record = try readRecord(), record.phase == .submitted else { return }
+      guard var record = try readRecord(), record.phase == .submitted else { return }
       try record.write(phase: .stopping(failure: reason.sanitized(maxLength: 1000)), in: directory)
     }
   }
 
   package func cleanUpPreviousSubmission() throws {
     guard try readRecord() != nil else { return }
-    try tearDown(stopsJobs: false)
+    try advanceWithRetries(stopsJobs: false)
     guard try readRecord() != nil else { return }
     try requireNoCoordinator(in: queue())
     throw HeatsweepError("\(directory.path): the study is still on Kubernetes; see: \(command("status"))")
@@ -76,51 +75,64 @@ extension KubernetesJobs {
     }
   }
 
-  /// Fetches the results and deletes the objects if the Jobs have ended or `stopsJobs`. Waits for the lock; retries.
-  private func tearDown(stopsJobs: Bool) throws {
+  /// Waits for the lock, and repeats `advance` after transient errors.
+  private func advanceWithRetries(stopsJobs: Bool) throws {
     try withLock { progress in
       try progress.retrying {
-        try storeEndOfJobs(stopsJobs: stopsJobs)
-        _ = try fetchResultsIfEnded(progress)
-        try deleteUnneededObjects()
+        guard var record = try readRecord() else { return }
+        try advance(&record, stopsJobs: stopsJobs, progress)
       }
     }
   }
 
-  /// Advances the record from the phase `submitted` if the Jobs have ended, or are to be stopped.
-  private func storeEndOfJobs(stopsJobs: Bool) throws {
-    guard let record = try readRecord(), record.phase == .submitted else { return }
-    let objects = try connect(to: record).objects()
+  /// Moves the record through its phases as far as possible. The caller must hold the lock.
+  ///
+  ///     submitted ──> stopping or ended ──> fetched ──> (objects and record deleted)
+  ///     submitting ───────────────────────────────────> (objects and record deleted)
+  ///
+  /// Each phase is stored before its work begins. So any command can resume after an error or a crash, and the volume
+  /// is deleted only in a phase in which the directory has all results.
+  /// - Parameter stopsJobs: whether to stop Jobs that are still running, instead of leaving the record `submitted`.
+  private func advance(_ record: inout KubernetesRecord, stopsJobs: Bool, _ progress: StepProgress) throws {
+    while true {
+      switch record.phase {
+      case .submitted:
+        guard let next = try phaseAfterSubmitted(record, stopsJobs: stopsJobs) else { return }
+        try record.write(phase: next, in: directory)
+      case .stopping(failure: nil):
+        try stopJobsAndDownload(for: record, progress)
+        // A stop on request is not a failure, whatever the downloaded file says.
+        try DurableFile.removeIfPresent(failurePath)
+        try record.write(phase: .fetched, in: directory)
+      case .stopping(let failure), .ended(let failure):
+        try stopJobsAndDownload(for: record, progress)
+        // The failure that Kubernetes has reported replaces the downloaded one.
+        if let failure { try DurableFile.write(Data(failure.utf8), to: failurePath) }
+        try record.write(phase: .fetched, in: directory)
+      case .submitting, .fetched:
+        return try deleteUnneededObjects(of: record)
+      }
+    }
+  }
+
+  /// Queries the Jobs, and returns `ended` or `stopping`; `nil` if they keep running.
+  private func phaseAfterSubmitted(_ record: KubernetesRecord, stopsJobs: Bool) throws -> KubernetesRecord.Phase? {
+    let objects = try makeSubmission(for: record).objects()
     if objects.hasTrainingEnded {
       try requireVolume(of: record, in: objects)
-      let failure = objects.failure(of: .coordinator) ?? objects.failure(of: .workers)
-      try record.write(phase: .ended(failure: failure), in: directory)
-    } else if stopsJobs {
-      try requireOwnership(record, objects)
-      try record.write(phase: .stopping(failure: nil), in: directory)
+      return .ended(failure: objects.failure(of: .coordinator) ?? objects.failure(of: .workers))
     }
+    guard stopsJobs else { return nil }
+    try requireOwnership(record, objects)
+    return .stopping(failure: nil)
   }
 
-  /// Advances the record from the phase `stopping` or `ended` to `fetched`. Returns whether it has done so.
-  private func fetchResultsIfEnded(_ progress: StepProgress) throws -> Bool {
-    guard let record = try readRecord() else { return false }
-    switch record.phase {
-    case .submitting, .submitted, .fetched: return false
-    case .stopping(let failure), .ended(let failure):
-      try stopJobsAndDownload(for: record, progress)
-      // The failure that Kubernetes has reported replaces the downloaded one. A stop on request is not a failure.
-      if let failure { try DurableFile.write(Data(failure.utf8), to: failurePath) }
-      if record.phase == .stopping(failure: nil) { try DurableFile.removeIfPresent(failurePath) }
-      try record.write(phase: .fetched, in: directory)
-      return true
-    }
-  }
-
-  /// Ends the Jobs, and downloads the study from the volume.
+  /// Stops and deletes the Jobs, and downloads the study from the volume.
   private func stopJobsAndDownload(for record: KubernetesRecord, _ progress: StepProgress) throws {
-    let submission = connect(to: record)
-    let fix = "the volume keeps the results. To fetch them, run: \(command("status")) --watch"
-    try storingError(in: record, fix: fix) {
+    defer { progress.line.update(nil) }
+    let submission = makeSubmission(for: record)
+    let advice = "the volume keeps the results. To fetch them, run: \(command("status")) --watch"
+    try storingError(in: record, advice: advice) {
       let objects = try submission.objects()
       try requireVolume(of: record, in: objects)
       if !objects.hasTrainingEnded {
@@ -139,50 +151,48 @@ extension KubernetesJobs {
 
   private func download(from pod: String, _ kubectl: Kubectl, _ progress: StepProgress) throws {
     try progress.show("Listing the results")
-    try kubectl.execute(["pod", "send"], in: pod) { stream in
-      try StudyCopy(of: directory).receive(from: stream, progress: progress.copyProgressHandler(for: "the results"))
+    try kubectl.execute(["pod", "send"], in: pod) { channel in
+      try StudyCopy(of: directory).receive(from: channel, progress: progress.copyProgressHandler(for: "the results"))
     }
   }
 
   /// Deletes the objects of a submission that was interrupted, or whose results were fetched.
-  private func deleteUnneededObjects() throws {
-    guard let record = try readRecord(), !record.phase.mayHaveUnfetchedResults else { return }
+  private func deleteUnneededObjects(of record: KubernetesRecord) throws {
     let name = record.submission.name
-    let fix = "all results are here. To delete \(name) on the cluster, run: \(command("stop"))"
-    try storingError(in: record, fix: fix) { try deleteObjects(of: record) }
+    let advice = "all results are here. To delete \(name) on the cluster, run: \(command("stop"))"
+    try storingError(in: record, advice: advice) { try deleteObjects(of: record) }
     if record.phase == .submitting {
       Logger.console.notice("the submission of \(name) to Kubernetes was interrupted, and was rolled back")
     }
   }
 
-  /// Calls `step`. Stores the reason of a `KubernetesError` for `heatsweep status`, and rethrows it with `fix`.
-  private func storingError(in record: KubernetesRecord, fix: String, _ step: () throws -> Void) throws {
+  /// Calls `step`. Stores the reason of a `KubernetesError` for `heatsweep status`, and rethrows it with `advice`.
+  private func storingError(in record: KubernetesRecord, advice: String, _ step: () throws -> Void) throws {
     do {
       try step()
     } catch let error as KubernetesError {
+      var record = record
       try record.write(phase: record.phase, problem: error.reason, in: directory)
-      throw KubernetesError(error.reason, isPermanent: error.isPermanent, fix: fix)
+      throw error.suggesting(advice)
     }
   }
 
   /// Deletes the record, and all objects unless another directory or user owns them. All results must be fetched.
   func deleteObjects(of record: KubernetesRecord) throws {
-    let submission = connect(to: record)
+    let submission = makeSubmission(for: record)
     if try owns(record, submission.objects()) {
       try submission.deleteAll()
     } else if record.isSubmittedDirectory(directory) {
-      Logger.console.notice(
-        "not deleting \(submission.name), which another user has submitted; only they can remove it")
+      Logger.console.notice("not deleting \(submission.name), which another user has submitted and has to remove")
     } else {
-      Logger.console.notice(
-        "this directory is a copy of \(record.path.firstLine); not deleting \(submission.name), which belongs to it")
+      Logger.console.notice("not deleting \(submission.name): this directory is a copy of \(record.path.firstLine)")
     }
     try KubernetesRecord.remove(in: directory)
   }
 
   /// Throws if the volume is missing. The study may still run, since the kubectl context may now be another cluster.
   private func requireVolume(of record: KubernetesRecord, in objects: SubmissionObjects) throws {
-    guard objects.claim == nil else { return }
+    guard objects.volumeClaim == nil else { return }
     throw HeatsweepError(
       """
       \(directory.path): its volume \(record.submission.name)-volume is not in \(record.submission.kubectl); \
@@ -193,14 +203,14 @@ extension KubernetesJobs {
   /// Returns whether this user has submitted the objects, from this directory.
   private func owns(_ record: KubernetesRecord, _ objects: SubmissionObjects) throws -> Bool {
     guard record.isSubmittedDirectory(directory) else { return false }
-    return try objects.owner.map { try $0 == connect(to: record).kubectl.user() } ?? true
+    return try objects.owner.map { try $0 == makeSubmission(for: record).kubectl.user() } ?? true
   }
 
   private func requireOwnership(_ record: KubernetesRecord, _ objects: SubmissionObjects) throws {
     guard try !owns(record, objects) else { return }
     throw HeatsweepError(
       """
-      \(directory.path): only \(objects.owner?.firstLine ?? "its owner") can stop the study, in \
+      \(directory.path): only \(objects.owner?.firstLine ?? "its owner") can stop the study, from the directory \
       \(record.path.firstLine); see 'heatsweep list'
       """)
   }

@@ -10,7 +10,7 @@ extension KubernetesJobs {
     var queue = BatchQueue(system, tasks: [])
     guard let record = try readRecord() else { return queue }
     do {
-      let objects = record.phase == .fetched ? SubmissionObjects([]) : try connect(to: record).objects()
+      let objects = record.phase == .fetched ? SubmissionObjects([]) : try makeSubmission(for: record).objects()
       if record.phase == .submitted { queue = objects.queue }
       queue.advice = queue.isEmpty ? adviceOnTransfer(record, objects) : adviceOnJobs(objects)
     } catch let error as KubernetesError {
@@ -32,6 +32,7 @@ extension KubernetesJobs {
     return "waiting for process \(pid) to start the workers; if it does not, run: \(command("run"))"
   }
 
+  /// Returns where the study is while no Jobs are active, and the command that helps.
   private func adviceOnTransfer(_ record: KubernetesRecord, _ objects: SubmissionObjects) -> String {
     let reason = objects.pendingReason(of: .transfer).map { "the file-transfer pod cannot start: \($0.message)" }
     let problem = (reason ?? record.problem).map { " (\($0))" } ?? ""
@@ -54,8 +55,8 @@ extension KubernetesJobs {
   }
 
   /// Returns the coordinator's status, or the cached one if it is unreachable; `nil` if the local directory is up to
-  /// date. Until its results are fetched, a study without a running coordinator or workers is `queued`.
-  package func remoteStatus(in queue: BatchQueue) -> StudyStatus? {
+  /// date, or the record or the cache is unreadable. A study without a running coordinator and workers is `queued`.
+  package func fetchRemoteStatus(in queue: BatchQueue) -> StudyStatus? {
     guard let phase = try? readRecord()?.phase else { return nil }
     let isUploading = phase == .submitting && FileLock.holder(lockPath) != nil
     guard phase.mayHaveUnfetchedResults || isUploading else { return nil }

@@ -36,16 +36,17 @@ package struct KubernetesJobs: BatchJobs {
 
   /// The submission that may still have Jobs, a volume or other objects on the cluster; `nil` if there is none.
   package var submission: KubernetesSubmission? {
-    get throws { try readRecord().map(connect) }
+    get throws { try readRecord().map(makeSubmission) }
   }
 
-  /// Uploads the study and creates the Jobs, or rolls back. The workers stay suspended until `startWorkers`.
+  /// Uploads the study and creates the Jobs, or rolls back. The workers stay suspended until `startWorkers`,
+  /// and no pod needs the lock of this directory, so `release` has nothing to do.
   package func submit(_ request: Request) throws -> (line: String, release: () throws -> Void) {
     let submission = KubernetesSubmission(kubectl: request.kubectl, name: request.manifests.name)
-    let record = KubernetesRecord(submission, in: directory)
+    var record = KubernetesRecord(submission, in: directory)
     try withLock { progress in
       let manifests = try checkedManifests(of: request)
-      var status = try StudyStatus(directory: directory) { _ in nil }
+      var status = try StudyStatus(directory: directory, subset: { _ in nil })
       status.state = .queued
       try DurableFile.write(status.json(), to: statusFile.path)
       try record.write(phase: .submitting, in: directory)
@@ -66,12 +67,12 @@ package struct KubernetesJobs: BatchJobs {
   }
 
   /// Starts the workers or changes their number, and repeats that until the cluster has answered.
-  /// - Throws: `HeatsweepError` if no worker can start, and a `KubernetesError` only if it `isPermanent`.
+  /// - Throws: `HeatsweepError` if no worker can start, and a `KubernetesError` only if it is permanent.
   package func startWorkers(count: Int) throws {
     try withProgress { progress in
       try progress.retrying(maxRetries: .max) {
         guard let record = try readRecord(), record.phase == .submitted else { return }
-        try connect(to: record).startWorkers(count: count, progress)
+        try makeSubmission(for: record).startWorkers(count: count, progress)
       }
     }
   }
@@ -91,8 +92,8 @@ package struct KubernetesJobs: BatchJobs {
     ]
     var rendered = try request.manifests.render(keys: keyFiles.compactMapValues(SecretFile.read))
     do {
-      try Kubectl.withFile(of: rendered.jobs) { path in
-        _ = try request.kubectl.run(["create", "--filename=\(path)", "--dry-run=server"])
+      try Kubectl.withFilenameOption(for: rendered.jobs) {
+        _ = try request.kubectl.run(["create", $0, "--dry-run=server"])
       }
     } catch let error as KubernetesError where error.isPermanent && !request.manifests.patches.isEmpty {
       let files = request.manifests.patches.joined(separator: ", ")
@@ -128,9 +129,9 @@ package struct KubernetesJobs: BatchJobs {
         and this program from the same source, and give the image a new tag
         """)
     }
-    try request.kubectl.execute(["pod", "receive"], in: pod) { stream in
-      try StudyCopy(of: directory).send(through: stream, progress: progress.copyProgressHandler(for: "the study"))
-      try stream.send(request.inputs, progress: progress.copyProgressHandler(for: "images and weights"))
+    try request.kubectl.execute(["pod", "receive"], in: pod) { channel in
+      try StudyCopy(of: directory).send(through: channel, progress: progress.copyProgressHandler(for: "the study"))
+      try channel.send(request.inputs, progress: progress.copyProgressHandler(for: "images and weights"))
     }
   }
 
@@ -141,13 +142,14 @@ package struct KubernetesJobs: BatchJobs {
       return try kubectl.execute(arguments, in: pod)
     } catch let error as KubernetesError {
       // The command's errors name the study's path in the pod, which means nothing to the user.
-      throw KubernetesError(error.reason.replacing("kubectl: \(PodFiles.study.path)", with: directory.path))
+      let reason = error.reason.replacing("kubectl: \(PodFiles.study.path)", with: directory.path)
+      throw KubernetesError(reason, isPermanent: error.isPermanent, recoverySuggestion: error.recoverySuggestion)
     }
   }
 
   func coordinatorPod() throws -> (kubectl: Kubectl, pod: String) {
     if let record = try readRecord(), record.phase == .submitted {
-      let submission = connect(to: record)
+      let submission = makeSubmission(for: record)
       let pods = SubmissionObjects(try submission.kubectl.list(["pods", submission.selector]))
       if let pod = pods.runningPod(of: .coordinator) { return (submission.kubectl, pod) }
     }
@@ -163,16 +165,16 @@ package struct KubernetesJobs: BatchJobs {
   /// The file that the study's monitor locks: the `heatsweep run` that shows its progress and fetches its results.
   package var monitorLockPath: String { folder.appending(path: "follower.lock").path }
 
-  /// The log of a monitor that runs in the background. In file names, the monitor is called follower.
+  /// The log of a monitor that runs in the background. Its files keep the stored name "follower".
   package var monitorLogPath: String { folder.appending(path: "follower.log").path }
 
-  /// Returns the stored state of the submission; `nil` if the cluster has nothing of the study.
+  /// Returns the stored state of the submission; `nil` if the study has no objects on the cluster.
   func readRecord() throws -> KubernetesRecord? {
     try KubernetesRecord.read(in: directory)
   }
 
   /// Returns the submission of a record, with calls to the cluster that the user can interrupt.
-  func connect(to record: KubernetesRecord) -> KubernetesSubmission {
+  func makeSubmission(for record: KubernetesRecord) -> KubernetesSubmission {
     let kubectl = Kubectl(target: record.submission.kubectl, checkInterruption: checkInterruption)
     return KubernetesSubmission(kubectl: kubectl, name: record.submission.name)
   }

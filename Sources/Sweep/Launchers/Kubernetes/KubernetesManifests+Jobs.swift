@@ -14,7 +14,7 @@ extension KubernetesManifests {
   /// The conventional ID of an unprivileged user and group in containers.
   private static let nonrootID = 65532
 
-  /// Returns the YAML of a Job. `component` is the coordinator or the workers; for the third, see `addingTransferJob`.
+  /// Returns the YAML of a Job. `component` is the coordinator or the workers; see also `claimWithTransferJob`.
   /// The pods share their process namespace, since heatsweep would ignore SIGTERM during its startup if it were PID 1.
   func job(_ component: SubmissionObjects.Component) throws -> String {
     let isWorker = component == .workers

@@ -66,9 +66,10 @@ package struct KubernetesManifests {
   /// Returns the patched manifests. Throws `HeatsweepError` if a patch is missing or does not apply.
   /// - Parameter keys: the contents of the Secret's files, by name.
   package func render(keys: [String: String] = [:]) throws -> Rendered {
+    // `supportingObjects` has three documents, and `order: fifo` makes Kustomize keep the order.
     let documents = try patched([supportingObjects(keys: keys), job(.coordinator), job(.workers)])
     guard documents.count == 5 else {
-      let truncation = "kubectl kustomize: has not printed all five objects; try again"
+      let truncation = "kubectl kustomize: its output is incomplete; try again"
       throw HeatsweepError(patches.isEmpty ? truncation : "--patch: cannot delete an object")
     }
     return Rendered(
@@ -133,8 +134,8 @@ package struct KubernetesManifests {
   }
 
   private static func applying(_ patch: String, to manifest: String, format: String) throws -> String {
-    try Kubectl.withFile(of: [manifest]) { path in
-      try Kubectl.start(["patch", "--local", "--filename=\(path)", "--patch=\(patch)", "--output=\(format)"]).wait()
+    try Kubectl.withFilenameOption(for: [manifest]) { option in
+      try Kubectl.start(["patch", "--local", option, "--patch=\(patch)", "--output=\(format)"]).wait()
     }
   }
 

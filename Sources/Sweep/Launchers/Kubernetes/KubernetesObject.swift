@@ -48,9 +48,8 @@ package struct KubernetesObject: Decodable {
   let spec: Spec?
   let status: Status?
 
-  /// The subject of an event. The following fields also belong to events.
+  // The fields of an event, which is about `involvedObject`.
   let involvedObject: Metadata?
-
   let type: String?
   let reason: String?
   let message: String?
@@ -85,7 +84,7 @@ package struct KubernetesObject: Decodable {
     status?.containerStatuses?.lazy.compactMap { $0.state?[state] }.first
   }
 
-  /// The reason why a pod has failed, with any known remedy; `nil` if it has not failed, or was stopped by SIGTERM.
+  /// The reason why a pod has failed, with any known remedy; `nil` if it has not failed, or was only interrupted.
   var failure: String? {
     guard hasFailed else { return nil }
     guard let termination = containerState(named: "terminated"), let code = termination.exitCode else {

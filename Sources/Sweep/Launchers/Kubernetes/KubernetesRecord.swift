@@ -13,13 +13,13 @@ struct KubernetesRecord: Codable {
     /// The Jobs were created, and are not known to have ended.
     case submitted
 
-    /// The Jobs have to end, on request or for the given reason, and the results have to be fetched.
+    /// The Jobs are being stopped, on request or because of `failure`. The results remain to be downloaded.
     case stopping(failure: String?)
 
-    /// The Jobs have ended, and the results have to be fetched. `failure` is stored, since Kubernetes deletes it soon.
+    /// The Jobs have ended, and the results remain to be downloaded. `failure` outlives the garbage-collected Job.
     case ended(failure: String?)
 
-    /// The directory has all results, and the objects have to be deleted.
+    /// The directory has all results, and the objects remain to be deleted.
     case fetched
 
     /// Whether the volume may have results that the directory lacks.
@@ -29,7 +29,7 @@ struct KubernetesRecord: Codable {
   let submission: KubernetesSubmission.Reference
   private(set) var phase = Phase.submitting
 
-  /// The reason why the last attempt to complete the phase has failed; `nil` unless one has.
+  /// The error of the last attempt to complete the phase, such as a timeout of `kubectl`; `nil` if there was none.
   private(set) var problem: String?
 
   /// The path of the directory when it was submitted. `inode` and `host` are its inode and machine at that time.
@@ -57,11 +57,13 @@ struct KubernetesRecord: Codable {
     return record
   }
 
-  func write(phase: Phase, problem: String? = nil, in directory: URL) throws {
+  /// Updates the record and its file. If the write fails, the record is unchanged.
+  mutating func write(phase: Phase, problem: String? = nil, in directory: URL) throws {
     var record = self
     record.phase = phase
     record.problem = problem
     try DurableFile.write(JSONEncoder.pretty.encode(record), to: Self.file(in: directory).path)
+    self = record
   }
 
   static func remove(in directory: URL) throws {
@@ -70,6 +72,7 @@ struct KubernetesRecord: Codable {
 
   /// Returns whether a directory is the one that was submitted, perhaps moved, and not a copy of it.
   func isSubmittedDirectory(_ directory: URL) -> Bool {
+    // Host and device are not compared here, since they differ between the machines of a shared file system.
     if path == directory.path || inode == directory.inode { return true }
     // A move to another disk differs from a copy only in that the original no longer exists.
     guard host == ProcessInfo.processInfo.hostName else { return false }

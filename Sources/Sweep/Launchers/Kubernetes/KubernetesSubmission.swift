@@ -10,8 +10,9 @@ import Terminal
 /// Each operation starts from the current state of the cluster, so that it can be repeated after a `KubernetesError`.
 package struct KubernetesSubmission {
   typealias Component = SubmissionObjects.Component
+  private typealias StartResult = (state: SubmissionObjects.StartState, objects: SubmissionObjects)
 
-  /// What files store to find a submission again.
+  /// A persistent reference to a submission.
   struct Reference: Codable {
     let kubectl: Kubectl.Target
     let name: String
@@ -36,12 +37,13 @@ package struct KubernetesSubmission {
   }
 
   func objects() throws -> SubmissionObjects {
-    let own = try kubectl.list([Self.resourceTypes, selector])
-    let objects = SubmissionObjects(own)
+    let labeledObjects = try kubectl.list([Self.resourceTypes, selector])
+    let objects = SubmissionObjects(labeledObjects)
     guard objects.needsEvents else { return objects }
     // Kubernetes reports a claim without a storage class as a normal event, not as a warning.
-    let filters = ["type=Warning"] + (objects.claim?.isPending == true ? ["reason=FailedBinding"] : [])
-    return SubmissionObjects(try own + filters.flatMap { try kubectl.list(["events", "--field-selector=\($0)"]) })
+    let filters = ["type=Warning"] + (objects.volumeClaim?.isPending == true ? ["reason=FailedBinding"] : [])
+    let events = try filters.flatMap { try kubectl.list(["events", "--field-selector=\($0)"]) }
+    return SubmissionObjects(labeledObjects + events)
   }
 
   private func patch(_ component: Component, _ json: String) throws {
@@ -55,8 +57,8 @@ package struct KubernetesSubmission {
     guard !objects.hasTrainingEnded else { return }
     for (component, other) in [(Component.workers, Component.coordinator), (.coordinator, .workers)] {
       guard let owner = objects.job(other), let uid = owner.metadata.uid else { continue }
-      let reference = #"{"apiVersion": "batch/v1", "kind": "Job", "name": "\#(owner.name)", "uid": "\#(uid)"}"#
-      try patch(component, #"{"metadata": {"ownerReferences": [\#(reference)]}}"#)
+      let reference = ["apiVersion": "batch/v1", "kind": "Job", "name": owner.name, "uid": uid]
+      try patch(component, jsonLiteral(["metadata": ["ownerReferences": [reference]]]))
     }
   }
 
@@ -68,29 +70,41 @@ package struct KubernetesSubmission {
   func startWorkers(count: Int, _ progress: StepProgress) throws {
     try setMutualOwners()
     var admitted = count
-    while try !wait(for: .coordinator, progress).objects.hasTrainingEnded {
+    while true {
+      let coordinator = try requireStart(of: .coordinator, progress)
+      if coordinator.objects.hasTrainingEnded { break }
       try patch(.workers, #"{"spec": {"suspend": false, "parallelism": \#(admitted), "completions": \#(admitted)}}"#)
-      guard case .limitedByQuota(let limit) = try wait(for: .workers, progress).state, limit < admitted else { break }
+      let workers = try requireStart(of: .workers, progress)
+      guard case .limitedByQuota(let limit) = workers.state, limit < admitted else { break }
       admitted = limit
     }
     guard admitted < count else { return }
     Logger.console.warning("the quota of \(kubectl.target) has room for \(admitted) of \(count.counted("worker"))")
   }
 
-  /// Ends the workers, which upload their checkpoints to the coordinator.
+  /// Waits for the pods of a Job. If they are blocked, throws `HeatsweepError`, which makes the submission fail.
+  private func requireStart(of component: Component, _ progress: StepProgress) throws -> StartResult {
+    let result = try awaitStart(of: component, waitsForNode: true, progress)
+    guard case .blocked(let reason) = result.state else { return result }
+    let fix = reason.fix.map { "; \($0)" } ?? ""
+    throw HeatsweepError("\(kubectl.target): a pod of the \(component) cannot start: \(reason.message)\(fix)")
+  }
+
+  /// Stops the workers, which upload their checkpoints to the coordinator.
   func stopWorkers(_ progress: StepProgress) throws {
     try patch(.workers, #"{"spec": {"suspend": true}}"#)
-    try waitForEnd(of: [.workers], progress)
+    try awaitTermination(of: [.workers], progress)
   }
 
   /// Returns the name of a running file-transfer pod, which mounts the volume. The coordinator must not be running.
   ///
   /// A previous pod is reused, since it may have waited long for its node. The pod exits after an idle timeout.
+  /// - Parameter waitsForNode: whether to wait without a time limit for a node to become free.
   func transferPod(waitsForNode: Bool, _ progress: StepProgress) throws -> String {
     let found = try objects()
-    let annotation = found.claim?.metadata.annotations?[KubernetesManifests.transferAnnotation]
+    let annotation = found.volumeClaim?.metadata.annotations?[KubernetesManifests.transferAnnotation]
     guard let manifest = annotation.flatMap(KubernetesManifests.transferJob) else {
-      throw HeatsweepError("\(kubectl.target): the volume \(name)-volume is gone, or has no Job for transfers")
+      throw HeatsweepError("\(kubectl.target): the volume \(name)-volume is gone, or lacks the transfer Job's manifest")
     }
     // A Job whose pod was rejected or cannot start is replaced, since Kubernetes would retry only after a backoff.
     let isBlocked = found.pendingReason(of: .transfer).map { $0.kind != .temporary } ?? false
@@ -98,16 +112,20 @@ package struct KubernetesSubmission {
       if found.job(.transfer) != nil { try deleteJobs([.transfer], progress) }
       try kubectl.createIfMissing(manifest)
     }
-    let objects = try wait(for: .transfer, waitsForNode: waitsForNode, progress).objects
+    let (state, objects) = try awaitStart(of: .transfer, waitsForNode: waitsForNode, progress)
+    if case .blocked(let reason) = state {
+      let problem = "the pod of the transfer cannot start: \(reason.message)"
+      throw KubernetesError(problem, isPermanent: reason.kind != .temporary, recoverySuggestion: reason.fix)
+    }
     if let pod = objects.runningPod(of: .transfer) { return pod }
     if let failure = objects.failure(of: .transfer) { throw KubernetesError(failure, isPermanent: true) }
     throw KubernetesError("the file-transfer pod has not started")
   }
 
-  /// Deletes Jobs, and waits until their pods have ended.
+  /// Deletes Jobs, and waits until their pods have terminated.
   func deleteJobs(_ components: [Component], _ progress: StepProgress) throws {
     try delete(components.map(job))
-    try waitForEnd(of: components, progress)
+    try awaitTermination(of: components, progress)
   }
 
   /// Deletes all objects, including the volume. The Service is last, so that `heatsweep list` finds any leftovers.
@@ -118,8 +136,8 @@ package struct KubernetesSubmission {
   }
 
   /// Deletes all objects if they are the user's, with any results that were not fetched.
-  /// - Parameter confirm: throws to keep everything. It gets the path that the output directory had, or `nil` if the
-  ///   cluster has nothing of the study.
+  /// - Parameter confirm: throws to keep everything. It gets the path that the output directory had, or `nil` if
+  ///   none of the study's objects exist.
   package func remove(confirm: (_ directory: String?) throws -> Void) throws {
     let objects = try objects()
     let user = try kubectl.user()
@@ -134,7 +152,7 @@ package struct KubernetesSubmission {
     try kubectl.run(["delete", "--ignore-not-found", "--wait=false"] + objects)
   }
 
-  private func waitForEnd(of components: [Component], _ progress: StepProgress) throws {
+  private func awaitTermination(of components: [Component], _ progress: StepProgress) throws {
     let start = ContinuousClock.now
     while true {
       let objects = SubmissionObjects(try kubectl.list(["pods", selector]))
@@ -142,37 +160,32 @@ package struct KubernetesSubmission {
       guard let first = remaining.first else { return }
       if .now - start > KubernetesTiming.podTimeout {
         // The pods of a failed node are listed until it is removed. Those of workers do not mount the volume.
-        guard remaining != [.workers] else { return }
-        throw KubernetesError("\(kubectl.target): the pods of \(name) do not end; a node may have failed")
+        guard remaining == [.workers] else {
+          throw KubernetesError("\(kubectl.target): the pods of \(name) did not terminate; a node may have failed")
+        }
+        Logger.console.warning("some workers of \(name) did not terminate; their latest checkpoints may be lost")
+        return
       }
-      try progress.show("Waiting for the \(first) to end", for: KubernetesTiming.podPollInterval)
+      try progress.show("Waiting for the \(first) to terminate", for: KubernetesTiming.podPollInterval)
     }
   }
 
-  /// Polls the cluster until the pods of a Job have started. If a `PendingReason` persists, throws `HeatsweepError`,
-  /// which makes a new submission fail, or `KubernetesError` for a file transfer, which can be repeated.
-  private func wait(
-    for component: Component, waitsForNode: Bool = true, _ progress: StepProgress
-  ) throws -> (state: SubmissionObjects.StartState, objects: SubmissionObjects) {
-    var last: (reason: SubmissionObjects.PendingReason.Kind?, podCount: Int) = (nil, 0)
+  /// Polls the cluster until the `StartState` of a Job is no longer `waiting`.
+  private func awaitStart(of component: Component, waitsForNode: Bool, _ progress: StepProgress) throws -> StartResult {
+    var previous: (reasonKind: SubmissionObjects.PendingReason.Kind?, podCount: Int) = (nil, 0)
     var lastChange = ContinuousClock.now
     while true {
       let objects = try objects()
       let reason = objects.pendingReason(of: component)
       let current = (reason?.kind, objects.activeCount(of: component))
-      if current != last { lastChange = .now }
-      last = current
-      let state = objects.startState(of: component, unchangedFor: .now - lastChange, waitsForNode: waitsForNode)
-      if case .blocked(let reason) = state {
-        let problem = "pod of the \(component) cannot start: \(reason.message)"
-        guard component == .transfer else {
-          throw HeatsweepError("\(kubectl.target): a \(problem)\(reason.fix.map { "; \($0)" } ?? "")")
-        }
-        throw KubernetesError("the \(problem)", isPermanent: reason.kind != .temporary, fix: reason.fix)
-      }
+      if current != previous { lastChange = .now }
+      previous = current
+
+      let stallTime = ContinuousClock.now - lastChange
+      let state = objects.startState(of: component, unchangedFor: stallTime, waitsForNode: waitsForNode)
       guard state == .waiting else { return (state, objects) }
       let detail = reason.flatMap { $0.kind == .temporary ? ": \($0.message)" : nil } ?? ""
-      let hasStalled = .now - lastChange >= KubernetesTiming.pendingGracePeriod
+      let hasStalled = stallTime >= KubernetesTiming.pendingGracePeriod
       let interval = hasStalled ? KubernetesTiming.pollInterval : KubernetesTiming.podPollInterval
       try progress.show("Waiting for the \(component) to start\(detail)", for: interval)
     }

@@ -16,6 +16,7 @@ package struct PodProgress: JSONRepresentable {
   /// - Parameter trial: the ID of the trial whose log is read; `nil` for that of the study.
   package init(_ status: StudyStatus, trial: String?, offset: UInt64) throws {
     self.status = status
+    // For a new reader, all trials count as changed.
     let trials = trial == nil ? [] : try StudyReader(directory: PodFiles.study).changedTrials()
     hasTrialEnded = trials.contains { $0.id == trial && $0.state.isFinal }
     let logs = StudyLogs(of: PodFiles.study)

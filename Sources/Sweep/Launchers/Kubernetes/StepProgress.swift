@@ -8,7 +8,7 @@ package struct StepProgress {
   /// Called with each update of the line. It throws to cancel the operation.
   let checkInterruption: () throws -> Void
 
-  /// Displays a text, and returns after `duration`.
+  /// Displays a text, and sleeps for `duration`.
   func show(_ text: String, for duration: Duration = .zero) throws {
     try interruptibleSleep(for: duration) {
       try checkInterruption()

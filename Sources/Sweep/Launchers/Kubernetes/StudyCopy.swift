@@ -34,7 +34,7 @@ package struct StudyCopy {
   }
 
   /// Sends the study, also while it is running.
-  package func send(through stream: FileTransferChannel, progress: FileTransferChannel.Progress = { _, _ in }) throws {
+  package func send(through channel: FileTransferChannel, progress: FileTransferChannel.Progress = { _, _ in }) throws {
     let scratch = try PrivateDirectory()
     defer { withExtendedLifetime(scratch) {} }
     // The database is read first, so that the files listed afterwards include the weights of all its results.
@@ -45,18 +45,19 @@ package struct StudyCopy {
     let files = try Self.copiedPaths.flatMap(paths).map {
       FileTransferChannel.File(path: $0, at: directory.appending(path: $0))
     }
-    try stream.send(
+    try channel.send(
       files + [FileTransferChannel.File(path: Self.receivedDatabaseName, at: snapshot)], progress: progress)
   }
 
   /// Replaces the directory's study. If the transfer is interrupted or unreadable, the previous database stays.
-  package func receive(from stream: FileTransferChannel, progress: FileTransferChannel.Progress = { _, _ in }) throws {
+  package func receive(from channel: FileTransferChannel, progress: FileTransferChannel.Progress = { _, _ in }) throws {
     let existing = try Self.copiedPaths.flatMap(paths)
-    let received = try stream.receive(
+    let received = try channel.receive(
       into: directory, allowedPaths: Self.copiedPaths + [Self.receivedDatabaseName], progress: progress)
     // Reading the received database validates it before it replaces the previous one.
     _ = try StoredStudy(directory: directory, fileName: Self.receivedDatabaseName)
-    // The write-ahead log of the previous database would damage the new one.
+    // The write-ahead log of the previous database would damage the new one. If a crash follows its removal, the
+    // sender still has the whole study, and the transfer is repeated.
     try DurableFile.removeIfPresent("\(storePath)-wal")
     try DurableFile.removeIfPresent("\(storePath)-shm")
     try DurableFile.rename(directory.appending(path: Self.receivedDatabaseName).path, to: storePath)
@@ -82,12 +83,15 @@ package struct StudyCopy {
       if errno == ENOENT { return [] }
       throw FileError(path: location, action: "read", code: errno)
     }
-    // In a directory from someone else, a link could lead to any file of the user.
-    guard status.st_mode & S_IFMT != S_IFLNK else {
+    switch status.st_mode & S_IFMT {
+    case S_IFREG: return [path]
+    case S_IFDIR:
+      let names = try FileManager.default.contentsOfDirectory(atPath: location)
+      return try names.sorted().flatMap { try paths(below: "\(path)/\($0)") }
+    case S_IFLNK:
+      // In a directory from someone else, a link could lead to any file of the user.
       throw HeatsweepError("\(location): is a symbolic link, which is not followed; remove it, or put a copy there")
+    default: return []
     }
-    guard status.st_mode & S_IFMT == S_IFDIR else { return status.st_mode & S_IFMT == S_IFREG ? [path] : [] }
-    let names = try FileManager.default.contentsOfDirectory(atPath: location)
-    return try names.sorted().flatMap { try paths(below: "\(path)/\($0)") }
   }
 }

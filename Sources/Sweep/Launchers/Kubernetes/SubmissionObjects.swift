@@ -44,7 +44,7 @@ package struct SubmissionObjects {
     self.all = all
   }
 
-  var claim: KubernetesObject? { all.first { $0.kind == "PersistentVolumeClaim" && !$0.isTerminating } }
+  var volumeClaim: KubernetesObject? { all.first { $0.kind == "PersistentVolumeClaim" && !$0.isTerminating } }
 
   /// The `Kubectl.user` who has submitted the study; `nil` if all its objects are deleted.
   var owner: String? { annotation(KubernetesManifests.ownerAnnotation) }
@@ -57,6 +57,9 @@ package struct SubmissionObjects {
   }
 
   var areWorkersSuspended: Bool { job(.workers)?.spec?.suspend == true }
+
+  /// Whether the quota rejects further workers, regardless of why the existing pods are pending.
+  var areWorkersOverQuota: Bool { podCreationFailure(of: .workers)?.kind == .quota }
 
   func job(_ component: Component) -> KubernetesObject? {
     objects("Job", of: component).first
@@ -86,6 +89,7 @@ package struct SubmissionObjects {
     hasEnded(.coordinator) || (hasEnded(.workers) && job(.workers)?.condition("Complete") == nil)
   }
 
+  /// Returns whether a Job has completed, has failed, is being deleted or does not exist.
   func hasEnded(_ component: Component) -> Bool {
     guard let job = job(component) else { return true }
     return job.isTerminating || ["Complete", "Failed"].contains { job.condition($0) != nil }
@@ -138,9 +142,6 @@ package struct SubmissionObjects {
     all.filter { $0.kind == kind && $0.metadata.labels?[KubernetesManifests.componentLabel] == component.rawValue }
   }
 
-  /// Whether the quota rejects further workers, whatever keeps the existing ones from starting.
-  var areWorkersOverQuota: Bool { podCreationFailure(of: .workers)?.kind == .quota }
-
   private func lacksPods(_ component: Component) -> Bool {
     guard !hasEnded(component), let job = job(component), job.spec?.suspend != true else { return false }
     return activeCount(of: component) < (job.spec?.parallelism ?? 1)
@@ -165,7 +166,9 @@ package struct SubmissionObjects {
     else { return nil }
     // The name of the pod differs in each attempt.
     let text = (event.message ?? "").replacing(/^.*Error creating: (pods "[^"]*" is forbidden: )?/, with: "")
-    guard text.hasPrefix("exceeded quota") else { return PendingReason(.permanent, text, fix: "adapt it with --patch") }
+    guard text.hasPrefix("exceeded quota") else {
+      return PendingReason(.permanent, text, fix: "change the pod spec with --patch")
+    }
     return PendingReason(.quota, text, fix: "free some of the quota, or ask for less with --patch")
   }
 
@@ -176,7 +179,7 @@ package struct SubmissionObjects {
       let fix = reason.contains("Image") ? "check --image, or add `imagePullSecrets` with --patch" : nil
       return PendingReason(.permanent, waiting.message ?? reason, fix: fix)
     }
-    if let claim, claim.isPending, let event = lastWarningEvent(of: claim), let message = event.message {
+    if let claim = volumeClaim, claim.isPending, let event = lastWarningEvent(of: claim), let message = event.message {
       let lacksStorageClass = event.reason == "FailedBinding" || message.contains(/storageclass.* not found/)
       guard lacksStorageClass else { return PendingReason(.temporary, "no volume: \(message)") }
       return PendingReason(.permanent, "no volume: \(message)", fix: "set `storageClassName` with --patch")

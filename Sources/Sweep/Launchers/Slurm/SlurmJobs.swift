@@ -39,7 +39,7 @@ package struct SlurmJobs: BatchJobs {
   }
 
   /// Always `nil`, since the coordinator's job shares the output directory.
-  package func remoteStatus(in queue: BatchQueue) -> StudyStatus? { nil }
+  package func fetchRemoteStatus(in queue: BatchQueue) -> StudyStatus? { nil }
 
   /// Cancels workers that have outlived their coordinator.
   package func cleanUpPreviousSubmission() throws {
