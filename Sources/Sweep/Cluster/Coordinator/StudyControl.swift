@@ -34,8 +34,7 @@ package struct StudyControl {
   /// Throws `HeatsweepError` unless the directory belongs to the user of this process.
   package func requireOwner() throws {
     guard let owner, owner != geteuid() else { return }
-    // The entry is copied before the next call could overwrite it.
-    let name = getpwuid(owner).map { String(cString: $0.pointee.pw_name) } ?? "user \(owner)"
+    let name = userName(of: owner)
     throw HeatsweepError("\(directory.path): belongs to \(name); only its owner can control the study")
   }
 

@@ -3,7 +3,7 @@ import Coordination
 import Files
 import Foundation
 
-/// The first line of a `HostAgent`'s standard input, as JSON. It is not an argument, since it contains a secret key.
+/// The first line of a `HostAgent`'s standard input, as JSON. It has a secret key, which a command line would expose.
 struct AgentConfiguration: Codable {
   struct Worker: Codable {
     var number: Int
@@ -13,13 +13,16 @@ struct AgentConfiguration: Codable {
     var logOffset: UInt64
   }
 
-  /// The name of the study's directory on hosts. It has a subdirectory per host, since hosts may share a home.
+  /// The name of the study's directory on hosts. It has one subdirectory per host, as home directories may be shared.
   var studyDirectoryName: String
 
+  /// The host's name in the host file.
   var host: String
+
+  /// The coordinator's ZeroMQ endpoint; empty if there are no `workers`.
   var endpoint: String
 
-  /// The content of the key file that all workers of the host use.
+  /// The content of the key file that all workers of the host use; may be empty if there are no `workers`.
   var key: String
 
   /// The workers to run; empty if the agent should only stop workers.
@@ -41,7 +44,7 @@ struct AgentConfiguration: Codable {
 
   var nice = 0
 
-  /// The cores or the part of a GPU that each worker reserves.
+  /// Each worker's share of the host: the cores or the part of a GPU that it reserves.
   var share: ResourceReservation?
 
   /// The program's path, which unlike the target of `/proc/self/exe` stays valid if another host replaces the file.
@@ -66,5 +69,19 @@ struct AgentConfiguration: Codable {
     configuration.isIdleOnly = false
     configuration.share = nil
     return sha256(try JSONEncoder.stable.encode(configuration) + Data(Self.programPath.utf8))
+  }
+}
+
+extension AgentConfiguration {
+  /// Decodes a line of JSON. Throws `HeatsweepError` if it is invalid, or a name in it could escape its directory.
+  init(validating line: Data) throws {
+    guard let decoded = try? JSONDecoder().decode(Self.self, from: line) else {
+      throw HeatsweepError("the first line of standard input: expected the configuration of an agent of this version")
+    }
+    let names = [decoded.studyDirectoryName, decoded.host] + decoded.workers.map(\.name)
+    if let name = names.first(where: { !$0.isSafeFileName }) {
+      throw HeatsweepError("agent configuration: expected a plain file name, found '\(name.sanitized())'")
+    }
+    self = decoded
   }
 }

@@ -2,14 +2,14 @@ import Foundation
 
 /// A line of a `HostAgent`'s standard output, as JSON. `worker` is the worker's number in the configuration.
 package enum AgentReport: Codable, Equatable {
-  /// Whether workers may run has changed.
+  /// The host's availability has changed.
   case availability(HostAvailability)
 
   /// A worker is running. It may have been running before the agent was started.
   case started(worker: Int)
 
   /// A worker is not running. It is identified by name, since the configuration may no longer contain it. `identity` is
-  /// the `PeerIdentity` of its last process under a previous agent, if known.
+  /// the `PeerIdentity` of the last process that an earlier agent started for it, if known.
   case absent(name: String, identity: String?)
 
   case log(worker: Int, bytes: Data)

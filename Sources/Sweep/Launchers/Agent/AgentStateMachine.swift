@@ -2,9 +2,10 @@
 /// actions. Workers are identified by their names.
 ///
 /// Invariants:
-/// - A worker is started only in the phase `running` on an available host, and never while its previous process runs.
+/// - A worker is started only in the phase `running`, and never while its previous process runs.
+/// - No worker is started outside the host's working hours, while the host is in use, or after a report has failed.
 /// - A process is terminated once, and killed only after `gracePeriod`, then at every tick until it exits.
-/// - A lost connection stops no worker, and does not interrupt a stop.
+/// - A lost connection stops no worker, and does not abort a shutdown in progress.
 package struct AgentStateMachine {
   package enum Phase: Equatable {
     /// Waits for `agent.lock`. A previous agent with a lost connection may still hold it, and can be killed safely.
@@ -12,6 +13,9 @@ package struct AgentStateMachine {
 
     /// Waits until the workers that were started with another configuration have exited.
     case stoppingOutdatedWorkers(deadline: Duration)
+
+    /// Tells the coordinator which workers have kept running.
+    case adoptingWorkers
 
     case running
     case stopping(deadline: Duration, removesFiles: Bool)
@@ -32,8 +36,11 @@ package struct AgentStateMachine {
     /// The agent has the lock, and has found running workers. `outdated` ones were started with another configuration.
     case locked(current: [String], outdated: [String])
 
-    /// `ready` are the workers whose restart delay has passed, and whose cores or GPUs are reserved.
-    case hostPolled(HostAvailability, ready: [String])
+    case adopted
+    case hostPolled(HostAvailability)
+
+    /// The worker's restart delay has passed, and its cores or GPUs are reserved.
+    case ready(worker: String)
 
     case exited(worker: String)
     case stopRequested(removesFiles: Bool)
@@ -53,7 +60,7 @@ package struct AgentStateMachine {
     case checkConnection
   }
 
-  private enum Process {
+  private enum WorkerState {
     case running(since: Duration)
     case terminating(killTime: Duration)
   }
@@ -73,26 +80,33 @@ package struct AgentStateMachine {
   private static let lockTimeout = Duration.seconds(10)
 
   package private(set) var phase = Phase.locking
-  private var processes: [String: Process] = [:]
+  private var processes: [String: WorkerState] = [:]
   private var availability = HostAvailability.available
   private var hasCheckedConnection = false
 
+  /// Whether a report could not be written. The agent ends at the next tick, unless a pending command starts a
+  /// shutdown.
+  private var hasReportFailed = false
+
   package init() {}
 
-  var exitReason: ExitReason? { if case .ended(let reason) = phase { reason } else { nil } }
-  var isStarting: Bool { if case .stoppingOutdatedWorkers = phase { true } else { phase == .locking } }
+  var isRunning: Bool { phase == .running }
+  var mayRestartWorkers: Bool { if case .stopping = phase { false } else { true } }
+
+  /// Reaping deletes a worker's record, which the next agent needs in order to report an exit that this one cannot.
+  package var mayReapWorkers: Bool { !(isRunning && hasReportFailed) }
+
+  package mutating func reportDidFail() {
+    hasReportFailed = true
+  }
 
   package func isTerminating(_ worker: String) -> Bool {
     if case .terminating = processes[worker] { true } else { false }
   }
 
-  /// - Parameter now: the time since the agent was started.
+  /// Handles an input, and returns the actions to perform. `now` is the time since the agent was started.
   package mutating func step(_ input: Input, at now: Duration) -> [Action] {
     defer { advancePhase(at: now) }
-    return handle(input, at: now)
-  }
-
-  private mutating func handle(_ input: Input, at now: Duration) -> [Action] {
     switch (input, phase) {
     case (.lockBusy, .locking) where now < Self.lockTimeout:
       return [now < Self.agentGracePeriod ? .terminatePreviousAgent : .killPreviousAgent]
@@ -100,34 +114,38 @@ package struct AgentStateMachine {
       phase = .ended(.lockTimedOut)
     case (.locked(let current, let outdated), .locking):
       phase = .stoppingOutdatedWorkers(deadline: now + Self.stopTimeout)
-      markRunning(current + outdated, at: now)
+      for worker in current + outdated {
+        processes[worker] = .running(since: now)
+      }
       return terminate(outdated, at: now)
-    case (.hostPolled(let observed, let ready), .running):
+    case (.adopted, .adoptingWorkers):
+      phase = .running
+    case (.hostPolled(let observed), .running):
       let reports: [Action] = observed == availability ? [] : [.report(observed)]
       availability = observed
-      guard observed == .available else { return reports + terminate(processes.keys.sorted(), at: now) }
-      let notRunning = ready.filter { processes[$0] == nil }
-      markRunning(notRunning, at: now)
-      return reports + notRunning.map(Action.start)
+      return observed == .available ? reports : reports + terminate(processes.keys.sorted(), at: now)
+    case (.ready(let worker), .running)
+    where processes[worker] == nil && availability == .available && !hasReportFailed:
+      processes[worker] = .running(since: now)
+      return [.start(worker: worker)]
     case (.exited(let worker), _):
       processes[worker] = nil
     case (.stopRequested(let removesFiles), .running):
       phase = .stopping(deadline: now + Self.stopTimeout, removesFiles: removesFiles)
       return terminate(processes.keys.sorted(), at: now)
-    case (.disconnected, _) where isStarting || phase == .running:
+    case (.disconnected, .stopping), (.disconnected, .ended):
+      break
+    case (.disconnected, _):
+      phase = .ended(.disconnected)
+    case (.tick, .running) where hasReportFailed:
       phase = .ended(.disconnected)
     case (.tick, _):
       return expireTimers(at: now)
-    // No stop request is dropped here, since the agent reads commands only from the phase `running` on.
-    default: break
+    // Stop requests are read only after the startup, so one that is ignored here has followed another.
+    case (.lockBusy, _), (.locked, _), (.adopted, _), (.hostPolled, _), (.ready, _), (.stopRequested, _):
+      break
     }
     return []
-  }
-
-  private mutating func markRunning(_ workers: [String], at now: Duration) {
-    for worker in workers {
-      processes[worker] = .running(since: now)
-    }
   }
 
   private mutating func terminate(_ workers: [String], at now: Duration) -> [Action] {
@@ -147,7 +165,7 @@ package struct AgentStateMachine {
       case .running(let start) where !hasCheckedConnection && now - start >= Self.connectionTimeout:
         hasCheckedConnection = true
         actions.append(.checkConnection)
-      default: break
+      case .terminating, .running: break
       }
     }
     return actions
@@ -157,10 +175,10 @@ package struct AgentStateMachine {
     let areStopped = !processes.keys.contains(where: isTerminating)
     switch phase {
     case .stoppingOutdatedWorkers(let deadline) where areStopped || now >= deadline:
-      phase = .running
+      phase = .adoptingWorkers
     case .stopping(let deadline, let removesFiles) where areStopped || now >= deadline:
       phase = .ended(.stopped(removesFiles: removesFiles))
-    default: break
+    case .locking, .stoppingOutdatedWorkers, .adoptingWorkers, .running, .stopping, .ended: break
     }
   }
 }

@@ -20,6 +20,12 @@ final class AgentWorker {
     fileprivate var isAlive: Bool { startTicks != nil && AgentWorker.startTicks(of: processID) == startTicks }
   }
 
+  private static let recordSuffix = ".process"
+
+  /// `nil` if the agent's configuration no longer contains the worker, so that it is only stopped.
+  let settings: AgentConfiguration.Worker?
+
+  private let recordPath: String
   private let directory: URL
   var log: LogReader
 
@@ -35,11 +41,27 @@ final class AgentWorker {
   /// Whether this agent started the process and therefore can get its exit status.
   private var isChild = false
 
-  /// Adopts the process that a previous agent has recorded, if it is still running. It counts as started at time 0.
-  init(name: String, directory: URL, logOffset: UInt64 = 0) {
+  var name: String { slot.name }
+  var isRunning: Bool { record != nil }
+  var isConfigured: Bool { settings != nil }
+
+  /// Returns the configured workers, followed by all others that have a record in the directory.
+  static func load(_ configured: [AgentConfiguration.Worker], in directory: URL) throws -> [AgentWorker] {
+    let recordedNames = try FileManager.default.contentsOfDirectory(atPath: directory.path)
+      .filter { $0.hasSuffix(recordSuffix) }.map { String($0.dropLast(recordSuffix.count)) }
+    return (configured.map(\.name) + recordedNames).uniqued().map { name in
+      AgentWorker(name: name, settings: configured.first { $0.name == name }, directory: directory)
+    }
+  }
+
+  /// Adopts the process that a previous agent has recorded, if it is running. Its start time is taken to be the
+  /// agent's.
+  private init(name: String, settings: AgentConfiguration.Worker?, directory: URL) {
+    self.settings = settings
     self.directory = directory
+    recordPath = directory.appending(path: name + Self.recordSuffix).path
     slot = WorkerSlot(name: name, in: directory)
-    log = LogReader(path: slot.logPath, offset: logOffset)
+    log = LogReader(path: slot.logPath, offset: settings?.logOffset ?? 0)
     guard let bytes = FileManager.default.contents(atPath: recordPath),
       let record = try? JSONDecoder().decode(Record.self, from: bytes)
     else { return }
@@ -49,19 +71,11 @@ final class AgentWorker {
     slot.recordStart(of: record.processID, as: PeerIdentity(record.identity), at: .zero)
   }
 
-  private static let recordSuffix = ".process"
-
-  private var recordPath: String { directory.appending(path: name + Self.recordSuffix).path }
-
-  /// Returns the workers that have a record in the directory. They include workers that the agent's configuration no
-  /// longer contains, and workers that have exited while no agent was running.
-  static func recorded(in directory: URL) throws -> [AgentWorker] {
-    try FileManager.default.contentsOfDirectory(atPath: directory.path).filter { $0.hasSuffix(recordSuffix) }
-      .map { AgentWorker(name: String($0.dropLast(recordSuffix.count)), directory: directory) }
+  /// Returns whether the running process has this configuration, so that it need not be restarted.
+  func wasStarted(with configuration: AgentConfiguration) throws -> Bool {
+    guard let settings, let record else { return false }
+    return try record.configurationDigest == configuration.digest(of: settings)
   }
-
-  var name: String { slot.name }
-  var isRunning: Bool { record != nil }
 
   /// Starts the process in a new Unix session, so that it survives the end of the ssh connection.
   func start(_ configuration: AgentConfiguration, digest: String, keyFile: String, at now: Duration) throws {
@@ -84,8 +98,8 @@ final class AgentWorker {
     let record = Record(
       processID: process, startTicks: Self.startTicks(of: process), identity: identity.description,
       configurationDigest: digest)
+    // If this throws, the pipe is closed without a line, so the shell exits.
     try DurableFile.write(JSONEncoder().encode(record), to: recordPath)
-    // If the write fails, the shell exits at the end of its input, and is reaped like any failed worker.
     _ = "go\n".withCString { write(writeEnd, $0, strlen($0)) }
     self.record = record
     isChild = true
@@ -93,7 +107,7 @@ final class AgentWorker {
   }
 
   /// Returns how the process has ended; `nil` if it is running, or if there is none.
-  /// - Parameter wasStopped: whether the agent has told it to exit. After any other normal exit, it is not restarted.
+  /// - Parameter wasStopped: whether the agent has told it to exit. One that exits with 0 on its own is not restarted.
   func reap(at now: Duration, mayRestart: Bool, wasStopped: Bool) -> WorkerSlot.ExitReport? {
     guard let record else { return nil }
     // The status is `nil` while the process is running, and always for a process that a previous agent started.

@@ -10,7 +10,7 @@ import ZeroMQ
 ///
 /// Reads its configuration and commands as lines from standard input, and writes reports as lines to standard output.
 /// If the connection is lost, the agent exits, but its workers keep running, and the next agent finds them by their
-/// `AgentWorker.Record` files. This is the event loop; `AgentStateMachine` decides.
+/// `AgentWorker.Record` files. This event loop collects the inputs of an `AgentStateMachine`, and performs its actions.
 package final class HostAgent {
   /// The interval for polling the logs, user activity and a previous agent's workers, which produce no events.
   private static let tickMilliseconds: Int32 = 200
@@ -18,40 +18,33 @@ package final class HostAgent {
   private let configuration: AgentConfiguration
   private let directory: URL
   private let start = ContinuousClock.now
-  private var input = LineBuffer(maxLineLength: 4 << 20)
+  private var input: LineBuffer
   private var userActivity = UserActivity()
-  private var machine = AgentStateMachine()
+  private var stateMachine = AgentStateMachine()
   private var lock: FileLock?
 
-  /// Whether a report could not be written. The event loop passes this on to the state machine.
-  private var isConnectionLost = false
-
-  /// The workers that previous agents have recorded, until `adoptWorkers` has taken over those that may keep running.
-  private var recordedWorkers: [AgentWorker] = []
-
-  /// The workers that this agent supervises, in the order of `configuration.workers`.
+  /// The workers of the configuration, and any others that previous agents have recorded. Loaded under the lock.
   private var workers: [AgentWorker] = []
 
   private var lockFile: String { directory.appending(path: "agent.lock").path }
   private var keyFile: String { directory.appending(path: "\(configuration.host).key").path }
   private var now: Duration { ContinuousClock.now - start }
 
-  /// Returns `nil` if standard input ends without a configuration.
-  /// - Parameter base: heatsweep's working directory on the host, which contains a directory per study.
-  package init?(directory base: URL) throws {
-    var line: Data?
-    while line == nil {
-      guard try input.readStandardInput() else { return nil }
-      line = try input.next()
+  /// Blocks until the configuration has arrived on standard input, and returns its agent; `nil` if the input ends
+  /// first.
+  /// - Parameter base: heatsweep's working directory on the host. It has a directory per study in `sweeps/`.
+  package static func awaitConfiguration(directory base: URL) throws -> HostAgent? {
+    var input = LineBuffer(maxLineLength: 4 << 20)
+    while try input.readStandardInput() {
+      guard let line = try input.next() else { continue }
+      return HostAgent(try AgentConfiguration(validating: line), input: input, base: base)
     }
-    guard let configuration = line.flatMap({ try? JSONDecoder().decode(AgentConfiguration.self, from: $0) }) else {
-      throw HeatsweepError("the first line of standard input: expected the configuration of an agent of this version")
-    }
-    let names = [configuration.studyDirectoryName, configuration.host] + configuration.workers.map(\.name)
-    if let name = names.first(where: { !$0.isSafeFileName }) {
-      throw HeatsweepError("agent configuration: expected a plain file name, found '\(name.sanitized())'")
-    }
+    return nil
+  }
+
+  private init(_ configuration: AgentConfiguration, input: LineBuffer, base: URL) {
     self.configuration = configuration
+    self.input = input
     directory = base.appending(path: "sweeps/\(configuration.studyDirectoryName)/\(configuration.host)")
   }
 
@@ -60,9 +53,7 @@ package final class HostAgent {
     signal(SIGPIPE, SIG_IGN)
     let signals = try SignalPipe([SIGTERM, SIGHUP, SIGCHLD])
     try directory.makeDirectory(mode: 0o700)
-    try replacePreviousAgent(signals)
-    if machine.phase == .running { try adoptWorkers() }
-    let reason = try superviseWorkers(signals)
+    let reason = try runEventLoop(signals)
     guard reason != .lockTimedOut else { throw HeatsweepError("\(lockFile): locked by another process") }
     if reason == .stopped(removesFiles: true) {
       try? FileManager.default.removeItem(at: directory)
@@ -72,51 +63,25 @@ package final class HostAgent {
     return reason
   }
 
-  /// Takes the lock, and stops the workers that were started with another configuration.
-  private func replacePreviousAgent(_ signals: SignalPipe) throws {
-    while machine.isStarting {
-      if machine.phase == .locking { try acquireLock() }
-      for worker in recordedWorkers where machine.isStarting {
-        let exit = worker.reap(at: now, mayRestart: false, wasStopped: machine.isTerminating(worker.name))
-        if exit != nil { try step(.exited(worker: worker.name)) }
-      }
-      try step(.tick)
-      if machine.isStarting { try waitForEvents(signals) }
-    }
-  }
-
-  /// Takes over the running workers. Reports those that are not running, so that their trials are requeued at once.
-  private func adoptWorkers() throws {
-    workers = configuration.workers.map { AgentWorker(name: $0.name, directory: directory, logOffset: $0.logOffset) }
-    let runningNames = workers.filter(\.isRunning).map(\.name)
-    for name in (recordedWorkers + workers).map(\.name).uniqued() where !runningNames.contains(name) {
-      report(.absent(name: name, identity: worker(named: name)?.previousIdentity))
-      try step(.exited(worker: name))
-    }
-    recordedWorkers = []
-    if !workers.isEmpty { try SecretFile.write(configuration.key, to: keyFile) }
-    // No worker is passed as ready, so that only the availability is reported before the adopted workers are.
-    try step(.hostPolled(reserveResources().availability, ready: []))
-    for settings in configuration.workers where runningNames.contains(settings.name) {
-      report(.started(worker: settings.number))
-    }
-  }
-
-  private func superviseWorkers(_ signals: SignalPipe) throws -> AgentStateMachine.ExitReason {
+  private func runEventLoop(_ signals: SignalPipe) throws -> AgentStateMachine.ExitReason {
     while true {
-      if let reason = machine.exitReason { return reason }
-      try reapWorkers()
+      let phase = stateMachine.phase
+      switch phase {
+      case .locking: try acquireLock()
+      case .stoppingOutdatedWorkers: try reapWorkers { _, _ in }  // `adoptWorkers` will report them as absent.
+      case .adoptingWorkers: try adoptWorkers()
+      case .running, .stopping: try superviseWorkers()
+      case .ended(let reason): return reason
+      }
+      // A new phase begins without waiting.
+      guard stateMachine.phase == phase else { continue }
       try step(.tick)
-      if machine.phase == .running { try readCommands() }
-      if machine.phase == .running { try pollHost() }
-      sendLogs()
-      if isConnectionLost { try step(.disconnected) }
-      if machine.exitReason == nil { try waitForEvents(signals) }
+      try waitForEvents(signals)
     }
   }
 
   private func step(_ input: AgentStateMachine.Input) throws {
-    for action in machine.step(input, at: now) {
+    for action in stateMachine.step(input, at: now) {
       switch action {
       case .terminatePreviousAgent: signalPreviousAgent(SIGTERM)
       case .killPreviousAgent: signalPreviousAgent(SIGKILL)
@@ -124,33 +89,58 @@ package final class HostAgent {
       case .start(let name): try startWorker(named: name)
       case .terminate(let name): worker(named: name)?.terminate()
       case .kill(let name): worker(named: name)?.kill()
-      case .checkConnection: checkConnection()
+      case .checkConnection: warnIfCoordinatorIsUnreachable()
       }
     }
+  }
+
+  // MARK: Phases
+
+  private func acquireLock() throws {
+    lock = try FileLock.acquire(lockFile)
+    guard lock != nil else { return try step(.lockBusy) }
+    workers = try AgentWorker.load(configuration.workers, in: directory)
+    let running = workers.filter(\.isRunning)
+    let current = try running.filter { try $0.wasStarted(with: configuration) }.map(\.name)
+    try step(.locked(current: current, outdated: running.map(\.name).filter { !current.contains($0) }))
+  }
+
+  /// Reports the workers that keep running as started, and the others as absent, so that their trials are requeued.
+  private func adoptWorkers() throws {
+    for worker in workers where !worker.isRunning || !worker.isConfigured {
+      report(.absent(name: worker.name, identity: worker.previousIdentity))
+      try step(.exited(worker: worker.name))
+    }
+    resetFailures()
+    if !configuration.workers.isEmpty { try SecretFile.write(configuration.key, to: keyFile) }
+    try step(.adopted)
+    // The availability is reported first, so that a host is not displayed as running while its workers are stopped.
+    if let availability = reserveResources()?.availability { try step(.hostPolled(availability)) }
+    for settings in workers.filter(\.isRunning).compactMap(\.settings) {
+      report(.started(worker: settings.number))
+    }
+  }
+
+  private func superviseWorkers() throws {
+    try reapWorkers(onExit: reportExit)
+    try readCommands()
+    if stateMachine.isRunning { try pollHost() }
+    sendLogs()
   }
 
   // MARK: Inputs
 
   private func waitForEvents(_ signals: SignalPipe) throws {
-    // Commands are read only in the phase `running`. Until then, they stay in the pipe.
-    let descriptors = [signals.readEnd] + (machine.phase == .running ? [STDIN_FILENO] : [])
+    // Commands that arrive during the startup stay in the pipe.
+    let descriptors = [signals.readEnd] + (stateMachine.isRunning ? [STDIN_FILENO] : [])
     var entries = descriptors.map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
-    // If a signal interrupts `poll`, no entry has events, as after a timeout.
-    poll(&entries, nfds_t(entries.count), Self.tickMilliseconds)
+    guard poll(&entries, nfds_t(entries.count), Self.tickMilliseconds) >= 0 || errno == EINTR else {
+      throw HeatsweepError("poll: \(String(cString: strerror(errno)))")
+    }
     // SIGCHLD only wakes up the event loop, which then reaps the worker.
     let isTerminated = signals.receiveSignals().contains { $0 != SIGCHLD }
     let hasInput = entries.contains { $0.fd == STDIN_FILENO && $0.revents != 0 }
     if try isTerminated || (hasInput && !input.readStandardInput()) { try step(.disconnected) }
-  }
-
-  private func acquireLock() throws {
-    lock = try FileLock.acquire(lockFile)
-    guard lock != nil else { return try step(.lockBusy) }
-    let digests = Dictionary(try configuration.workers.map { ($0.name, try configuration.digest(of: $0)) }) { $1 }
-    recordedWorkers = try AgentWorker.recorded(in: directory)
-    let running = recordedWorkers.filter(\.isRunning)
-    let current = running.filter { $0.record?.configurationDigest == digests[$0.name] }.map(\.name)
-    try step(.locked(current: current, outdated: running.map(\.name).filter { !current.contains($0) }))
   }
 
   private func readCommands() throws {
@@ -158,79 +148,91 @@ package final class HostAgent {
       switch AgentCommand(rawValue: String(decoding: line, as: UTF8.self)) {
       case .stop: try step(.stopRequested(removesFiles: false))
       case .stopAndCleanUp: try step(.stopRequested(removesFiles: true))
-      case .resetFailures:
-        for worker in workers {
-          worker.slot.resetFailures()
-        }
+      case .resetFailures: resetFailures()
       case nil: break  // The coordinator runs the same build, so it sends no unknown commands.
       }
     }
   }
 
-  private func reapWorkers() throws {
-    for (worker, settings) in zip(workers, configuration.workers) {
-      let mayRestart = machine.phase == .running
-      // Reaping deletes the record, which the next agent needs to report an exit that this one cannot report.
-      if mayRestart, isConnectionLost { return }
-      let wasStopped = machine.isTerminating(worker.name)
-      guard let exit = worker.reap(at: now, mayRestart: mayRestart, wasStopped: wasStopped) else { continue }
-      report(
-        .exited(
-          worker: settings.number, identity: exit.identity.description, description: exit.description,
-          crash: exit.crash, isClean: exit.isClean, willRestart: worker.slot.nextStart != nil))
+  private func reapWorkers(onExit: (AgentWorker, WorkerSlot.ExitReport) -> Void) throws {
+    for worker in workers where stateMachine.mayReapWorkers {
+      let wasStopped = stateMachine.isTerminating(worker.name)
+      let exit = worker.reap(at: now, mayRestart: stateMachine.mayRestartWorkers, wasStopped: wasStopped)
+      guard let exit else { continue }
+      onExit(worker, exit)
       try step(.exited(worker: worker.name))
     }
   }
 
   private func pollHost() throws {
-    let (availability, reserved) = reserveResources()
-    try step(.hostPolled(availability, ready: reserved.filter { $0.isStartDue(at: now) }.map(\.name)))
+    guard let (availability, reserved) = reserveResources() else { return }
+    try step(.hostPolled(availability))
+    for worker in reserved where worker.slot.isStartDue(at: now) {
+      try step(.ready(worker: worker.name))
+    }
   }
 
   /// Reserves the cores or GPUs that have become free, or releases them for other studies while no workers may run.
-  /// - Returns: the state of the host, and the workers that have the resources to run.
-  private func reserveResources() -> (availability: HostAvailability, reserved: [WorkerSlot]) {
-    guard !workers.isEmpty else { return (.available, []) }
-    let availability = availabilityByPolicy
+  /// - Returns: the host's availability, and the workers that have their resources; `nil` while that is being checked.
+  private func reserveResources() -> (availability: HostAvailability, reserved: [AgentWorker])? {
+    let configured = workers.filter(\.isConfigured)
+    guard !configured.isEmpty else { return (.available, []) }
+    guard let availability = pollAvailability() else { return nil }
     guard availability == .available else {
-      for worker in workers {
+      for worker in configured {
         worker.slot.releaseReservation()
       }
       return (availability, [])
     }
-    let reserved = workers.map(\.slot).filter { $0.acquire(configuration.share) }
-    let canRun = !reserved.isEmpty || workers.contains(where: \.isRunning)
-    return (canRun ? .available : .occupied(use: configuration.share?.occupancyDescription), reserved)
+    let reservation = configuration.share
+    let reserved = configured.filter { $0.slot.acquire(reservation) }
+    let canRun = !reserved.isEmpty || configured.contains(where: \.isRunning)
+    return (canRun ? .available : .occupied(use: reservation?.occupancyDescription), reserved)
   }
 
-  private var availabilityByPolicy: HostAvailability {
+  /// Applies the settings `hours` and `idle_only` of the host file. Returns `nil` while user activity is being checked.
+  private func pollAvailability() -> HostAvailability? {
     if let hours = configuration.hours, !hours.contains(minute: WorkingHours.currentMinute) {
       return .outside(hours: hours)
     }
-    if configuration.isIdleOnly, let user = userActivity.activeUser(at: now) { return .inUse(user: user) }
-    return .available
+    return configuration.isIdleOnly ? userActivity.poll(at: now) : .available
   }
 
   // MARK: Actions
 
   private func worker(named name: String) -> AgentWorker? {
-    (recordedWorkers + workers).first { $0.name == name }
+    workers.first { $0.name == name }
   }
 
   private func signalPreviousAgent(_ signal: Int32) {
     if let holder = FileLock.holder(lockFile), holder > 0 { kill(holder, signal) }
   }
 
-  /// Starts no worker if the connection is lost, since nothing would supervise it after this agent's exit.
   private func startWorker(named name: String) throws {
-    guard !isConnectionLost, let index = workers.firstIndex(where: { $0.name == name }) else { return }
-    let settings = configuration.workers[index]
-    try workers[index].start(configuration, digest: configuration.digest(of: settings), keyFile: keyFile, at: now)
+    guard let worker = worker(named: name), let settings = worker.settings else { return }
+    try worker.start(configuration, digest: configuration.digest(of: settings), keyFile: keyFile, at: now)
     report(.started(worker: settings.number))
   }
 
+  private func resetFailures() {
+    for worker in workers {
+      worker.slot.resetFailures()
+    }
+  }
+
+  // MARK: Reports
+
+  private func reportExit(of worker: AgentWorker, _ exit: WorkerSlot.ExitReport) {
+    guard let settings = worker.settings else { return }
+    report(
+      .exited(
+        worker: settings.number, identity: exit.identity.description, description: exit.description,
+        crash: exit.crash, isClean: exit.isClean, willRestart: worker.slot.nextStart != nil))
+  }
+
   private func sendLogs() {
-    for (worker, settings) in zip(workers, configuration.workers) {
+    for worker in workers {
+      guard let settings = worker.settings else { continue }
       worker.log.rewindIfTruncated()
       // Encoded as Base64, half of the maximum length still fits into a line.
       while let bytes = worker.log.readNewBytes(maxCount: AgentReport.maxLineLength / 2), !bytes.isEmpty {
@@ -239,21 +241,20 @@ package final class HostAgent {
     }
   }
 
-  private func checkConnection() {
-    guard let endpoint = try? Endpoint(configuration.endpoint), case .tcp(_, let port) = endpoint.transport,
-      !ConnectionTable.hasConnection(toPort: port), let error = endpoint.connectionError
+  private func warnIfCoordinatorIsUnreachable() {
+    guard let endpoint = try? Endpoint(configuration.endpoint), case .tcp(_, let port) = endpoint.transport
     else { return }
-    report(
-      .warning(
-        reason: "its workers cannot reach \(configuration.endpoint) (\(error)); open that port in the firewall, or set "
-          + "`tunnel: true` in the host file"))
+    // If no worker is connected, a test connection shows whether the network is the cause.
+    guard !ConnectionTable.hasConnection(toPort: port), let error = endpoint.connectionError else { return }
+    let fix = "open that port in the firewall, or set `tunnel: true` in the host file"
+    report(.warning(reason: "its workers cannot reach \(configuration.endpoint) (\(error)); \(fix)"))
   }
 
   private func report(_ report: AgentReport) {
     do {
       try FileHandle.standardOutput.write(contentsOf: JSONEncoder().encode(report) + Data("\n".utf8))
     } catch {
-      isConnectionLost = true
+      stateMachine.reportDidFail()
     }
   }
 }

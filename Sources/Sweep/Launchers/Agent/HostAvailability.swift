@@ -1,10 +1,10 @@
-/// Whether workers may run on a host at the moment: not outside its working hours, nor while a user is active on it.
+/// Whether workers may run on a host now: within its working hours, with no active user, and with free cores or GPUs.
 package enum HostAvailability: Codable, Equatable {
   case available
   case outside(hours: WorkingHours)
   case inUse(user: String)
 
-  /// Other studies have reserved all cores or GPUs. `use` is a clause that names one of them, if one is known.
+  /// Other studies have reserved all cores or GPUs. `use` is like "another study (process 7) is using its cores".
   case occupied(use: String?)
 
   /// The reason why no workers may run, for displays; `nil` if they may.

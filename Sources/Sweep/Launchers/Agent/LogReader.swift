@@ -10,7 +10,7 @@ package struct LogReader {
     self.offset = offset
   }
 
-  /// Returns the bytes since the last call, or none if the read fails; `nil` if opening or seeking fails.
+  /// Returns the bytes since the last call, or empty data if the read fails; `nil` if the file is inaccessible.
   package mutating func readNewBytes(maxCount: Int = .max) -> Data? {
     guard let file = FileHandle(forReadingAtPath: path), (try? file.seek(toOffset: offset)) != nil else { return nil }
     let bytes = (try? file.read(upToCount: maxCount)) ?? Data()

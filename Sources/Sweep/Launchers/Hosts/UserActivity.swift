@@ -9,14 +9,28 @@ package struct UserActivity {
   private static let checkInterval = Duration.seconds(10)
 
   private var nextCheck: Duration = .zero
-  private var activeUser: String?
 
-  /// Returns the name of an active user, or `nil`. It is cached by the monotonic time `now`, as it may block for 5 s.
-  mutating func activeUser(at now: Duration) -> String? {
-    guard now >= nextCheck else { return activeUser }
-    nextCheck = now + Self.checkInterval
-    activeUser = Self.terminalUser(at: time(nil)) ?? Self.desktopUser(in: Self.sessionProperties())
-    return activeUser
+  /// The active user according to the latest check.
+  private var cachedUser: String?
+
+  /// The process that lists the sessions, until it has exited.
+  private var sessionQuery: PipedProcess?
+
+  /// Returns `.inUse` or `.available`; `nil` while a check is in progress. It never blocks, and starts at most one
+  /// check per `checkInterval`. `now` is a monotonic time.
+  mutating func poll(at now: Duration) -> HostAvailability? {
+    if now >= nextCheck {
+      nextCheck = now + Self.checkInterval
+      cachedUser = Self.terminalUser(at: time(nil))
+      sessionQuery = cachedUser == nil ? Self.startSessionQuery() : nil
+    }
+    if let query = sessionQuery {
+      _ = query.read()
+      guard query.exitStatus != nil else { return nil }
+      cachedUser = Self.desktopUser(in: query.outputText)
+      sessionQuery = nil
+    }
+    return cachedUser.map(HostAvailability.inUse) ?? .available
   }
 
   /// Returns the owner of a terminal with recent input. `now` is in seconds since 1970.
@@ -31,21 +45,18 @@ package struct UserActivity {
       let lastInput = status.st_atim.tv_sec
       let wasUsed = name.hasPrefix("pts/") || lastInput > status.st_ctim.tv_sec
       guard wasUsed, now - lastInput < terminalTimeoutSeconds else { continue }
-      // `getpwuid` is not thread-safe, but only the host agent's event loop calls it.
-      return getpwuid(status.st_uid).map { String(cString: $0.pointee.pw_name) } ?? "user \(status.st_uid)"
+      return userName(of: status.st_uid)
     }
     return nil
   }
 
-  /// The properties of all sessions according to systemd-logind; empty without it.
-  private static func sessionProperties() -> String {
+  /// Starts a process that prints the properties of all sessions of systemd-logind, or nothing if that is not running.
+  private static func startSessionQuery() -> PipedProcess? {
     let script = """
       loginctl list-sessions --no-legend | while read -r id rest; do
       loginctl show-session "$id" -p Name -p Type -p Class -p Active -p IdleHint; echo; done
       """
-    let process = try? PipedProcess(["timeout", "5", "/bin/sh", "-c", script])
-    process?.wait()
-    return process?.outputText ?? ""
+    return try? PipedProcess(["timeout", "5", "/bin/sh", "-c", script])
   }
 
   /// Returns the user of a desktop session that is in the foreground and not idle.
