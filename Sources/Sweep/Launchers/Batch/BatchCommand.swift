@@ -13,7 +13,7 @@ final class BatchCommand {
   /// The standard output so far.
   private(set) var output = Data()
 
-  /// - Parameter name: the program's name in error messages.
+  /// Starts the command. `name` is the program's name in error messages.
   init(_ name: String, command: [String], timeout: Duration) throws {
     self.name = name
     self.timeout = timeout
@@ -36,7 +36,7 @@ final class BatchCommand {
   }
 
   /// Returns the output of the command; `nil` while it is running.
-  /// - Throws: `HeatsweepError` if the command has failed or timed out. It is killed when this object is released.
+  /// - Throws: `HeatsweepError` if the command has failed or timed out. The process is killed on deinitialization.
   func poll() throws -> String? {
     output += process.read()
     guard let status = process.exitStatus else {

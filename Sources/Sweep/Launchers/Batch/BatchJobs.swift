@@ -14,12 +14,13 @@ package protocol BatchJobs {
   var directory: URL { get }
 
   /// Submits both jobs, or none. The directory must be locked and contain the study; see `prepareSubmission`.
-  /// - Returns: a message that names the jobs, and a function that lets them start once the directory is unlocked.
+  /// - Returns: a line of text that names the jobs, and a function that lets them start once the directory is unlocked.
   func submit(_ request: Request) throws -> (line: String, release: () throws -> Void)
 
+  /// Queries the batch system for the jobs, and blocks until it answers.
   func queue() throws -> BatchQueue
 
-  /// Returns the status of a coordinator elsewhere; `nil` if the status can be read from the output directory.
+  /// Returns the status of a coordinator that does not share this file system; `nil` if it does share it.
   func remoteStatus(in queue: BatchQueue) -> StudyStatus?
 
   /// Ends the jobs, and waits until their results and last checkpoints have been written to the output directory.
@@ -49,7 +50,8 @@ extension BatchJobs {
 
   /// The reason why the jobs have failed; `nil` unless they have.
   var failure: String? {
-    guard let bytes = try? FileHandle(forReadingAtPath: failurePath)?.read(upToCount: 4096) else { return nil }
+    let maxBytes = 4096
+    guard let bytes = try? FileHandle(forReadingAtPath: failurePath)?.read(upToCount: maxBytes) else { return nil }
     return String(decoding: bytes, as: UTF8.self).firstLine
   }
 

@@ -1,7 +1,7 @@
 import Cluster
 import Foundation
 
-/// Adds the queue of a batch system to the status of a study. It may be called often, since it rate-limits its queries.
+/// Adds the queue of a batch system to the status of a study. It rate-limits its queries, and is not thread-safe.
 package final class BatchStatusCache {
   private struct Snapshot {
     let queue: BatchQueue
@@ -16,14 +16,14 @@ package final class BatchStatusCache {
   }
 
   private let directory: URL
-  private var last: Snapshot?
+  private var lastSnapshot: Snapshot?
 
   package init(directory: URL) {
     self.directory = directory
   }
 
   /// Returns the status of the study, with the queue if it was last launched on a batch system.
-  /// - Parameter stored: reads the status that the directory has stored.
+  /// - Parameter stored: reads the status saved in the output directory.
   package func status(stored: () throws -> StudyStatus) throws -> StudyStatus {
     var status = try stored()
     guard let jobs = BatchSystem.submittedJobs(of: directory) else { return status }
@@ -40,11 +40,11 @@ package final class BatchStatusCache {
 
   /// Makes the next call query the batch system.
   package func reset() {
-    last = nil
+    lastSnapshot = nil
   }
 
   private func cachedSnapshot(of jobs: any BatchJobs, in state: StudyState) -> Snapshot {
-    if let last, last.state == state, .now - last.time < jobs.system.pollInterval { return last }
+    if let last = lastSnapshot, last.state == state, .now - last.time < jobs.system.pollInterval { return last }
     let queue: BatchQueue
     do {
       queue = try jobs.queue()
@@ -52,7 +52,7 @@ package final class BatchStatusCache {
       queue = BatchQueue(jobs.system, error: "\(error)")
     }
     let snapshot = Snapshot(queue: queue, remoteStatus: jobs.remoteStatus(in: queue), state: state)
-    last = snapshot
+    lastSnapshot = snapshot
     return snapshot
   }
 }

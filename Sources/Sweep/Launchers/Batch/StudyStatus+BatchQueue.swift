@@ -1,7 +1,7 @@
 import Cluster
 
 extension StudyStatus {
-  /// Stores the study's jobs, and revises the state by them and by the reason why they have failed, if they have.
+  /// Sets `queue`. A stopped or dead study becomes queued if its coordinator is in the queue, or else gets `failure`.
   package mutating func update(from queue: BatchQueue, failure: String?) {
     self.queue = queue
     // In any other state, a coordinator is running or has recorded how the study has ended.

@@ -1,7 +1,7 @@
 import Cluster
 
 extension BatchQueue {
-  /// The fields that `squeue` has to print for each task: the job's name, its array's ID, state, nodes and reason.
+  /// The fields that `squeue` has to print for each task: the job's name, the job array ID, state, nodes and reason.
   static let squeueFormat = "%j|%F|%T|%N|%r"
 
   /// - Parameter output: lines in `squeueFormat`. A job's name ends with its role. Other lines are ignored.

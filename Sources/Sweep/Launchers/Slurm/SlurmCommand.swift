@@ -1,10 +1,10 @@
 import Foundation
 
-/// Starts commands of Slurm, such as `sbatch`, without the Slurm and GPU variables of the user's shell.
+/// Starts commands of Slurm, such as `sbatch`, without the variables that describe another job.
 package enum SlurmCommand {
   /// Slurm's commands read options from variables with these prefixes, and jobs inherit them. In a shell that `srun`
   /// has started, they describe another job: the cores that it is bound to, for example, which new jobs do not have.
-  private static let prefixes = [
+  private static let removedPrefixes = [
     "SLURM_", "SLURMD_", "SBATCH_", "SRUN_", "SALLOC_", "SQUEUE_", "SCANCEL_", "SCONTROL_", "PMI_", "PMIX_",
   ]
 
@@ -15,7 +15,7 @@ package enum SlurmCommand {
     "SBATCH_QOS", "SBATCH_RESERVATION", "SBATCH_WCKEY",
   ]
 
-  /// The variables that name the GPUs of a job.
+  /// The variables that name GPUs. They are removed only inside a job, where Slurm has set them and not the user.
   private static let gpuVariables: Set = [
     "CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES", "GPU_DEVICE_ORDINAL", "ZE_AFFINITY_MASK",
   ]
@@ -28,7 +28,7 @@ package enum SlurmCommand {
     let isInJob = environment["SLURM_JOB_ID"] != nil
     return environment.keys.sorted().filter { name in
       if gpuVariables.contains(name) { return isInJob }
-      return prefixes.contains(where: name.hasPrefix) && !keptVariables.contains(name)
+      return removedPrefixes.contains(where: name.hasPrefix) && !keptVariables.contains(name)
     }
   }
 

@@ -7,7 +7,7 @@ import Terminal
 
 /// The Slurm jobs of an output directory: one for the coordinator, and an array of workers.
 ///
-/// Their names contain a hash of the directory's path. So no file has to list them, which could be outdated, be copied
+/// Their names contain a hash of the directory's path. This avoids a file of job IDs, which could be stale, be copied
 /// with the directory, or name jobs that have nothing to do with the study.
 package struct SlurmJobs: BatchJobs {
   package typealias Request = (coordinator: SlurmJob, workers: SlurmJob, workerCount: Int)
@@ -50,7 +50,7 @@ package struct SlurmJobs: BatchJobs {
     if queue.contains(.workers), user == geteuid() { try cancel() }
   }
 
-  /// Blocks for up to 3 minutes. Returns whether there were any jobs.
+  /// Cancels the jobs, and waits up to 3 minutes until they have left the queue. Returns whether there were any jobs.
   @discardableResult package func cancel() throws -> Bool {
     guard SlurmCommand.isInstalled else {
       Logger.console.warning("this machine has no Slurm; to cancel jobs of the study, stop it on a login node")
@@ -67,6 +67,7 @@ package struct SlurmJobs: BatchJobs {
         throw HeatsweepError("\(directory.path): timed out cancelling its jobs; \(queue.lines.joined(separator: "; "))")
       }
       // Workers are cancelled first, since cancelling a pending coordinator would satisfy their `--dependency`.
+      // A job in Slurm's state `completing` is ending already.
       for role in [BatchQueue.Role.workers, .coordinator]
       where queue.entries.contains(where: { $0.role == role && $0.state != "completing" }) {
         // This fails for a job that has just ended. The next query verifies the cancellation.
@@ -86,9 +87,9 @@ package struct SlurmJobs: BatchJobs {
       let workersID = try submit(
         request.workers, defaults: ["--signal=TERM@120", "--dependency=after:\(coordinatorID)"],
         required: ["--array=1-\(request.workerCount)"])
-      let line = "submitted to Slurm; coordinator: job \(coordinatorID); workers: job \(workersID)"
-      StudyLogs(of: directory).appendToStudy(line)
-      return (line, { try SlurmCommand.start("scontrol", ["release", coordinatorID]).wait() })
+      let message = "submitted to Slurm; coordinator: job \(coordinatorID); workers: job \(workersID)"
+      StudyLogs(of: directory).appendToStudy(message)
+      return (message, { try SlurmCommand.start("scontrol", ["release", coordinatorID]).wait() })
     } catch {
       _ = try? cancel()
       throw error
@@ -103,7 +104,7 @@ package struct SlurmJobs: BatchJobs {
     let scratch = try PrivateDirectory()
     defer { withExtendedLifetime(scratch) {} }
     let script = "\(scratch.path)/\(job.role.rawValue).sbatch"
-    try DurableFile.write(Data(job.script(of: self).utf8), to: script)
+    try DurableFile.write(Data(job.script(for: self).utf8), to: script)
     // The script opens its log itself, since Slurm interprets `%` and `\` in a log's path and the working directory.
     var arguments = ["--ntasks=1", "--requeue", "--output=/dev/null"] + defaults + job.options
     arguments += ["--parsable", "--job-name=\(name(of: job.role))"] + required + [script]
@@ -113,7 +114,7 @@ package struct SlurmJobs: BatchJobs {
     } catch {
       throw HeatsweepError("cannot submit the \(job.role.rawValue): \(error)")
     }
-    // The name of a cluster may follow the ID, and sites may print lines of their own.
+    // The name of a cluster may follow the ID, and site-specific wrappers of sbatch may print lines of their own.
     guard let id = output.split(separator: "\n").compactMap({ $0.wholeMatch(of: /(\d+)(?:;.*)?/)?.1 }).last else {
       throw HeatsweepError("sbatch: expected the ID of a job, found '\(output.firstLine)'")
     }

@@ -26,7 +26,7 @@ package final class SlurmMonitor: WorkerMonitor {
       guard case .querying(let query) = state, let output = try query.poll() else { return [] }
       let queue = BatchQueue(squeueOutput: output)
       notice = queue.line(for: .workers)
-      let logs = "\(jobs.directory.path)/logs"
+      let logs = OutputEntry.logs.url(in: jobs.directory).path
       failure = queue.contains(.workers) ? nil : "all jobs of the workers have ended; see their logs in \(logs)"
     } catch {
       // This is not a failure, since the workers keep running while Slurm's controller is down.
