@@ -14,7 +14,7 @@
 # workers_per_gpu: 1        # more for small models
 # hours: 20:00-7:00         # times at which workers run, in the host's time zone; or a list: [20:00-7:00, 12:00-13:00]
 # idle_only: false          # true: workers run only while nobody uses the host
-# nice: 0                   # up to 19; other programs have priority over high values
+# nice: 0                   # up to 19; higher values mean lower priority
 # directory: .local/share/heatsweep   # for the program and checkpoints; absolute, or relative to the home directory
 # environment:              # environment variables of the workers
 #   HEATSWEEP_CACHE: /scratch/alice/heatsweep

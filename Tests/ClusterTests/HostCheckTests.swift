@@ -44,20 +44,20 @@ import Testing
 
   @Test func `a suitable host has no problems`() throws {
     let facts = try facts()
-    #expect(facts.problems(for: bundle, directory: "d") == nil)
+    #expect(facts.problem(for: bundle, directory: "d") == nil)
     #expect(facts.cores == 8)
     #expect(facts.clientAddress == "10.1.2.3")
-    #expect(!facts.has(bundle) && facts.integrityErrors(comparedTo: bundle) == nil)
+    #expect(!facts.hasIntactCopy(of: bundle) && facts.damage(comparedTo: bundle) == nil)
   }
 
   @Test func `a copy of the program is identified by its digests`() throws {
     let digest = try #require(bundle.fileDigests["heatsweep"])
     let complete = try facts("tar yes", "file \(digest)  ./heatsweep")
-    #expect(complete.has(bundle) && complete.integrityErrors(comparedTo: bundle) == nil)
+    #expect(complete.hasIntactCopy(of: bundle) && complete.damage(comparedTo: bundle) == nil)
     let changed = try facts("tar yes", "file \(String(digest.reversed()))  ./heatsweep")
-    #expect(!changed.has(bundle) && changed.integrityErrors(comparedTo: bundle) == "heatsweep has changed")
+    #expect(!changed.hasIntactCopy(of: bundle) && changed.damage(comparedTo: bundle) == "heatsweep has changed")
     let other = try facts("tar yes", "file \(digest)  ./lib/libother.so")
-    #expect(!other.has(bundle) && other.integrityErrors(comparedTo: bundle) == "heatsweep is missing")
+    #expect(!other.hasIntactCopy(of: bundle) && other.damage(comparedTo: bundle) == "heatsweep is missing")
   }
 
   @Test(arguments: [
@@ -71,20 +71,20 @@ import Testing
     ("tar yes", "tar no", "it has no tar or gzip"),
   ])
   func `missing requirements are reported`(old: String, new: String, problem: String) throws {
-    let found = try facts(old, new).problems(for: bundle, directory: "d")
+    let found = try facts(old, new).problem(for: bundle, directory: "d")
     #expect(found?.contains(problem) == true, "\(found ?? "nothing")")
   }
 
   @Test func `missing CPU instructions are reported`() throws {
-    let found = try facts(" avx2 fma", " avx").problems(for: bundle, directory: "d")
+    let found = try facts(" avx2 fma", " avx").problem(for: bundle, directory: "d")
     #expect(found == (bundle.architecture == "x86_64" ? "its CPU lacks AVX2 and FMA" : nil))
   }
 
   @Test func `several problems are reported in one line`() throws {
-    let found = try facts("glibc 2.36", "glibc 2.5\nheatsweep-host tar no").problems(for: bundle, directory: "d")
+    let found = try facts("glibc 2.36", "glibc 2.5\nheatsweep-host tar no").problem(for: bundle, directory: "d")
     #expect(found == "it has glibc 2.5 (2.34 or newer is required)")
     let both = try facts("executable yes", "executable no\nheatsweep-host glibc glibc 2.5")
-    #expect(both.problems(for: bundle, directory: "d")?.split(separator: "; ").count == 3)
+    #expect(both.problem(for: bundle, directory: "d")?.split(separator: "; ").count == 3)
   }
 
   @Test(arguments: ["", "Permission denied", "heatsweep-host system Linux\nheatsweep-host arch", "end yes\n"])
@@ -115,7 +115,7 @@ import Testing
     host.workersPerGPU = 3
     host.threads = 2
     let facts = try facts("tar yes", "tar yes\nheatsweep-host gpus 2")
-    #expect(facts.defaultWorkers(host.applyingDevice(study)) == workers)
+    #expect(facts.defaultWorkerCount(for: host.applyingDevice(study)) == workers)
   }
 
   @Test func `the check script runs on this machine`() throws {
@@ -129,7 +129,7 @@ import Testing
     process.wait()
     let text = process.outputText
     let facts = try #require(HostFacts(text), "\(text)")
-    #expect(facts.problems(for: bundle, directory: directory.path) == nil, "\(text)")
+    #expect(facts.problem(for: bundle, directory: directory.path) == nil, "\(text)")
     #expect(facts.clientAddress == "10.0.0.1")
     #expect(try FileManager.default.contentsOfDirectory(atPath: directory.path) == ["programs"])
   }

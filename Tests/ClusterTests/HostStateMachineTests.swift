@@ -43,7 +43,7 @@ import ZeroMQ
   /// A state machine whose agent has been started.
   private func starting(workers: Int? = 2) throws -> HostStateMachine {
     var machine = try machine(workers: workers)
-    #expect(machine.tick(at: .zero) == [.check])
+    #expect(machine.tick(at: .zero) == [.runPreflightCheck])
     let actions = machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero)
     guard case .startAgent = try #require(actions.first) else {
       Issue.record("\(actions)")
@@ -75,7 +75,7 @@ import ZeroMQ
 
   @Test func `the program is not copied to a host that has it`() throws {
     var machine = try machine(workers: nil)
-    #expect(machine.tick(at: .zero) == [.check])
+    #expect(machine.tick(at: .zero) == [.runPreflightCheck])
     let route = CoordinatorRoute(
       host: machine.host, coordinatorAddress: ("0.0.0.0", 5555), clientAddress: "10.1.2.3", remotePort: 1)
     let actions = machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero)
@@ -89,12 +89,12 @@ import ZeroMQ
     _ = machine.tick(at: .zero)
     #expect(
       machine.processExited(.exited(0), output: try facts(program: false), errors: "", at: .zero) == [
-        .statusChanged, .copy,
+        .statusChanged, .copyExecutable,
       ])
     let failed = machine.processExited(.exited(2), output: "", errors: "tar: no space\n", at: .seconds(1))
     #expect(failed == [.statusChanged] && machine.phaseName == "waiting" && machine.reason == "copying: tar: no space")
     // From the check on: what was copied may be gone.
-    #expect(machine.tick(at: .seconds(10)) == [.check])
+    #expect(machine.tick(at: .seconds(10)) == [.runPreflightCheck])
     _ = machine.processExited(.exited(0), output: try facts(program: false), errors: "", at: .seconds(10))
     guard
       case .startAgent = try #require(machine.processExited(.exited(0), output: "", errors: "", at: .seconds(12)).first)
@@ -124,7 +124,7 @@ import ZeroMQ
     #expect(
       machine.processExited(.exited(0), output: damaged, errors: "", at: .zero) == [
         .notify("replacing a damaged copy of the program: heatsweep has changed"), .statusChanged,
-        .copy,
+        .copyExecutable,
       ])
   }
 
@@ -134,7 +134,7 @@ import ZeroMQ
     settings.threads = 2
     #expect(machine.reconnect() == [.kill])
     #expect(machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(5)).isEmpty)
-    #expect(machine.tick(at: .seconds(5)) == [.check])
+    #expect(machine.tick(at: .seconds(5)) == [.runPreflightCheck])
     _ = machine.processExited(.exited(0), output: try facts(), errors: "", at: .seconds(6))
     #expect(machine.update(machine.host, at: .seconds(6)).isEmpty)
     #expect(machine.update(settings, at: .seconds(6)) == [.kill] && machine.host.threads == 2)
@@ -143,7 +143,7 @@ import ZeroMQ
     // A host without a valid key is retried at once when it gets one.
     _ = machine.processFailed(with: SSHFailure("no valid key", needsUserAction: true), at: .seconds(6))
     #expect(machine.phaseName == "waiting" && machine.nextAttempt == .seconds(66))
-    #expect(machine.reconnect().isEmpty && machine.tick(at: .seconds(7)) == [.check])
+    #expect(machine.reconnect().isEmpty && machine.tick(at: .seconds(7)) == [.runPreflightCheck])
   }
 
   @Test func `an unreachable host is retried with exponential backoff`() throws {
@@ -151,7 +151,7 @@ import ZeroMQ
     var now = Duration.zero
     var waits: [Double] = []
     for _ in 0..<12 {
-      #expect(machine.tick(at: now) == [.check])
+      #expect(machine.tick(at: now) == [.runPreflightCheck])
       let actions = machine.processExited(
         .exited(255), output: "", errors: "banner\nssh: connect to host lab1 port 22: No route to host\r\n", at: now)
       #expect(actions == [.statusChanged])
@@ -181,7 +181,7 @@ import ZeroMQ
       machine.processExited(.exited(0), output: try facts(extra: full), errors: "", at: .zero) == [.statusChanged])
     #expect(machine.phaseName == "waiting" && machine.reason.contains("has 1 MB free, but 10 MB are required"))
     #expect(machine.tick(at: .seconds(59)).isEmpty)
-    #expect(machine.tick(at: .seconds(60)) == [.check])
+    #expect(machine.tick(at: .seconds(60)) == [.runPreflightCheck])
     guard
       case .startAgent = try #require(
         machine.processExited(.exited(0), output: try facts(), errors: "", at: .zero).first)
@@ -218,7 +218,7 @@ import ZeroMQ
     _ = machine.handle(.started(worker: 1), at: .zero)
     #expect(machine.processExited(.exited(255), output: "", errors: "", at: .seconds(100)) == [.statusChanged])
     #expect(machine.phaseName == "waiting" && machine.reason == "the connection was lost")
-    #expect(machine.tick(at: .seconds(102)) == [.check])
+    #expect(machine.tick(at: .seconds(102)) == [.runPreflightCheck])
   }
 
   @Test func `messages of the agent are sanitized and displayed`() throws {
@@ -276,7 +276,7 @@ import ZeroMQ
     #expect(machine.handle(failed(2, crash: "a"), at: .zero).last == .send(.stop))
     #expect(machine.processExited(.exited(0), output: "", errors: "", at: .zero) == [.statusChanged])
     #expect(machine.phaseName == "waiting" && machine.reason == "all its workers have failed: ended")
-    #expect(machine.tick(at: .seconds(2)) == [.check])
+    #expect(machine.tick(at: .seconds(2)) == [.runPreflightCheck])
   }
 
   @Test func `a host is checked again if one of its workers has failed`() throws {
@@ -285,7 +285,7 @@ import ZeroMQ
     #expect(machine.phaseName == "running" && machine.tick(at: .seconds(64)).isEmpty)
     #expect(machine.tick(at: .seconds(65)) == [.kill])
     #expect(machine.processExited(.signalled(9), output: "", errors: "", at: .seconds(65)).isEmpty)
-    #expect(machine.tick(at: .seconds(65)) == [.check])
+    #expect(machine.tick(at: .seconds(65)) == [.runPreflightCheck])
   }
 
   @Test func `workers that were told to exit are not restarted`() throws {
@@ -360,7 +360,7 @@ import ZeroMQ
     _ = machine.handle(failed(1), at: .zero)
     _ = machine.setGoal(.remove, at: .zero)
     _ = machine.processExited(.exited(255), output: "", errors: "", at: .zero)
-    #expect(machine.tick(at: machine.nextAttempt) == [.check])
+    #expect(machine.tick(at: machine.nextAttempt) == [.runPreflightCheck])
     let actions = machine.processExited(.exited(0), output: try facts(), errors: "", at: .seconds(9))
     #expect(actions.contains(.send(.stopAndCleanUp)))
   }
@@ -373,17 +373,17 @@ import ZeroMQ
     #expect(machine.phase == .stopped)
     #expect(machine.tick(at: .seconds(10_000)).isEmpty)
     #expect(machine.setGoal(.run, at: .seconds(10_000)) == [.statusChanged])
-    #expect(machine.tick(at: .seconds(10_000)) == [.check])
+    #expect(machine.tick(at: .seconds(10_000)) == [.runPreflightCheck])
   }
 
   @Test func `a removed host that is unreachable is stopped later`() throws {
     var machine = try running()
     _ = machine.processExited(.exited(255), output: "", errors: "", at: .zero)
     _ = machine.setGoal(.remove, at: .zero)
-    #expect(machine.tick(at: .zero) == [.check] && description(machine) == "stopping its workers")
+    #expect(machine.tick(at: .zero) == [.runPreflightCheck] && description(machine) == "stopping its workers")
     _ = machine.processExited(.exited(255), output: "", errors: "no route", at: .zero)
     #expect(description(machine) == "cannot stop its workers: no route")
-    #expect(machine.tick(at: machine.nextAttempt) == [.check])
+    #expect(machine.tick(at: machine.nextAttempt) == [.runPreflightCheck])
     let actions = machine.processExited(.exited(0), output: try facts(), errors: "", at: .seconds(9))
     #expect(actions == [.startAgent(nil, workers: 0), .send(.stopAndCleanUp), .statusChanged])
     _ = machine.processExited(.exited(0), output: "", errors: "", at: .seconds(9))
@@ -396,7 +396,7 @@ import ZeroMQ
     #expect(new.phase == .stopped)
     var resumed = try machine(mayHaveWorkers: true)
     _ = resumed.setGoal(.remove, at: .zero)
-    #expect(resumed.tick(at: .zero) == [.check])
+    #expect(resumed.tick(at: .zero) == [.runPreflightCheck])
     // Without the program there, no worker can be running.
     _ = resumed.processExited(.exited(0), output: try facts(program: false), errors: "", at: .zero)
     #expect(resumed.phase == .stopped)
@@ -409,7 +409,7 @@ import ZeroMQ
     #expect(machine.update(moved, at: .zero) == [.send(.stopAndCleanUp), .statusChanged])
     #expect(machine.host.address == "lab1")
     #expect(machine.processExited(.exited(0), output: "", errors: "", at: .zero).isEmpty)
-    #expect(machine.host == moved && machine.tick(at: .zero) == [.check])
+    #expect(machine.host == moved && machine.tick(at: .zero) == [.runPreflightCheck])
     // Nothing runs at an address that was never reached.
     moved.address = "lab2"
     #expect(machine.update(moved, at: .zero) == [.kill] && machine.host == moved)

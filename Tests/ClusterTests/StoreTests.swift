@@ -278,7 +278,7 @@ final class IncidentTests {
     try store.save(status: StudyStatus(study: "n", generation: store.beginGeneration(), trials: [], time: 1).json())
     let crashed = try status()
     try store.save(status: StudyStatus(study: "n", generation: store.beginGeneration(), trials: [], time: 2).json())
-    try StudyStore.recordEnd(of: crashed, in: directory)
+    try StudyStore.markStopped(crashed, in: directory)
     #expect(try StoreHeader(directory: directory).lastRunTime == 2)
   }
 

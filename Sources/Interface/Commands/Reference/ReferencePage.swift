@@ -116,7 +116,7 @@ enum ReferencePage: String, CaseIterable {
     page.addList(HostSettings.perHostFields)
     page.addHeading("Settings")
     page.addParagraph("At the top level of the file, these are the defaults for all hosts.")
-    page.addList(HostSettings.fields)
+    page.addList(HostSettings.sharedFields)
   }
 
   private func addFiles(to page: inout MarkdownPage) {

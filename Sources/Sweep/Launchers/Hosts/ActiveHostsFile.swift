@@ -22,13 +22,14 @@ struct ActiveHostsFile {
     try DurableFile.write(JSONEncoder.pretty.encode(["hosts": entries]), to: path)
   }
 
-  /// Returns the hosts; `nil` if there is no file.
+  /// Returns the hosts; `nil` if there is no file. Only their names, logins and directories are stored.
   /// - Throws: `DocumentError` if other users may have written the file, since it lists hosts to log in to.
   func read() throws -> [HostSettings]? {
     guard FileManager.default.fileExists(atPath: path) else { return nil }
     return try HostFile.parse(text: HostFile.readUnlessWritableByOthers(path: path, knownContents: nil), name: path)
   }
 
+  /// Ignores errors, since a leftover file only causes an unnecessary attempt to stop workers.
   func remove() {
     unlink(path)
   }

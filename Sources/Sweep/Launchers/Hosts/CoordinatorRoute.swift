@@ -7,22 +7,22 @@ package struct CoordinatorRoute: Equatable {
   package private(set) var tunnel: SSHTunnel?
 
   /// Chooses a direct route if possible, and otherwise a tunnel from `remotePort`.
-  /// - Parameter clientAddress: this machine's address as seen by the host.
+  /// - Parameter clientAddress: the address of the ssh client, which is the coordinator's machine, as seen by the host.
   package init(
-    host: HostSettings, coordinatorAddress: (address: String, port: Int), clientAddress: String?, remotePort: Int
+    host: HostSettings, coordinatorAddress: (host: String, port: Int), clientAddress: String?, remotePort: Int
   ) {
-    let bindsAllInterfaces = ["0.0.0.0", "*"].contains(coordinatorAddress.address)
-    let isLoopback = coordinatorAddress.address.hasPrefix("127.") || coordinatorAddress.address == "localhost"
-    let localAddress = "\(bindsAllInterfaces ? "127.0.0.1" : coordinatorAddress.address):\(coordinatorAddress.port)"
+    let bindsAllInterfaces = ["0.0.0.0", "*"].contains(coordinatorAddress.host)
+    let isLoopback = coordinatorAddress.host.hasPrefix("127.") || coordinatorAddress.host == "localhost"
+    let localAddress = "\(bindsAllInterfaces ? "127.0.0.1" : coordinatorAddress.host):\(coordinatorAddress.port)"
     // The coordinator's socket is IPv4 only.
     let clientIPv4Address = clientAddress?.contains(":") == true ? nil : clientAddress
-    let directAddress: String? = bindsAllInterfaces ? clientIPv4Address : coordinatorAddress.address
+    let directAddress: String? = bindsAllInterfaces ? clientIPv4Address : coordinatorAddress.host
     if host.isLocal {
       endpoint = "tcp://\(localAddress)"
     } else if let directAddress, !isLoopback, !host.tunnel, host.jump == nil {
-      // A host behind a jump host may not be able to connect back.
       endpoint = "tcp://\(directAddress):\(coordinatorAddress.port)"
     } else {
+      // The host cannot connect back directly, or may not be able to, as behind a jump host.
       endpoint = "tcp://127.0.0.1:\(remotePort)"
       tunnel = SSHTunnel(remotePort: remotePort, target: localAddress)
     }

@@ -4,28 +4,39 @@ import Foundation
 
 /// The values that all hosts share during one run of a study.
 struct HostContext {
-  /// The values that are needed to start workers, but not to stop them. `cacheLimit` is in GB.
-  typealias WorkerSetup = (coordinatorAddress: (address: String, port: Int), keys: KeyDirectory, cacheLimit: Double?)
+  /// The values that are needed to start workers, but not to stop them.
+  struct WorkerSetup {
+    let coordinatorHost: String
+    let coordinatorPort: Int
+    let keys: KeyDirectory
+
+    /// The `--cache-limit` of the workers; `nil` for their default.
+    let cacheLimitGB: Double?
+  }
 
   /// The file `launch.json` in the output directory, by which the next run finds the study's files on the hosts.
   private struct Record: Codable {
-    /// The study's ID on the hosts. It is random, because different users and studies may share a host.
-    var sweepID = String(UUID().uuidString.lowercased().prefix(13))
+    /// The first two groups of a UUID, such as `1b4e28ba-2fa1`. It is random, since many studies may share a host.
+    var studyID = String(UUID().uuidString.lowercased().prefix(13))
+
+    enum CodingKeys: String, CodingKey {
+      case studyID = "sweepID"
+    }
   }
 
-  let bundle: ProgramBundle
-  let directory: URL
+  let programBundle: ProgramBundle
+  let outputDirectory: URL
 
   /// `nil` if there is no coordinator, so that workers can only be stopped.
   let workerSetup: WorkerSetup?
 
   /// The name of the study's directory on hosts. It contains the inode of `launch.json`, which stays the same if the
-  /// output directory is moved, so that running workers are found. In a copy of the directory it differs, since
-  /// two runs must not share workers.
+  /// output directory is moved within its file system, so that running workers are found. In a copy of the directory
+  /// it differs, since two runs must not share workers.
   let studyDirectoryName: String
 
   /// Whether a previous run of the study may have left workers on the hosts.
-  let isResumed: Bool
+  let mayHaveWorkers: Bool
 
   /// Reads or creates `launch.json`. The output directory must be locked.
   static func loadOrCreate(in directory: URL, bundle: ProgramBundle, workerSetup: WorkerSetup?) throws -> HostContext {
@@ -35,7 +46,7 @@ struct HostContext {
     let record = stored ?? Record()
     if stored == nil { try DurableFile.write(JSONEncoder().encode(record), to: file.path) }
     return HostContext(
-      bundle: bundle, directory: directory, workerSetup: workerSetup,
-      studyDirectoryName: "\(record.sweepID)-\(file.inode)", isResumed: bytes != nil)
+      programBundle: bundle, outputDirectory: directory, workerSetup: workerSetup,
+      studyDirectoryName: "\(record.studyID)-\(file.inode)", mayHaveWorkers: bytes != nil)
   }
 }

@@ -8,6 +8,8 @@ package struct HostFacts {
   }
 
   private static let megabyte = 1_000_000
+  private static let minFreeBytes = 10 * megabyte
+  private static let minFreeBytesAfterCopy = 200 * megabyte
   private static let yes = ["yes"]
 
   /// The words that follow each key in the output of `RemoteScript.check`.
@@ -36,7 +38,7 @@ package struct HostFacts {
   /// The number of GPUs that PyTorch can use there; 0 if the host's `device` excludes GPUs.
   private var gpus: Int { number(.gpus, in: 0...64) }
 
-  /// The address of this machine as seen by the host; `nil` if it is unknown or a link-local IPv6 address.
+  /// The coordinator's address, from `SSH_CONNECTION`; `nil` if it is unknown or a link-local IPv6 address.
   package var clientAddress: String? {
     // This excludes link-local addresses by the `%` of their zone, as in `fe80::1%eth0`.
     guard let address = values[.connection]?.first, address.utf8.allSatisfy("0123456789abcdefABCDEF.:".utf8.contains)
@@ -51,28 +53,28 @@ package struct HostFacts {
     return Int(columns[columns.count - 3]).map { min(max($0, 0), .max / 1024) * 1024 }
   }
 
-  package func has(_ bundle: ProgramBundle) -> Bool {
+  package func hasIntactCopy(of bundle: ProgramBundle) -> Bool {
     bundle.fileDigests.allSatisfy { fileDigests[$0] == $1 }
   }
 
   /// Lists the missing and changed files of the host's copy of the program; `nil` if it has no copy or an intact one.
-  package func integrityErrors(comparedTo bundle: ProgramBundle) -> String? {
-    guard !fileDigests.isEmpty, !has(bundle) else { return nil }
+  package func damage(comparedTo bundle: ProgramBundle) -> String? {
+    guard !fileDigests.isEmpty, !hasIntactCopy(of: bundle) else { return nil }
     let paths = bundle.fileDigests.keys.sorted().filter { fileDigests[$0] != bundle.fileDigests[$0] }
     return paths.map { "\($0) \(fileDigests[$0] == nil ? "is missing" : "has changed")" }.joined(separator: ", ")
   }
 
-  package func defaultWorkers(_ host: HostSettings) -> Int {
+  package func defaultWorkerCount(for host: HostSettings) -> Int {
     host.mayUseGPU && gpus > 0 ? gpus * host.workersPerGPU : max(1, cores / host.threads)
   }
 
   /// Returns the cores or the part of a GPU that each worker reserves.
   func reservation(for host: HostSettings) -> ResourceReservation {
     // Workers wait for free cores or GPUs, unless the user has chosen their number.
-    let isRequired = host.workers == nil
+    let mustWait = host.workers == nil
     return host.mayUseGPU && gpus > 0
-      ? ResourceReservation(of: .gpus, capacity: defaultWorkers(host), unitsPerWorker: 1, isRequired: isRequired)
-      : ResourceReservation(of: .cores, capacity: cores, unitsPerWorker: host.threads, isRequired: isRequired)
+      ? ResourceReservation(of: .gpus, capacity: defaultWorkerCount(for: host), unitsPerWorker: 1, isRequired: mustWait)
+      : ResourceReservation(of: .cores, capacity: cores, unitsPerWorker: host.threads, isRequired: mustWait)
   }
 
   /// Returns whether the host's system, CPU and glibc are supported. Any other problem may be temporary.
@@ -81,7 +83,7 @@ package struct HostFacts {
   }
 
   /// Returns the reasons why the host cannot run the program now, in one line; `nil` if there are none.
-  package func problems(for bundle: ProgramBundle, directory: String, requiresGPU: Bool = false) -> String? {
+  package func problem(for bundle: ProgramBundle, directory: String, requiresGPU: Bool = false) -> String? {
     // On another platform, the other facts are not meaningful.
     if let problem = platformProblem(for: bundle) { return problem }
     var problems = missingRequirements(for: bundle)
@@ -90,7 +92,7 @@ package struct HostFacts {
       problems.append(
         "PyTorch finds no GPU; install PyTorch there, or set `python` in the host file to its interpreter")
     }
-    if !has(bundle), values[.tar] != Self.yes { problems.append("it has no tar or gzip") }
+    if !hasIntactCopy(of: bundle), values[.tar] != Self.yes { problems.append("it has no tar or gzip") }
     return problems.isEmpty ? nil : problems.joined(separator: "; ")
   }
 
@@ -117,7 +119,7 @@ package struct HostFacts {
 
   private func directoryProblem(_ directory: String, for bundle: ProgramBundle) -> String? {
     // A new host needs space for the program, checkpoints and logs. A host that has the program needs less.
-    let required = has(bundle) ? 10 * Self.megabyte : bundle.size + 200 * Self.megabyte
+    let required = hasIntactCopy(of: bundle) ? Self.minFreeBytes : bundle.size + Self.minFreeBytesAfterCopy
     // The free space is checked first, since a full disk is not writable either.
     if let freeBytes, freeBytes < required {
       return "\(directory) has \(freeBytes / Self.megabyte) MB free, but \(required / Self.megabyte) MB are required"

@@ -6,7 +6,7 @@ import Documents
 /// The study's images are sent to these hosts. So a file that the user names is trusted, but later changes are accepted
 /// only if no other user can have made them.
 package struct HostFile: Sendable {
-  private static let expected = "a host file"
+  private static let fileDescription = "a host file"
   private static let maxBytes = 262_144
   private static let maxHosts = 1024
 
@@ -26,7 +26,9 @@ package struct HostFile: Sendable {
 
   /// Reads a file that the user has just named.
   package init(path: String) throws {
-    try self.init(path: path) { try DocumentFile.text(path: path, expected: Self.expected, maxBytes: Self.maxBytes) }
+    try self.init(path: path) {
+      try DocumentFile.text(path: path, expected: Self.fileDescription, maxBytes: Self.maxBytes)
+    }
   }
 
   /// Reads the file of a previous run. Uses `previousText` if it is gone, or other users may have changed it.
@@ -51,7 +53,8 @@ package struct HostFile: Sendable {
   }
 
   /// Reads the file again if it has changed, once it is stable between two calls: an editor may still be writing it.
-  /// - Returns: whether `hosts` has changed. Throws `DocumentError` once per rejected version.
+  /// - Returns: whether `hosts` has changed.
+  /// - Throws: `DocumentError`, once per rejected version.
   package mutating func reloadIfChanged() throws -> Bool {
     let current = FileVersion(path: path)
     defer { checkedVersion = current }
@@ -72,12 +75,12 @@ package struct HostFile: Sendable {
   /// - Parameter knownContents: a text that was accepted before, and is accepted again even if others can write it.
   static func readUnlessWritableByOthers(path: String, knownContents: String?) throws -> String {
     try DocumentFile.textUnlessWritableByOthers(
-      path: path, expected: expected, maxBytes: maxBytes, known: knownContents)
+      path: path, expected: fileDescription, maxBytes: maxBytes, known: knownContents)
   }
 
   package static func parse(text: String, name: String) throws -> [HostSettings] {
     let root = try DocumentField(document: text, file: name, expected: "hosts")
-    let fields = try root.fields(known: HostSettings.fields.names + ["hosts"])
+    let fields = try root.fields(known: HostSettings.sharedFields.names + ["hosts"])
     var defaults = HostSettings(name: "", address: "")
     try defaults.apply(fields)
     let list = try fields.required("hosts")

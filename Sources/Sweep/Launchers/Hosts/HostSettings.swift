@@ -23,7 +23,7 @@ package struct HostSettings: Sendable, Equatable {
   /// Whether workers connect to the coordinator through the ssh connection.
   package var tunnel = false
 
-  /// The number of worker processes; `nil` for the default, see `HostFacts.defaultWorkers`.
+  /// The number of worker processes; `nil` for the default, see `HostFacts.defaultWorkerCount`.
   package var workers: Int?
 
   package var device = DeviceSetting.auto
@@ -32,6 +32,8 @@ package struct HostSettings: Sendable, Equatable {
   package var python = HostSettings.defaultPython
 
   package var workersPerGPU = 1
+
+  /// The number of threads per worker.
   package var threads = 1
 
   /// The directory for the program and checkpoints, absolute or relative to the user's home directory.
@@ -55,7 +57,7 @@ package struct HostSettings: Sendable, Equatable {
     self.address = address
   }
 
-  /// The name of a worker, its key and its log. Numbers count from 1.
+  /// The name of a worker and of its log. Numbers count from 1.
   func workerName(_ number: Int) -> String {
     "\(name)-\(number)"
   }
@@ -76,23 +78,24 @@ package struct HostSettings: Sendable, Equatable {
     return host
   }
 
-  /// Returns whether both have the same ssh login and directory, so that a `HostAgent` finds the same workers.
-  func hasSameLocation(as other: HostSettings) -> Bool {
+  /// Returns whether both have the same ssh destination and directory, so that a `HostAgent` finds the same workers.
+  func hasSameDestination(as other: HostSettings) -> Bool {
     (address, user, port, jump, directory) == (other.address, other.user, other.port, other.jump, other.directory)
   }
 }
 
 extension HostSettings {
-  /// The fields that only an item of `hosts` has; `fields` may also be set for all hosts at the top of the file.
+  /// The fields that only an item of `hosts` has; `sharedFields` may also be set for all hosts at the top of the file.
   package static let perHostFields = [
     FieldDefinition(
       "host", "The host name or address, as for `ssh`; `local` for the machine on which you run the study."),
     FieldDefinition(
       "name",
-      "The name in displays and logs, of the host's key, and the prefix of its workers' names; `host` by default."),
+      "The name in displays and logs, of its authentication key, and the prefix of its workers; `host` by default."
+    ),
   ]
 
-  package static let fields = [
+  package static let sharedFields = [
     FieldDefinition("user", "As for `ssh`; by default that of the ssh configuration."),
     FieldDefinition("port", "As for `ssh`; by default that of the ssh configuration."),
     FieldDefinition("jump", "Jump hosts, `[USER@]HOST[:PORT]`, separated by commas."),
@@ -127,15 +130,15 @@ extension HostSettings {
       "Times of the day at which workers run, in the host's time zone: `20:00-7:00`, or a list; always by default."),
     FieldDefinition("idle_only", "Whether workers run only while nobody uses the host; `false` by default."),
     FieldDefinition(
-      "nice", "The `nice` value of the workers, 0 (default) to 19. Other programs have priority over high values."),
+      "nice", "The `nice` value of the workers, 0 (default) to 19. Higher values mean lower priority."),
   ]
 
-  /// Leaves ample room for the hyphen and number that worker names append, which may have up to 64 bytes.
+  /// Worker names are limited to 64 bytes, and append `-N` to the host's name.
   private static let maxNameLength = 48
 
   /// Parses an item of `hosts`, which is an address or a mapping.
   init(_ item: DocumentField, defaults: HostSettings) throws {
-    let fields = item.node.text == nil ? try item.fields(known: (Self.perHostFields + Self.fields).names) : nil
+    let fields = item.node.text == nil ? try item.fields(known: (Self.perHostFields + Self.sharedFields).names) : nil
     let addressField = try fields?.required("host") ?? item
     self = defaults
     address = try addressField.text(expected: "the name or address of a host") {
@@ -173,6 +176,7 @@ extension HostSettings {
     python = Self.defaultPython
   }
 
+  /// Overrides the settings that `fields` contains. Environment variables are added to the inherited ones.
   mutating func apply(_ fields: DocumentFields) throws {
     user = try fields["user"]?.text(expected: "a user's name") { $0.fullyMatches(Pattern.user) } ?? user
     port = try fields["port"]?.integer(in: 1...65_535) ?? port
@@ -216,7 +220,7 @@ extension HostSettings {
   }
 }
 
-/// The allowed values. The file may be untrusted, so neither ssh nor a shell can read them as options or commands.
+/// The allowed values. The file is untrusted, so they exclude what ssh or a shell would take for an option or command.
 private enum Pattern {
   static let word = "[A-Za-z0-9][A-Za-z0-9._-]*"
   static let user = "[A-Za-z0-9][A-Za-z0-9._@+-]*"

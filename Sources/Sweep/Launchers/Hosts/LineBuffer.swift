@@ -12,7 +12,7 @@ package struct LineBuffer {
     self.maxLineLength = maxLineLength
   }
 
-  /// Throws `HeatsweepError` if the buffer exceeds `maxLineLength` without containing a complete line.
+  /// Throws `HeatsweepError` if the buffer exceeds `maxLineLength` without a complete line. The bytes stay in it.
   package mutating func append(_ bytes: some Sequence<UInt8>) throws {
     unread.append(contentsOf: bytes)
     guard unread.count <= maxLineLength || unread.contains(UInt8(ascii: "\n")) else { throw lineTooLong }

@@ -26,9 +26,10 @@ final class ManagedHost {
   init(_ settings: HostSettings, context: HostContext, emit: @escaping (LauncherEvent) -> Void) {
     self.context = context
     self.emit = emit
+    let coordinatorAddress = context.workerSetup.map { (host: $0.coordinatorHost, port: $0.coordinatorPort) }
     state = HostStateMachine(
-      host: settings, bundle: context.bundle, coordinatorAddress: context.workerSetup?.coordinatorAddress,
-      seed: .random(in: 0...UInt64.max), mayHaveWorkers: context.isResumed)
+      host: settings, bundle: context.programBundle, coordinatorAddress: coordinatorAddress,
+      seed: .random(in: 0...UInt64.max), mayHaveWorkers: context.mayHaveWorkers)
   }
 
   var settings: HostSettings { state.host }
@@ -51,6 +52,7 @@ final class ManagedHost {
     switch event {
     case .joined: state.workerDidConnect()
     case .finished: finishedTrials += 1
+    // A worker that gets a trial has started successfully, so earlier failures no longer count against its restarts.
     case .assigned where state.isRunning: send(AgentCommand.resetFailures.rawValue)
     default: break
     }
@@ -64,7 +66,7 @@ final class ManagedHost {
   }
 
   /// Kills the ssh process without telling the state machine, since the run is over.
-  func kill() {
+  func tearDown() {
     process = nil
   }
 
@@ -93,8 +95,8 @@ final class ManagedHost {
 
   private func perform(_ action: HostAction, at now: Duration) throws {
     switch action {
-    case .check: try start(.check)
-    case .copy: try startCopy()
+    case .runPreflightCheck: try start(.check)
+    case .copyExecutable: try startCopy()
     case .startAgent(let route, let count): try startAgent(route, workerCount: count)
     case .send(let command): send(command.rawValue)
     case .kill: process?.kill()
@@ -129,13 +131,13 @@ final class ManagedHost {
   }
 
   private func logFile(of worker: Int) -> URL {
-    context.directory.appending(path: "logs/\(settings.workerName(worker)).log")
+    context.outputDirectory.appending(path: "logs/\(settings.workerName(worker)).log")
   }
 
   private func script(_ kind: RemoteScript) -> String {
-    // Stopping orphans needs no GPUs, so the slow import of PyTorch is skipped.
+    // Stopping orphaned workers needs no GPUs, so the slow import of PyTorch is skipped.
     let python = settings.mayUseGPU && state.goal != .stopOrphans ? settings.python : nil
-    return kind.script(directory: settings.directory, digest: context.bundle.digest, python: python)
+    return kind.script(directory: settings.directory, digest: context.programBundle.digest, python: python)
   }
 
   private func start(_ kind: RemoteScript, tunnel: SSHTunnel? = nil) throws {
@@ -147,12 +149,12 @@ final class ManagedHost {
   /// Pipes the script (`$0`) and then the archive into ssh (`$@`). The errors of `tar` are hidden, since a broken pipe
   /// would be displayed instead of the error of ssh that has caused it.
   private func startCopy() throws {
-    let pipeline = #"{ printf '%s\n' "$0"; \#(context.bundle.archiveCommand); } 2>/dev/null | "$@""#
+    let pipeline = #"{ printf '%s\n' "$0"; \#(context.programBundle.archiveCommand); } 2>/dev/null | "$@""#
     let ssh = SSHCommand.arguments(for: settings, remoteCommand: RemoteScript.copy.command)
     process = try PipedProcess(["/bin/sh", "-c", pipeline, script(.copy)] + ssh)
   }
 
-  /// - Parameter route: `nil` for an agent that starts no workers and only stops leftover ones, so it needs no key.
+  /// - Parameter route: `nil` for an agent that starts no workers and only stops orphaned ones, so it needs no key.
   private func startAgent(_ route: CoordinatorRoute?, workerCount: Int) throws {
     let key = try context.workerSetup?.keys.key(forHost: settings.name)
     publicKey = key?.keyPair.publicKey
@@ -167,7 +169,7 @@ final class ManagedHost {
     let configuration = AgentConfiguration(
       studyDirectoryName: context.studyDirectoryName, host: settings.name, endpoint: route?.endpoint ?? "",
       key: key?.text ?? "", workers: workers, threads: settings.threads, device: settings.device,
-      python: settings.python, environment: settings.environment, cacheLimit: context.workerSetup?.cacheLimit,
+      python: settings.python, environment: settings.environment, cacheLimit: context.workerSetup?.cacheLimitGB,
       hours: settings.hours, isIdleOnly: settings.isIdleOnly, nice: settings.nice,
       share: state.facts?.reservation(for: settings))
     try start(.agent, tunnel: route?.tunnel)

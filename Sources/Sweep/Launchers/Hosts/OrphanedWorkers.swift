@@ -7,12 +7,13 @@ package enum OrphanedWorkers {
   /// - Returns: a line for each host that could not be reached.
   package static func stop(in directory: URL) throws -> [String] {
     let file = ActiveHostsFile(directory: directory)
-    guard let listed = try file.read() else { return [] }
+    guard let activeHosts = try file.read() else { return [] }
+    // An agent stops the workers, so the bundle of this executable is needed on the hosts.
     let context = try HostContext.loadOrCreate(in: directory, bundle: ProgramBundle.current(), workerSetup: nil)
     // ssh may exit before it has read its input, and writing to it must not kill this process.
     let previousHandler = signal(SIGPIPE, SIG_IGN)
     defer { signal(SIGPIPE, previousHandler) }
-    let failures = stopWorkers(on: listed.map { ManagedHost($0, context: context, emit: { _ in }) })
+    let failures = stopWorkers(on: activeHosts.map { ManagedHost($0, context: context, emit: { _ in }) })
     if failures.isEmpty { file.remove() }
     return failures
   }
@@ -40,7 +41,7 @@ package enum OrphanedWorkers {
 }
 
 extension StudyStore {
-  /// Ends a study that has no coordinator: stops its orphaned workers and, if the coordinator has crashed, records the
+  /// Ends a study that has no coordinator: stops its orphaned workers and, if the coordinator has died, records the
   /// study as stopped.
   /// - Returns: a line for each host that could not be reached.
   package static func stopWithoutCoordinator(in directory: URL) throws -> [String] {
@@ -49,12 +50,12 @@ extension StudyStore {
     let lock = try lock(directory)
     defer { withExtendedLifetime(lock) {} }
     let failures = try OrphanedWorkers.stop(in: directory)
-    if status.state == .died { try recordEnd(of: status, in: directory) }
+    if status.state == .died { try markStopped(status, in: directory) }
     return failures
   }
 
   /// Saves a crashed coordinator's status as ended, unless another one has run since. The directory must be locked.
-  package static func recordEnd(of crashed: StudyStatus, in directory: URL) throws {
+  package static func markStopped(_ crashed: StudyStatus, in directory: URL) throws {
     let study = try StoredStudy(directory: directory)
     guard study.generation == crashed.generation else { return }
     var status = crashed

@@ -68,7 +68,7 @@ package struct ProgramBundle: Sendable {
   /// A shell command that writes a compressed archive of the files to standard output.
   var archiveCommand: String {
     let members = openFiles.sorted { $0.key < $1.key }
-    // The archive has the fastest compression level: on a local network, compression takes longer than the transfer.
+    // Use the fastest compression level: on a local network, compression takes longer than the transfer.
     var words = [
       "tar", "--create", "--absolute-names", "--dereference", "--hard-dereference", "--use-compress-program",
       "gzip -1", "--file", "-",
@@ -92,10 +92,10 @@ package struct ProgramBundle: Sendable {
       while let start = bytes.baseAddress, next + prefix.count < bytes.count,
         let found = memchr(start + next, Int32(prefix[0]), bytes.count - next - prefix.count)
       {
-        next = start.distance(to: found) + 1
+        let matchStart = start.distance(to: found)
+        next = matchStart + 1
         guard memcmp(found, prefix, prefix.count) == 0 else { continue }
-        // The prefix starts at `next - 1`.
-        let digits = bytes[(next - 1 + prefix.count)...].prefix(3).prefix { asciiDigits.contains($0) }
+        let digits = bytes[(matchStart + prefix.count)...].prefix(3).prefix { asciiDigits.contains($0) }
         newest = max(newest, Int(String(decoding: digits, as: UTF8.self)) ?? 0)
       }
       return newest

@@ -6,7 +6,7 @@ import Processes
 ///
 /// ssh passes its command to the user's login shell, which may be any from csh to fish, each with its own rules for
 /// quoting. So the command is always the same: it starts `/bin/sh`, which reads the script from its standard input.
-/// It is sent as a single line, so every command in this file has to end with `;`, and `#` comments are not allowed.
+/// The script is sent as one line, so every command in this file has to end with `;`, and `#` comments are not allowed.
 package enum RemoteScript: String {
   case check, copy, agent
 
@@ -46,21 +46,6 @@ package enum RemoteScript: String {
   static func errorLines(in errors: String) -> [Substring] {
     let lines = errors.split(whereSeparator: \.isNewline)
     return lines.firstIndex { $0 == linePrefix }.map { Array(lines[($0 + 1)...]) } ?? lines
-  }
-
-  /// The environment variable that holds the user's original `LD_LIBRARY_PATH` while that variable begins with the
-  /// libraries of the bundle.
-  private static let originalLibraryPath = "HEATSWEEP_ORIGINAL_LIBRARY_PATH"
-
-  /// Hides the libraries of the bundle from the programs that a worker starts, such as Python. The worker itself is not
-  /// affected, since its loader has read the variable already.
-  package static func restoreLibraryPath() {
-    guard let path = ProcessInfo.processInfo.environment[originalLibraryPath] else { return }
-    if path.isEmpty {
-      unsetenv("LD_LIBRARY_PATH")
-    } else {
-      setenv("LD_LIBRARY_PATH", path, 1)
-    }
   }
 
   /// Prints the values that `HostFacts` parses.
@@ -129,12 +114,27 @@ package enum RemoteScript: String {
     exit $status;
     """
 
-  /// Runs the program as the host's agent. Swift's backtraces need another program, which the bundle does not contain.
-  /// The libraries of the bundle come first, and the user's libraries follow, since PyTorch may need them.
+  /// Runs the `HostAgent`, which starts the workers. Swift's backtraces need a program that the bundle does not
+  /// contain. The libraries of the bundle come first, and the user's libraries follow, since PyTorch may need them.
   private static let agentScript = """
     cd "$dir" || exit 1;
     export SWIFT_BACKTRACE=enable=no \(originalLibraryPath)="$LD_LIBRARY_PATH";
     export LD_LIBRARY_PATH="$PWD/programs/$digest/lib${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}";
     exec "$PWD/programs/$digest/\(ProgramBundle.programName)" agent;
     """
+
+  /// The environment variable that holds the user's original `LD_LIBRARY_PATH` while that variable begins with the
+  /// libraries of the bundle.
+  private static let originalLibraryPath = "HEATSWEEP_ORIGINAL_LIBRARY_PATH"
+
+  /// Hides the libraries of the bundle from the programs that a worker starts, such as Python. The worker itself is not
+  /// affected, since its loader has read the variable already.
+  package static func restoreLibraryPath() {
+    guard let path = ProcessInfo.processInfo.environment[originalLibraryPath] else { return }
+    if path.isEmpty {
+      unsetenv("LD_LIBRARY_PATH")
+    } else {
+      setenv("LD_LIBRARY_PATH", path, 1)
+    }
+  }
 }

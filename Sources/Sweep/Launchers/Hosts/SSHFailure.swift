@@ -4,7 +4,7 @@ import Processes
 
 /// The reason why an ssh process has exited, or could not be started.
 package struct SSHFailure: Error {
-  private static let unknownHostKey = "Host key verification failed"
+  private static let hostKeyRejected = "Host key verification failed"
   private static let loginDenied = "Permission denied ("
   private static let portInUse = "port forwarding failed"
 
@@ -14,7 +14,7 @@ package struct SSHFailure: Error {
   /// Whether only the user can fix the problem, so that frequent attempts are pointless.
   let needsUserAction: Bool
 
-  /// Whether the port of the tunnel is in use on the host, for example by a lost connection.
+  /// Whether the port of the tunnel is in use on the host, for example still held by a stale ssh session.
   private(set) var isPortInUse = false
 
   package init(_ message: String, needsUserAction: Bool = false) {
@@ -28,7 +28,7 @@ package struct SSHFailure: Error {
     let isConnectionLost = [.exited(0), .exited(255), .exited(EX_IOERR)].contains(status)
     let fallback = isConnectionLost ? "the connection was lost" : "ended with \(status.description)"
     message = Self.message(in: lines, host: host) ?? fallback
-    needsUserAction = lines.contains { $0.contains(Self.unknownHostKey) || $0.contains(Self.loginDenied) }
+    needsUserAction = lines.contains { $0.contains(Self.hostKeyRejected) || $0.contains(Self.loginDenied) }
     isPortInUse = standardError.contains(Self.portInUse)
   }
 
@@ -39,7 +39,7 @@ package struct SSHFailure: Error {
       let text = lines[warning...].map { $0.trimmingCharacters(in: CharacterSet(charactersIn: "@ ")) }
       return text.filter { !$0.isEmpty }.joined(separator: " ")
     }
-    if last.contains(unknownHostKey) {
+    if last.contains(hostKeyRejected) {
       let command = (["ssh"] + SSHCommand.loginOptions(for: host) + [host.address]).joined(separator: " ")
       return "\(last) Connect once with `\(command)` and accept its key"
     }

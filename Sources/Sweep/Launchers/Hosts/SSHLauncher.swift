@@ -47,7 +47,7 @@ package final class SSHLauncher: Launcher {
   package var hasWorkers: Bool { true }
 
   /// Whether each host has a connected worker, or a known reason why it has none.
-  package var haveAllHostsReported: Bool { hosts.allSatisfy(\.state.hasReported) }
+  package var haveAllHostsReported: Bool { hosts.allSatisfy(\.state.isStartupResolved) }
 
   package var failure: String? {
     let activeHosts = hosts.filter { $0.state.goal == .run }
@@ -63,7 +63,8 @@ package final class SSHLauncher: Launcher {
     guard case .tcp(let address, let port) = try Endpoint(endpoint).transport else {
       throw HeatsweepError("\(endpoint): expected tcp://HOST:PORT, so that hosts can connect")
     }
-    let setup = (coordinatorAddress: (address: address, port: port), keys: keys, cacheLimit: cacheLimit)
+    let setup = HostContext.WorkerSetup(
+      coordinatorHost: address, coordinatorPort: port, keys: keys, cacheLimitGB: cacheLimit)
     let context = try HostContext.loadOrCreate(in: directory, bundle: bundle, workerSetup: setup)
     self.context = context
     hosts = listedHosts.map { makeHost($0, context) }
@@ -104,7 +105,7 @@ package final class SSHLauncher: Launcher {
 
   package func kill() {
     for host in hosts {
-      host.kill()
+      host.tearDown()
     }
     if !hosts.contains(where: \.state.mayHaveWorkers) { ActiveHostsFile(directory: directory).remove() }
   }

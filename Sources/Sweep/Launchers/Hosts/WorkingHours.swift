@@ -40,7 +40,7 @@ package struct WorkingHours: Codable, Sendable, Equatable, CustomStringConvertib
     return total <= minutesPerDay ? total : nil
   }
 
-  /// A correction of two times in another notation, such as `20-7` or `8pm-7.30am`; empty for other texts.
+  /// Returns a suffix for an error message, such as "; write `20:00-7:00`" for `20-7` or `8pm-7am`; otherwise empty.
   private static func suggestion(for text: String) -> String {
     let times = text.lowercased().matches(of: /(\d\d?)(?:[:.h](\d\d))? *(am|pm)?/).map { match in
       let (_, hourDigits, minuteDigits, period) = match.output
