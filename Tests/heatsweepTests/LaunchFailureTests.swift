@@ -174,6 +174,16 @@ extension EndToEndTests {
       #expect(!left.contains { $0.hasPrefix("heatsweep") }, "\(left)")
     }
 
+    @Test func `damaged record of the previous launch is reported, and not replaced`() throws {
+      let (sandbox, environment) = try sandbox(hosts: "  - here\n")
+      try FileManager.default.createDirectory(at: sandbox.output, withIntermediateDirectories: true)
+      try Data("{".utf8).write(to: sandbox.file("launch.json"))
+      let run = try sandbox.start(Self.arguments, environment: environment)
+      #expect(try run.waitForExit() == 1)
+      #expect(run.errors.contains("launch.json: the file is damaged; "), "\(run.errors)")
+      #expect(try Data(contentsOf: sandbox.file("launch.json")) == Data("{".utf8))
+    }
+
     @Test func `worker whose process file cannot be written is started only once`() throws {
       // The study lasts until the host is retried.
       let (sandbox, environment) = try sandbox(hosts: "  - here\n", tinyStudy: TinyStudy.text)

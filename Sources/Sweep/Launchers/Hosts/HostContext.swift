@@ -39,14 +39,15 @@ struct HostContext {
   let mayHaveWorkers: Bool
 
   /// Reads or creates `launch.json`. The output directory must be locked.
+  /// - Throws: `HeatsweepError` if the file is damaged. A new ID would lose track of the running workers.
   static func loadOrCreate(in directory: URL, bundle: ProgramBundle, workerSetup: WorkerSetup?) throws -> HostContext {
     let file = OutputEntry.hostLaunchRecord.url(in: directory)
-    let bytes = FileManager.default.contents(atPath: file.path)
-    let stored = bytes.flatMap { try? JSONDecoder().decode(Record.self, from: $0) }
+    let fix = "stop any workers of the study on its hosts, and delete the file"
+    let stored = try JSONDecoder().decodeIfPresent(Record.self, at: file, fix: fix)
     let record = stored ?? Record()
     if stored == nil { try DurableFile.write(JSONEncoder().encode(record), to: file.path) }
     return HostContext(
       programBundle: bundle, outputDirectory: directory, workerSetup: workerSetup,
-      studyDirectoryName: "\(record.studyID)-\(file.inode)", mayHaveWorkers: bytes != nil)
+      studyDirectoryName: "\(record.studyID)-\(file.inode)", mayHaveWorkers: stored != nil)
   }
 }
