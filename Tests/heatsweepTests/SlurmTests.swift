@@ -315,7 +315,7 @@ extension EndToEndTests {
 
     @Test func `workers outlast a requeue of the coordinator, but not its failure`() throws {
       try sandbox.write(Self.endless, to: "small.yaml")
-      let study = try cluster.submit(Self.arguments + ["--prologue", "test ! -e refuse"])
+      let study = try cluster.submit(Self.arguments + ["--prologue", "set -eu", "--prologue", "test ! -e refuse"])
       try sandbox.waitForTraining(of: "size-endless-00")
       try sandbox.write(Self.endless.replacing("epochs: 10000", with: "epochs: 1"), to: "small.yaml")
       try cluster.run("scontrol", "requeue", study.coordinator)

@@ -30,6 +30,7 @@ let slurmScriptBody = #"""
   # The coordinator's exit trap. Workers keep their jobs only if the coordinator is requeued.
   heatsweep_finish_coordinator() {
     local code=$? state reason
+    set +eu  # A prologue that has failed may have left these options set.
     trap '' TERM
     state=$(heatsweep_state)
     if [[ $state == requeued ]]; then return; fi
