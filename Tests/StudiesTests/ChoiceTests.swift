@@ -116,7 +116,7 @@ struct ChoiceTests {
     ("ema_decay: {choice: [0.5, 5e-1]}", "ema_decay.choice[1]: duplicate value `5e-1`, which equals `0.5`"),
     (
       "ema_decay: {choice: [0, {low: 0.5, high: 0.9}]}",
-      "ema_decay.choice[1]: a choice cannot be a range or another choice"
+      "ema_decay.choice[1]: an item of a choice cannot be a range or another choice"
     ),
     ("ema_decay: {choice: [0.5], low: 0.1}", "ema_decay.low: unknown field"),
     ("batch_size: {choice: [8, 64]}", "batch_size 64 is larger than the 32 training images"),

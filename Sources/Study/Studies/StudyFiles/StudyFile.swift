@@ -23,6 +23,7 @@ package struct StudyFile {
   /// weights are placeholders whose `isResolved` is `false`, and checks that depend on them are skipped.
   package let unresolved: Study
 
+  /// The top-level mapping of the YAML document.
   package let root: DocumentField
 
   /// What is needed to resolve a study by reading the images and weights that it names.
@@ -79,6 +80,6 @@ package struct StudyFile {
     let fields = try root.fields(known: Study.topLevelNames)
     let field = try fields.required("experiments").items(expected: "experiments")[index]
     let context = Context(directory: directory, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles)
-    return try Experiment(withoutArms: field, in: fields, seed: unresolved.seed, context: context)
+    return try Experiment(withoutArms: field, inheriting: fields, seed: unresolved.seed, context: context)
   }
 }

@@ -11,7 +11,7 @@ struct ArmFields {
   let fields: DocumentFields
 
   /// The grid point; `nil` if the arm has no grid.
-  let sweep: GridPoint?
+  let gridPoint: GridPoint?
 
   /// Throws if an item of `arms` is invalid, even if no experiment uses it.
   static func check(list: DocumentField) throws {
@@ -31,9 +31,9 @@ struct ArmFields {
   static func check(_ fields: DocumentFields) throws {
     for setting in ArmSetting.all {
       guard let field = fields[setting.name] else { continue }
-      for gridPoint in try GridValue.variants(of: field, at: setting.name) {
-        for variant in try SampledValue.variants(of: gridPoint.field, at: setting.name) {
-          try setting.check(variant.field)
+      for gridPoint in try SweepExpander<GridValue>.expand(field, at: setting.name) {
+        for expansion in try SweepExpander<SampledValue>.expand(gridPoint.field, at: setting.name) {
+          try setting.check(expansion.field)
         }
       }
     }
@@ -53,7 +53,7 @@ struct ArmFields {
       }
     } else {
       arms = try gridPoints(of: experiment, baseName: nil)
-      let hasGrid = arms[0].sweep != nil
+      let hasGrid = arms[0].gridPoint != nil
       guard hasGrid else { throw experiment.missingSettingError("arms") }
     }
     if let duplicate = arms.firstDuplicate(by: { $0.name.lowercased() }) {
@@ -67,19 +67,20 @@ struct ArmFields {
   private static func gridPoints(of fields: DocumentFields, baseName: String?) throws -> [ArmFields] {
     var arms: [ArmFields] = []
     var seen: Set<[GridPoint.Value]> = []
-    for variant in try GridValue.armVariants(of: fields) {
-      let gridValues = try variant.fields.effectiveValues(among: variant.sweptValues, isListedArm: baseName != nil)
+    for (fields, allValues) in try SweepExpander<GridValue>.expand(arm: fields) {
+      let gridValues = try fields.effectiveValues(among: allValues, isItemOfArms: baseName != nil)
       let values = gridValues.map(\.value)
       // Grid points that differ only in values without an effect are the same arm.
       guard seen.insert(values).inserted else { continue }
-      let sweep = values.isEmpty ? nil : GridPoint(baseName: baseName ?? "", values: values)
-      arms.append(ArmFields(name: name(of: [baseName] + gridValues.map(\.label)), fields: variant.fields, sweep: sweep))
+      let gridPoint = values.isEmpty ? nil : GridPoint(baseName: baseName ?? "", values: values)
+      let name = joinedName([baseName] + gridValues.map(\.label))
+      arms.append(ArmFields(name: name, fields: fields, gridPoint: gridPoint))
     }
     return arms
   }
 
   /// Joins the parts of a name. If it is too long, a digest replaces its end.
-  private static func name(of parts: [String?]) -> String {
+  private static func joinedName(_ parts: [String?]) -> String {
     let name = parts.compactMap(\.self).joined(separator: "-")
     guard name.count > maxNameLength else { return name }
     let suffix = "-\(sha256(name.utf8).prefix(8))"
@@ -90,19 +91,19 @@ struct ArmFields {
 extension DocumentFields {
   /// Returns the values of a grid point without those that its optimizer ignores: L-BFGS has no `epochs`, for example.
   ///
-  /// They are dropped only if the grid may be meant for others, namely for other items of `arms` or other optimizers.
+  /// They are dropped only if the grid may also apply to other items of `arms` or to other optimizers.
   /// Otherwise the grid has no effect at all, and the values are kept so that its arms are reported as duplicates.
-  fileprivate func effectiveValues(among values: [GridValue], isListedArm: Bool) throws -> [GridValue] {
-    let mayBeShared = isListedArm || values.contains { $0.settingName == "optimizer" }
-    guard mayBeShared, try requiresLBFGS() else { return values }
+  fileprivate func effectiveValues(among values: [GridValue], isItemOfArms: Bool) throws -> [GridValue] {
+    let mayApplyToOthers = isItemOfArms || values.contains { $0.settingName == "optimizer" }
+    guard mayApplyToOthers, try requiresLBFGS() else { return values }
     return values.filter { !ArmSetting.forGradientDescent.map(\.name).contains($0.settingName) }
   }
 
-  /// Returns whether the fields name L-BFGS or, in all sampled variants, a penalty on the head, which only it supports.
+  /// Returns whether the fields name L-BFGS or, whatever is sampled, a mitigation that requires it.
   private func requiresLBFGS() throws -> Bool {
     if let optimizer = self["optimizer"] { return optimizer.node.text == OptimizerKind.lbfgs.rawValue }
     guard let field = self[ArmSetting.mitigationName] else { return false }
-    return try SampledValue.variants(of: field, at: ArmSetting.mitigationName).allSatisfy {
+    return try SweepExpander<SampledValue>.expand(field, at: ArmSetting.mitigationName).allSatisfy {
       try RequestedMitigation.list($0.field).contains { $0.settings?.type.requiresLinearProbe == true }
     }
   }

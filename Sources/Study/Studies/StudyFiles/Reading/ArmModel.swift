@@ -12,14 +12,19 @@ struct ArmModel {
     /// The base of relative paths; `nil` to read no files.
     let directory: URL?
 
-    /// Whether all arms set `classification_loss`, which tells how the outputs of an ONNX model are meant.
+    /// Whether all arms set `classification_loss`, which tells if an ONNX model's outputs are for softmax or sigmoid.
     let isLossKnown: Bool
 
-    /// The models by the YAML texts of the four fields that define them; a text is `nil` if its field is not set.
-    var models: [[String?]: ArmModel] = [:]
+    /// The models by the YAML texts of `fieldNames`; a text is `nil` if its field is not set.
+    private var models: [[String?]: ArmModel] = [:]
 
-    mutating func model(_ fields: DocumentFields, in experiment: Experiment) throws -> ArmModel {
-      let key = ["model", "target_layers", "weights", "preprocessing"].map { fields[$0]?.node.flowText }
+    init(directory: URL?, isLossKnown: Bool) {
+      self.directory = directory
+      self.isLossKnown = isLossKnown
+    }
+
+    mutating func load(_ fields: DocumentFields, in experiment: Experiment) throws -> ArmModel {
+      let key = fieldNames.map { fields[$0]?.node.flowText }
       let model = try models[key] ?? ArmModel(fields, in: experiment, directory: directory, isLossKnown: isLossKnown)
       models[key] = model
       return model
@@ -28,39 +33,48 @@ struct ArmModel {
 
   let targetLayers: [String]
   let kind: ModelKind
-  let weights: WeightsFile?
-  let inputNormalization: InputNormalization?
+  private(set) var weights: WeightsFile?
+  private(set) var inputNormalization: InputNormalization?
 
   /// The network; `nil` if it depends on files that are not read.
   let network: Network?
 
+  /// All fields that the initializer reads.
+  private static let fieldNames = ["model", "target_layers", "weights", "preprocessing"]
+
   private init(_ fields: DocumentFields, in experiment: Experiment, directory: URL?, isLossKnown: Bool) throws {
-    let format = experiment.source.format
     let explicitNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
     targetLayers = try fields["target_layers"]?.layerNames() ?? []
-    let (kind, network, embeddedWeights) = try Self.readModel(fields, for: format, layers: targetLayers, in: directory)
+    let model = try Self.readModel(fields, for: experiment.source.format, layers: targetLayers, in: directory)
+    kind = model.kind
+    network = model.network
     try network?.validate(against: fields, normalization: explicitNormalization, evaluation: experiment.evaluation)
-    var weights = embeddedWeights
+
     if let field = fields["weights"], try field.weightsName() != "auto" {
       weights = try field.weights(for: kind, network: network, directory: directory)
+    } else {
+      weights = model.embeddedWeights
     }
+    inputNormalization = explicitNormalization
+    guard let network, let weights else { return }
+    if inputNormalization == nil { inputNormalization = weights.declaredNormalization(for: network) }
 
-    // An ONNX file that heatsweep has not exported may leave its input size, normalization and classes to be guessed.
-    // They matter only with the weights in that file.
-    let usesEmbeddedWeights = network != nil && weights == embeddedWeights
-    let thirdParty =
-      usesEmbeddedWeights ? try weights?.thirdPartyNetwork(for: format, normalization: explicitNormalization) : nil
-    let knownNormalization = explicitNormalization ?? network.flatMap { weights?.declaredNormalization(for: $0) }
-    if let thirdParty {
-      if let error = thirdParty.untrainableReason(for: format) { throw try fields.required("model").error(error) }
-      weights?.assumptions = thirdParty.assumptions(
-        for: experiment.source, isNormalizationKnown: knownNormalization != nil, isLossKnown: isLossKnown)
+    if weights == model.embeddedWeights,
+      let thirdParty = try weights.thirdPartyNetwork(for: experiment.source.format, normalization: explicitNormalization)
+    {
+      try adoptAssumptions(of: thirdParty, field: fields.required("model"), in: experiment, isLossKnown: isLossKnown)
     }
+  }
 
-    self.kind = kind
-    self.network = network
-    self.weights = weights
-    inputNormalization = knownNormalization ?? thirdParty?.inference.normalization
+  /// Records the guesses about an ONNX file that heatsweep has not exported: its input size, normalization and classes.
+  private mutating func adoptAssumptions(
+    of thirdParty: ThirdPartyNetwork, field: DocumentField, in experiment: Experiment, isLossKnown: Bool
+  ) throws {
+    if let reason = thirdParty.untrainableReason(for: experiment.source.format) { throw field.error(reason) }
+    let isNormalizationKnown = inputNormalization != nil
+    weights?.assumptions = thirdParty.assumptions(
+      for: experiment.source, isNormalizationKnown: isNormalizationKnown, isLossKnown: isLossKnown)
+    if !isNormalizationKnown { inputNormalization = thirdParty.inference.normalization }
   }
 
   /// Reads the field `model`. Only an ONNX file has embedded weights.
@@ -69,7 +83,7 @@ struct ArmModel {
   ) throws -> (kind: ModelKind, network: Network?, embeddedWeights: WeightsFile?) {
     do {
       let model = try fields["model"].map { try ModelField($0).model(for: format, directory: directory) }
-      let kind = model?.model ?? .compact
+      let kind = model?.kind ?? .compact
       let network = kind.isResolved && format.isResolved ? try kind.network(for: format, layers: layers) : nil
       return (kind, network, model?.weights)
     } catch let error as LayerNameError {
@@ -77,7 +91,7 @@ struct ArmModel {
     } catch let error where error is NetworkError || error is WeightsError {
       let size = "\(format.height) x \(format.width) pixels"
       let problem = format.isResolved ? "the model does not fit images of \(size): " : ""
-      // The default model fits all larger images.
+      // The default model supports all sizes from 32 x 32 on.
       let advice = fields["model"] == nil ? ". Set a `size` of at least [32, 32] in `data`, or another `model`" : ""
       throw (fields["model"] ?? fields.mapping).error("\(problem)\(error)\(advice)")
     }

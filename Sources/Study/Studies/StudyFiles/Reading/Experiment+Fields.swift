@@ -35,8 +35,8 @@ extension Experiment {
     Setting(
       "min_validation_accuracy",
       """
-      Models with a lower accuracy on unedited validation images are excluded from comparisons, as in the paper. These \
-      have the shortcuts of the training images, so that this may favor the models that use them.
+      Models with a lower accuracy on unedited validation images are excluded from comparisons, as in the paper. The \
+      validation images have the shortcuts of the training images, so that this may favor the models that use them.
       """
     ) { $0.minValidationAccuracy = try $1.number(in: StudyLimits.fraction) },
     Setting(
@@ -61,7 +61,7 @@ extension Experiment {
 
   static let fieldNames = fields.names + Arm.fields.names
 
-  /// The fields that name the images. Only an experiment has them.
+  /// The fields that select the dataset. Only an experiment has them.
   package static let sourceFields = [
     FieldDefinition(
       "scenario",
@@ -102,16 +102,16 @@ extension Experiment {
     try ArmFields.check(fields)
   }
 
-  /// - Parameter context: the access to images and weights; `nil` to parse the study file without reading them.
+  /// - Parameter context: provides the image and weight files; `nil` to parse the study file without reading them.
   init(_ field: DocumentField, inheriting study: DocumentFields, seed: UInt64, context: StudyFile.Context?) throws {
-    try self.init(withoutArms: field, in: study, seed: seed, context: context)
+    try self.init(withoutArms: field, inheriting: study, seed: seed, context: context)
     let armFields = try ArmFields.all(of: Self.ownFields(of: field).inheriting(study))
     let isLossKnown = armFields.allSatisfy { $0.fields["classification_loss"] != nil }
     var models = ArmModel.Cache(directory: context?.directory, isLossKnown: isLossKnown)
-    arms = try armFields.map { try arm(from: $0, models: &models) }
+    arms = try armFields.map { try readArm($0, models: &models) }
     try checkForDuplicateGridPoints(readFrom: armFields)
-    for (arm, armFields) in zip(arms, armFields) {
-      if let error = pruningError(for: arm) { throw try armFields.fields.required("pruner").error(error) }
+    for (arm, fields) in zip(arms, armFields.map(\.fields)) {
+      if let error = pruningError(for: arm) { throw try fields.required("pruner").error(error) }
     }
     enableRefitByDefault(armFields)
     usesBFloat16 = alternatives.contains(where: gainsFromBFloat16) && precision.usesBFloat16
@@ -122,7 +122,10 @@ extension Experiment {
     try field.fields(known: ["name"] + sourceFields.names + fieldNames)
   }
 
-  init(withoutArms field: DocumentField, in study: DocumentFields, seed: UInt64, context: StudyFile.Context?) throws {
+  /// Reads the settings and the dataset of an experiment, and leaves `arms` empty.
+  init(
+    withoutArms field: DocumentField, inheriting study: DocumentFields, seed: UInt64, context: StudyFile.Context?
+  ) throws {
     let ownFields = try Self.ownFields(of: field)
     self = .defaults
     name = try ownFields.required("name").name()

@@ -1,29 +1,42 @@
 import Documents
 import Search
 
-extension Experiment {
-  /// Reads an arm with its search space. Each combination of categorical values is read like an arm of its own (an
-  /// alternative) and gets its own subspace, so that defaults follow the values, and every mistake is found early.
-  func arm(from armFields: ArmFields, models: inout ArmModel.Cache) throws -> Arm {
-    var alternatives: [Arm] = []
-    var subspaces: [[SampledValue]] = []
-    var seen: Set<SettingValues> = []
-    for (fields, sampledValues) in try SampledValue.armVariants(of: armFields.fields) {
-      let ranges = sampledValues.filter { $0.choice == nil }.map(\.dimension)
-      let model = try models.model(fields, in: self)
-      var arm = try Arm(name: armFields.name, fields, ranges: ranges, model: model, in: self)
-      arm.sweep = armFields.sweep
-      // Combinations that differ only in settings without an effect on the arm are the same alternative.
-      let usedSettings = ArmSetting.all.filter(arm.uses).map(\.name)
-      let subspace = sampledValues.filter { usedSettings.contains($0.settingName) }
-      guard seen.insert(subspace.choices).inserted else { continue }
-      alternatives.append(arm)
-      subspaces.append(subspace)
+/// The arm for one combination of the items of all `{choice: [...]}` fields, and the distributions that apply to it.
+private struct Alternative {
+  let arm: Arm
+  let sampledValues: [SampledValue]
+
+  /// The chosen item of each choice, by the path of its setting.
+  var choices: SettingValues {
+    var choices: SettingValues = [:]
+    for value in sampledValues where value.choice != nil {
+      choices[value.dimension.name] = value.choice
     }
-    // There is always a first alternative, which stands for the arm.
-    var arm = alternatives.removeFirst()
-    arm.otherAlternatives = alternatives
-    arm.searchSpace = SearchSpace(subspaces: subspaces)
+    return choices
+  }
+}
+
+extension Experiment {
+  /// Reads an arm with its `alternatives` and its search space, which has one subspace for each of them.
+  ///
+  /// For example, `optimizer: {choice: [adam, sgd]}` gives two alternatives. Each is read like an arm of its own, so
+  /// that it gets the defaults of its optimizer, and its mistakes are reported before any trial samples it.
+  func readArm(_ armFields: ArmFields, models: inout ArmModel.Cache) throws -> Arm {
+    var alternatives: [Alternative] = []
+    var seen: Set<SettingValues> = []
+    for (fields, values) in try SweepExpander<SampledValue>.expand(arm: armFields.fields) {
+      let reader = ArmReader(fields: fields, model: try models.load(fields, in: self), experiment: self)
+      var arm = try reader.arm(named: armFields.name, ranges: values.filter { $0.choice == nil }.map(\.dimension))
+      arm.sweep = armFields.gridPoint
+      // Settings without an effect do not count: with L-BFGS, all choices of `epochs` give the same alternative.
+      let usedSettings = ArmSetting.all.filter(arm.uses).map(\.name)
+      let alternative = Alternative(arm: arm, sampledValues: values.filter { usedSettings.contains($0.settingName) })
+      if seen.insert(alternative.choices).inserted { alternatives.append(alternative) }
+    }
+    // An arm is stored as its first alternative, which exists even without choices.
+    var arm = alternatives[0].arm
+    arm.otherAlternatives = alternatives.dropFirst().map(\.arm)
+    arm.searchSpace = SearchSpace(of: alternatives)
     return arm
   }
 }
@@ -32,21 +45,21 @@ extension SearchSpace {
   /// The order of the dimensions. The learning rate is first, so that a Sobol sequence gives all arms the same rates.
   private static let settingOrder = ([ArmSetting.learningRateName] + ArmSetting.all.map(\.name)).uniqued()
 
-  /// - Parameter subspaces: the sampled values of each combination of categorical values.
-  fileprivate init(subspaces: [[SampledValue]]) {
-    let ordered = Self.settingOrder.flatMap { name in subspaces.joined().filter { $0.settingName == name } }
-    let locations = ordered.map(\.location).uniqued()
-    let dimensions = locations.compactMap { location in ordered.first { $0.location == location }?.dimension }
-    let indexedSubspaces = subspaces.map { values in
-      let indices = locations.indices.filter { index in values.contains { $0.location == locations[index] } }
-      return Subspace(choices: values.choices, dimensions: indices)
+  /// Creates a dimension for each distribution in the study file. They are identified by location and not by name,
+  /// since each item of a choice of mitigations may have its own range of `mitigation.weight`.
+  fileprivate init(of alternatives: [Alternative]) {
+    let values = alternatives.flatMap(\.sampledValues)
+    let orderedValues = Self.settingOrder.flatMap { name in values.filter { $0.settingName == name } }
+    var dimensions: [SearchDimension] = []
+    var indexByLocation: [String?: Int] = [:]
+    for value in orderedValues where indexByLocation[value.location] == nil {
+      indexByLocation[value.location] = dimensions.count
+      dimensions.append(value.dimension)
     }
-    self.init(dimensions: dimensions, subspaces: indexedSubspaces)
-  }
-}
-
-extension [SampledValue] {
-  fileprivate var choices: SettingValues {
-    reduce(into: [:]) { $0[$1.dimension.name] = $1.choice }
+    let subspaces = alternatives.map { alternative in
+      let indices = Set(alternative.sampledValues.compactMap { indexByLocation[$0.location] })
+      return Subspace(choices: alternative.choices, dimensions: indices.sorted())
+    }
+    self.init(dimensions: dimensions, subspaces: subspaces)
   }
 }

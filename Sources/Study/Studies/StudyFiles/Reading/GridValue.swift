@@ -1,7 +1,7 @@
 import Documents
 
-/// One of the values in a list or in `{grid: [...]}`, each of which becomes an arm of a grid search.
-struct GridValue: SweptValue {
+/// One value on an axis of a grid search, which a study file writes as a list or as `{grid: [...]}`.
+struct GridValue: SweepValue {
   let value: GridPoint.Value
 
   /// The part of the arm's name that identifies the value.
@@ -9,44 +9,40 @@ struct GridValue: SweptValue {
 
   var settingName: String { SettingPath(value.setting).root }
 
-  /// Values that need the name of their field in an arm's name, since they mean nothing without it.
+  /// Values that need the name of their field in an arm's name. Stored trial IDs contain these names, so that this set
+  /// must not change.
   private static let genericValues: Set<String> = ["none", "auto", "random", "all", "true"]
 
-  /// List-valued fields, whose grids must be written as `{grid: [...]}`.
-  private static let listFields: Set<Substring> = [
-    "class_weights", "mitigation", "target_layers", "flip", "mean", "std", "layers",
-  ]
-
-  static func ownVariants(of field: DocumentField, at path: String) throws -> [Variant]? {
-    guard !SampledValue.isDistribution(field.node, at: path) else { return [FieldVariant(field: field)] }
-    guard let items = try items(of: field, at: path) else { return nil }
-    let values = try items.flatMap { try variants(of: $0, at: path) }.map(\.field)
-    try values.checkValuesAreDistinct()
-    return values.map { field in
+  static func expand(_ field: DocumentField, at path: String) throws -> [Expansion<GridValue>]? {
+    // A distribution counts as one value, so that the list in `{choice: [...]}` is not taken for a grid.
+    guard !SampledValue.isDistribution(field.node, at: path) else { return [Expansion(field: field)] }
+    guard let items = try gridItems(of: field, at: path) else { return nil }
+    let fields = try items.flatMap { try SweepExpander<GridValue>.expand($0, at: path) }.map(\.field)
+    try fields.checkValuesAreDistinct()
+    return fields.map { field in
       let value = GridPoint.Value(setting: path, text: field.node.valueText)
-      let gridValue = GridValue(value: value, label: label(of: field.node, at: path))
-      return FieldVariant(field: field, sweptValues: [gridValue])
+      return Expansion(field: field, values: [GridValue(value: value, label: label(of: field.node, at: path))])
     }
   }
 
-  /// Returns the values that a field lists; `nil` if it has a single value.
-  private static func items(of field: DocumentField, at path: String) throws -> [DocumentField]? {
+  /// Returns the items of a grid; `nil` if the field has a single value.
+  private static func gridItems(of field: DocumentField, at path: String) throws -> [DocumentField]? {
     if field.node[entry: "grid"] != nil {
       return try field.fields(known: ["grid"]).required("grid").items(expected: "values")
     }
-    guard field.node.list != nil, !listFields.contains(path.split(separator: ".").last ?? "") else { return nil }
+    guard field.node.list != nil, !ArmSetting.listFieldNames.contains(SettingPath(path).fieldName) else { return nil }
     return try field.items(expected: "values")
   }
 
   /// Returns a short label for a value, such as `sgd`, `batch_size_8`, or `contrastive_5` for a mapping.
   private static func label(of node: YAMLNode, at path: String) -> String {
-    func words(_ node: YAMLNode) -> [String] {
+    func scalars(_ node: YAMLNode) -> [String] {
       if let text = node.text { return [text.replacing(/\.(?:safetensors|onnx)$/, with: "")] }
-      return (node.list ?? node.fields?.map(\.value) ?? []).flatMap(words)
+      return (node.list ?? node.fields?.map(\.value) ?? []).flatMap(scalars)
     }
 
-    let text = words(node).joined(separator: "_").replacing(/[^A-Za-z0-9._-]/, with: "_")
+    let text = scalars(node).joined(separator: "_").replacing(/[^A-Za-z0-9._-]/, with: "_")
     let isSelfDescriptive = text.first?.isLetter == true && !genericValues.contains(text)
-    return isSelfDescriptive ? text : "\(path.split(separator: ".").last ?? "")_\(text)"
+    return isSelfDescriptive ? text : "\(SettingPath(path).fieldName)_\(text)"
   }
 }

@@ -14,8 +14,12 @@ enum ModelField {
   case layers([String])
 
   /// The side lengths of images with which layers are validated until the real size is known.
-  private static let typicalSide = 224
   private static let candidateSides = [28, 56, 112, PixelSize.allowedSides.upperBound]
+
+  /// The side length for which an error is reported if the layers are valid for none of `candidateSides`.
+  private static let typicalSide = 224
+
+  /// The maximum number of characters of a layer, which is far more than any valid one needs.
   private static let maxLayerLength = 99
 
   init(_ field: DocumentField) throws {
@@ -54,7 +58,7 @@ enum ModelField {
 
   /// Returns the model, and the weights that its ONNX file contains.
   /// - Parameter directory: the base of relative paths; `nil` to read no files.
-  func model(for format: ImageFormat, directory: URL?) throws -> (model: ModelKind, weights: WeightsFile?) {
+  func model(for format: ImageFormat, directory: URL?) throws -> (kind: ModelKind, weights: WeightsFile?) {
     switch self {
     case .builtIn(let name): return (.named(name), nil)
     case .layers(let layers): return (.described(Network.Description(try Self.network(of: layers, for: format))), nil)
@@ -70,7 +74,7 @@ enum ModelField {
     }
 
     guard format.isResolved else {
-      // The layers need only be valid for one input size. If there is none, the error is for `typicalSide`.
+      // The layers need only be valid for one input size.
       let firstValid = candidateSides.lazy.compactMap { try? build(height: $0, width: $0) }.first
       return try firstValid ?? build(height: typicalSide, width: typicalSide)
     }
@@ -82,7 +86,7 @@ enum ModelField {
     return result
   }
 
-  private static func model(at url: URL, for format: ImageFormat) throws -> (model: ModelKind, weights: WeightsFile?) {
+  private static func model(at url: URL, for format: ImageFormat) throws -> (kind: ModelKind, weights: WeightsFile?) {
     let data = try ImportedNetwork.contents(of: url)
     let network = try ImportedNetwork(
       onnx: data, name: url.path, size: (format.height, format.width), classCount: format.classes.count

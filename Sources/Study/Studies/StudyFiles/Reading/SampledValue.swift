@@ -2,14 +2,14 @@ import Documents
 import Mitigations
 import Search
 
-/// A value that is sampled for each trial: one item of a `{choice: [...]}`, or a range such as `{low: 1, high: 10}`.
-struct SampledValue: SweptValue {
-  /// The location in the study file. It distinguishes ranges of the same setting in different items of a choice.
+/// What a trial can sample for a setting: one item of a `{choice: [...]}`, or a range such as `{low: 1, high: 10}`.
+struct SampledValue: SweepValue {
+  /// The `DocumentField.path` of the distribution. Unlike `dimension.name`, it differs between the items of a choice.
   let location: String?
 
   let dimension: SearchDimension
 
-  /// The label of the item of the choice; `nil` for a range.
+  /// The name of the item of the choice; `nil` for a range.
   let choice: SettingValue?
 
   var settingName: String { SettingPath(dimension.name).root }
@@ -20,36 +20,36 @@ struct SampledValue: SweptValue {
     return node.fields != nil && node[entry: "grid"] == nil && NumericSetting(named: path) != nil
   }
 
-  /// Returns a variant per item of a choice, such as `adam` and `sgd` for `{choice: [adam, sgd]}`. A range has one
-  /// variant, whose field is the upper bound: a valid placeholder until a trial samples the value.
+  /// Returns an expansion per item of a choice, such as `adam` and `sgd` for `{choice: [adam, sgd]}`. A range has one
+  /// expansion, whose field is the upper bound: a valid placeholder until a trial samples the value.
   /// - Precondition: the field has no grids; see `GridValue`.
-  static func ownVariants(of field: DocumentField, at path: String) throws -> [Variant]? {
-    if field.node[entry: "choice"] != nil { return try variants(ofChoice: field, at: path) }
-    if let variant = try variant(ofRange: field, at: path) { return [variant] }
+  static func expand(_ field: DocumentField, at path: String) throws -> [Expansion<Self>]? {
+    if field.node[entry: "choice"] != nil { return try expand(choice: field, at: path) }
+    if let expansion = try expand(range: field, at: path) { return [expansion] }
     // In a mitigation such as `{type: {choice: [...]}, fill: noise}`, a field may suit only some of the types.
     guard field.node[entry: "type"]?[entry: "choice"] != nil else { return nil }
-    return try nestedVariants(of: field, at: path).map { removingUnusedFields(of: $0, at: path) }
+    return try SweepExpander<Self>.expandChildren(of: field, at: path).map { removingUnusedFields(of: $0, at: path) }
   }
 
   /// Returns a mitigation without the fields that have no effect on its sampled type.
-  private static func removingUnusedFields(of mitigation: Variant, at path: String) -> Variant {
+  private static func removingUnusedFields(of mitigation: Expansion<Self>, at path: String) -> Expansion<Self> {
     let typeName = mitigation.field.node[entry: "type"]?.text
     guard let type = typeName.flatMap(MitigationKind.init(rawValue:)) else { return mitigation }
     let unused = MitigationSettings.Field.allCases.filter { $0.reasonForNoEffect(on: type) != nil }.map(\.rawValue)
     let unusedPaths = unused.map { "\(path).\($0)" }
-    return FieldVariant(
+    return Expansion(
       field: mitigation.field.removingEntries(named: unused),
-      sweptValues: mitigation.sweptValues.filter { !unusedPaths.contains($0.dimension.name) })
+      values: mitigation.values.filter { !unusedPaths.contains($0.dimension.name) })
   }
 
   /// Returns `nil` unless the field is a mapping in place of a number.
-  private static func variant(ofRange field: DocumentField, at path: String) throws -> Variant? {
+  private static func expand(range field: DocumentField, at path: String) throws -> Expansion<Self>? {
     guard field.node.fields != nil, let setting = NumericSetting(named: path) else { return nil }
     if field.node[entry: "values"] != nil {
       throw field.error("write the values as a list, for one arm per value, or as `{choice: [...]}`, to sample them")
     }
     if let sampler = field.node[entry: "sampler"] {
-      throw field.error("`sampler` is a setting of arms; write `sampler: \(sampler.flowText)` one level further out")
+      throw field.error("`sampler` is a setting of arms; write `sampler: \(sampler.flowText)` beside this field")
     }
     let fields = try field.fields(known: ["low", "high"])
     let lowField = try fields.required("low")
@@ -57,33 +57,33 @@ struct SampledValue: SweptValue {
     let low = try setting.parseBound(lowField)
     let high = try setting.parseBound(highField)
     guard low <= high else { throw highField.error(expected: "a number of at least `low`, \(low)") }
-    guard low < high else { return FieldVariant(field: highField) }
+    guard low < high else { return Expansion(field: highField) }
     let range: Distribution =
       setting.isInteger ? .integer(low: Int(low), high: Int(high)) : .float(low: low, high: high)
     let value = SampledValue(location: field.path, dimension: SearchDimension(path, range), choice: nil)
-    return FieldVariant(field: highField, sweptValues: [value])
+    return Expansion(field: highField, values: [value])
   }
 
-  private static func variants(ofChoice field: DocumentField, at path: String) throws -> [Variant] {
+  private static func expand(choice field: DocumentField, at path: String) throws -> [Expansion<Self>] {
     guard path != "sampler", path != "pruner" else {
       throw field.error("applies to all trials of an arm, and cannot be sampled; set one value")
     }
     let items = try field.fields(known: ["choice"]).required("choice").items(expected: "values")
-    let labels = try labels(of: items, at: path)
-    let dimension = SearchDimension(path, Distribution(choices: labels))
-    return try zip(items, labels).flatMap { item, label in
-      let itemValue = items.count > 1 ? [SampledValue(location: field.path, dimension: dimension, choice: label)] : []
-      return try variants(of: item, at: path).map {
-        FieldVariant(field: $0.field, sweptValues: itemValue + $0.sweptValues)
+    let names = try names(of: items, at: path)
+    let dimension = SearchDimension(path, Distribution(choices: names))
+    return try zip(items, names).flatMap { item, name in
+      let itemValue = items.count > 1 ? [SampledValue(location: field.path, dimension: dimension, choice: name)] : []
+      return try SweepExpander<Self>.expand(item, at: path).map {
+        Expansion(field: $0.field, values: itemValue + $0.values)
       }
     }
   }
 
-  /// Returns the labels of the items of a choice, such as `{type: dice}` for `{type: dice, weight: {low: 1, high: 5}}`.
-  /// Nested distributions are kept only if the labels would otherwise be empty or ambiguous.
-  private static func labels(of items: [DocumentField], at path: String) throws -> [SettingValue] {
+  /// Returns the names of the items of a choice, such as `{type: dice}` for `{type: dice, weight: {low: 1, high: 5}}`.
+  /// Nested distributions are kept only if the names would otherwise be empty or ambiguous.
+  private static func names(of items: [DocumentField], at path: String) throws -> [SettingValue] {
     if let item = items.first(where: { isDistribution($0.node, at: path) }) {
-      throw item.error("a choice cannot be a range or another choice; write single values")
+      throw item.error("an item of a choice cannot be a range or another choice; write single values")
     }
     try items.checkValuesAreDistinct()
     let shortened = items.map { item in
@@ -91,9 +91,9 @@ struct SampledValue: SweptValue {
       let nested = entries.filter { isDistribution($0.value, at: "\(path).\($0.name.text ?? "")") }
       return item.removingEntries(named: nested.compactMap(\.name.text)).node
     }
-    let shortLabels = shortened.map { SettingValue(parsing: $0.valueText) }
+    let shortNames = shortened.map { SettingValue(parsing: $0.valueText) }
     let isAnyEmpty = shortened.contains { $0.fields?.isEmpty == true }
-    guard isAnyEmpty || Set(shortLabels).count < shortLabels.count else { return shortLabels }
+    guard isAnyEmpty || Set(shortNames).count < shortNames.count else { return shortNames }
     return items.map { SettingValue(parsing: $0.node.valueText) }
   }
 }
