@@ -40,8 +40,8 @@ import TrialResults
   @Test func `model can be a built-in architecture`() throws {
     let study = try StudyFile.parse(text: text("model: resnet18\ntarget_layers: layer2"), name: "study.yaml")
     #expect(study.experiments[0].arms[0].model == .named("resnet18"))
-    #expect(study.trials()[0].backbone.attributionLayers == ["layer2"])
-    #expect(try StudyFile.parse(text: text(""), name: "study.yaml").trials()[0].backbone.name == "compact")
+    #expect(study.trials()[0].baseNetwork.attributionLayers == ["layer2"])
+    #expect(try StudyFile.parse(text: text(""), name: "study.yaml").trials()[0].baseNetwork.name == "compact")
     #expect(failure("model: resnet19").contains("model: expected `compact`, `vgg16`, `resnet18`"))
     let wrong = failure("model: resnet18\ntarget_layers: layer9")
     #expect(
@@ -52,7 +52,7 @@ import TrialResults
   @Test func `model can be a list of layers`() throws {
     let study = try StudyFile.parse(
       text: text("model: {layers: [conv 5x5x8, pool 4, conv 3x3x8, pool 2, dense 16, dense 4]}"), name: "study.yaml")
-    #expect(study.trials()[0].backbone.availableAttributionLayers == ["conv1", "conv2"])
+    #expect(study.trials()[0].baseNetwork.availableAttributionLayers == ["conv1", "conv2"])
     // Trials are sent to workers as JSON.
     let trial = study.trials()[0]
     #expect(trial.rejectionReason == nil)
@@ -154,9 +154,9 @@ import TrialResults
     try Data(text("model: {onnx: network.onnx}").utf8).write(to: file)
     let trial = try StudyFile.load(path: file.path).study.trials()[0]
     #expect(trial.arm.model.name == "network" && trial.rejectionReason == nil)
-    #expect(trial.backbone.parameterDeclarations.map(\.name) == network.parameterDeclarations.map(\.name))
+    #expect(trial.baseNetwork.parameterDeclarations.map(\.name) == network.parameterDeclarations.map(\.name))
     let weights = try #require(try WeightsCache().weights(for: trial))
-    let start = trial.backbone.initialParameters(seed: 1, pretrained: weights)
+    let start = trial.baseNetwork.initialParameters(seed: 1, pretrained: weights)
     #expect(start.names.allSatisfy { start[$0].array == parameters[$0].array })
     // Reports parse the study without the file.
     let unread = try StudyFile.parse(text: text("model: {onnx: network.onnx}"), name: "study.yaml")

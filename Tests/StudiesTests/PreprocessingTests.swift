@@ -38,7 +38,7 @@ import Testing
 
   @Test func `field determines the normalization of the network`() throws {
     let trial = try study("model: resnet18\npreprocessing: imagenet").trials()[0]
-    #expect(trial.arm.inputNormalization == .imagenet && trial.backbone.inputNormalization == .imagenet)
+    #expect(trial.arm.inputNormalization == .imagenet && trial.baseNetwork.inputNormalization == .imagenet)
     #expect(try study("preprocessing: inception").experiments[0].arms[0].inputNormalization == .inception)
     #expect(try study("preprocessing: raw").experiments[0].arms[0].inputNormalization == .pixelValues)
     #expect(try study("preprocessing: {mean: 0.25, std: [0.125]}").experiments[0].arms[0].inputNormalization == gray)

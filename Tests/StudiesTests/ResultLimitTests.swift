@@ -144,7 +144,7 @@ final class TrialFileLimitTests {
 
   @Test func `weights must have the names and shapes of the network, and be finite`() throws {
     #expect(try rejectionReason { _ in } == nil)
-    let name = trial.backbone.parameterDeclarations[0].name
+    let name = trial.baseNetwork.parameterDeclarations[0].name
     #expect(try rejectionReason { $0[name].buffer.pointer[0] = .nan }?.contains("not finite") == true)
     #expect(
       try rejectionReason { parameters in

@@ -147,7 +147,7 @@ import TrialResults
     trial.arm.learningRate = 1.5e-3
     trial.arm.learningRateSchedule = LearningRateSchedule(warmupRatio: 0.1, decay: .linear)
     let directory = try TrialDirectory()
-    let network = trial.backbone
+    let network = trial.baseNetwork
     _ = try TrialTrainer(trial: trial, images: TrialImages(sets), directory: directory.url).run()
     let parameters = try network.parameters(contentsOf: directory.url.appending(path: TrialResult.weightsFileName))
     return Model(

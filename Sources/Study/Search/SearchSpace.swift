@@ -55,7 +55,7 @@ package struct SearchSpace: Codable, Sendable, Equatable {
   /// Returns the values of the active dimensions at a point.
   package func values(at point: [Double]) -> SettingValues {
     var values: SettingValues = [:]
-    for index in subspace(containing: point).dimensions {
+    for index in subspaces[subspaceIndex(containing: point)].dimensions {
       values[dimensions[index].name] = dimensions[index].distribution.value(at: point[index])
     }
     return values
@@ -80,7 +80,7 @@ package struct SearchSpace: Codable, Sendable, Equatable {
   /// An inactive dimension is at its center. If it has no order, it is at 0, which is the position of no choice.
   func snapped(_ point: [Double]) -> [Double] {
     var snapped = dimensions.map { $0.distribution.isOrdered ? 0.5 : 0 }
-    for index in subspace(containing: point).dimensions {
+    for index in subspaces[subspaceIndex(containing: point)].dimensions {
       snapped[index] = dimensions[index].distribution.snapped(point[index])
     }
     return snapped
@@ -90,13 +90,13 @@ package struct SearchSpace: Codable, Sendable, Equatable {
     values[dimensions[index].name].flatMap(dimensions[index].distribution.position)
   }
 
-  private func subspace(containing point: [Double]) -> Subspace {
-    let containing = subspaces.dropLast().first { subspace in
+  package func subspaceIndex(containing point: [Double]) -> Int {
+    let containing = subspaces.dropLast().firstIndex { subspace in
       subspace.dimensions.allSatisfy { index in
         guard let choice = subspace.choices[dimensions[index].name] else { return true }
         return dimensions[index].distribution.value(at: point[index]) == choice
       }
     }
-    return containing ?? subspaces[subspaces.count - 1]
+    return containing ?? subspaces.count - 1
   }
 }

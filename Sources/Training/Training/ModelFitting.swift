@@ -114,7 +114,7 @@ struct ModelFitting {
   private func sliceLocalizer(for run: TrainingRun) throws -> RegionLocalizer? {
     let format = images.training.format
     guard format.hasVolumes, !format.masksMarkIrrelevantRegion, images.training.hasMask.contains(true),
-      (try? trial.backbone.locating(regionCount: 1)) != nil
+      (try? trial.baseNetwork.locating(regionCount: 1)) != nil
     else { return nil }
     let branch = run.branch
     // All arms on the same frozen layers weight the slices alike.

@@ -41,7 +41,7 @@ struct ModelPreparation {
   /// Returns the regions of the images without a mask; `nil` if there are none, or if no localizer can find them.
   private func predictedRegions(maskFraction: Double) throws -> PredictedRegions? {
     let sets = trialImages.sets
-    guard trial.arm.canPredictRegions(with: trial.backbone, in: sets.training.format) else { return nil }
+    guard trial.arm.canPredictRegions(with: trial.baseNetwork, in: sets.training.format) else { return nil }
     let positions = sets.positionsWithoutRegion(maskFraction: maskFraction, seed: trial.imageSeed)
     guard !positions.isEmpty else { return nil }
     let localizer = try localizer(maskFraction: maskFraction)
@@ -55,7 +55,7 @@ struct ModelPreparation {
 
   /// Returns a text that identifies a localizer on pretrained layers.
   private func localizerKey(maskFraction: Double) -> String {
-    let backbone = trial.backbone
+    let backbone = trial.baseNetwork
     let parts = [
       backbone.identity, "\(backbone.featureLayerIndex)", trial.arm.weights?.digest ?? "",
       trialImages.sets.original.digest, "\(trial.imageSeed) \(maskFraction)",
@@ -94,7 +94,7 @@ struct ModelPreparation {
   /// - Throws: `NetworkError` if no layer has several cells.
   func localizerFit(weights: PretrainedWeights?, areFrozen: Bool, maskFraction: Double) throws -> LocalizerFit {
     let sets = trialImages.sets
-    let network = try trial.backbone.locating(regionCount: MaskRegions(sets.training.format).count)
+    let network = try trial.baseNetwork.locating(regionCount: MaskRegions(sets.training.format).count)
     let fitted = FittedNetwork(
       network, network.initialParameters(seed: trial.weightSeed, pretrained: weights),
       lastFrozenLayer: (areFrozen ? network.localizerInputIndex : nil) ?? Network.imagesIndex)

@@ -215,7 +215,7 @@ package struct TrialTrainer {
     return try SwapTest(
       on: test.images, objectCount: trial.swappedObjectCount,
       seed: RandomGenerator.derive(trial.imageSeed, "fold", "\(trial.fold ?? 0)"),
-      locate: hasExamples && trial.arm.canPredictRegions(with: trial.backbone, in: format) ? locate : nil)
+      locate: hasExamples && trial.arm.canPredictRegions(with: trial.baseNetwork, in: format) ? locate : nil)
   }
 }
 

@@ -40,7 +40,7 @@ package final class WeightsCache: Sendable {
 
   private func contents(for trial: Trial, remoteData: (_ name: String) throws -> RemoteData?) throws -> Contents? {
     guard let file = trial.arm.weights else { return nil }
-    let network = trial.backbone
+    let network = trial.baseNetwork
     let key = Key(file: file, model: trial.arm.model, channels: network.imageChannels)
     if let contents = latest.withLock({ $0?.key == key ? $0?.contents : nil }) { return contents }
     let contents: Contents

@@ -1,21 +1,24 @@
 import Search
 
-// An arm of an experiment has one alternative (a variant of itself) per combination of its categorical values.
-// Alternative i belongs to `searchSpace.subspaces[i]`: the first is the arm itself, the rest are `otherAlternatives`.
 extension Arm {
   /// Whether the values of a trial depend on the results of others, so that they are unknown until it begins.
   package var isAdaptive: Bool { sampler == .bayesian && !searchSpace.isEmpty }
 
-  /// One arm for each combination of categorical values; only the arm itself if it has none.
-  package var alternatives: [Arm] {
-    ([self] + otherAlternatives).map { alternative in
-      var arm = alternative
-      arm.searchSpace = searchSpace
-      arm.otherAlternatives = []
-      return arm
-    }
+  /// The configurations among which the `{choice: [...]}` fields choose, in the order of `searchSpace.subspaces`.
+  ///
+  /// For example, `optimizer: {choice: [adam, sgd]}` gives two, and an arm without choices has one. Like `Trial.arm`,
+  /// each is a single configuration, whose `searchSpace` only records what it was chosen from.
+  package var alternatives: [Arm] { (0...otherAlternatives.count).map(alternative(at:)) }
+
+  /// Returns one of `alternatives`. The arm's own settings are the first one.
+  func alternative(at index: Int) -> Arm {
+    var arm = index == 0 ? self : otherAlternatives[index - 1]
+    arm.searchSpace = searchSpace
+    arm.otherAlternatives = []
+    return arm
   }
 
+  /// Changes the settings of all `alternatives`.
   mutating func updateAlternatives(_ update: (inout Arm) -> Void) {
     update(&self)
     for index in otherAlternatives.indices {
@@ -23,21 +26,8 @@ extension Arm {
     }
   }
 
-  /// Returns the arm of a trial with some sampled values; `nil` if the values are not in `searchSpace`.
-  /// - Precondition: the arm has all its alternatives, which `Trial.arm` does not.
-  func applying(_ values: SettingValues) -> Arm? {
-    precondition(otherAlternatives.count + 1 == searchSpace.subspaces.count, "expected one alternative per subspace")
-    guard let index = searchSpace.subspaceIndex(of: values) else { return nil }
-    // The alternative already has the categorical values, so that only numeric settings remain.
-    var arm = alternatives[index]
-    for (setting, value) in values {
-      if let number = value.number { NumericSetting(named: setting)?.apply(&arm, number) }
-    }
-    return arm
-  }
-
   /// Returns the search dimensions of a field and of the fields within it.
-  /// - Parameter field: a path such as `lr_schedule` or `mitigation.weight`. It matches all mitigations of a list.
+  /// - Parameter field: a path without list indices: `mitigation.weight` also matches `mitigation2.weight`.
   package func dimensions(within field: String) -> [SearchDimension] {
     searchSpace.dimensions.filter { dimension in
       let path = SettingPath(dimension.name).withoutIndex
@@ -58,11 +48,13 @@ extension Arm {
 
   /// Returns whether trial k of both arms gets the same values of the settings that both sample.
   private func hasSameSamples(as other: Arm) -> Bool {
-    let own = searchSpace.dimensions.enumerated().filter { other.searchSpace.contains($0.element.name) }
-    let others = other.searchSpace.dimensions.enumerated().filter { searchSpace.contains($0.element.name) }
-    guard !own.isEmpty else { return true }
+    let sharedHere = searchSpace.dimensions.enumerated().filter { other.searchSpace.contains($0.element.name) }
+    let sharedThere = other.searchSpace.dimensions.enumerated().filter { searchSpace.contains($0.element.name) }
+    guard !sharedHere.isEmpty else { return true }
     guard sampler == other.sampler else { return false }
     // A random value depends on the name of its setting, and that of a Sobol sequence on the index of its dimension.
-    return own.elementsEqual(others) { $0.element == $1.element && (sampler == .random || $0.offset == $1.offset) }
+    return sharedHere.elementsEqual(sharedThere) { here, there in
+      here.element == there.element && (sampler == .random || here.offset == there.offset)
+    }
   }
 }

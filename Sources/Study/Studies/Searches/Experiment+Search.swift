@@ -1,39 +1,40 @@
 import Search
 
 extension Experiment {
-  /// The ratio of its bounds below which a range of learning rates is a nuisance: just under a factor of ten.
-  private static let maxNuisanceRatio = 9.99
+  /// A range is narrow if `high / low` is below this. It is just under 10, so that rounding cannot make a decade narrow.
+  private static let maxNarrowRatio = 9.99
 
-  /// The variants of all arms, one per combination of an arm's categorical values.
+  /// The `alternatives` of all arms: one configuration per combination of an arm's categorical values.
   package var alternatives: [Arm] { arms.flatMap(\.alternatives) }
 
-  /// The arms that are compared by default: all except those that add group logit adjustment.
+  /// The arms that are compared by default: all except exploratory ones.
   private var comparedArms: [Arm] { arms.filter { !isExploratory($0) } }
 
   /// Whether the experiment is a hyperparameter search, by a grid or by sampling.
   package var isSearch: Bool { comparedArms.contains { $0.sweep != nil || tunesBySampling($0) } }
 
-  /// Returns whether an arm samples a hyperparameter that is not a nuisance.
+  /// Returns whether an arm samples a hyperparameter to find its best value, and not only to vary its replicates.
   package func tunesBySampling(_ arm: Arm) -> Bool {
-    arm.searchSpace.dimensions.contains { !isNuisance($0, of: arm) }
+    arm.searchSpace.dimensions.contains { !variesOnlyReplicates($0, of: arm) }
   }
 
-  /// Returns whether a dimension is a nuisance hyperparameter, which is sampled only to vary the replicates of an arm.
+  /// Returns whether a dimension only varies the replicates of an arm, and is not searched for its best value.
   ///
-  /// Study files have no field for this. The rule, which the manual states in `searching.md`, is that a narrow range of
-  /// random learning rates is a nuisance if several arms are compared, and in every cross-validation: there, the rule
-  /// decides which rates trials get, which must not depend on the other arms.
-  func isNuisance(_ dimension: SearchDimension, of arm: Arm) -> Bool {
+  /// That is the case for a narrow range of random learning rates, such as `{low: 1e-3, high: 2e-3}`, in a comparison
+  /// of several arms or in a cross-validation. The range `{low: 1e-4, high: 1e-2}` is a search, and so is any range with
+  /// `sampler: sobol`. The manual states this rule in `searching.md`.
+  func variesOnlyReplicates(_ dimension: SearchDimension, of arm: Arm) -> Bool {
     guard dimension.name == ArmSetting.learningRateName, arm.sampler == .random,
       let rates = dimension.distribution.bounds
     else { return false }
-    let isNarrow = rates.upperBound < Self.maxNuisanceRatio * rates.lowerBound
+    let isNarrow = rates.upperBound < Self.maxNarrowRatio * rates.lowerBound
+    // In a cross-validation, the answer affects the sampled values, which must not change if an arm is added.
     return isNarrow && (comparedArms.count > 1 || source.foldCount != nil)
   }
 
-  /// Returns the sampled settings in which the configurations of an arm differ. Without folds, each trial is a
-  /// configuration. With folds, one consists of a trial per fold, and these differ in their nuisance hyperparameters.
+  /// Returns the sampled settings that tell the configurations of an arm apart. Without folds, these are all of them.
+  /// A cross-validation trains each configuration once per fold, so that settings that vary between folds are left out.
   package func tunedSettings(of arm: Arm) -> [String] {
-    arm.searchSpace.dimensions.filter { source.foldCount == nil || !isNuisance($0, of: arm) }.map(\.name)
+    arm.searchSpace.dimensions.filter { source.foldCount == nil || !variesOnlyReplicates($0, of: arm) }.map(\.name)
   }
 }

@@ -8,12 +8,12 @@ package struct SettingChange: Hashable, CustomStringConvertible {
 
     /// The setting names files whose contents have changed, as the text describes.
     case contents(String)
+
+    /// An item of a `{choice: [...]}` of a Bayesian sampler has changed. Only the digest of all items is known.
+    case withinChoice
   }
 
-  /// A change within an item of a `{choice: [...]}` from which a Bayesian sampler chooses. Its field is not known.
-  static var withinChoice: SettingChange { SettingChange("a setting of one of its choices") }
-
-  /// The path of the field in the study file, such as `data.size`; in `withinChoice`, a phrase in its place.
+  /// The path of the field in the study file, such as `data.size`.
   package let field: String
 
   package let detail: Detail
@@ -37,6 +37,7 @@ package struct SettingChange: Hashable, CustomStringConvertible {
     case .unknown: field
     case .values(let old, let new): "\(field) (\(old), now \(new))"
     case .contents(let text): "\(field) (\(text))"
+    case .withinChoice: "a setting inside a `choice`"
     }
   }
 }

@@ -9,7 +9,7 @@ extension Study {
   package func trials() -> [Trial] {
     var trials: [Trial] = []
     for (experiment, fullExperiment) in zip(experiments, fullExperiments) {
-      // Trials of a subset have the same IDs as in the full study.
+      // Trials of a subset (the study reduced for a quick run) have the same IDs as in the full study.
       let digits = max(2, "\(fullExperiment.trialsPerArm - 1)".count)
       for arm in experiment.arms {
         let alternativesDigest = arm.alternativesDigest
@@ -30,8 +30,8 @@ extension Study {
   /// - Parameter storedStudy: the study of the output directory, of which this one may be an edited version.
   package func trials(keepingValuesOf stored: [Trial], of storedStudy: Study) -> [Trial] {
     let storedValues = Dictionary(uniqueKeysWithValues: stored.map { ($0.id, $0.sampledValues) })
-    // The identity (the hash of a trial's settings) covers sampled values. The stored study is therefore sampled again,
-    // which gives its trials the same identities as the unchanged ones of this study.
+    // `overrides` maps the identity (settings hash) that the current sampler gives a stored trial to its stored values.
+    // A trial of this study has such an identity if, and only if, its settings have not changed.
     var overrides: [String: SettingValues] = [:]
     for resampled in storedStudy.trials() {
       guard let values = storedValues[resampled.id], values != resampled.sampledValues else { continue }
@@ -48,9 +48,11 @@ extension Study {
   /// Returns one of the trials with other sampled values; `nil` if they are not in the search space of its arm.
   package func applying(_ values: SettingValues, to trial: Trial) -> Trial? {
     let arms = experiments.first { $0.name == trial.experiment.name }?.arms
-    guard let arm = arms?.first(where: { $0.name == trial.arm.name })?.applying(values) else { return nil }
+    guard let arm = arms?.first(where: { $0.name == trial.arm.name }),
+      let index = arm.searchSpace.subspaceIndex(of: values)
+    else { return nil }
     var trial = trial
-    trial.arm = arm
+    trial.arm = arm.alternative(at: index).applyingNumbers(of: values)
     trial.sampledValues = values
     return trial
   }
@@ -61,9 +63,10 @@ extension Study {
   }
 
   private func trial(number: Int, id: String, replicate: Int, of arm: Arm, in experiment: Experiment) -> Trial {
-    let values = arm.searchSpace.values(at: point(replicate: replicate, of: arm, in: experiment))
+    let point = point(replicate: replicate, of: arm, in: experiment)
+    let values = arm.searchSpace.values(at: point)
+    let sampledArm = arm.alternative(at: arm.searchSpace.subspaceIndex(containing: point)).applyingNumbers(of: values)
     let trainingSeed = RandomGenerator.derive(seed, "experiment", experiment.name, "training", "\(replicate)")
-    guard let sampledArm = arm.applying(values) else { preconditionFailure("\(id): sampled outside its search space") }
     // A worker needs only the trial's own arm, and the numbers of images in its fold.
     var trialExperiment = experiment
     trialExperiment.arms = []
@@ -74,14 +77,19 @@ extension Study {
       number: number, id: id, replicate: replicate, seed: trainingSeed, imageSeed: imageSeed(of: experiment),
       experiment: trialExperiment, arm: sampledArm)
     trial.instructionSet = instructionSet
-    trial.requiredDevice = RequiredDevice(rawValue: device.rawValue)  // `nil` for `auto` and `any`.
+    trial.requiredDevice =
+      switch device {
+      case .cpu: .cpu
+      case .gpu: .gpu
+      case .auto, .any: nil
+      }
     if !arm.isAdaptive { trial.sampledValues = values }
     return trial
   }
 
   /// Returns a trial's point in the search space, as coordinates in 0...1. A Bayesian sampler may replace it later.
   private func point(replicate: Int, of arm: Arm, in experiment: Experiment) -> [Double] {
-    // All folds of one repetition of a cross-validation get the same point, except in nuisance hyperparameters.
+    // All folds of one repetition of a cross-validation get the same point, except for a narrow learning-rate range.
     let repetition = replicate / (experiment.source.foldCount ?? 1)
     let dimensions = arm.searchSpace.dimensions
     guard arm.sampler == .random else {
@@ -89,7 +97,7 @@ extension Study {
     }
     // Each setting has its own random numbers, so that all arms with the same distribution get the same value.
     return dimensions.map { dimension in
-      let index = experiment.isNuisance(dimension, of: arm) ? replicate : repetition
+      let index = experiment.variesOnlyReplicates(dimension, of: arm) ? replicate : repetition
       // Seeds depend on the spelling of this label, which therefore must not change.
       let label = dimension.name.replacing("_", with: " ")
       return RandomSampler.position(
@@ -100,5 +108,16 @@ extension Study {
   /// Returns the seed of the images that all trials of an experiment share.
   package func imageSeed(of experiment: Experiment) -> UInt64 {
     RandomGenerator.derive(seed, "experiment", experiment.name, "images")
+  }
+}
+
+extension Arm {
+  /// Returns an alternative with the sampled values of its numeric settings. It already has all other values.
+  fileprivate func applyingNumbers(of values: SettingValues) -> Arm {
+    var arm = self
+    for (name, value) in values {
+      if let setting = NumericSetting(named: name), let number = value.number { setting.apply(&arm, number) }
+    }
+    return arm
   }
 }

@@ -4,15 +4,16 @@ import Networks
 extension Trial {
   /// The network with the head that the arm's mitigations need.
   /// - Precondition: the trial has no `rejectionReason`.
-  package var network: Network {
-    arm.network(from: backbone, for: experiment.source.format)
-  }
+  package var network: Network { arm.network(from: baseNetwork, for: experiment.source.format) }
 
-  /// The whole network before any mitigation replaces its head. Its frozen layers may compute in bfloat16.
+  /// The network before any mitigation replaces its head. Its frozen layers may compute in bfloat16.
   /// - Precondition: the trial has no `rejectionReason`.
-  package var backbone: Network {
-    guard var network = try? arm.backbone(for: experiment.source.format) else {
-      preconditionFailure("trial \(id) has not been validated: \(rejectionReason ?? "")")
+  package var baseNetwork: Network {
+    var network: Network
+    do {
+      network = try arm.backbone(for: experiment.source.format)
+    } catch {
+      preconditionFailure("trial \(id) has not been validated: \(error)")
     }
     guard experiment.usesBFloat16, arm.isPretrained, network.gainsFromBFloat16 else { return network }
     let layerCountBeforeHead = network.featureLayerIndex + 1
@@ -28,7 +29,7 @@ extension Trial {
     return network
   }
 
-  /// A trial for each member of an ensemble, whose logits are averaged; only this trial if the model is no ensemble.
+  /// A trial for each branch (member of an ensemble, whose logits are averaged); only this trial without an ensemble.
   package var branches: [Trial] {
     guard let index = arm.mitigations.firstIndex(where: \.isEnsemble) else { return [self] }
     return arm.mitigations[index].type.branches.map { type in
@@ -38,35 +39,19 @@ extension Trial {
     }
   }
 
-  /// Whether a mitigation changes only the weights of the head, so that a classifier that is fitted to the features
-  /// afterwards would not benefit from it. Group logit adjustment does not count, since that classifier repeats it.
+  /// Whether a mitigation affects only the weights of the head. A `PatientClassifier` must then take the logits as its
+  /// input, since the features would bypass the mitigation.
   package var hasHeadOnlyMitigation: Bool {
     let retrainsOrPenalizesHead = arm.usesCounterexamples || arm.mitigationRequiringLinearProbe != nil
-    // Group logit adjustment needs nothing but the logits, unlike losses on heatmaps or edited images.
-    let needsMoreThanLogits = arm.mitigationInput != .nothing
-    return retrainsOrPenalizesHead || (arm.trainableLayers == .head && needsMoreThanLogits)
+    // Group logit adjustment uses neither, and does not count: `PatientClassifier` applies the same offsets itself.
+    let usesHeatmapsOrEditedImages = arm.mitigationInput != .nothing
+    return retrainsOrPenalizesHead || (arm.trainableLayers == .head && usesHeatmapsOrEditedImages)
   }
 }
 
 extension Arm {
-  /// Returns whether the pretrained layers can predict masks: by a segmentation head trained on masks, or else by
-  /// attention.
-  package func canPredictRegions(with backbone: Network, in format: ImageFormat) -> Bool {
-    guard isPretrained else { return false }
-    let hasMasks = !format.segments.isEmpty
-    return hasMasks ? (try? backbone.locating(regionCount: 1)) != nil : backbone.hasAttentionOverFeatureMap
-  }
-
-  func network(from backbone: Network, for format: ImageFormat) -> Network {
-    mitigations.reduce(backbone) { $1.implementation.replacingHead(of: $0, for: format) }
-  }
-}
-
-extension Experiment {
-  /// Returns whether the mitigations of an arm use regions predicted from attention, since there are no masks.
-  package func learnsRegionsFromAttention(_ arm: Arm) -> Bool {
-    let usesRegions = arm.mitigations.contains { $0.type.predictsRegions || $0.takesPredictedRegions }
-    guard usesRegions, !source.mayHaveMasks, let backbone = try? arm.backbone(for: source.format) else { return false }
-    return arm.canPredictRegions(with: backbone, in: source.format)
+  /// Returns a network with the head that the mitigations need.
+  func network(from baseNetwork: Network, for format: ImageFormat) -> Network {
+    mitigations.reduce(baseNetwork) { $1.implementation.replacingHead(of: $0, for: format) }
   }
 }

@@ -19,16 +19,16 @@ package struct Trial: Codable, Sendable, Equatable {
   /// The seed from which images are generated, which is the same for all trials of an experiment.
   package var imageSeed: UInt64
 
-  /// The experiment, without its arms. In a cross-validation, its numbers of images are those of `fold`.
+  /// The experiment, without its arms. In a cross-validation, its split sizes are those of `fold`.
   package var experiment: Experiment
 
-  /// The arm, with `sampledValues` applied. If `hasUnsampledValues`, it has placeholders for cost estimates.
+  /// The arm, with `sampledValues` applied. If `hasUnsampledValues`, it has placeholders, only to estimate the cost.
   package var arm: Arm
 
   /// The sampled hyperparameters, except conditional ones that do not apply to the sampled categorical values.
   package var sampledValues: SettingValues = [:]
 
-  /// The SHA-256 digest of all categorical variants of the arm; `nil` unless a Bayesian sampler chooses among them.
+  /// The SHA-256 digest of the settings of all `Arm.alternatives` if `hasDeferredChoice`; otherwise `nil`.
   var alternativesDigest: String?
 
   /// The SIMD instruction set that the worker must use; `nil` for the widest one that its CPU has.
@@ -61,6 +61,9 @@ package struct Trial: Codable, Sendable, Equatable {
 
   /// Whether a Bayesian sampler has yet to choose the trial's values, which it does when the trial begins.
   package var hasUnsampledValues: Bool { arm.isAdaptive && sampledValues.isEmpty }
+
+  /// Whether a Bayesian sampler chooses among several `Arm.alternatives`, such as optimizers, when the trial begins.
+  var hasDeferredChoice: Bool { alternativesDigest != nil }
 }
 
 package enum RequiredDevice: String, Codable, Sendable {

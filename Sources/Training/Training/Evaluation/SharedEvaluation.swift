@@ -69,7 +69,7 @@ final class SharedEvaluation {
 
   /// Fits the probe to some training images. It depends neither on the trial's seed nor on its mitigations.
   private func fitProbe() throws -> (network: FittedNetwork, regression: LogisticRegression) {
-    let backbone = trial.backbone
+    let backbone = trial.baseNetwork
     let network = FittedNetwork(
       backbone, backbone.initialParameters(seed: trial.imageSeed, pretrained: weights),
       lastFrozenLayer: backbone.headInputIndex)

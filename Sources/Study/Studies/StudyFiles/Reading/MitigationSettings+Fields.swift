@@ -24,10 +24,10 @@ extension MitigationSettings {
 
   private static let settings: [Setting<MitigationSettings>] = [
     Setting(Field.method.rawValue, "`hirescam` or `gradcam`: the class activation map that the loss is computed from.")
-    {
-      $0.method = try $1.choice(AttributionMethodKind.self)
-      guard [.hirescam, .gradcam].contains($0.method) else {
-        throw $1.error(expected: "a method that losses support, hirescam or gradcam")
+    { settings, value in
+      settings.method = try value.choice(AttributionMethodKind.self)
+      guard [.hirescam, .gradcam].contains(settings.method) else {
+        throw value.error(expected: "a method that losses support, hirescam or gradcam")
       }
     },
     Setting(
@@ -37,27 +37,31 @@ extension MitigationSettings {
     },
     Setting(
       Field.targetClass.rawValue,
-      "`true` (default) or `predicted`: the class whose logit the map explains. Not for `contrastive`."
+      "The class that the map explains: `true` (the ground-truth class; default) or `predicted`. Not for `contrastive`."
     ) { $0.targetClass = try $1.choice(TargetClass.self) },
     Setting(
       Field.mask.rawValue,
       """
-      `inside` (default) is the image's own mask. If masks mark an artifact, that is all other pixels, and `object` is \
-      only the object. Controls are `permuted` (the mask's values in random order), `other_image` (another image's), \
-      `whole` (the whole image), `shifted` (by half the image) and `half` (the mask and half of the irrelevant region).
+      The region that the model should use. `inside` (default) is the image's own mask or, if masks mark an artifact, \
+      every pixel outside the artifact. `object` is only the object, if masks mark both an object and an artifact. For \
+      control experiments: `permuted` shuffles the mask's values, `other_image` takes the mask of another image, \
+      `whole` covers the whole image, `shifted` moves the mask by half the image, and `half` adds half of the \
+      irrelevant region to the mask.
       """
     ) { $0.mask = try $1.choice(MaskKind.self) },
     Setting(Field.weight.rawValue, "The loss factor or, for `background_exchange`, the fraction of edited images.") {
-      $0.weight = try $1.number(in: StudyLimits.mitigationWeight)
-      guard $0.type.weightMeaning != .fractionOfImages || $0.weight <= 1 else {
-        throw $1.error(expected: "a fraction of the images from 0 to 1", found: "\($0.weight)")
+      settings, value in
+      settings.weight = try value.number(in: StudyLimits.mitigationWeight)
+      guard settings.type.weightMeaning != .fractionOfImages || settings.weight <= 1 else {
+        throw value.error(expected: "a fraction of the images from 0 to 1", found: "\(settings.weight)")
       }
     },
     Setting(
       Field.scale.rawValue,
       """
-      `automatic` (default) or `none`, for `right_reasons` and `better_reasons`. Multiplies the weight by how much the \
-      irrelevant regions differ between images, so that 1 suits small patches and large backgrounds.
+      `automatic` (default) or `none`, for `right_reasons` and `better_reasons`. `automatic` multiplies the weight by \
+      a factor that depends on how much the irrelevant regions differ between images, so that a weight of 1 works both \
+      for small patches and for large backgrounds.
       """
     ) { $0.scalesWeight = try $1.choice(among: ["automatic", "none"]) == "automatic" },
     Setting(
@@ -92,27 +96,28 @@ extension MitigationSettings {
 
     /// Returns a clause such as `changes no images` if the field has no effect on a kind of mitigation, else `nil`.
     func reasonForNoEffect(on kind: MitigationKind) -> String? {
-      // The first matching case applies, so that `headCorrection` covers only the fields below it.
-      switch (self, kind.mechanism) {
-      case (.targetClass, _) where kind.explainsContrast:
-        "compares the maps of all classes"
-      case (.method, _), (.targetLayers, _), (.targetClass, _):
-        kind.usesActivationMaps ? nil : "uses no class activation map"
-      // Mitigations that users define, by a loss formula or in Swift code, have no `fill` or `scale`.
-      case (.fill, .imageEdit(defaultFill: nil)), (.scale, .mapFunction):
-        "is not built in"
-      case (.fill, _):
-        kind.defaultFill == nil ? "changes no images" : nil
-      case (.scale, _):
-        kind.penalizesInputGradients ? nil : "penalizes no input gradients"
-      case (_, .headCorrection):
-        "uses no masks and adds no term to the loss"
-      case (.mask, _), (.delayEpochs, _):
-        kind.predictsRegions ? "learns each image's own mask before the first epoch" : nil
-      case (.weight, _):
-        kind.weightMeaning == .unused ? "adds no loss" : nil
-      case (.maskFraction, _):
-        nil
+      let correctsOnlyHead = if case .headCorrection = kind.mechanism { true } else { false }
+      if correctsOnlyHead, [.mask, .maskFraction, .weight, .delayEpochs].contains(self) {
+        return "uses no masks and adds no term to the loss"
+      }
+      switch self {
+      case .method, .targetLayers, .targetClass:
+        if self == .targetClass, kind.explainsContrast { return "compares the maps of all classes" }
+        return kind.usesActivationMaps ? nil : "uses no class activation map"
+      case .fill:
+        guard case .imageEdit = kind.mechanism else { return "changes no images" }
+        let isUserDefinedEdit = kind.defaultFill == nil
+        return isUserDefinedEdit ? "is not built in" : nil
+      case .scale:
+        let isUserDefinedLoss = kind.function != nil
+        if isUserDefinedLoss { return "is not built in" }
+        return kind.penalizesInputGradients ? nil : "penalizes no input gradients"
+      case .mask, .delayEpochs:
+        return kind.predictsRegions ? "learns each image's own mask before the first epoch" : nil
+      case .weight:
+        return kind.weightMeaning == .unused ? "adds no loss" : nil
+      case .maskFraction:
+        return nil
       }
     }
   }

@@ -1,7 +1,6 @@
 import Demos
 import Documents
 import Files
-import Foundation
 import Images
 import Search
 
@@ -12,7 +11,9 @@ extension Trial {
   /// number of trials and the evaluation are therefore not part of it. Neither is the device, which only affects the
   /// rounding, unless the user asks for identical rounding with `instruction_set`.
   package var identity: String {
-    sha256((trainingInputs.map { "\($0.field) \($0.json)\n" }.joined() + (alternativesDigest ?? "")).utf8)
+    let lines = trainingInputs.map { "\($0.field) \($0.json)\n" }.joined()
+    // If the choice is deferred, the model may be any of the alternatives, so that all of them are hashed.
+    return sha256((lines + (alternativesDigest ?? "")).utf8)
   }
 
   /// Returns the changes since an earlier trial that require retraining.
@@ -20,8 +21,8 @@ extension Trial {
     // All random numbers and sampled values depend on the seed.
     guard seed == old.seed else { return [SettingChange("seed")] }
     let changedInputs = zip(old.trainingInputs, trainingInputs).filter { $0.json != $1.json }
-    let changes = changedInputs.flatMap { $1.changes(since: $0) }.uniqued()
-    if changes.isEmpty, alternativesDigest != old.alternativesDigest { return [.withinChoice] }
+    let changes = changedInputs.flatMap { old, new in new.changes(since: old) }.uniqued()
+    if changes.isEmpty, alternativesDigest != old.alternativesDigest { return [SettingChange("sampler", .withinChoice)] }
     return changes
   }
 
@@ -36,7 +37,7 @@ extension Trial {
       TrainingInput(field: "seed", value: [seed, imageSeed]),
       imageSourceInput,
       TrainingInput(field: "group", value: groupDigest),
-      TrainingInput(field: "images", value: images) { counts.map { ("images.\($0)", "\($1)") } },
+      TrainingInput(field: "images", value: images, displayValues: { counts.map { ("images.\($0)", "\($1)") } }),
       TrainingInput(field: "precision", value: experiment.usesBFloat16),
       TrainingInput(field: "instruction_set", value: instructionSet),
       searchSpaceInput,
@@ -46,13 +47,12 @@ extension Trial {
   /// The search space of a Bayesian sampler. It is hashed, since the trial's values are unknown until it begins.
   private var searchSpaceInput: TrainingInput {
     let space = arm.isAdaptive ? arm.searchSpace : SearchSpace()
-    return TrainingInput(field: "sampler", value: space) { space.dimensions.map { ($0.name, "\($0)") } }
+    return TrainingInput(field: "sampler", value: space, displayValues: { space.dimensions.map { ($0.name, "\($0)") } })
   }
 
   /// The digest of the images' subgroup labels; `nil` unless the model depends on them.
   private var groupDigest: String? {
-    let samplerChoosesLater = alternativesDigest != nil
-    let mayUseGroups = arm.alwaysAdjustsForGroups || samplerChoosesLater
+    let mayUseGroups = arm.alwaysAdjustsForGroups || hasDeferredChoice
     // Counterexamples (bias-conflicting samples) are excluded from ordinary training, which affects every arm.
     let hasCounterexamples = experiment.source.format.groups == CounterexampleGroup.names
     return mayUseGroups || hasCounterexamples ? experiment.source.customDataset?.group?.digest : nil
@@ -81,48 +81,11 @@ extension Arm {
     }
   }
 
-  /// The digest of the settings of all categorical variants; `nil` unless a Bayesian sampler chooses among them.
+  /// The value of `Trial.alternativesDigest` for the trials of this arm.
   var alternativesDigest: String? {
     guard isAdaptive, !otherAlternatives.isEmpty else { return nil }
     let inputs = alternatives.flatMap(\.settingInputs)
     return sha256(inputs.map(\.json).joined(separator: "\n").utf8)
-  }
-}
-
-/// A setting or dataset that determines a trained model, and is therefore hashed into `Trial.identity`.
-private struct TrainingInput {
-  /// The field of the study file that the value comes from.
-  let field: String
-
-  let value: any Encodable
-
-  /// Returns the nested values as they are shown in messages; empty if they cannot be shown.
-  var displayValues: () -> [(field: String, text: String)] = { [] }
-
-  private static let maxTextLength = 24
-
-  /// The value in a form that is equal for equal values.
-  var json: String {
-    let encoder = JSONEncoder()
-    encoder.outputFormatting = .sortedKeys
-    encoder.nonConformingFloatEncodingStrategy = .convertToString(
-      positiveInfinity: "inf", negativeInfinity: "-inf", nan: "nan")
-    do {
-      return String(decoding: try encoder.encode(value), as: UTF8.self)
-    } catch {
-      preconditionFailure("all settings must be encodable, but `\(field)` is not: \(error)")
-    }
-  }
-
-  /// Returns the nested fields that differ from those of an earlier value, or else the name of the whole field.
-  func changes(since old: TrainingInput) -> [SettingChange] {
-    let oldValues = old.displayValues()
-    let changes = displayValues().compactMap { field, text -> SettingChange? in
-      guard let oldText = oldValues.first(where: { $0.field == field })?.text, oldText != text else { return nil }
-      let isShort = max(oldText.count, text.count) <= Self.maxTextLength
-      return SettingChange(field, isShort ? .values(old: oldText, new: text) : .unknown)
-    }
-    return changes.isEmpty ? [SettingChange(field)] : changes
   }
 }
 
