@@ -4,7 +4,7 @@ import Search
 package enum PrunerKind: String, Codable, Sendable, CaseIterable {
   case none
 
-  /// Asynchronous successive halving by `EpochResult.selectionAccuracy`; see `SuccessiveHalving`.
+  /// Asynchronous successive halving by the validation accuracy that selects models; see `SuccessiveHalving`.
   case asha
 }
 
@@ -12,6 +12,7 @@ extension Arm {
   /// The first epoch, counted from 1, after which the warm-up has ended and all mitigations have begun. It is `nil`
   /// without a pruner, for a linear probe, and if a part of the model is trained only after the last epoch.
   package var firstPrunableEpoch: Int? {
+    // Last-layer retraining and ensembles finish the model only after the epochs that a pruner compares.
     let trainsAfterLastEpoch = usesCounterexamples || mitigations.contains(where: \.isEnsemble)
     guard pruner != .none, !isLinearProbe, !trainsAfterLastEpoch else { return nil }
     // The epsilon absorbs floating-point error, which would otherwise add an epoch.

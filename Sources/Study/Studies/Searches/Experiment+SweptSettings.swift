@@ -2,8 +2,8 @@ import Documents
 import Search
 
 extension Experiment {
-  /// The hyperparameters that vary, those of grids before the sampled ones, each with its values in all arms together.
-  /// They are the columns of the trials, and the axes of plots.
+  /// The hyperparameters that vary, those of grids before the sampled ones, each with the union of its values
+  /// over all arms. They are the columns of the table of trials, and the axes of plots.
   package var sweptSettings: [SearchDimension] {
     let gridSettings = arms.flatMap { $0.sweep?.values ?? [] }.map(\.setting)
     let sampledSettings = arms.flatMap(\.searchSpace.dimensions).map(\.name)
@@ -19,12 +19,13 @@ extension Experiment {
     guard !bounds.isEmpty, let low = numbers.min(), let high = numbers.max() else {
       return Distribution(choices: choices.uniqued())
     }
+    // An axis needs only the bounds, so that ranges of integers are not told apart.
     return .float(low: low, high: high)
   }
 }
 
 extension Arm {
-  /// Returns the arm's value of a setting with a grid; `nil` if it has none, or samples it.
+  /// Returns the arm's value of a grid-searched hyperparameter; `nil` if it has none, or samples it.
   fileprivate func gridValue(of setting: String) -> SettingValue? {
     guard let value = sweep?.values.first(where: { $0.setting == setting }), !searchSpace.contains(setting) else {
       return nil

@@ -9,11 +9,13 @@ package struct NumericSetting: Sendable {
 
   let isInteger: Bool
 
+  /// Reads `low` or `high` of a range.
   let parseBound: @Sendable (DocumentField) throws -> Double
 
   /// Returns an error message if the value in an arm is outside the limits; otherwise `nil`.
   let rangeError: @Sendable (Arm) -> String?
 
+  /// Stores a sampled value in an arm. If `isInteger`, the value is a whole number.
   let apply: @Sendable (inout Arm, Double) -> Void
 }
 
@@ -36,7 +38,7 @@ extension NumericSetting {
   }
 
   /// Looks up the numeric setting at a `SettingPath`; `nil` if there is none. If the path is that of a
-  /// mitigation, `apply` and `rangeError` require an arm that has a mitigation at its position.
+  /// mitigation, `apply` and `rangeError` require an arm with a mitigation at the path's index.
   init?(named name: String) {
     let path = SettingPath(name)
     let candidates = path.index == 0 ? Self.all : MitigationSettings.numericSettings(at: path.index)

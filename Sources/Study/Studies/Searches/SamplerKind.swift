@@ -5,6 +5,6 @@ package enum SamplerKind: String, Codable, Sendable, CaseIterable {
   /// A scrambled Sobol sequence, which covers the space evenly.
   case sobol
 
-  /// Bayesian optimization of `EpochResult.selectionAccuracy`; see `BayesianSampler`.
+  /// Bayesian optimization of the validation accuracy that selects models; see `BayesianSampler`.
   case bayesian
 }

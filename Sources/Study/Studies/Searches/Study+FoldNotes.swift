@@ -1,7 +1,7 @@
 import Documents
 
 extension Study {
-  /// A note for each cross-validation whose trial count was rounded up, or which a search repeats per configuration.
+  /// Messages that explain to the user how the folds of a cross-validation affect the number of trials.
   package var foldNotes: [String] {
     fullExperiments.compactMap { experiment -> String? in
       guard let foldCount = experiment.source.foldCount else { return nil }

@@ -24,7 +24,9 @@ package struct Experiment: Codable, Sendable, Equatable {
   /// A second minimum, for the model-selection metric (`EpochResult.selectionAccuracy`); `nil` for none.
   package var minSelectionAccuracy: Double?
 
+  /// The tests of each model; by default, its class activation maps are scored.
   package var evaluation = EvaluationPlan.activationMaps
+
   package var arms: [Arm]
 
   package init(

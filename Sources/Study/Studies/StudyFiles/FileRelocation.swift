@@ -34,7 +34,8 @@ package struct FileRelocation: Sendable {
     return study
   }
 
-  /// Returns an external test set at its new location. `dataFolder` is not searched: it has the study's own images.
+  /// Returns an external test set at its new location. With `dataFolder`, which is for the study's own images,
+  /// it is not searched for at all.
   package func relocated(_ dataset: ExternalDataset) -> ExternalDataset {
     guard dataFolder == nil else { return dataset }
     var dataset = dataset

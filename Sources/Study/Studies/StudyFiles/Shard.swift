@@ -1,3 +1,4 @@
+import Documents
 import Files
 
 /// One of several parts of a study that are run independently and merged afterwards. Replicate k of every arm is in
@@ -26,8 +27,8 @@ package struct Shard: Sendable, Equatable, CustomStringConvertible {
     let others = trials.filter { $0.replicate % count != number - 1 }
     guard others.count < trials.count else {
       let replicates = Set(trials.map(\.replicate)).count
-      throw HeatsweepError(
-        "--shard \(self): the shard is empty; with \(replicates) trials per arm, use at most \(replicates) shards")
+      let advice = "with \(replicates.counted("trial")) per arm, use at most \(replicates.counted("shard"))"
+      throw HeatsweepError("--shard \(self): the shard is empty; \(advice)")
     }
     return Set(others.map(\.number))
   }

@@ -4,6 +4,8 @@ import Documents
 package struct StudySubset: Codable, Sendable, Equatable, CustomStringConvertible {
   package var trialsPerArm: Int?
   package var imagesPerSplit: Int?
+
+  /// The experiments before the limits were applied.
   package var fullExperiments: [Experiment]
 
   package init(trialsPerArm: Int?, imagesPerSplit: Int?, fullExperiments: [Experiment]) {

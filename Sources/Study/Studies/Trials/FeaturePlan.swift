@@ -19,6 +19,7 @@ package enum FeaturePlan: Sendable {
 
 extension Trial {
   package var featurePlan: FeaturePlan {
+    // This avoids building the network.
     guard arm.allowedPlan != .recomputed else { return .recomputed }
     let hasFrozenLayers = networkForTraining.featureLayerIndex != Network.imagesIndex
     return hasFrozenLayers ? arm.allowedPlan : .recomputed

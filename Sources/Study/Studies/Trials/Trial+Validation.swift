@@ -4,8 +4,8 @@ import Images
 import Mitigations
 
 extension Trial {
-  /// The first error in the trial, or `nil` if it is valid. Trials may come from another machine, and their numbers
-  /// become the sizes of buffers.
+  /// The first error in the trial, or `nil` if it is valid. Trials may come from another machine, and their values
+  /// are used as allocation sizes.
   package var rejectionReason: String? {
     // The order matters: later checks would trap on invalid numbers of images.
     imagesError ?? settingsError ?? networkError
@@ -70,7 +70,8 @@ extension Trial {
 extension MitigationSettings {
   /// An error message if `fill` or `weight` does not suit the type of the mitigation; otherwise `nil`.
   fileprivate var typeMismatchError: String? {
-    guard (type.defaultFill != nil) == (fill != nil) else {
+    let requiresFill = type.defaultFill != nil
+    guard requiresFill == (fill != nil) else {
       return "fill: expected \(fill == nil ? "a value" : "none") for `\(type.name)`"
     }
     return type.weightMeaning == .fractionOfImages ? StudyLimits.fraction.error(for: weight, of: "weight") : nil

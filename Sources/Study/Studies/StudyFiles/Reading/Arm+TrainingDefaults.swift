@@ -26,6 +26,7 @@ extension Arm {
         default: 32
         }
     }
-    batchSize = min(preferredBatchSize, max(imageCount / 4, 1))
+    let minStepsPerEpoch = 4
+    batchSize = min(preferredBatchSize, max(imageCount / minStepsPerEpoch, 1))
   }
 }

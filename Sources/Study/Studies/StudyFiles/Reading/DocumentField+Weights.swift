@@ -20,8 +20,8 @@ extension DocumentField {
       guard let constant = network?.parameterDeclarations.first(where: { $0.role == .constant }) else { return nil }
       throw error(
         """
-        \(model.name) has constants in its ONNX file, such as \(constant.name), which cannot be random; instead of \
-        `none`, name the ONNX file of a model with random weights
+        \(model.name) has constants in its ONNX file, such as \(constant.name), which cannot be reinitialized; \
+        instead of `none`, name the ONNX file of a model with random weights
         """)
     }
     guard let directory, let network else { return WeightsFile(path: name) }

@@ -6,14 +6,15 @@ extension Experiment {
   /// Throws if two grid points are written differently but give the same arm, such as `none` and `{rotation: 0}`. Arms
   /// with names of their own may be equal, since that shows how much results vary.
   func checkForDuplicateGridPoints(readFrom armFields: [ArmFields]) throws {
-    // Defaults depend on the images and the model, so that arms can be compared only once these have been read.
+    // Defaults depend on the images and the model, so that arms can be compared only after these have been read.
     guard source.format.isResolved else { return }
     var gridPointsByJSON: [Data: GridPoint] = [:]
     for (arm, fields) in zip(arms, armFields.map(\.fields)) where arm.alternatives.allSatisfy(\.model.isResolved) {
-      guard let sweep = arm.sweep else { continue }
+      guard let gridPoint = arm.sweep else { continue }
       let json = try JSONEncoder.stable.encode(arm.alternatives.map(\.canonicalForm))
-      guard let earlier = gridPointsByJSON.updateValue(sweep, forKey: json) else { continue }
-      guard let (value, earlierValue) = zip(sweep.values, earlier.values).first(where: { $0 != $1 }) else { continue }
+      guard let earlier = gridPointsByJSON.updateValue(gridPoint, forKey: json) else { continue }
+      let firstDifference = zip(gridPoint.values, earlier.values).first { $0 != $1 }
+      guard let (value, earlierValue) = firstDifference else { continue }
       let texts = [value, earlierValue].map { DocumentField.quoted($0.text) }
       throw (fields[SettingPath(value.setting).root] ?? fields.mapping).error(
         "\(texts[0]) gives the same arm as \(texts[1]); remove one of them")

@@ -5,9 +5,12 @@ import Foundation
 
 /// A demo dataset: the value of the field `scenario`.
 private enum Scenario: String, CaseIterable {
-  /// Synthetic cardiac MRI images, whose class shows in the size of the heart, or in the position of a white box: in a
-  /// corner, at an edge, or near the heart. `marker` adds a marker that may be a shortcut.
-  case size, marker, corner, edge, near
+  /// Synthetic cardiac MRI images, whose class is the size of the heart. `marker` adds a marker that correlates with
+  /// the class, by `shortcut_strength`.
+  case size, marker
+
+  /// Synthetic cardiac MRI images, whose class is the position of a white box in a corner, at an edge or near the heart.
+  case corner, edge, near
 
   /// Images with a patch whose gray level encodes the class, and images without any shortcut.
   case decoy, clean

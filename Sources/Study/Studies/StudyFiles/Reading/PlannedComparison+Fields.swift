@@ -25,7 +25,7 @@ extension PlannedComparison {
     let experiment = try fields["experiment"]?.choice(
       among: experiments.map(\.name), expected: "an experiment of the study")
     let candidates = experiments.filter { experiment == nil || $0.name == experiment }
-    // An arm is named either as a single grid point, or by its name before grid expansion.
+    // A name refers to one arm of a hyperparameter grid or, as the base name, to all of them.
     let armNames = candidates.flatMap(\.arms).flatMap { [$0.name, $0.baseName] }.filter { !$0.isEmpty }
     let reference = try fields.required("reference").choice(among: armNames, expected: "an arm of the study")
     let arms = try fields.required("arms").items(expected: "arms").map { field in
@@ -40,8 +40,8 @@ extension PlannedComparison {
     }
     let metrics = try fields.required("metrics").items(expected: "metrics").map { field in
       let metric = try Metric(field)
-      guard metric.quantity.needsMask, !compared.contains(where: \.source.mayHaveMasks) else { return metric }
-      if let error = compared.first?.source.missingMasksError(for: metric.name) { throw field.error(error) }
+      let lacksMasks = metric.quantity.needsMask && !compared.contains(where: \.source.mayHaveMasks)
+      if lacksMasks, let error = compared.first?.source.missingMasksError(for: metric.name) { throw field.error(error) }
       return metric
     }
     return arms.flatMap { arm in

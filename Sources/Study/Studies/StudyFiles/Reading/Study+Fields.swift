@@ -40,7 +40,7 @@ extension Study {
       "`native` (default), `avx2` or `avx512`. With one of the latter two, different CPUs give identical results."),
     FieldDefinition(
       "device",
-      "`cpu`, `gpu`, `any`, or `auto` (default): any, but the same kind for models that are compared in pairs."),
+      "`cpu`, `gpu`, `any`, or `auto` (default), which uses either, but trains paired models on the same kind of device."),
     FieldDefinition(
       "max_time",
       "`{trial: 30 min, study: 8 h}` or one of them, in `s`, `min`, `h` or `d`. Unfinished trials are cancelled then."),
@@ -48,7 +48,7 @@ extension Study {
 
   static let topLevelNames = fields.names + Experiment.fieldNames + Experiment.sourceFields.names
 
-  /// - Parameter context: the access to images and weights; `nil` to parse the study file without reading them.
+  /// - Parameter context: provides the image and weight files; `nil` to parse the study file without reading them.
   init(_ field: DocumentField, context: StudyFile.Context?) throws {
     let fields = try field.fields(known: Self.topLevelNames)
     for name in Experiment.sourceFields.names {
