@@ -27,4 +27,11 @@ import Testing
       try Self.study("model: dinov2_small", settings: "precision: bfloat16").trials()[0].network.bfloat16LayerCount == 0
     )
   }
+
+  @Test(arguments: [true, false]) func `new first arm does not change the precision`(usesBFloat16: Bool) throws {
+    let begun = try Self.study(Self.frozen, settings: "precision: \(usesBFloat16 ? "bfloat16" : "float32")")
+    var edited = try Self.study(Self.frozen)
+    edited.experiments[0].arms.insert(Arm(name: "new", learningRate: 1e-3, epochs: 1, batchSize: 8), at: 0)
+    #expect(edited.keepingPrecision(of: begun).trials().last?.identity == begun.trials().last?.identity)
+  }
 }

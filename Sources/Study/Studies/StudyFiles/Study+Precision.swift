@@ -1,21 +1,24 @@
 extension Study {
-  /// Returns the study with the floating-point precision with which it began, unless its file sets one. The default
-  /// depends on the CPU, and a change would make all results incomparable.
+  /// Returns the study with the floating-point precision with which it began, unless its file sets one.
+  ///
+  /// The default depends on the CPU and on the models, and a change would invalidate all results of an experiment. It is
+  /// therefore chosen again only if none of the stored models is left, so that there are no results to lose.
   /// - Parameter storedStudy: the study of the output directory.
   package func keepingPrecision(of storedStudy: Study) -> Study {
-    func keeping(_ experiment: Experiment) -> Experiment {
+    func withStoredPrecision(_ experiment: Experiment) -> Experiment {
       guard experiment.precision == .auto,
-        let earlier = storedStudy.experiments.first(where: { $0.name == experiment.name }),
-        experiment.arms.first?.model == earlier.arms.first?.model
+        let stored = storedStudy.experiments.first(where: { $0.name == experiment.name })
       else { return experiment }
+      let storedModels = stored.alternatives.map(\.model)
+      guard experiment.alternatives.contains(where: { storedModels.contains($0.model) }) else { return experiment }
       var experiment = experiment
-      experiment.usesBFloat16 = earlier.usesBFloat16
+      experiment.usesBFloat16 = stored.usesBFloat16
       return experiment
     }
 
     var study = self
-    study.experiments = experiments.map(keeping)
-    study.subset?.fullExperiments = fullExperiments.map(keeping)
+    study.experiments = experiments.map(withStoredPrecision)
+    study.subset?.fullExperiments = fullExperiments.map(withStoredPrecision)
     return study
   }
 }
