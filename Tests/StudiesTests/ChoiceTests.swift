@@ -35,6 +35,31 @@ struct ChoiceTests {
     #expect(try !StudyFile(text: text, name: "s.yaml").unresolved.experiments[0].arms[0].isAlwaysRecommended)
   }
 
+  /// Returns a study that was stored as JSON, in which a text is replaced.
+  private func damaged(_ study: Study, replacing text: String, with replacement: String) throws -> Study {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = .sortedKeys
+    let json = String(decoding: try encoder.encode(study), as: UTF8.self)
+    try #require(json.contains(text))
+    return try JSONDecoder().decode(Study.self, from: Data(json.replacing(text, with: replacement).utf8))
+  }
+
+  @Test(arguments: [(#""low":2"#, #""low":9"#), (#""dimensions":[0]"#, #""dimensions":[1]"#)])
+  func `malformed search space is not decoded`(text: String, replacement: String) throws {
+    let search = try study("epochs: {low: 2, high: 5}")
+    #expect(throws: DecodingError.self) { try damaged(search, replacing: text, with: replacement) }
+  }
+
+  @Test(arguments: [
+    (#""subspaces":["#, #""subspaces":[{"choices":{},"dimensions":[]},"#),
+    (#""name":"epochs""#, #""name":"mitigation.weight""#), (#""high":5"#, #""high":9223372036854775807"#),
+  ])
+  func `stored arm that does not fit its search space has an error`(text: String, replacement: String) throws {
+    let search = try study("epochs: {low: 2, high: 5}")
+    #expect(search.searchSpaceError == nil)
+    #expect(try damaged(search, replacing: text, with: replacement).searchSpaceError != nil)
+  }
+
   /// Defaults follow the choice, as do those of the last layer, of the weight decay and of the learning rate.
   @Test(arguments: [
     ("optimizer", ["adam", "adamw", "sgd"]), ("model", ["compact", "resnet18"]), ("batch_size", ["16", "4"]),

@@ -33,6 +33,15 @@ package enum Distribution: Codable, Sendable, Hashable {
     if case .categorical(let choices) = self { choices } else { [] }
   }
 
+  /// Whether the bounds are as the cases require, or there is a value to choose.
+  var isValid: Bool {
+    switch self {
+    case .float(let low, let high): 0 <= low && low < high
+    case .integer(let low, let high): 0 <= low && low < high
+    case .categorical(let choices): !choices.isEmpty
+    }
+  }
+
   /// Whether equal steps of the position are equal ratios of the value.
   package var isLogarithmic: Bool { bounds.map { $0.lowerBound > 0 } ?? false }
 

@@ -100,3 +100,18 @@ package struct SearchSpace: Codable, Sendable, Equatable {
     return containing ?? subspaces.count - 1
   }
 }
+
+extension SearchSpace {
+  /// Decodes a space from a file or a message, and throws if sampling from it would trap.
+  package init(from decoder: any Decoder) throws {
+    let container = try decoder.container(keyedBy: CodingKeys.self)
+    let dimensions = try container.decode([SearchDimension].self, forKey: .dimensions)
+    let subspaces = try container.decode([Subspace].self, forKey: .subspaces)
+    guard dimensions.allSatisfy(\.distribution.isValid), !subspaces.isEmpty,
+      subspaces.flatMap(\.dimensions).allSatisfy(dimensions.indices.contains)
+    else {
+      throw DecodingError.dataCorrupted(.init(codingPath: decoder.codingPath, debugDescription: "invalid search space"))
+    }
+    self.init(dimensions: dimensions, subspaces: subspaces)
+  }
+}

@@ -52,6 +52,7 @@ package struct StudyDirectory: Sendable {
     if let model = study.experiments.flatMap(\.alternatives).map(\.model).first(where: \.isUnknown) {
       throw unreadableStudy(in: directory, reason: "unknown model \(model.name)")
     }
+    if let reason = study.searchSpaceError { throw unreadableStudy(in: directory, reason: reason) }
     return study
   }
 

@@ -1,0 +1,34 @@
+import Search
+
+extension Study {
+  /// An error message if the search space of an arm does not fit its alternatives; otherwise `nil`.
+  ///
+  /// `trials()` and `applying(_:to:)` require that it does. Only a study that was decoded from a file needs the check.
+  package var searchSpaceError: String? {
+    experiments.flatMap(\.arms).first { !$0.fitsSearchSpace }.map { "arm `\($0.name)` does not fit its search space" }
+  }
+}
+
+extension Arm {
+  /// Whether each subspace has an alternative, which accepts all values of the subspace.
+  fileprivate var fitsSearchSpace: Bool {
+    guard otherAlternatives.count + 1 == searchSpace.subspaces.count else { return false }
+    return zip(alternatives, searchSpace.subspaces).allSatisfy { alternative, subspace in
+      subspace.dimensions.allSatisfy { alternative.acceptsNumbers(of: searchSpace.dimensions[$0]) }
+    }
+  }
+
+  /// Returns whether the arm has the setting of a numeric dimension, and all of its numbers are valid values.
+  private func acceptsNumbers(of dimension: SearchDimension) -> Bool {
+    guard let setting = NumericSetting(named: dimension.name) else { return true }
+    let path = SettingPath(dimension.name)
+    guard path.root != ArmSetting.mitigationName || mitigations.indices.contains(path.index) else { return false }
+    let bounds = dimension.distribution.bounds.map { [$0.lowerBound, $0.upperBound] } ?? []
+    return (bounds + dimension.distribution.choices.compactMap(\.number)).allSatisfy { number in
+      guard !setting.isInteger || Int(exactly: number) != nil else { return false }
+      var arm = self
+      setting.apply(&arm, number)
+      return setting.rangeError(arm) == nil
+    }
+  }
+}
