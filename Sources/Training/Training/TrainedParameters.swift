@@ -47,7 +47,7 @@ extension Trial {
     guard model.branches.map({ layers($0.network.network) }) == classifiers else { return false }
     let others = model.networks.map { layers($0.network) }.filter { !classifiers.contains($0) }
     guard !others.isEmpty else { return true }
-    let localizer = (try? backbone.locating(regionCount: MaskRegions(experiment.source.format).count)).map(layers)
+    let localizer = (try? baseNetwork.locating(regionCount: MaskRegions(experiment.source.format).count)).map(layers)
     return others.allSatisfy { $0 == localizer }
   }
 

@@ -1,7 +1,8 @@
 import Search
 
 extension Experiment {
-  /// A range is narrow if `high / low` is below this. It is just under 10, so that rounding cannot make a decade narrow.
+  /// A range is narrow if `high / low` is below this. It is just under 10, so that rounding cannot make a decade
+  /// narrow.
   private static let maxNarrowRatio = 9.99
 
   /// The `alternatives` of all arms: one configuration per combination of an arm's categorical values.
@@ -21,8 +22,8 @@ extension Experiment {
   /// Returns whether a dimension only varies the replicates of an arm, and is not searched for its best value.
   ///
   /// That is the case for a narrow range of random learning rates, such as `{low: 1e-3, high: 2e-3}`, in a comparison
-  /// of several arms or in a cross-validation. The range `{low: 1e-4, high: 1e-2}` is a search, and so is any range with
-  /// `sampler: sobol`. The manual states this rule in `searching.md`.
+  /// of several arms or in a cross-validation. The range `{low: 1e-4, high: 1e-2}` is a search, and so is any range
+  /// with `sampler: sobol`. The manual states this rule in `searching.md`.
   func variesOnlyReplicates(_ dimension: SearchDimension, of arm: Arm) -> Bool {
     guard dimension.name == ArmSetting.learningRateName, arm.sampler == .random,
       let rates = dimension.distribution.bounds

@@ -77,12 +77,7 @@ extension Study {
       number: number, id: id, replicate: replicate, seed: trainingSeed, imageSeed: imageSeed(of: experiment),
       experiment: trialExperiment, arm: sampledArm)
     trial.instructionSet = instructionSet
-    trial.requiredDevice =
-      switch device {
-      case .cpu: .cpu
-      case .gpu: .gpu
-      case .auto, .any: nil
-      }
+    trial.requiredDevice = RequiredDevice(rawValue: device.rawValue)  // `nil` for `auto` and `any`.
     if !arm.isAdaptive { trial.sampledValues = values }
     return trial
   }

@@ -22,7 +22,9 @@ extension Trial {
     guard seed == old.seed else { return [SettingChange("seed")] }
     let changedInputs = zip(old.trainingInputs, trainingInputs).filter { $0.json != $1.json }
     let changes = changedInputs.flatMap { old, new in new.changes(since: old) }.uniqued()
-    if changes.isEmpty, alternativesDigest != old.alternativesDigest { return [SettingChange("sampler", .withinChoice)] }
+    if changes.isEmpty, alternativesDigest != old.alternativesDigest {
+      return [SettingChange("sampler", .withinChoice)]
+    }
     return changes
   }
 

@@ -164,7 +164,7 @@ extension Trial {
   var swappedObjectCount: Int {
     let format = experiment.source.format
     guard experiment.evaluates(.swapAccuracy),
-      !format.segments.isEmpty || arm.canPredictRegions(with: backbone, in: format)
+      !format.segments.isEmpty || arm.canPredictRegions(with: baseNetwork, in: format)
     else {
       return 0
     }

@@ -6,20 +6,19 @@ extension Arm {
       min(max(total / max(imageCount, 1), range.lowerBound), range.upperBound)
     }
 
-    let preferredBatchSize: Int
     if trainsPretrainedHead {
       // These values were chosen on the features of eight datasets, listed in `pretrained.md`.
       learningRate = 2e-2
       epochs = epochCount(forImages: 20_000, in: 20...60)
-      preferredBatchSize = 32
+      batchSize = 32
     } else if isPretrained {
       learningRate = 3e-4
       epochs = epochCount(forImages: 6_000, in: 3...10)
-      preferredBatchSize = 16
+      batchSize = 16
     } else {
       learningRate = 1e-3
       epochs = epochCount(forImages: 15_000, in: 2...20)
-      preferredBatchSize =
+      batchSize =
         switch imageCount {
         case ..<2000: 8
         case ..<10_000: 16
@@ -27,6 +26,6 @@ extension Arm {
         }
     }
     let minStepsPerEpoch = 4
-    batchSize = min(preferredBatchSize, max(imageCount / minStepsPerEpoch, 1))
+    batchSize = min(batchSize, max(imageCount / minStepsPerEpoch, 1))
   }
 }

@@ -16,12 +16,7 @@ struct ArmModel {
     let isLossKnown: Bool
 
     /// The models by the YAML texts of `fieldNames`; a text is `nil` if its field is not set.
-    private var models: [[String?]: ArmModel] = [:]
-
-    init(directory: URL?, isLossKnown: Bool) {
-      self.directory = directory
-      self.isLossKnown = isLossKnown
-    }
+    private(set) var models: [[String?]: ArmModel] = [:]
 
     mutating func load(_ fields: DocumentFields, in experiment: Experiment) throws -> ArmModel {
       let key = fieldNames.map { fields[$0]?.node.flowText }
@@ -43,25 +38,22 @@ struct ArmModel {
   private static let fieldNames = ["model", "target_layers", "weights", "preprocessing"]
 
   private init(_ fields: DocumentFields, in experiment: Experiment, directory: URL?, isLossKnown: Bool) throws {
+    let format = experiment.source.format
     let explicitNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
     targetLayers = try fields["target_layers"]?.layerNames() ?? []
-    let model = try Self.readModel(fields, for: experiment.source.format, layers: targetLayers, in: directory)
+    let model = try Self.readModel(fields, for: format, layers: targetLayers, in: directory)
     kind = model.kind
     network = model.network
     try network?.validate(against: fields, normalization: explicitNormalization, evaluation: experiment.evaluation)
 
+    weights = model.embeddedWeights
     if let field = fields["weights"], try field.weightsName() != "auto" {
       weights = try field.weights(for: kind, network: network, directory: directory)
-    } else {
-      weights = model.embeddedWeights
     }
-    inputNormalization = explicitNormalization
-    guard let network, let weights else { return }
-    if inputNormalization == nil { inputNormalization = weights.declaredNormalization(for: network) }
+    inputNormalization = explicitNormalization ?? model.network.flatMap { weights?.declaredNormalization(for: $0) }
 
-    if weights == model.embeddedWeights,
-      let thirdParty = try weights.thirdPartyNetwork(for: experiment.source.format, normalization: explicitNormalization)
-    {
+    guard network != nil, let weights, weights == model.embeddedWeights else { return }
+    if let thirdParty = try weights.thirdPartyNetwork(for: format, normalization: explicitNormalization) {
       try adoptAssumptions(of: thirdParty, field: fields.required("model"), in: experiment, isLossKnown: isLossKnown)
     }
   }

@@ -73,12 +73,9 @@ struct ArmReader {
   /// Returns L-BFGS if a mitigation needs it, or if a linear probe is possible and no field implies gradient descent.
   private func defaultOptimizer(for arm: Arm) -> OptimizerKind {
     guard arm.mitigationRequiringLinearProbe == nil else { return .lbfgs }
-    if let network = model.network, !impliesGradientDescent,
-      arm.linearProbeError(on: network, format: experiment.source.format) == nil
-    {
-      return .lbfgs
-    }
-    return hasExplicitLearningRate ? .adam : .adamw
+    let adam: OptimizerKind = hasExplicitLearningRate ? .adam : .adamw
+    guard let network = model.network, !impliesGradientDescent else { return adam }
+    return arm.linearProbeError(on: network, format: experiment.source.format) == nil ? .lbfgs : adam
   }
 
   /// Whether a field such as `epochs` or `augmentation` is set, which only gradient descent uses.

@@ -8,11 +8,7 @@ private struct Alternative {
 
   /// The chosen item of each choice, by the path of its setting.
   var choices: SettingValues {
-    var choices: SettingValues = [:]
-    for value in sampledValues where value.choice != nil {
-      choices[value.dimension.name] = value.choice
-    }
-    return choices
+    sampledValues.filter { $0.choice != nil }.reduce(into: [:]) { $0[$1.dimension.name] = $1.choice }
   }
 }
 

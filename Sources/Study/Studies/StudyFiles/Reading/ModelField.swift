@@ -19,7 +19,7 @@ enum ModelField {
   /// The side length for which an error is reported if the layers are valid for none of `candidateSides`.
   private static let typicalSide = 224
 
-  /// The maximum number of characters of a layer, which is far more than any valid one needs.
+  /// The maximum length of a layer's text, which is far more than any valid one needs.
   private static let maxLayerLength = 99
 
   init(_ field: DocumentField) throws {

@@ -40,7 +40,8 @@ extension Study {
       "`native` (default), `avx2` or `avx512`. With one of the latter two, different CPUs give identical results."),
     FieldDefinition(
       "device",
-      "`cpu`, `gpu`, `any`, or `auto` (default), which uses either, but trains paired models on the same kind of device."),
+      "`cpu`, `gpu`, `any`, or `auto` (default), which uses either, but the same kind for paired models."
+    ),
     FieldDefinition(
       "max_time",
       "`{trial: 30 min, study: 8 h}` or one of them, in `s`, `min`, `h` or `d`. Unfinished trials are cancelled then."),
