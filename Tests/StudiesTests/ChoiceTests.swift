@@ -119,7 +119,7 @@ struct ChoiceTests {
       "ema_decay.choice[1]: a choice cannot be a range or another choice"
     ),
     ("ema_decay: {choice: [0.5], low: 0.1}", "ema_decay.low: unknown field"),
-    ("batch_size: {choice: [8, 64]}", "batch_size 64 is larger than the 32 training images"),
+    ("batch_size: {choice: [8, 64]}", "`batch_size` 64 is larger than the 32 training images"),
     ("epochs: {low: 1, high: 5}\nmitigation: {type: energy, delay_epochs: 2}", "would never start"),
     ("sampler: {choice: [random, sobol]}", "sampler: applies to all trials of an arm, and cannot be sampled"),
     ("sampler: grid", "sampler: expected `random`, `sobol` or `bayesian`, found `grid`"),

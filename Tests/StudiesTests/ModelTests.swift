@@ -79,7 +79,7 @@ import TrialResults
     let rows = (0..<40).map { "\($0).png,\($0 % 2),\($0 < 10 ? "a" : "b")\n" }
     try Data(("image,label,site\n" + rows.joined()).utf8).write(to: folder.directory.url.appending(path: "images.csv"))
     let error = #expect(throws: (any Error).self) { try folder.study("batch_size: 16", data: "split: {folds: site}") }
-    #expect(error.map { "\($0)" }?.contains("batch_size 16 is larger than the") == true)
+    #expect(error.map { "\($0)" }?.contains("`batch_size` 16 is larger than the") == true)
   }
 
   @Test func `default batch size fits the smallest fold`() throws {

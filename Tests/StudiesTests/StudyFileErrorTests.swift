@@ -274,7 +274,7 @@ private let mitigationTypes = MitigationKind.allCases.map(\.rawValue).alternativ
     ("batch_size: 8", "batch_size: 0", "5: batch_size: expected an integer from 1 to 1024, found `0`"),
     (
       "batch_size: 8", "batch_size: 17",
-      "12: experiments[0].arms[0]: batch_size 17 is larger than the 16 training images of experiment `one`"
+      "12: experiments[0].arms[0]: `batch_size` 17 is larger than the 16 training images of experiment `one`; lower it"
     ),
     (
       "training: 16", "training: 18",

@@ -182,7 +182,7 @@ struct SweepTests {
     ("class_weights: {grid: [[1, 2, 1, 1], [2, 4, 2, 2]]}", "gives the same arm"),
     ("weights: [auto, none]", "`none` gives the same arm as `auto`"),
     ("ema_decay: [{low: 0.5, high: 0.9}, {high: 0.90, low: 0.5}]", "gives the same arm"),
-    ("batch_size: [8, 64]", "batch_size 64 is larger than the 32 training images"),
+    ("batch_size: [8, 64]", "`batch_size` 64 is larger than the 32 training images"),
     ("epochs: {low: 1.5, high: 3}", "s.yaml:4: epochs.low: expected an integer"),
     ("ema_decay: {low: 0.9, high: 0.5}", "s.yaml:4: ema_decay.high: expected a number of at least `low`"),
     ("ema_decay: {low: 0.9}", "s.yaml:4: ema_decay: missing field `high`"),

@@ -5,8 +5,12 @@ import Search
 
 /// A group of models that are trained with the same settings. An experiment compares its arms with each other.
 ///
-/// A value always holds one complete configuration, with all defaults resolved. Each property from `model` on is a
-/// setting, whose entry in `ArmSetting.all` parses it, shows it in tables, and makes it a part of `Trial.identity`.
+/// Each property from `model` on is a setting, with its default resolved. Its entry in `ArmSetting.all` parses it,
+/// shows it in tables, and makes it a part of `Trial.identity`.
+///
+/// The settings always form one trainable configuration. A hyperparameter search is stored beside them:
+/// `optimizer: {choice: [adam, sgd]}` gives an arm with `optimizer == .adam`, whose `alternatives` have one optimizer
+/// each. `applying(_:)` returns the configuration of a trial.
 package struct Arm: Codable, Sendable, Equatable {
   /// The name, which is unique within the experiment.
   package var name: String
@@ -14,12 +18,11 @@ package struct Arm: Codable, Sendable, Equatable {
   /// The point of a grid search that the arm was expanded from; `nil` if its settings have no lists of values.
   package var sweep: GridPoint?
 
-  /// The settings that are sampled for each trial. In `Trial.arm`, they have the sampled values. Otherwise, they have
-  /// the first value of their `choice`, or the upper bound of their range.
+  /// The distributions of the settings that trials sample; empty without a search. A setting that has not been sampled
+  /// yet has the first value of its `choice`, or the upper bound of its range.
   package var searchSpace = SearchSpace()
 
-  /// The configurations for the remaining values of each `choice`, which `alternatives` lists after this one. It is
-  /// empty in these themselves, and in `Trial.arm`.
+  /// The storage of `alternatives`, except the first, which is this arm. Empty in an alternative and in `Trial.arm`.
   var otherAlternatives: [Arm] = []
 
   /// The mitigation that `recommended` resolves to; `nil` if the study file does not ask for it.
@@ -107,7 +110,6 @@ package struct Arm: Codable, Sendable, Equatable {
   }
 }
 
-/// Properties of this configuration alone, regardless of `otherAlternatives`.
 extension Arm {
   package var isPretrained: Bool { weights != nil }
 
@@ -118,41 +120,11 @@ extension Arm {
   package var isLinearProbe: Bool { optimizer == .lbfgs }
 
   /// Whether all seeds give the same model: it is a linear probe, and no mitigation edits or samples its images.
-  package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !usesCounterexamples }
+  package var isDeterministic: Bool {
+    let needsOnlyLogits = mitigationInput == .nothing
+    return isLinearProbe && needsOnlyLogits && !usesCounterexamples
+  }
 
   /// Whether epochs are compared with each other, so that `EpochResult.selectionAccuracy` is needed after each.
   package var comparesEpochs: Bool { keep == .best || patience != nil }
-
-  /// Whether the models pool or crop a predicted region, which confines their heatmaps to it without a heatmap loss.
-  package var usesPredictedRegion: Bool { mitigations.contains(where: \.type.predictsRegions) }
-
-  /// Whether a mitigation is group logit adjustment, which offsets the logits by each group's class priors.
-  var usesGroupAdjustment: Bool { mitigations.contains { $0.implementation.requirement == .groups } }
-
-  /// The mitigations that do not use the groups of the images (the values of a metadata column, such as the scanner).
-  package var mitigationsExceptGroupAdjustment: [MitigationSettings] {
-    mitigations.filter { $0.implementation.requirement != .groups }
-  }
-
-  /// The `weight` (usually the factor of the loss term) of the first mitigation; `nil` without one.
-  package var mitigationWeight: Double? { mitigations.first?.weight }
-
-  /// Whether a mitigation retrains the head on the dataset's counterexamples (bias-conflicting samples).
-  var usesCounterexamples: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }
-
-  /// The mitigation that adds a penalty to the objective of L-BFGS, and so needs a linear probe; `nil` if none does.
-  var mitigationRequiringLinearProbe: MitigationKind? { mitigations.map(\.type).first(where: \.requiresLinearProbe) }
-}
-
-/// Properties that hold for all `alternatives`.
-extension Arm {
-  package var alwaysAdjustsForGroups: Bool { alternatives.allSatisfy(\.usesGroupAdjustment) }
-
-  /// Whether the mitigation is the one that heatsweep recommends, as `recommended` or `region_ensemble`. Group logit
-  /// adjustment is never recommended, since the group may be a genuine feature of the class.
-  package var isAlwaysRecommended: Bool {
-    alternatives.allSatisfy { arm in
-      (arm.recommendation != nil || arm.mitigations.map(\.type) == [.regionEnsemble]) && !arm.usesGroupAdjustment
-    }
-  }
 }

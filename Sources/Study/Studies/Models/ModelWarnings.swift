@@ -40,9 +40,9 @@ extension Experiment {
     warnings.add(zeroMapWarning(for: arm))
     // The warning advises a comparison with `mitigation: recommended`, so it is omitted if an arm has that already.
     if !arms.contains(where: \.isAlwaysRecommended) { warnings.add(receptiveFieldWarning(for: arm), about: arm) }
-    // Penalized region pooling stays active at weight 0, since the weight only scales its regularizer.
+    // `cam_variance` stays active at weight 0, since the weight only scales its regularizer.
     for mitigation in arm.mitigations
-    where mitigation.maskFraction == 0 || (mitigation.weight == 0 && !mitigation.type.requiresLinearProbe) {
+    where mitigation.maskFraction == 0 || (mitigation.weight == 0 && !mitigation.type.isPenalizedRegionPooling) {
       warnings.add("`\(mitigation.type.name)` is switched off, since its `weight` or `mask_fraction` is 0", about: arm)
     }
   }

@@ -26,15 +26,13 @@ extension Network {
 }
 
 extension MitigationSettings {
-  /// Whether the mitigation trains several models (its `branches`), whose logits are averaged.
-  var isEnsemble: Bool { !type.branches.isEmpty }
-
   /// Returns the layers whose class activation maps the loss is computed from; empty if it uses none.
   func lossTargetLayers(in network: Network) -> [String] {
     guard type.usesActivationMaps else { return [] }
     return targetLayers.isEmpty ? network.attributionLayers : targetLayers
   }
 
+  /// Returns an error message if the mitigation cannot handle a layer of the network.
   func unsupportedLayerError(in network: Network) -> String? {
     implementation.unsupportedLayer(of: network).map {
       "`\(type.name)` does not support layer \($0) of \(network.name)"

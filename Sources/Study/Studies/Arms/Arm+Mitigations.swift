@@ -1,0 +1,48 @@
+import Mitigations
+
+extension Arm {
+  /// The mitigations that predict the relevant region of an image, to pool over it or to crop to it.
+  var regionPredictors: [MitigationSettings] { mitigations.filter(\.type.predictsRegions) }
+
+  /// Whether the models pool or crop a predicted region, which confines their heatmaps to it without a heatmap loss.
+  package var usesPredictedRegion: Bool { !regionPredictors.isEmpty }
+
+  /// Whether a mitigation is group logit adjustment, which offsets the logits by the class priors of an image's group
+  /// (its value in a metadata column, such as the scanner).
+  var usesGroupAdjustment: Bool { mitigations.contains { $0.type == .groupAdjustment } }
+
+  package var mitigationsExceptGroupAdjustment: [MitigationSettings] {
+    mitigations.filter { $0.type != .groupAdjustment }
+  }
+
+  /// The `weight` (usually the factor of the loss term) of the first mitigation; `nil` without one.
+  package var mitigationWeight: Double? { mitigations.first?.weight }
+
+  /// Whether a mitigation retrains the head on the dataset's counterexamples (bias-conflicting samples).
+  var usesCounterexamples: Bool { mitigations.contains { $0.implementation.requirement == .counterexamples } }
+
+  /// The mitigation that adds a penalty to the objective of L-BFGS, and so needs a linear probe; `nil` if none does.
+  var mitigationRequiringLinearProbe: MitigationKind? { mitigations.map(\.type).first(where: \.requiresLinearProbe) }
+
+  /// Whether every configuration that a search can choose (`alternatives`) uses group logit adjustment.
+  package var alwaysAdjustsForGroups: Bool { alternatives.allSatisfy(\.usesGroupAdjustment) }
+
+  /// Whether every configuration has the recommended mitigation, as `recommended` or `region_ensemble`. Group logit
+  /// adjustment is never recommended, since the group may be a genuine feature of the class.
+  package var isAlwaysRecommended: Bool {
+    alternatives.allSatisfy { arm in
+      let hasRecommended = arm.recommendation != nil || arm.mitigations.map(\.type) == [.regionEnsemble]
+      return hasRecommended && !arm.usesGroupAdjustment
+    }
+  }
+}
+
+extension MitigationSettings {
+  /// Whether the mitigation trains several ensemble members, whose logits are averaged.
+  var isEnsemble: Bool { !type.branches.isEmpty }
+}
+
+extension MitigationKind {
+  /// Whether the mitigation is region pooling with a regularizer, as `cam_variance` is.
+  var isPenalizedRegionPooling: Bool { if case .penalizedRegionPooling = mechanism { true } else { false } }
+}
