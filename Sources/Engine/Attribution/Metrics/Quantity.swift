@@ -37,6 +37,8 @@ package struct Quantity: Sendable, Hashable {
   /// Computes the value of a heatmap, `nil` if it is undefined for the image. `nil` for quantities of predictions.
   package let value: (@Sendable (MaskedHeatmap) -> Double?)?
 
+  package var needsHeatmap: Bool { value != nil }
+
   package init(
     _ name: String, title: String, axisTitle: String = "accuracy", definition: String, reference: String? = nil,
     range: ClosedRange<Double> = 0...1, isPercentage: Bool = true, higherIsBetter: Bool = true,

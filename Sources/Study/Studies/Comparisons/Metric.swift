@@ -2,6 +2,8 @@ import Attribution
 
 /// A metric of a trained model on the test images, by which arms (training configurations) are compared.
 package struct Metric: Sendable, Hashable {
+  package typealias Quantity = Attribution.Quantity
+
   /// The kind of metric, such as accuracy or IoU, regardless of the attribution method and the test set.
   package let quantity: Quantity
 
@@ -10,7 +12,7 @@ package struct Metric: Sendable, Hashable {
 
   package let scope: Scope
 
-  /// The test set and the unit of a metric of predictions. If empty, it counts each of the study's own test images.
+  /// The test set of a metric, and whether it is per patient. If empty, it is per image of the internal test set.
   package struct Scope: OptionSet, Sendable, Hashable {
     package let rawValue: Int
 
@@ -33,7 +35,7 @@ package struct Metric: Sendable, Hashable {
   }
 
   package init(_ quantity: Quantity, scope: Scope = []) {
-    precondition(scope.isEmpty || Quantity.predictionQuantities.contains(quantity), "expected a metric of predictions")
+    precondition(scope.isEmpty || Quantity.predictionQuantities.contains(quantity), "\(quantity.rawValue) has no scope")
     precondition(!quantity.needsHeatmap, "\(quantity.rawValue) is a heatmap metric")
     method = nil
     self.scope = scope
@@ -53,10 +55,10 @@ package struct Metric: Sendable, Hashable {
     Quantity.predictionQuantities.map { Metric($0, scope: scope) }
   }
 
-  /// The metrics of the study's own test images, except those of named mask regions, such as `hirescam_on_hair`.
+  /// The metrics of the internal test set, except those of named mask regions, such as `hirescam_on_hair`.
   package static let all = all(regions: [])
 
-  /// Returns the metrics of the study's own test images, including those of named mask regions, such as `hair`.
+  /// Returns the metrics of the internal test set, including those of named mask regions, such as `hair`.
   package static func all(regions: [String]) -> [Metric] {
     let mapMetrics = AttributionMethodKind.allCases.flatMap { method in
       Quantity.heatmapQuantities(regions: regions).map { Metric(method, $0) }
@@ -93,13 +95,18 @@ package struct Metric: Sendable, Hashable {
     // so that a study file can plan the same comparisons for several demo datasets.
     if quantity.variant != nil { return !source.variants.isEmpty }
     return switch quantity {
-    // Before the images are read, `classes` is empty, so that these count as defined.
+    // Before the images are read, `classes` is empty, so that both count as defined.
     case .sensitivity, .specificity: source.format.classes.count <= 2
     case .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded: source.mayHaveIrrelevantRegions
     case .swapAccuracy, .swapControlAccuracy: source.customDataset != nil && !source.format.masksMarkIrrelevantRegion
     default: !quantity.needsMask || source.mayHaveMasks
     }
   }
+}
+
+extension Quantity {
+  /// The name as it follows a prefix such as `external_`, which replaces the `test_` of `test_accuracy`.
+  package var nameAfterPrefix: String { self == .testAccuracy ? "accuracy" : rawValue }
 }
 
 /// A metric is encoded as its name.

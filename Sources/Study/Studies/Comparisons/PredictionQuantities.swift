@@ -1,63 +1,8 @@
 import Attribution
 import Images
 
-extension Metric {
-  package typealias Quantity = Attribution.Quantity
-}
-
-/// The list of all quantities (kinds of metrics), and the definitions of those that are computed from predictions.
+/// The definitions of the quantities (kinds of metrics) that are computed from predictions, and not from heatmaps.
 extension Quantity {
-  package static let all =
-    predictionQuantities + robustnessQuantities + quantities(for: ImageVariant.builtIn) + heatmapQuantities
-
-  /// The quantities in `PredictionMetrics`.
-  package static let predictionQuantities: [Quantity] = [
-    .testAccuracy, .auroc, .averagePrecision, .balancedAccuracy, .sensitivity, .specificity, .calibrationError,
-    .brierScore,
-  ]
-
-  /// Accuracies after changes to the test images, and worst-case accuracies.
-  private static let robustnessQuantities: [Quantity] = [
-    .robustAccuracy, .accuracyRegionRemoved, .accuracyRegionAdded, .swapAccuracy, .swapControlAccuracy,
-    .worstClassAccuracy, .worstGroupAccuracy,
-  ]
-
-  /// Returns the accuracies on variants (edited versions) of the test images. Misleading variants, whose shortcut
-  /// points to a wrong class, also have a flip rate: the fraction of the predictions that change.
-  private static func quantities(for variants: [ImageVariant]) -> [Quantity] {
-    variants.map(accuracy) + variants.filter(\.isMisleading).map(flipRate)
-  }
-
-  /// The edited version of the test images on which the quantity is measured; `nil` for all other quantities.
-  package var variant: ImageVariant? { Self.variantsByQuantity[self] }
-
-  /// Whether the quantity is the flip rate on its `variant`, and not the accuracy.
-  package var isFlipRate: Bool { variant.map(Self.flipRate) == self }
-
-  private static let variantsByQuantity = Dictionary(
-    uniqueKeysWithValues: ImageVariant.builtIn.flatMap { variant in quantities(for: [variant]).map { ($0, variant) } })
-
-  /// Whether the quantity is computed from heatmaps.
-  package var needsHeatmap: Bool { value != nil }
-
-  /// The name as it follows a prefix such as `external_`, which replaces the `test_` of `test_accuracy`.
-  package var nameAfterPrefix: String { self == .testAccuracy ? "accuracy" : rawValue }
-
-  /// Whether the quantity needs masks. All heatmap metrics do, except deletion and insertion, which perturb the images.
-  var needsMask: Bool { (needsHeatmap && !isSlow) || changesMaskedRegions }
-
-  /// Whether the quantity is measured on images whose irrelevant regions are edited.
-  package var changesMaskedRegions: Bool {
-    self == .robustAccuracy || self == .accuracyRegionRemoved || self == .accuracyRegionAdded
-  }
-
-  /// Whether the quantity is measured in the background swap test, which pastes objects into other backgrounds.
-  package var isSwapTestMetric: Bool { self == .swapAccuracy || self == .swapControlAccuracy }
-
-  /// The minimum size of a subgroup: a combination of a class and a value of a metadata column. The accuracy of a
-  /// smaller one is mostly noise, so that it is left out of the mean over the subgroups, and is never the worst group.
-  package static let minPatientsPerSubgroup = 3
-
   private static let classNote =
     "for the positive class or, with more classes, the mean over all classes, each against the others"
 
@@ -93,7 +38,8 @@ extension Quantity {
     definition: "the Brier score, the mean squared error of the predicted probabilities", range: 0...2,
     isPercentage: false, higherIsBetter: false)
 
-  /// The worst case over the other classes. It is unrelated to adversarial robustness.
+  /// The accuracy under a misleading shortcut: the minimum over the classes from which the replacement is taken.
+  /// The irrelevant region is the spurious part of an image, such as a ruler or the background.
   package static let robustAccuracy = Quantity(
     "robust_accuracy", title: "Accuracy with a misleading shortcut",
     definition: "accuracy after replacing the irrelevant region with that of an image from the most misleading class")
@@ -121,6 +67,10 @@ extension Quantity {
     "worst_class_accuracy", title: "Worst-class accuracy",
     definition: "worst-class accuracy, the lowest of the accuracies on each class")
 
+  /// The minimum size of a subgroup: a combination of a class and a value of a metadata column. The accuracy of a
+  /// smaller one is mostly noise, so that it is left out of the mean over the subgroups, and is never the worst group.
+  package static let minPatientsPerSubgroup = 3
+
   package static let worstGroupAccuracy = Quantity(
     "worst_group_accuracy", title: "Worst-group accuracy",
     definition: """
@@ -128,6 +78,7 @@ extension Quantity {
       folds and without subgroups of fewer than \(minPatientsPerSubgroup) patients
       """)
 
+  /// Returns the accuracy on a variant: a counterfactual version of the test images, such as without the marker.
   package static func accuracy(on variant: ImageVariant) -> Quantity {
     Quantity(
       "accuracy_\(variant.name)", title: "Accuracy \(variant.title)", definition: "accuracy after \(variant.action)")
@@ -138,15 +89,5 @@ extension Quantity {
       "flip_rate_\(variant.name)", title: "Flip rate \(variant.title)", axisTitle: "fraction of the predictions",
       definition: "the flip rate, the fraction of predictions that change after \(variant.action)",
       higherIsBetter: false)
-  }
-}
-
-/// A quantity is encoded as its name.
-extension Quantity: RawRepresentable, Codable, CodingKeyRepresentable {
-  private static let byName = Dictionary(uniqueKeysWithValues: all.map { ($0.rawValue, $0) })
-
-  package init?(rawValue: String) {
-    guard let quantity = Self.byName[rawValue] else { return nil }
-    self = quantity
   }
 }
