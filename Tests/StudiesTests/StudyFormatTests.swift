@@ -74,7 +74,7 @@ import Testing
     let inherits = study.experiments[0]
     #expect(inherits.arms[0].model == .vgg16)
     #expect(inherits.source.syntheticDataset == .corner)
-    #expect(inherits.arms[0].weights == WeightsFile(path: "first.safetensors", digest: ""))
+    #expect(inherits.arms[0].weights == WeightsFile(path: "first.safetensors"))
     #expect(inherits.minValidationAccuracy == 0)
     var shared = Arm(
       name: "shared", classificationLoss: .meanSquaredError,
@@ -82,7 +82,7 @@ import Testing
       trainableLayers: .head, optimizer: .sgd, learningRate: 0.1,
       learningRateSchedule: LearningRateSchedule(warmupRatio: 0, decay: .cosine), epochs: 1, batchSize: 4)
     shared.model = .vgg16
-    shared.weights = WeightsFile(path: "first.safetensors", digest: "")
+    shared.weights = WeightsFile(path: "first.safetensors")
     #expect(inherits.arms == [shared])
     let overrides = study.experiments[1]
     #expect(overrides.arms[0].model == .compact)

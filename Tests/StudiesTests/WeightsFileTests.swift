@@ -105,7 +105,7 @@ import TrialResults
 
   @Test func `no file is read without a directory`() throws {
     let study = try StudyFile.parse(text: text("nowhere.safetensors"), name: "study.yaml")
-    #expect(study.experiments[0].arms[0].weights == WeightsFile(path: "nowhere.safetensors", digest: ""))
+    #expect(study.experiments[0].arms[0].weights == WeightsFile(path: "nowhere.safetensors"))
   }
 
   @Test func `missing file is named`() {

@@ -29,7 +29,7 @@ extension StudyRun {
       if inputs[path] == nil { inputs[path] = try source.encodedImages(from: datasets).bytes }
     }
     for weights in Set(trials.compactMap(\.arm.weights)) {
-      inputs["\(PodFiles.dataFolder)/\(weights.pathOfCopy)"] = try weights.contents()
+      inputs["\(PodFiles.dataFolder)/\(try weights.pathOfCopy())"] = try weights.contents()
     }
     return inputs
   }

@@ -30,7 +30,7 @@ final class StudyWorkload: Workload {
     let sources = run.trials.map { ImageSets.Source(of: $0) }
     images = Dictionary(sources.map { ($0.name, $0) }) { first, _ in first }
     let files = run.study.experiments.flatMap(\.alternatives).compactMap(\.weights)
-    weights = Dictionary(files.map { ($0.name, $0) }) { first, _ in first }
+    weights = Dictionary(files.map { ($0.requestKey, $0) }) { first, _ in first }
   }
 
   func data(named name: String) throws -> (bytes: Data, path: String?)? {

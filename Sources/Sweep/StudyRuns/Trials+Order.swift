@@ -36,7 +36,7 @@ extension [Trial] {
       let hasFixedNetwork = trial.arm.searchSpace.subspaces.count == 1
       if hasFixedNetwork { usesFeaturesByArm[trial.armID] = usesFeatures }
       guard usesFeatures else { continue }
-      keys[trial.number] = "\(trial.experiment.name) \(weights.digest) \(trial.arm.trainableLayers.rawValue)"
+      keys[trial.number] = "\(trial.experiment.name) \(weights.digest ?? "") \(trial.arm.trainableLayers.rawValue)"
     }
     return keys
   }

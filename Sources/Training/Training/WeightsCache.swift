@@ -47,7 +47,7 @@ package final class WeightsCache: Sendable {
     do {
       contents = Contents(weights: try file.read(for: network), trainingImages: try file.trainingImages())
     } catch let error as WeightsError {
-      guard let data = try remoteData(file.name)?.contents(), sha256(data) == file.digest else { throw error }
+      guard let data = try remoteData(file.requestKey)?.contents(), sha256(data) == file.digest else { throw error }
       contents = Contents(
         weights: try file.weights(for: network, in: data),
         trainingImages: try file.trainingImages(in: data))

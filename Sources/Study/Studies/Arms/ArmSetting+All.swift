@@ -38,8 +38,8 @@ extension ArmSetting {
       file, or a folder with `model.safetensors`. `none` means random weights. `auto` (default) is the weights of the \
       model's ONNX file, if it is one, and otherwise `none`. The dense layers at the end are initialized randomly.
       """,
-      columns: [.text("weights") { $0.weights?.title ?? "random" }], hashInput: { $0.weights?.digest },
-      checkedBy: { _ = try $0.weightsName() }),
+      columns: [.text("weights") { $0.weights?.title ?? "random" }],
+      hashInput: { arm in arm.weights.map { $0.digest ?? "" } }, checkedBy: { _ = try $0.weightsName() }),
     ArmSetting(
       "preprocessing", \.inputNormalization,
       """

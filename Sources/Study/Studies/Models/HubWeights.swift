@@ -68,7 +68,7 @@ package struct HubWeights: Sendable {
     var network = try architecture.network(
       imageHeight: size.rows, imageWidth: size.columns, imageChannels: channels, classCount: 2)
     let weights = try WeightsFile(contentsOf: file, for: network)
-    network.inputNormalization = weights.declaredNormalization(for: network)
+    network.inputNormalization = try weights.declaredNormalization(for: network)
     return (network, network.initialParameters(seed: 0, pretrained: try weights.read(for: network)))
   }
 }

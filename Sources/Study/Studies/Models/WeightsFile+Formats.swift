@@ -15,19 +15,34 @@ extension WeightsFile {
   /// Reads a file without verifying its digest. For ONNX, that includes the weights stored next to it.
   static func unverifiedContents(atPath path: String) throws -> Data {
     let url = URL(fileURLWithPath: path)
-    return try throwingWeightsError {
+    return try mappingNetworkErrors {
       try isONNX(path: path) ? ImportedNetwork.contents(of: url) : Safetensors.contents(of: url)
     }
   }
 
   func metadata(in data: Data) throws -> [String: String] {
-    try isONNX ? ONNXMetadata(data).properties : Safetensors(data: data, name: path) { _ in false }.metadata
+    if isONNX { return ONNXMetadata(data).properties }
+    return try Safetensors(data: data, name: path, isIncluded: { _ in false }).metadata
+  }
+
+  /// Returns the normalization that the file or a configuration next to it declares, or that the first layers of an
+  /// ONNX model apply; `nil` if the file has not been read, or has none for the channels of the network.
+  func declaredNormalization(for network: Network) throws -> InputNormalization? {
+    guard isResolved else { return nil }
+    let data = try contents()
+    var normalization = InputNormalization(metadata: try metadata(in: data))
+    normalization = normalization ?? WeightsConfiguration(beside: URL(fileURLWithPath: path))?.normalization
+    if normalization == nil, isONNX {
+      // Errors in the model are reported by `weights(for:in:)`.
+      normalization = try? ImportedNetwork(onnx: data, name: path, inputShape: network.inputShape).inputNormalization
+    }
+    return normalization?.isValid(channels: network.imageChannels) == true ? normalization : nil
   }
 
   /// Returns the weights for a network, given the contents of the file.
   /// - Throws: `WeightsError` if the format is not supported, or the weights do not fit.
   package func weights(for network: Network, in data: Data) throws -> PretrainedWeights {
-    if let kerasError = ImportedNetwork.exportAdvice(for: path) { throw WeightsError("\(path): \(kerasError)") }
+    if let advice = ImportedNetwork.exportAdvice(for: path) { throw WeightsError("\(path): \(advice)") }
     if Self.isPyTorchFile(data) {
       throw WeightsError(
         "\(path): found a PyTorch checkpoint; convert it: heatsweep-pth-to-safetensors weights.pth weights.safetensors")
@@ -44,10 +59,10 @@ extension WeightsFile {
   }
 
   private func onnxWeights(for network: Network, in data: Data) throws -> PretrainedWeights {
-    let model = try throwingWeightsError {
+    let model = try mappingNetworkErrors {
       try ImportedNetwork(onnx: data, name: path, inputShape: network.inputShape, classCount: network.classCount)
     }
-    let adapted = try throwingWeightsError { try model.network.replacingClassifier(classCount: network.classCount) }
+    let adapted = try mappingNetworkErrors { try model.network.replacingClassifier(classCount: network.classCount) }
     let shapes = network.parameterShapes
     guard adapted.parameterShapes == shapes else {
       throw WeightsError("\(path): its layers are not those of \(network.name); set `model: {onnx: FILE}` to use them")
@@ -65,13 +80,13 @@ extension WeightsFile {
     options.size = PixelSize(rows: format.height, columns: format.width)
     options.normalization = normalization
     let classifier = try? ThirdPartyNetwork(data, name: path, options: options) { format.classes }
-    // A pretrained backbone has other outputs than these classes. Any other error recurs here, and is thrown.
+    // A backbone's outputs do not match the dataset's classes, so retry without them. The retry throws other errors.
     return try classifier ?? ThirdPartyNetwork(data, name: path, options: options)
   }
 }
 
-/// Runs `body`, and converts its `NetworkError`.
-private func throwingWeightsError<Value>(_ body: () throws -> Value) throws -> Value {
+/// Runs `body`, and rethrows a `NetworkError` as a `WeightsError`.
+private func mappingNetworkErrors<Value>(_ body: () throws -> Value) throws -> Value {
   do {
     return try body()
   } catch let error as NetworkError {
