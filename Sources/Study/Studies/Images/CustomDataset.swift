@@ -1,39 +1,14 @@
 import DatasetSources
 import Datasets
-import Documents
 import Files
 import Images
 
 /// The user's own images, identified by their digest, so that all workers and resumed training runs use the same ones.
 ///
-/// A study file can also be parsed without reading images, to find its errors early. The dataset then has only its
-/// settings, and `format.isResolved` is `false`.
+/// The value is a summary that is stored with the study; `load(from:)` returns the pixels.
 package struct CustomDataset: Codable, Sendable, Equatable {
-  /// The ratio of the largest class to the smallest one up to which classes count as balanced.
-  private static let maxBalancedRatio = 2
-
-  package var settings: DatasetSettings
-  package var seed: UInt64
-  package var format: ImageFormat
-  package var counts: ImageCounts
-
-  /// The numbers of images in each fold of a cross-validation, of which `counts` is the first; `nil` without folds.
-  package var foldCounts: [ImageCounts]?
-
-  /// Whether the (first fold's) test set is imbalanced, so that accuracy would hide errors in the small classes.
-  package var hasRareClasses = false
-
-  /// Statistics of the image files, with which files are compared before a trained model classifies them.
-  package var fingerprint: DatasetFingerprint?
-
-  /// The digest of the images alone: `ImageSets.digest`.
-  package var digest: String
-
-  /// The digest of the images and of their metadata columns: `PreparedDataset.fileDigest`.
-  package var fileDigest: String
-
-  /// The metadata column, such as the scanner, whose values are the groups of the images.
-  package struct Group: Codable, Sendable, Equatable {
+  /// A metadata column, such as the scanner, whose values are the groups of the images.
+  package struct GroupColumn: Codable, Sendable, Equatable {
     package var name: String
     package var digest: String
 
@@ -41,8 +16,31 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     package var determinesClass: Bool
   }
 
+  /// The ratio of the largest class to the smallest one up to which classes count as balanced.
+  private static let maxBalancedRatio = 2
+
+  package var settings: DatasetSettings
+  package let seed: UInt64
+  package var format: ImageFormat
+  package let counts: ImageCounts
+
+  /// The numbers of images in each fold of a cross-validation, of which `counts` is the first; `nil` without folds.
+  package var foldCounts: [ImageCounts]?
+
+  /// Whether the (first fold's) test set is imbalanced, so that accuracy would hide errors in the small classes.
+  package var hasRareClasses = false
+
+  /// Statistics of the image files (not a hash), with which files are compared before a trained model classifies them.
+  package var fingerprint: DatasetFingerprint?
+
+  /// The digest of the images alone: `ImageSets.digest`.
+  package let digest: String
+
+  /// The digest of the cache file, which has the images and their metadata columns: `PreparedDataset.fileDigest`.
+  package private(set) var fileDigest: String
+
   /// The column that the field `group` names; `nil` if the images have no groups.
-  package var group: Group?
+  package var group: GroupColumn?
 
   package init(settings: DatasetSettings, seed: UInt64, format: ImageFormat, counts: ImageCounts, digest: String) {
     self.settings = settings
@@ -53,19 +51,19 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     fileDigest = digest
   }
 
-  private init(settings: DatasetSettings, seed: UInt64, _ images: PreparedDataset) {
-    let first = images.sets.fold(0, of: images.foldCount ?? 1)
+  init(settings: DatasetSettings, seed: UInt64, images: PreparedDataset) {
+    let firstFold = images.sets.fold(0, of: images.foldCount ?? 1)
     self.init(
-      settings: settings, seed: seed, format: first.training.format, counts: ImageCounts(of: first),
+      settings: settings, seed: seed, format: firstFold.training.format, counts: ImageCounts(of: firstFold),
       digest: images.digest)
     fileDigest = images.fileDigest
     group = images.group.map { column in
-      let shortcutCheck = images.summary.screening.columns.first { $0.name == column.name }
-      return Group(name: column.name, digest: column.digest, determinesClass: shortcutCheck?.determinesClass == true)
+      let check = images.summary.screening.columns.first { $0.name == column.name }
+      return GroupColumn(name: column.name, digest: column.digest, determinesClass: check?.determinesClass == true)
     }
     fingerprint = images.summary.fingerprint
     foldCounts = images.foldCount.map { count in (0..<count).map { ImageCounts(of: images.sets.fold($0, of: count)) } }
-    let classSizes = Dictionary(grouping: first.test.classIndices, by: \.self).values.map(\.count)
+    let classSizes = Dictionary(grouping: firstFold.test.classIndices, by: \.self).values.map(\.count)
     if let smallest = classSizes.min(), let largest = classSizes.max() {
       hasRareClasses = largest > Self.maxBalancedRatio * smallest
     }
@@ -111,29 +109,4 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   package func load(from store: DatasetStore) throws -> PreparedDataset {
     try load(from: store, remoteData: { nil }, progress: store.report)
   }
-
-  /// Reads the field `data`.
-  /// - Parameter context: `nil` to read no files. The format and the counts are then placeholders.
-  init(_ field: DocumentField, seed: UInt64, context: StudyFile.Context?) throws {
-    var settings = try DatasetSettings(field, directory: context?.directory)
-    guard let context else {
-      // With the largest counts, no check of a batch size fails before the real ones are known.
-      let counts = ImageCounts(
-        training: ImageCounts.maxCount, validation: ImageCounts.maxCount, test: ImageCounts.maxCount)
-      self.init(settings: settings, seed: seed, format: .placeholder, counts: counts, digest: "")
-      return
-    }
-    if context.skipsDamagedFiles { settings.skipsDamagedFiles = true }
-    let images = try context.datasets.dataset(settings, seed: seed, progress: context.datasets.report)
-    self.init(settings: settings, seed: seed, images)
-  }
-}
-
-extension ImageFormat {
-  /// The format of a `CustomDataset` that has not been read. Unlike any real format, it has no classes.
-  fileprivate static let placeholder = ImageFormat(
-    height: PixelSize.allowedSides.lowerBound, width: PixelSize.allowedSides.lowerBound, classes: [], segments: [])
-
-  /// Whether this is the format of real images, and not the `placeholder`.
-  var isResolved: Bool { !classes.isEmpty }
 }

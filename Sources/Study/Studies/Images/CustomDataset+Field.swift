@@ -1,0 +1,31 @@
+import DatasetSources
+import Datasets
+import Documents
+import Images
+
+extension CustomDataset {
+  /// Parses the field `data` of a study file, and reads its images.
+  /// - Parameter context: `nil` to only validate the field. The result then has valid `settings`, but no images.
+  init(_ field: DocumentField, seed: UInt64, context: StudyFile.Context?) throws {
+    var settings = try DatasetSettings(field, directory: context?.directory)
+    guard let context else {
+      // With the largest counts, no check of a batch size fails before the real ones are known.
+      let counts = ImageCounts(
+        training: ImageCounts.maxCount, validation: ImageCounts.maxCount, test: ImageCounts.maxCount)
+      self.init(settings: settings, seed: seed, format: .placeholder, counts: counts, digest: "")
+      return
+    }
+    if context.skipsDamagedFiles { settings.skipsDamagedFiles = true }
+    let images = try context.datasets.dataset(settings, seed: seed, progress: context.datasets.report)
+    self.init(settings: settings, seed: seed, images: images)
+  }
+}
+
+extension ImageFormat {
+  /// The format of a `CustomDataset` that has not been read. Unlike any real format, it has no classes.
+  fileprivate static let placeholder = ImageFormat(
+    height: PixelSize.allowedSides.lowerBound, width: PixelSize.allowedSides.lowerBound, classes: [], segments: [])
+
+  /// Whether this is the format of real images, and not the `placeholder`.
+  var isResolved: Bool { !classes.isEmpty }
+}
