@@ -88,9 +88,9 @@ import Testing
         .fileText(after: .nothingFound)
     }
 
-    #expect(try !record.areUsed(by: StudyFile(text: draftText(masks: nil), name: "photos.yaml", directory: folder)))
+    #expect(try !record.isUsed(by: StudyFile(text: draftText(masks: nil), name: "photos.yaml", directory: folder)))
     let withMasks = try draftText(masks: PseudoMaskManifest.latest(for: photos, in: folder))
-    #expect(try record.areUsed(by: StudyFile(text: withMasks, name: "photos.yaml", directory: folder)))
+    #expect(try record.isUsed(by: StudyFile(text: withMasks, name: "photos.yaml", directory: folder)))
     let text = withMasks.replacing("size: [64, 80]", with: "size: [32, 40]")
     return try StudyFile.parse(text: text, name: "photos.yaml", directory: folder)
   }

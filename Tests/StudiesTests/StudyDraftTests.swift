@@ -119,9 +119,9 @@ import Testing
       let masks = PseudoMaskManifest(
         files: .folder(folder.path), irrelevantValues: irrelevantValues, source: photos, studyText: "", time: 1)
       var draft = try StudyDraft(folder: photos, directory: directory, options: Self.options)
-      #expect(try !masks.areUsed(by: StudyFile(text: draft.text, name: "photos.yaml", directory: directory)))
+      #expect(try !masks.isUsed(by: StudyFile(text: draft.text, name: "photos.yaml", directory: directory)))
       draft = try StudyDraft(folder: photos, directory: directory, options: Self.options, pseudoMasks: masks)
-      #expect(try masks.areUsed(by: StudyFile(text: draft.text, name: "photos.yaml", directory: directory)))
+      #expect(try masks.isUsed(by: StudyFile(text: draft.text, name: "photos.yaml", directory: directory)))
       #expect(try study(draft, directory).experiments[0].arms.map(\.name) == ["baseline", "recommended"])
     }
   }

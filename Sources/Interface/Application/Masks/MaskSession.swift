@@ -73,7 +73,7 @@ package struct MaskSession {
   /// Returns the study file as it was before it used the masks of an earlier session. Otherwise, the mask predictor
   /// would learn from its own output instead of the dataset's masks.
   private func withoutEarlierMasks(_ file: StudyFile, from directory: URL) throws -> StudyFile {
-    guard let earlier = try PseudoMaskManifest.read(in: directory), earlier.areUsed(by: file) else { return file }
+    guard let earlier = try PseudoMaskManifest.read(in: directory), earlier.isUsed(by: file) else { return file }
     return try StudyFile(text: earlier.studyText, name: file.name, directory: file.directory)
   }
 

@@ -45,7 +45,7 @@ struct FolderStudy {
   private func reusableFile(at path: String, checksum: StudyFileChecksum) throws -> StudyFile? {
     if checksum.isProvisional, !checksum.isEdited { return nil }
     let file = try StudyFile(path: path)
-    let lacksMasks = pseudoMasks?.areUsed(by: file) == false
+    let lacksMasks = pseudoMasks?.isUsed(by: file) == false
     if lacksMasks, !checksum.isEdited { return nil }
     Logger.console.info("study file: \(path)")
     if lacksMasks, let fields = pseudoMasks?.fieldList(from: directory) {

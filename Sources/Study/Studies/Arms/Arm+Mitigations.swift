@@ -41,8 +41,3 @@ extension MitigationSettings {
   /// Whether the mitigation trains several ensemble members, whose logits are averaged.
   var isEnsemble: Bool { !type.branches.isEmpty }
 }
-
-extension MitigationKind {
-  /// Whether the mitigation is region pooling with a regularizer, as `cam_variance` is.
-  var isPenalizedRegionPooling: Bool { if case .penalizedRegionPooling = mechanism { true } else { false } }
-}

@@ -1,10 +1,11 @@
 import DatasetSources
 import Documents
+import Files
 import Images
 import Mitigations
 import Networks
 
-/// The rules for an arm's settings and its dataset. Each returns an error message, or `nil` if it is satisfied.
+/// The rules that an arm must satisfy. Each returns an error message, or `nil` if it is satisfied.
 extension Arm {
   /// Returns the message of the first rule that the arm violates.
   /// - Parameter network: `nil` if it is unknown, since the files that define it have not been read.
@@ -44,7 +45,7 @@ extension Arm {
     let areImagesRead = source.format.isResolved
     if areImagesRead, source.foldCount == nil { return "`refit` needs `split: {folds: N}`" }
     // Retraining by gradient descent would invalidate the calibrated probabilities, with no images left to recalibrate.
-    // The default optimizer is not final until the images are read, so that any frozen backbone passes until then.
+    // The default optimizer depends on the network, and so on the images. Without them, any frozen backbone passes.
     let mayBeLinearProbe = isLinearProbe || (!areImagesRead && frozenBackbonePlan != nil)
     guard mayBeLinearProbe else {
       return "`refit` needs a linear probe: `weights`, `trainable_layers: head` and `optimizer: lbfgs`"
@@ -56,8 +57,8 @@ extension Arm {
 
   /// Rejects `mitigation: [recommended, X]` if `recommended` resolves to X, which is known once the images are read.
   private func duplicateRecommendationError(on source: ImageSource) -> String? {
-    guard source.format.isResolved, let recommendation else { return nil }
-    if mitigations.count(where: { $0.type == recommendation }) <= 1 { return nil }
+    let count = mitigations.count { $0.type == recommendation }
+    guard source.format.isResolved, let recommendation, count > 1 else { return nil }
     return "mitigation: `recommended` means `\(recommendation.name)`, which is also listed; remove one"
   }
 
@@ -83,18 +84,16 @@ extension Arm {
     case .counterexamples:
       if source.customDataset?.settings.counterexampleFolder != nil { return nil }
       return "`\(name)` needs counterexample images: set `counterexamples` in `data`"
-    case .groups: return source.format.isResolved ? source.groupColumnError(for: name) : nil
+    case .groups: return source.format.isResolved ? groupColumnError(for: name, on: source) : nil
     case nil: return nil
     }
   }
-}
 
-extension ImageSource {
   /// Checks that a metadata column, such as `scanner`, divides the images into groups that differ from the classes.
-  fileprivate func groupColumnError(for mitigation: String) -> String? {
+  private func groupColumnError(for mitigation: String, on source: ImageSource) -> String? {
     // A folder of counterexamples also defines two groups, "counterexamples" and "original", which are no metadata.
-    let hasCounterexampleGroups = format.groups == CounterexampleGroup.names
-    guard let column = customDataset?.group, !hasCounterexampleGroups else {
+    let hasCounterexampleGroups = source.format.groups == CounterexampleGroup.names
+    guard let column = source.customDataset?.group, !hasCounterexampleGroups else {
       return "`\(mitigation)` needs groups: set `group` in `data` to the name of a column, such as `scanner`"
     }
     if !column.determinesClass { return nil }
@@ -103,5 +102,110 @@ extension ImageSource {
       \(DocumentField.quoted(column.name)) has a single value in each class, or a single class for each value; set \
       `group` in `data` to another column
       """
+  }
+
+  // MARK: Network
+
+  /// Checks the settings against the network as `model` defines it, before a mitigation replaces its head.
+  func networkError(in backbone: Network, for format: ImageFormat) -> String? {
+    if isLinearProbe, let error = linearProbeError(on: backbone, format: format) { return error }
+    for mitigation in mitigations {
+      if let error = backbone.layerNameError(in: mitigation.targetLayers) { return "mitigation: \(error)" }
+      if let error = mitigation.unsupportedLayerError(in: backbone) { return error }
+    }
+    return unusedMasksError(for: format) ?? ensembleError ?? duplicatePoolingError ?? croppingError
+      ?? replacedLayerError(in: network(from: backbone, for: format)) ?? missingLayerError(in: backbone)
+  }
+
+  /// Checks that L-BFGS can fit the head as a linear probe: a logistic regression on cached features.
+  func linearProbeError(on backbone: Network, format: ImageFormat) -> String? {
+    guard let problem = linearProbeProblem(on: backbone, format: format) else { return nil }
+    // If a mitigation works only with L-BFGS, changing the optimizer is no remedy: the mitigation has to be replaced.
+    if let mitigation = mitigationRequiringLinearProbe {
+      return "`\(mitigation.name)` \(problem); to train by gradient descent, use `mitigation: contrastive`"
+    }
+    return "`optimizer: lbfgs` \(problem); set `optimizer: adamw`"
+  }
+
+  private func linearProbeProblem(on backbone: Network, format: ImageFormat) -> String? {
+    guard let plan = frozenBackbonePlan else {
+      return "needs `weights`, `trainable_layers: head` and no `augmentation`"
+    }
+    let lossNeedsOnlyLogits = plan == .cached || plan == .cachedViews
+    guard lossNeedsOnlyLogits else { return "cannot add a term to the loss" }
+    guard classificationLoss == .crossEntropy else { return "needs `classification_loss: cross_entropy`" }
+    return network(from: backbone, for: format).hasLinearHead ? nil : "needs a linear head"
+  }
+
+  /// Rejects `{type: region_pooling, mask_fraction: 0}` on a dataset with masks: it leaves none to learn from.
+  private func unusedMasksError(for format: ImageFormat) -> String? {
+    let hasMasks = !format.segments.isEmpty
+    guard hasMasks, let mitigation = regionPredictors.first(where: { $0.maskFraction == 0 }) else { return nil }
+    return "`\(mitigation.type.name)` learns the region from masks, and `mask_fraction` is 0; raise it"
+  }
+
+  /// Checks that an ensemble of heads has a frozen backbone, and is the only mitigation that predicts the region.
+  private var ensembleError: String? {
+    guard let ensemble = mitigations.first(where: \.isEnsemble) else { return nil }
+    guard trainsPretrainedHead else {
+      return "`\(ensemble.type.name)` trains heads on a frozen network; set `weights` and `trainable_layers: head`"
+    }
+    let other = regionPredictors.first { $0 != ensemble }
+    return other.map { "`\(ensemble.type.name)` includes `\($0.type.name)`; remove one of them" }
+  }
+
+  /// Rejects `mitigation: [region_pooling, cam_variance]`, since the latter is region pooling with a penalty.
+  private var duplicatePoolingError: String? {
+    let types = mitigations.map(\.type)
+    let hasBoth = types.contains(.regionPooling) && types.contains(.camVariance)
+    return hasBoth ? "`cam_variance` includes `region_pooling`; remove one of them" : nil
+  }
+
+  /// Checks that cropping to a predicted region has pretrained features, and precedes all other region predictors.
+  private var croppingError: String? {
+    guard let cropping = mitigations.first(where: \.type.cropsToRegion) else { return nil }
+    guard isPretrained else {
+      return "`\(cropping.type.name)` finds the region with a pretrained network; set `weights`"
+    }
+    if regionPredictors.first == cropping { return nil }
+    return "`\(cropping.type.name)` changes the images that the other mitigations learn from; list it first"
+  }
+
+  /// Rejects settings that name a layer of the original head, if pooling over a predicted region has replaced it.
+  private func replacedLayerError(in network: Network) -> String? {
+    guard network.regionLayerIndex != nil else { return nil }
+    var errors = [missingLayerError(in: network)]
+    for mitigation in mitigations where !mitigation.type.predictsRegions {
+      errors.append(network.layerNameError(in: mitigation.targetLayers))
+      errors.append(mitigation.unsupportedLayerError(in: network))
+    }
+    return errors.firstError.map { "with the region-pooling head, \($0)" }
+  }
+
+  /// Rejects `trainable_layers` and `lr_multipliers` that name a layer that the network lacks.
+  private func missingLayerError(in network: Network) -> String? {
+    if let error = trainableLayers.missingLayerError(in: network) { return "trainable_layers: \(error)" }
+    let errors = learningRateMultipliers.map { $0.layers.missingLayerError(in: network) }
+    return errors.firstError.map { "lr_multipliers: \($0)" }
+  }
+
+  /// Rejects a mitigation that cannot change any weight, since it starts too late or its heatmaps are trivial.
+  func noEffectError(of mitigation: MitigationSettings, in network: Network) -> String? {
+    let subject = "mitigation: `\(mitigation.type.name)`"
+    let delay = mitigation.delayEpochs
+    if delay >= epochs {
+      return "\(subject) would never start, since `delay_epochs` is \(delay) and `epochs` is \(epochs); lower the delay"
+    }
+    let problem = "\(subject) would have no effect"
+    let advice = "set `target_layers` to another layer (`heatsweep layers \(network.name.shellWord)`)"
+    for layer in mitigation.lossTargetLayers(in: network) {
+      if network.mapGeometry(ofLayer: layer)?.cellCount == 1 {
+        return "\(problem): the maps of layer `\(layer)` have the size 1 x 1; \(advice)"
+      }
+      if mitigation.method == .hirescam, network.normalizesOutput(of: layer) {
+        return "\(problem): the HiResCAM maps of layer `\(layer)` are zero, since a LayerNorm follows it; \(advice)"
+      }
+    }
+    return network.emptyMapError(ofLayers: mitigation.targetLayers).map { "mitigation: \($0)" }
   }
 }

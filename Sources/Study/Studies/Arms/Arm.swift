@@ -119,11 +119,8 @@ extension Arm {
   /// Learning rates and epochs then have no effect; for seeds, see `isDeterministic`.
   package var isLinearProbe: Bool { optimizer == .lbfgs }
 
-  /// Whether all seeds give the same model: it is a linear probe, and no mitigation edits or samples its images.
-  package var isDeterministic: Bool {
-    let needsOnlyLogits = mitigationInput == .nothing
-    return isLinearProbe && needsOnlyLogits && !usesCounterexamples
-  }
+  /// Whether all seeds give the same model: it is a linear probe whose mitigations need nothing but the logits.
+  package var isDeterministic: Bool { isLinearProbe && mitigationInput == .nothing && !usesCounterexamples }
 
   /// Whether epochs are compared with each other, so that `EpochResult.selectionAccuracy` is needed after each.
   package var comparesEpochs: Bool { keep == .best || patience != nil }

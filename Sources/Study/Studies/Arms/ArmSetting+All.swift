@@ -170,7 +170,7 @@ extension ArmSetting {
       "patience", \.patience, requiresGradientDescent: true,
       """
       Ends the training after this number of epochs without a higher validation accuracy (the one that `keep: best` \
-      maximizes); `none` (0 in tables) by default. `lr_schedule` still spans all `epochs`.
+      maximizes); `none` by default, shown as 0 in result tables. `lr_schedule` still spans all `epochs`.
       """,
       columns: [.number("patience") { Double($0.patience ?? 0) }],
       numericSettings: [
@@ -200,11 +200,12 @@ extension ArmSetting {
   ]
 
   private static let searchSettings: [ArmSetting] = [
+    // The values of `random` and `sobol` are known in advance, and are hashed as the settings of the trial.
     .choice(
       "sampler", \.sampler,
       """
       The way in which trials sample their hyperparameters from [ranges and choices](searching.md): `random` \
-      (default), `sobol` (evenly spaced), or `bayesian` (learns from finished trials).
+      (default), `sobol` (quasi-random), or `bayesian` (learns from finished trials).
       """, hashInput: { $0.isAdaptive }),
     .choice(
       "pruner", \.pruner,

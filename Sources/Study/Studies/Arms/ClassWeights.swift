@@ -14,7 +14,7 @@ package enum ClassWeights: Codable, Sendable, Equatable {
 
   package static let allowedRange = 1e-6...1e6
 
-  /// - Parameter classIndices: the class of each training image.
+  /// Returns the weight of each class, given the class of each training image.
   package func values(classIndices: [Int], classCount: Int) -> [Double] {
     switch self {
     case .equal: return Array(repeating: 1, count: classCount)
@@ -35,7 +35,7 @@ package enum ClassWeights: Codable, Sendable, Equatable {
     }
   }
 
-  /// Reads the field `class_weights` of a study file.
+  /// Reads the field `class_weights` of a study file. Classes that a mapping omits get the weight 1.
   /// - Parameter classes: the classes that a mapping can name; empty if the images have not been read.
   init(_ field: DocumentField, classes: [String] = []) throws {
     switch field.node.text {

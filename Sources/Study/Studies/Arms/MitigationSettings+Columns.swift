@@ -5,7 +5,7 @@ extension MitigationSettings {
   static let columns: [SettingColumn] = [
     .list("mitigation", ifEmpty: "none") { $0.mitigations.map(\.type.name) },
     .number("mitigation.weight") { $0.mitigationWeight },
-    // The column above has the weight of only one mitigation.
+    // `mitigation.weight` shows only the first mitigation's weight.
     .list("mitigation.weights") { arm in arm.mitigations.count > 1 ? arm.mitigations.map { "\($0.weight)" } : [] },
     column("method") { $0.type.usesActivationMaps ? $0.method.rawValue : nil },
     column("target_layers") { $0.targetLayers.isEmpty ? "default" : $0.targetLayers.joined(separator: "+") },
@@ -13,7 +13,7 @@ extension MitigationSettings {
     column("mask") { $0.mask.rawValue },
     column("scale") { $0.type.penalizesInputGradients ? ($0.scalesWeight ? "automatic" : "none") : nil },
     column("fill") { $0.fill?.rawValue },
-    // Of several mitigations, these show the value that is farthest from the default: all masks, and no delay.
+    // With several mitigations, these show the smallest fraction and the longest delay.
     .number("mitigation.mask_fraction") { $0.mitigations.map(\.maskFraction).min() },
     .number("mitigation.delay_epochs") { $0.mitigations.map { Double($0.delayEpochs) }.max() },
   ]

@@ -5,7 +5,7 @@ import Networks
 package enum TrainableLayers: RawRepresentable, Codable, Sendable, Equatable {
   case all
 
-  /// The dense layers at the end.
+  /// The fully connected (linear) layers at the end.
   case head
 
   /// A layer and all later ones. The name can be shortened to its first components, such as `layer4`.

@@ -1,4 +1,4 @@
-// The settings of arms whose value is one of a few names.
+// The enum-valued settings of an arm.
 
 package enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
   case crossEntropy = "cross_entropy"
@@ -6,8 +6,7 @@ package enum ClassificationLossKind: String, Codable, Sendable, CaseIterable {
   /// Cross-entropy of sigmoid(logits) divided by their sum, as in the baseline of the paper that heatsweep replicates.
   case sigmoidCrossEntropy = "sigmoid_cross_entropy"
 
-  /// Mean squared error between sigmoid(logits) and the one-hot label, which the heatmap loss `paper` was published
-  /// with.
+  /// Mean squared error between sigmoid(logits) and the one-hot label. That paper combines it with its heatmap loss.
   case meanSquaredError = "mse"
 }
 

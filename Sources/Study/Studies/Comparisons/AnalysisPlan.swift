@@ -4,7 +4,7 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
   struct Entry: Codable, Sendable, Equatable {
     var comparison: PlannedComparison
 
-    /// The time, in seconds since 1970, at which it was added post hoc, when both arms had results; otherwise `nil`.
+    /// The Unix time at which it was added post hoc, when both arms had results; `nil` if it was planned.
     var lateAddition: Double?
   }
 
@@ -13,10 +13,9 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
     package var trialsPerArm: Int
     package var minValidationAccuracy: Double
 
-    /// The minimum of `EpochResult.selectionAccuracy`, which is measured on the validation images.
+    /// The minimum of the validation accuracy that is used for model selection, `EpochResult.selectionAccuracy`.
     package var minSelectionAccuracy: Double?
 
-    /// - Parameter experiment: the experiment of the full study, since running a subset is not a change of plans.
     init(_ experiment: Experiment) {
       trialsPerArm = experiment.trialsPerArm
       minValidationAccuracy = experiment.minValidationAccuracy
@@ -38,7 +37,7 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
   /// - Parameters:
   ///   - newName: returns the new name of an arm, given its experiment and its old name.
   ///   - hasResults: whether any trial of an arm has a result, given its experiment and its new name.
-  ///   - time: the time of the edit, in seconds since 1970.
+  ///   - time: the Unix time of the edit.
   package mutating func update(
     to study: Study, newName: (_ experiment: String, _ arm: String) -> String,
     hasResults: (_ experiment: String, _ arm: String) -> Bool, time: Double
@@ -65,7 +64,7 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns when a comparison was added post hoc, in seconds since 1970; `nil` if it was planned.
+  /// Returns the `time` of the edit that added a comparison post hoc; `nil` if it was planned.
   package func lateAddition(of comparison: PlannedComparison) -> Double? {
     entries.first { $0.comparison == comparison }?.lateAddition
   }
@@ -84,6 +83,7 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
 }
 
 extension Study {
+  /// The criteria of the full study, since running a subset is not a change of plans.
   fileprivate var currentCriteria: [String: AnalysisPlan.Criteria] {
     Dictionary(uniqueKeysWithValues: fullExperiments.map { ($0.name, AnalysisPlan.Criteria($0)) })
   }

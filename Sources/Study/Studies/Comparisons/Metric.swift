@@ -104,11 +104,6 @@ package struct Metric: Sendable, Hashable {
   }
 }
 
-extension Quantity {
-  /// The name as it follows a prefix such as `external_`, which replaces the `test_` of `test_accuracy`.
-  package var nameAfterPrefix: String { self == .testAccuracy ? "accuracy" : rawValue }
-}
-
 /// A metric is encoded as its name.
 extension Metric: Codable {
   package init(from decoder: any Decoder) throws {

@@ -7,8 +7,10 @@ package struct PlannedComparison: Codable, Sendable, Hashable {
 
   package var metric: Metric
 
-  /// The name of the control arm, with which `arm` is compared.
+  /// The name of the baseline arm.
   package var reference: String
+
+  /// The name of the arm that is compared with the baseline.
   package var arm: String
 
   package init(experiment: String? = nil, metric: Metric, reference: String, arm: String) {
@@ -53,9 +55,9 @@ extension Experiment {
 
   /// The comparisons of all other arms with the first one. If there is only one arm, its grid points are compared.
   fileprivate var defaultComparisons: [PlannedComparison] {
-    let arms = arms.filter { !isExploratory($0) }
-    let baseNames = arms.map(\.baseName).uniqued()
-    let names = baseNames.count > 1 ? baseNames : arms.map(\.name)
+    let comparedArms = arms.filter { !isExploratory($0) }
+    let baseNames = comparedArms.map(\.baseName).uniqued()
+    let names = baseNames.count > 1 ? baseNames : comparedArms.map(\.name)
     return names.dropFirst().flatMap { name in
       Study.defaultMetrics(for: source).map { PlannedComparison(metric: $0, reference: names[0], arm: name) }
     }

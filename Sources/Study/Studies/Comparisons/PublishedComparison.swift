@@ -37,12 +37,12 @@ package struct PublishedComparison: Codable, Sendable, Equatable {
   init(_ field: DocumentField, in experiments: [Experiment]) throws {
     let fields = try field.fields(known: ["experiment", "metric", "reference", "treatment", "u", "p"])
     let name = try fields.required("experiment").choice(among: experiments.map(\.name))
-    let chosen = experiments.first { $0.name == name }
+    guard let chosen = experiments.first(where: { $0.name == name }) else { preconditionFailure("unknown \(name)") }
     experiment = name
-    let arms = chosen?.arms.map(\.name) ?? []
+    let arms = chosen.arms.map(\.name)
     let metricField = try fields.required("metric")
     metric = try Metric(metricField)
-    guard chosen?.evaluates(metric) == true else {
+    guard chosen.evaluates(metric) else {
       throw metricField.error("experiment `\(name)` does not evaluate `\(metric.name)`; choose another metric")
     }
     reference = try Group(fields.required("reference"), among: arms, metric: metric)

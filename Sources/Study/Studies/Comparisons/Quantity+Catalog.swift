@@ -5,8 +5,7 @@ import Images
 extension Quantity {
   /// The test that measures a quantity of predictions.
   private enum Test: Equatable {
-    /// Predictions for the unchanged test images.
-    case original
+    case unchangedImages
 
     /// Predictions after the regions that masks mark as irrelevant are replaced, removed or added.
     case maskedRegionEdit
@@ -14,11 +13,8 @@ extension Quantity {
     /// Predictions for objects that are pasted into the backgrounds of other images.
     case backgroundSwap
 
-    /// The accuracy on a counterfactual version of the test images, such as without the marker.
-    case variantAccuracy(ImageVariant)
-
-    /// The fraction of the predictions that such a version changes.
-    case variantFlipRate(ImageVariant)
+    /// Predictions for a counterfactual version of the test images, such as without the marker.
+    case variant(ImageVariant, isFlipRate: Bool)
   }
 
   /// The standard metrics of a classifier, which `PredictionMetrics` holds.
@@ -29,12 +25,12 @@ extension Quantity {
 
   /// All quantities except those of heatmaps, in the order of their columns.
   private static let catalog: [(quantity: Quantity, test: Test)] = {
-    var entries: [(quantity: Quantity, test: Test)] = predictionQuantities.map { ($0, .original) }
+    var entries: [(quantity: Quantity, test: Test)] = predictionQuantities.map { ($0, .unchangedImages) }
     entries += [robustAccuracy, accuracyRegionRemoved, accuracyRegionAdded].map { ($0, .maskedRegionEdit) }
     entries += [swapAccuracy, swapControlAccuracy].map { ($0, .backgroundSwap) }
-    entries += [worstClassAccuracy, worstGroupAccuracy].map { ($0, .original) }
-    entries += ImageVariant.builtIn.map { (accuracy(on: $0), .variantAccuracy($0)) }
-    entries += ImageVariant.builtIn.filter(\.isMisleading).map { (flipRate(on: $0), .variantFlipRate($0)) }
+    entries += [worstClassAccuracy, worstGroupAccuracy].map { ($0, .unchangedImages) }
+    entries += ImageVariant.builtIn.map { (accuracy(on: $0), .variant($0, isFlipRate: false)) }
+    entries += ImageVariant.builtIn.filter(\.isMisleading).map { (flipRate(on: $0), .variant($0, isFlipRate: true)) }
     return entries
   }()
 
@@ -43,14 +39,11 @@ extension Quantity {
   private var test: Test? { Self.catalog.first { $0.quantity == self }?.test }
 
   /// The counterfactual version of the test images on which the quantity is measured, if any.
-  package var variant: ImageVariant? {
-    switch test {
-    case .variantAccuracy(let variant), .variantFlipRate(let variant): variant
-    default: nil
-    }
-  }
+  package var variant: ImageVariant? { if case .variant(let variant, _) = test { variant } else { nil } }
 
-  package var isFlipRate: Bool { if case .variantFlipRate = test { true } else { false } }
+  /// Whether the quantity is the fraction of the predictions that its `variant` changes, and not the accuracy.
+  package var isFlipRate: Bool { if case .variant(_, isFlipRate: true) = test { true } else { false } }
+
   package var changesMaskedRegions: Bool { test == .maskedRegionEdit }
   package var isSwapTestMetric: Bool { test == .backgroundSwap }
 
@@ -61,6 +54,9 @@ extension Quantity {
 /// A quantity is encoded as its name.
 extension Quantity: RawRepresentable, Codable, CodingKeyRepresentable {
   private static let byName = Dictionary(uniqueKeysWithValues: all.map { ($0.rawValue, $0) })
+
+  /// The name as it follows a prefix such as `external_`, which replaces the `test_` of `test_accuracy`.
+  package var nameAfterPrefix: String { self == .testAccuracy ? "accuracy" : rawValue }
 
   package init?(rawValue: String) {
     guard let quantity = Self.byName[rawValue] else { return nil }

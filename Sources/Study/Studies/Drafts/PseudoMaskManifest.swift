@@ -21,7 +21,7 @@ package struct PseudoMaskManifest: Codable, Sendable, Equatable {
 
   package let files: Location
 
-  /// The mask values of irrelevant regions; empty if the masks mark objects.
+  /// The mask values of regions that the model should ignore; empty if the masks mark objects.
   package let irrelevantValues: [UInt8]
 
   /// The absolute path of the command's argument: a folder of images, or a study file.
@@ -85,7 +85,7 @@ package struct PseudoMaskManifest: Codable, Sendable, Equatable {
   }
 
   /// Returns whether an experiment of a study file reads these masks.
-  package func areUsed(by file: StudyFile) -> Bool {
+  package func isUsed(by file: StudyFile) -> Bool {
     func isPath(_ configuredPath: String?, of path: String) -> Bool {
       configuredPath.map { URL(filePath: $0, relativeTo: file.directory).standardizedFileURL.path } == path
     }
@@ -102,7 +102,7 @@ package struct PseudoMaskManifest: Codable, Sendable, Equatable {
   /// nothing, since it belongs to exported copies of the images; `latest` never returns one.
   func replacingMasks(of original: DatasetSettings) -> DatasetSettings {
     guard case .folder(let path) = files, var layout = original.source.layout?.withoutMasks else { return original }
-    // The settings must equal those parsed from the study file, in which only `folder` implies a search for masks.
+    // The settings must equal those parsed from the study file, which auto-detects masks only with `data.folder`.
     if !layout.isFolder { layout.recognizesMasks = false }
     var settings = original
     settings.source = .files(layout)

@@ -8,7 +8,7 @@ extension StudyDraft {
       arms.append(.item(["name": "retrained", "mitigation": "last_layer_retraining"]))
     }
     arms += regionArms(after: check)
-    guard case .done(_, let group?) = check, group.canBeAdjustedFor else { return arms }
+    guard case .done(_, group: let group?) = check, group.canBeAdjustedFor else { return arms }
     let mitigation: YAMLValue = hasMasks ? ["recommended", "group_adjustment"] : "group_adjustment"
     return arms + [
       .comment("Group logit adjustment; selected only if models rely on the group and this arm is clearly better:"),
@@ -33,7 +33,7 @@ extension StudyDraft {
     let swapNote = YAMLEntry.comment("`background_exchange` trains on objects pasted into other images’ backgrounds.")
     switch regionSource {
     case .objectMasks: return [recommended, loss, swapNote] + entries(forBackgroundSwap: swap, after: check)
-    // Here, `recommended` already swaps the irrelevant regions.
+    // With artifact masks, or any masks when training from scratch, `recommended` already swaps the irrelevant regions.
     case .otherMasks: return [recommended]
     case .unavailable: return [.disabled(recommended)]
     case .attention(let isInColor):
@@ -43,7 +43,7 @@ extension StudyDraft {
         : "Left out for grayscale images, since the network’s attention has found nothing useful in X-rays:"
       return [
         .comment(lossNote), isInColor ? loss : .disabled(loss), swapNote,
-        .comment("These use the same regions, but send the images through the network again, which is slow:"),
+        .comment("The next two arms use the same regions, but need a second forward pass, which is slow:"),
         .disabled(recommended), .disabled(swap),
       ]
     }

@@ -14,11 +14,17 @@ extension StudyDraft {
   /// The maximum number of images for a cross-validation. Larger datasets get a single holdout split.
   private static let maxCrossValidationImages = 5_000
 
-  /// The settings in the field `data` of the study file, except the `group`, which a `ConfounderCheck` finds.
+  /// The ratio between the image sizes of two classes above which their difference in blur is noticeable.
+  private static let visibleSizeRatio = 1.25
+
+  /// The downsampling factor from which thin lines and small spots fade.
+  private static let lossyDownsamplingFactor = 6
+
+  /// The settings in the field `data` of the study file, except `group`, the confounder column, which is found later.
   package var dataset: DatasetSettings {
-    var settings = pseudoMasks?.replacingMasks(of: survey.settings) ?? survey.settings
+    var settings = pseudoMasks?.replacingMasks(of: scan.settings) ?? scan.settings
     settings.size = size
-    settings.maxResolution = equalizingResolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
+    settings.maxResolution = commonResolution.flatMap { keepsEnoughDetail($0) ? $0 : nil }
     settings.folds = foldCount.map(Folds.random)
     settings.counterexampleFolder = options.counterexamples.map {
       ($0.hasPrefix("/") ? URL(filePath: $0) : directory.appending(path: $0)).standardizedFileURL.path
@@ -28,29 +34,29 @@ extension StudyDraft {
 
   /// The number of folds. Linear probes are fitted so fast that a cross-validation is affordable.
   package var foldCount: Int? {
-    guard isPretrained, !survey.definesSplits, survey.imageCount <= Self.maxCrossValidationImages else { return nil }
-    // With masks or a heatmap loss, each fold takes longer.
-    return hasMasks || usesAttention ? 5 : 10
+    guard isPretrained, !scan.definesSplits, scan.imageCount <= Self.maxCrossValidationImages else { return nil }
+    // With masks, drawn or derived from attention, each fold takes longer.
+    return hasMasks || usesAttentionMasks ? 5 : 10
   }
 
   /// The size of the prepared images: the input size of pretrained networks, or else the median size, up to a limit.
   var size: PixelSize {
     guard !isPretrained else { return size(withAreaOfSquare: Self.pretrainedSide) }
-    let scale = Self.maxSideFromScratch / Double(max(survey.size.rows, survey.size.columns))
+    let scale = Self.maxSideFromScratch / Double(max(scan.size.rows, scan.size.columns))
 
     func side(_ length: Int) -> Int {
       // Reduced sides are rounded to multiples of 4. The network `compact` halves images five times: it needs 32.
       max(scale >= 1 ? length : Int((Double(length) * scale / 4).rounded()) * 4, 32)
     }
 
-    return PixelSize(rows: side(survey.size.rows), columns: side(survey.size.columns))
+    return PixelSize(rows: side(scan.size.rows), columns: side(scan.size.columns))
   }
 
   /// Returns a size with about the area of a square and the images' aspect ratio, in multiples of the network's stride.
   func size(withAreaOfSquare side: Double) -> PixelSize {
     let unit = Double(architecture.sizeUnit)
     // The aspect ratio is limited to 2:1 either way.
-    let ratio = min(max(Double(survey.size.rows) / Double(survey.size.columns), 0.5), 2)
+    let ratio = min(max(Double(scan.size.rows) / Double(scan.size.columns), 0.5), 2)
 
     func rounded(_ length: Double) -> Int {
       Int((length / unit).rounded() * unit)
@@ -59,28 +65,25 @@ extension StudyDraft {
     return PixelSize(rows: rounded(side * ratio.squareRoot()), columns: rounded(side / ratio.squareRoot()))
   }
 
-  /// The ratio between the image sizes of two classes above which their difference in blur is noticeable.
-  private static let visibleSizeRatio = 1.25
-
   /// The side in pixels to which all images should be downsampled, so that a class with smaller images cannot be
   /// recognized by its blur; `nil` if no class has such images.
-  var equalizingResolution: Int? {
+  var commonResolution: Int? {
     // These are the extremes, over the classes, of the median longer side.
-    let (smallest, largest) = survey.sides
+    let (smallest, largest) = scan.sides
     let isUpsampled = (DatasetSettings.minResolution..<size.longerSide).contains(smallest)
     return isUpsampled && Double(largest) > Self.visibleSizeRatio * Double(smallest) ? smallest : nil
   }
 
   /// Returns whether a resolution is at least half of the side that the largest images have after resizing to `size`.
   func keepsEnoughDetail(_ resolution: Int) -> Bool {
-    resolution >= min(survey.sides.largest, size.longerSide) / 2
+    resolution >= min(scan.sides.largest, size.longerSide) / 2
   }
 
   /// Remarks for the user on how the folder is read.
-  package var notes: [String] { survey.notes + [resolutionNote, downsamplingNote].compactMap(\.self) }
+  package var notes: [String] { scan.notes + [resolutionNote, downsamplingNote].compactMap(\.self) }
 
   private var resolutionNote: String? {
-    guard let resolution = equalizingResolution else { return nil }
+    guard let resolution = commonResolution else { return nil }
     let consequence =
       keepsEnoughDetail(resolution)
       ? "so that blur cannot reveal the class, `max_resolution` reduces all images to this size"
@@ -90,11 +93,8 @@ extension StudyDraft {
     return "one class has images of only \(resolution) pixels; \(consequence)"
   }
 
-  /// The downsampling factor from which thin lines and small spots fade.
-  private static let lossyDownsamplingFactor = 6
-
   private var downsamplingNote: String? {
-    let side = max(survey.sides.largest, survey.size.longerSide)
+    let side = max(scan.sides.largest, scan.size.longerSide)
     let factor = side / size.longerSide
     guard factor >= Self.lossyDownsamplingFactor else { return nil }
     return """

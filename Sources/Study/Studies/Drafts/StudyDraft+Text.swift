@@ -9,13 +9,13 @@ extension StudyDraft {
 
   /// Returns the contents of the study file, which end with a checksum line; see `StudyFileChecksum`.
   package func fileText(after check: ConfounderCheck) -> String {
-    let classes = survey.classes.isEmpty ? "whose class is not clear" : "of \(survey.classes.count) classes"
+    let classes = scan.classes.isEmpty ? "whose class is not clear" : "of \(scan.classes.count) classes"
     let experiment: [YAMLEntry] = [
       .field("name", .text(name)), .field("data", .block(dataEntries(after: check))),
       .field("arms", .block(armEntries(after: check))),
     ]
     var entries: [YAMLEntry] = [
-      .comment("Written by `\(command)` for \(survey.imageCount) images \(classes)."),
+      .comment("Written by `\(command)` for \(scan.imageCount) images \(classes)."),
       .comment("For the next study, change the name and other settings, and run the command again."),
       .comment("`heatsweep reference fields` and `heatsweep reference data` describe all fields."),
       .field("name", .text(name), comment: "the results are in heatsweep-output-\(name)"),
@@ -31,7 +31,7 @@ extension StudyDraft {
   }
 
   private func dataEntries(after check: ConfounderCheck) -> [YAMLEntry] {
-    let dataset = dataset
+    let dataset = dataset  // Computed once.
     var fields = sourceEntries(of: dataset)
     if let folder = dataset.counterexampleFolder {
       fields.append(.field("counterexamples", path(folder), comment: "images in which the shortcut misleads"))
@@ -43,7 +43,7 @@ extension StudyDraft {
       let effect = "takes less than half of the time, but can reduce accuracy considerably."
       fields.append(.comment("The size [\(smaller.rows), \(smaller.columns)] \(effect)"))
     }
-    if let resolution = equalizingResolution {
+    if let resolution = commonResolution {
       let reason = "blurs all images alike, since one class has smaller images"
       let field = YAMLEntry.field("max_resolution", .number(resolution), comment: reason)
       fields.append(dataset.maxResolution == nil ? .disabled(field) : field)
@@ -52,7 +52,7 @@ extension StudyDraft {
       let reason = "cross-validation: each model is tested on a different fold"
       fields.append(.field("split", ["folds": .number(foldCount)], comment: reason))
     }
-    if survey.hasSites {
+    if scan.hasSites {
       fields.append(.comment("To test each site by models that have not seen it, set instead: split: {folds: site}"))
     }
     if case .done(_, let group?) = check {
@@ -80,7 +80,7 @@ extension StudyDraft {
       return .field("evaluation", ["methods": ["hirescam"]])
     }
     let withoutRobustness: YAMLValue = ["methods": ["hirescam"], "robustness": .boolean(false)]
-    return .field("evaluation", withoutRobustness, comment: "set it to `true` to report `robust_accuracy`")
+    return .field("evaluation", withoutRobustness, comment: "set `robustness: true` to report `robust_accuracy`")
   }
 
   private func path(_ path: String) -> YAMLValue {
@@ -100,7 +100,7 @@ extension StudyDraft {
     } else if layout.table?.columns.isEmpty == false {
       fields.insert(.comment("The columns are guessed from their names."), at: 0)
     }
-    guard let patients = survey.patients else { return fields }
+    guard let patients = scan.patients else { return fields }
     return fields + [
       .comment("A guess: \(patients.description). If every file is from a different patient, set `none`."),
       .field("patients", patients.patterns.yamlValue),
@@ -127,11 +127,11 @@ extension StudyDraft {
       .field("masks", "masks", comment: "a folder with a mask per image, such as masks/cat/1.png for cat/1.jpg"),
       .field("annotations", "annotations.json", comment: "objects in a file or folder of \(AnnotationFiles.formats)"),
     ]
-    let replacement = "To use your own regions instead of the network’s, remove the `#` before one of these lines:"
-    let explanation = """
+    let withAttention = "To use your own regions instead of the network’s, remove the `#` before one of these lines:"
+    let withoutAttention = """
       Without masks, the study cannot measure whether models rely on a region, such as the background. To measure
       it, and to train against it, remove the `#` before the arm `recommended` and before one of these lines:
       """
-    return [.comment(usesAttention ? replacement : explanation)] + examples.map(YAMLEntry.disabled)
+    return [.comment(usesAttentionMasks ? withAttention : withoutAttention)] + examples.map(YAMLEntry.disabled)
   }
 }

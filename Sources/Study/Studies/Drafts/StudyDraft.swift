@@ -38,7 +38,7 @@ package struct StudyDraft: Sendable {
     package static let nothingFound = ConfounderCheck.done(backgroundPredictsClass: false, group: nil)
   }
 
-  /// The source of the relevant regions, which determines the mitigations to propose.
+  /// The source of the regions of interest, which determines the mitigations to propose.
   enum RegionSource: Equatable {
     /// Masks of the objects, for a pretrained network.
     case objectMasks
@@ -65,7 +65,7 @@ package struct StudyDraft: Sendable {
   let options: Options
 
   /// The result of scanning the folder.
-  let survey: DatasetSurvey
+  let scan: DatasetSurvey
 
   /// The directory of the study file.
   package let directory: URL
@@ -76,7 +76,7 @@ package struct StudyDraft: Sendable {
   /// The masks that `heatsweep masks` has predicted for the folder, which replace its own; `nil` for none.
   let pseudoMasks: PseudoMaskManifest?
 
-  /// It is stored, since finding it builds a network.
+  /// The source of the regions of interest. It is stored, since finding it builds a network.
   private(set) var regionSource = RegionSource.unavailable
 
   /// Scans a folder.
@@ -91,7 +91,7 @@ package struct StudyDraft: Sendable {
     guard let architecture = Self.architecture(named: options.model ?? "best") else {
       throw HeatsweepError("--model: unknown model \(quoted(options.model ?? ""))")
     }
-    survey = try DatasetSurvey(folder: folder.standardizedFileURL.path)
+    scan = try DatasetSurvey(folder: folder.standardizedFileURL.path)
     self.name = name ?? Self.name(of: folder)
     command = Self.command(for: folder, options, in: directory)
     self.directory = directory
@@ -117,17 +117,17 @@ package struct StudyDraft: Sendable {
 
   package var needsConfounderCheck: Bool { needsBackgroundCheck || needsColumnCheck }
 
-  /// Whether to check if the background predicts the class, since only then does the arm `exchange` help.
+  /// Whether to check if the background predicts the class, since only then does the background-swap arm help.
   package var needsBackgroundCheck: Bool { regionSource == .objectMasks }
 
-  /// Whether to check the metadata columns for a confounder. With `--counterexamples`, those images define the groups.
-  package var needsColumnCheck: Bool { survey.hasColumns && options.counterexamples == nil }
+  /// Whether to check the metadata columns for a confounder. `--counterexamples` defines the subgroups instead.
+  package var needsColumnCheck: Bool { scan.hasColumns && options.counterexamples == nil }
 
   var isPretrained: Bool { architecture.pretrainedWeights != nil }
 
-  var hasMasks: Bool { survey.hasMasks || pseudoMasks != nil }
+  var hasMasks: Bool { scan.hasMasks || pseudoMasks != nil }
 
-  var usesAttention: Bool { regionSource == .attention(isInColor: true) }
+  var usesAttentionMasks: Bool { regionSource == .attention(isInColor: true) }
 
   private func findRegionSource() -> RegionSource {
     if hasMasks {
@@ -135,9 +135,9 @@ package struct StudyDraft: Sendable {
       return isPretrained && !masksMarkArtifacts ? .objectMasks : .otherMasks
     }
     guard isPretrained else { return .unavailable }
-    // Attention depends on neither channels nor classes. Errors in the network are reported when the file is read.
+    // Attention depends on neither channels nor classes. Parsing the generated study file reports any error.
     let network = try? architecture.network(
       imageHeight: size.rows, imageWidth: size.columns, imageChannels: 3, classCount: 2)
-    return network?.hasAttentionOverFeatureMap == true ? .attention(isInColor: survey.isInColor) : .unavailable
+    return network?.hasAttentionOverFeatureMap == true ? .attention(isInColor: scan.isInColor) : .unavailable
   }
 }

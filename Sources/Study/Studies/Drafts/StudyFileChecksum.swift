@@ -3,8 +3,9 @@ import Foundation
 
 /// The checksum line at the end of a study file that heatsweep has generated for a folder of images.
 ///
-/// A digest of the command lets the same command find the file again. A digest of the other lines shows whether the
-/// user has edited them. An edited file is never replaced. The line begins like `# draft 1a2b3c4d:5e6f7a8b`.
+/// The line begins like `# draft 1a2b3c4d:5e6f7a8b`, where "draft" marks a generated file. The first digest is of the
+/// `heatsweep run` command line, which finds the file again by it. The second is of all other lines, including any that
+/// were added below, and shows whether the user has edited them. An edited file is never replaced.
 package struct StudyFileChecksum {
   /// Whether the file was written without checking the images for confounders, since they could not be read.
   package let isProvisional: Bool

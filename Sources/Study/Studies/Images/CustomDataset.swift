@@ -105,7 +105,7 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     return dataset
   }
 
-  /// Returns the prepared images, on a machine that has the study's files.
+  /// Returns the decoded and resized images, on a machine that has the study's files.
   package func load(from store: DatasetStore) throws -> PreparedDataset {
     try load(from: store, remoteData: { nil }, progress: store.report)
   }

@@ -25,7 +25,7 @@ package struct ImageCounts: Codable, Sendable, Equatable {
     }
   }
 
-  /// Returns the numbers in words, as in `70 training, 15 validation and 15 test images`.
+  /// Returns a description such as `70 training, 15 validation and 15 test images`.
   package func summary(for source: ImageSource) -> String {
     let counts = "\(training) training, \(validation) validation and \(test) test images"
     return source.foldCounts.map { "\($0.count)-fold cross-validation: \(counts) in the first fold" } ?? counts
@@ -45,7 +45,7 @@ package struct ImageCounts: Codable, Sendable, Equatable {
     func count(_ name: String) throws -> Int {
       let field = try fields.required(name)
       let count = try field.integer(in: 1...Self.maxCount)
-      guard count.isMultiple(of: divisor) else { throw field.error(expected: Self.requirement(divisor: divisor)) }
+      guard count.isMultiple(of: divisor) else { throw field.error(expected: Self.expectation(multipleOf: divisor)) }
       return count
     }
 
@@ -53,7 +53,7 @@ package struct ImageCounts: Codable, Sendable, Equatable {
   }
 
   /// Returns what an error message expects of a count that is not a multiple of `divisor`.
-  static func requirement(divisor: Int) -> String {
+  static func expectation(multipleOf divisor: Int) -> String {
     "a multiple of \(divisor), for balanced classes"
   }
 }

@@ -18,7 +18,7 @@ extension ImageSets {
     }
 
     /// The name by which workers request the images from the coordinator, such as `size 2000 600 300 17`.
-    /// It omits the fold, since workers receive the whole prepared file of a custom dataset.
+    /// It omits the fold, since workers receive the whole cache file of a custom dataset.
     package var name: String {
       let numbers = "\(counts.training) \(counts.validation) \(counts.test)"
       return switch imageSource {
@@ -27,7 +27,7 @@ extension ImageSets {
       }
     }
 
-    /// Returns the serialized images that are sent to workers, and the path of the file that contains them, if any.
+    /// Returns what workers receive: the serialized sets of a built-in dataset, or a custom dataset's cache file.
     package func encodedImages(from store: DatasetStore) throws -> (bytes: Data, path: String?) {
       guard let dataset = imageSource.customDataset else { return (try ImageSets(self, from: store).encoded, nil) }
       let prepared = try dataset.load(from: store)
@@ -46,7 +46,7 @@ extension ImageSets {
     }
   }
 
-  /// Selects the fold of a prepared dataset, and only its first images if `source` has fewer.
+  /// Selects the fold of a preprocessed dataset, and only its first images if `source` has fewer.
   package init(_ dataset: PreparedDataset, _ source: Source) {
     let sets = dataset.sets.fold(source.fold ?? 0, of: dataset.foldCount ?? 1)
     let counts = source.counts
@@ -65,7 +65,7 @@ extension ImageSets {
 
   /// Decodes images that another machine has created from the same source.
   package init?(encoded data: Data, _ source: Source) {
-    // For the user's own datasets, `ImageCache` transfers the prepared dataset's file instead.
+    // For the user's own datasets, `ImageCache` transfers the dataset's cache file instead.
     guard let generator = source.imageSource.generator else { return nil }
     var rest = data[...]
 

@@ -17,7 +17,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
     return dataset
   }
 
-  /// The generator of the images; `nil` for the user's own images.
+  /// The generator of a built-in dataset; `nil` for the user's own images.
   package var generator: (any DatasetGenerator)? {
     guard case .generated(let stored) = self else { return nil }
     return stored.generator
@@ -73,6 +73,7 @@ package enum ImageSource: Codable, Sendable, Equatable {
   /// The edited versions of the test images, such as without the marker, on which models are also tested.
   package var variants: [ImageVariant] { generator?.variants ?? [] }
 
+  /// The variants whose shortcut indicates a wrong class.
   package var misleadingVariants: [ImageVariant] { variants.filter(\.isMisleading) }
 
   /// The kind of metric for the fraction of a heatmap on the shortcut; `nil` unless the masks mark the shortcut.

@@ -5,7 +5,7 @@ import Images
 import Models
 import PixelProcessing
 
-/// Warnings about the inference settings of third-party networks, such as their input size, that no file declares.
+/// Warnings about settings of third-party networks, such as input size, that neither study nor model file specifies.
 extension Experiment {
   /// Returns a warning that lists the assumed inference settings of an arm's network; `nil` if there are none.
   func assumedInferenceSettingsWarning(for arm: Arm) -> String? {
@@ -26,7 +26,7 @@ extension Experiment {
     let arms = alternatives
     return try arms.compactMap(\.weights).uniqued().filter { !$0.assumptions.isEmpty }.compactMap { file in
       let normalization = arms.first { $0.weights == file }?.inputNormalization
-      // A backbone that was trained for other classes has no accuracy.
+      // A backbone that was trained for other classes cannot be evaluated on these.
       guard let network = try file.thirdPartyNetwork(for: source.format, normalization: normalization),
         network.inference.classes == source.format.classes
       else { return nil }

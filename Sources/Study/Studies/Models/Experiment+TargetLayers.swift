@@ -2,7 +2,7 @@ import Documents
 import Networks
 
 extension Experiment {
-  /// The networks of the arms, except those whose files have not been read. Other errors fail the parsing of a study.
+  /// The arms' networks, except those whose files have not been read. The study's parser has thrown any other error.
   private var backbones: [Network] { arms.compactMap { try? $0.backbone(for: source.format) } }
 
   /// Whether HiResCAM and Grad-CAM give the same map in all arms.
@@ -17,7 +17,7 @@ extension Experiment {
     return sizes.first { min($0.rows, $0.columns) < Network.minMapSize }
   }
 
-  /// A line for each target layer of the evaluation or of a loss, with its cells (positions) and receptive field.
+  /// A line for each target layer of the evaluation or of a loss, with its feature-map size and receptive field.
   package var targetLayerDescriptions: [String] {
     let hasSeveralModels = arms.contains { $0.model != arms[0].model }
     return arms.flatMap { arm in

@@ -21,7 +21,7 @@ package struct HubCache {
     directory = path("HF_HUB_CACHE") ?? path("HUGGINGFACE_HUB_CACHE") ?? home.appending(path: "hub")
   }
 
-  /// Returns the folder of the revision `main` or, without `refs/main`, of the only one; `nil` if it is missing.
+  /// Returns the folder of the revision `main` or, without `refs/main`, of the only cached revision; otherwise `nil`.
   package func snapshot(of weights: HubWeights) -> URL? {
     let name = "models--" + weights.repository.replacing("/", with: "--")
     let repository = directory.lastPathComponent == name ? directory : directory.appending(path: name)

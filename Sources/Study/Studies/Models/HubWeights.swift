@@ -17,7 +17,7 @@ package struct HubWeights: Sendable {
     self.repository = repository
   }
 
-  /// Recovers the repository from the path of a `file` on any machine, which ends with `OWNER/NAME/FILE`.
+  /// Recovers the repository from the path of downloaded weights on any machine, which ends with `OWNER/NAME/FILE`.
   init?(downloadedTo path: String) {
     self.init(repository: path.split(separator: "/").dropLast().suffix(2).joined(separator: "/"))
   }
@@ -43,17 +43,13 @@ package struct HubWeights: Sendable {
     let staging = directory.deletingLastPathComponent().appending(path: ".\(UUID().uuidString)")
     try FileManager.default.createDirectory(at: staging, withIntermediateDirectories: true)
     defer { try? FileManager.default.removeItem(at: staging) }
-
-    func stage(_ file: String) throws {
-      try download(file, staging.appending(path: file))
-    }
-
     // The small file is downloaded first, to find wrong names early.
-    try stage(WeightsConfiguration.timmFileName)
+    try download(WeightsConfiguration.timmFileName, staging.appending(path: WeightsConfiguration.timmFileName))
     let weights = staging.appending(path: Self.weightsFileName)
-    // Repositories of transformers declare the preprocessing in an optional file. Without it, studies get a warning.
-    if WeightsConfiguration(beside: weights) == nil { try? stage(WeightsConfiguration.transformersFileName) }
-    try stage(Self.weightsFileName)
+    // The `transformers` library declares the preprocessing in an optional file. Without it, studies get a warning.
+    let optional = WeightsConfiguration.transformersFileName
+    if WeightsConfiguration(beside: weights) == nil { try? download(optional, staging.appending(path: optional)) }
+    try download(Self.weightsFileName, weights)
     let name = "\(repository)/\(Self.weightsFileName)"
     // Parsing the header rejects an invalid file.
     _ = try Safetensors(data: Safetensors.contents(of: weights), name: name, isIncluded: { _ in false })
@@ -63,9 +59,9 @@ package struct HubWeights: Sendable {
 
   /// Returns a network with these weights, which must have been downloaded, and with a random placeholder as its head.
   package func model(
-    _ architecture: Architecture, size: PixelSize, channels: Int
+    _ builtIn: Architecture, size: PixelSize, channels: Int
   ) throws -> (network: Network, parameters: Parameters) {
-    var network = try architecture.network(
+    var network = try builtIn.network(
       imageHeight: size.rows, imageWidth: size.columns, imageChannels: channels, classCount: 2)
     let weights = try WeightsFile(contentsOf: file, for: network)
     network.inputNormalization = try weights.declaredNormalization(for: network)

@@ -42,7 +42,7 @@ extension Experiment {
     if !arms.contains(where: \.isAlwaysRecommended) { warnings.add(receptiveFieldWarning(for: arm), about: arm) }
     // `cam_variance` stays active at weight 0, since the weight only scales its regularizer.
     for mitigation in arm.mitigations
-    where mitigation.maskFraction == 0 || (mitigation.weight == 0 && !mitigation.type.isPenalizedRegionPooling) {
+    where mitigation.maskFraction == 0 || (mitigation.weight == 0 && mitigation.type != .camVariance) {
       warnings.add("`\(mitigation.type.name)` is switched off, since its `weight` or `mask_fraction` is 0", about: arm)
     }
   }

@@ -4,13 +4,13 @@ import Networks
 /// The contents of the JSON files that the libraries timm and transformers publish in the folder of their weights.
 struct WeightsConfiguration {
   private struct TimmFile: Decodable {
-    struct Pretraining: Decodable {
+    struct PretrainedConfig: Decodable {
       let mean: [Double]
       let std: [Double]
     }
 
     let architecture: String?
-    let pretrainedCfg: Pretraining
+    let pretrainedCfg: PretrainedConfig
   }
 
   private struct TransformersFile: Decodable {
@@ -22,7 +22,7 @@ struct WeightsConfiguration {
   static let timmFileName = "config.json"
   static let transformersFileName = "preprocessor_config.json"
 
-  /// The name of the architecture in timm, such as `resnet18`; `nil` in configurations that other programs write.
+  /// The name of the architecture in timm, such as `resnet18`; `nil` if the file is not from timm.
   let architecture: String?
 
   let normalization: InputNormalization

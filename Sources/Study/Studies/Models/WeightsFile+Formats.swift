@@ -8,16 +8,11 @@ import Networks
 
 /// The formats of weights: ONNX if the path ends with `.onnx`, and otherwise safetensors.
 extension WeightsFile {
-  var isONNX: Bool { Self.isONNX(path: path) }
+  var isONNX: Bool { path.lowercased().hasSuffix(".onnx") }
 
-  private static func isONNX(path: String) -> Bool { path.lowercased().hasSuffix(".onnx") }
-
-  /// Reads a file without verifying its digest. For ONNX, that includes the weights stored next to it.
-  static func unverifiedContents(atPath path: String) throws -> Data {
-    let url = URL(fileURLWithPath: path)
-    return try mappingNetworkErrors {
-      try isONNX(path: path) ? ImportedNetwork.contents(of: url) : Safetensors.contents(of: url)
-    }
+  /// Reads the file, or a copy of it, without verifying its digest. For ONNX, that includes the weights next to it.
+  func unverifiedContents(at url: URL) throws -> Data {
+    try mappingNetworkErrors { try isONNX ? ImportedNetwork.contents(of: url) : Safetensors.contents(of: url) }
   }
 
   func metadata(in data: Data) throws -> [String: String] {

@@ -42,8 +42,9 @@ package struct WeightsFile: Codable, Sendable, Hashable {
 
   /// Reads a file, and checks that its weights fit a network.
   package init(contentsOf url: URL, for network: Network) throws {
-    let data = try Self.unverifiedContents(atPath: url.path)
-    self.init(path: url.path, digest: sha256(data))
+    self.init(path: url.path)
+    let data = try unverifiedContents(at: URL(fileURLWithPath: path))
+    digest = sha256(data)
     // This comes first, since it has the best advice for files in other formats.
     _ = try weights(for: network, in: data)
     imageHashCount = try trainingImages(in: data).count
@@ -78,7 +79,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     if stat(path, &status) == 0, status.st_mode & S_IFMT != S_IFREG {
       throw WeightsError("\(path): not a regular file")
     }
-    let data = try Self.unverifiedContents(atPath: path)
+    let data = try unverifiedContents(at: URL(fileURLWithPath: path))
     let found = sha256(data)
     guard found == expected else {
       throw WeightsError(

@@ -79,7 +79,8 @@ package struct TrialWork {
 
   /// Returns a key that is equal for trials with the same frozen layers and images.
   private static func featureKey(of trial: Trial, _ network: Network) -> [String] {
-    [trial.experiment.name, trial.arm.weights?.requestKey ?? trial.id, network.identity, "\(network.featureLayerIndex)"]
+    let weights = trial.arm.weights?.requestKey ?? trial.id
+    return [trial.experiment.name, weights, network.identity, "\(network.featureLayerIndex)"]
   }
 
   private mutating func addFeatures(of trial: Trial, key: [String]) {

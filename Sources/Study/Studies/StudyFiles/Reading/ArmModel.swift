@@ -50,7 +50,8 @@ struct ArmModel {
     let usesEmbeddedWeights = network != nil && weights == embeddedWeights
     let thirdParty =
       usesEmbeddedWeights ? try weights?.thirdPartyNetwork(for: format, normalization: explicitNormalization) : nil
-    let knownNormalization = try explicitNormalization ?? network.flatMap { try weights?.declaredNormalization(for: $0) }
+    let knownNormalization =
+      try explicitNormalization ?? network.flatMap { try weights?.declaredNormalization(for: $0) }
     if let thirdParty {
       if let error = thirdParty.untrainableReason(for: format) { throw try fields.required("model").error(error) }
       weights?.assumptions = thirdParty.assumptions(

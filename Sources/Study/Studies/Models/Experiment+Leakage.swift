@@ -18,8 +18,8 @@ extension Experiment {
       }
 
       let armNames = arms.filter { $0.weights == file }.map { $0.baseName.isEmpty ? $0.name : $0.baseName }.uniqued()
-      let isShared = arms.allSatisfy { $0.weights == file }
-      let weights = "the initial weights \(file.title)\(isShared ? "" : " of \(armNames.list("and"))")"
+      let owners = arms.allSatisfy({ $0.weights == file }) ? "" : " of \(armNames.list("and"))"
+      let weights = "the initial weights \(file.title)\(owners)"
       let remedy = "on images that the weights have never seen, or start from other weights."
       if let images = overlap(with: test, noun: "test image") {
         return DatasetWarning(
