@@ -46,15 +46,14 @@ package struct CacheSettings {
   }
 
   /// Returns the settings with which the study of an output directory was last run, so that other commands keep its
-  /// images in the same place. If another user could have written the saved options, the cache is disabled.
+  /// images in the same place. If another user could have written a stored `--cache`, the cache is disabled.
   package static func lastUsed(in directory: URL) throws -> CacheSettings {
     guard let stored = try StoredLaunch.read(in: directory) else { return CacheSettings(path: nil, limit: nil) }
     if stored.settings.contains(.cache), try !stored.isTrusted(in: directory) {
       return CacheSettings(path: nil, limit: 0)
     }
     let cacheOptions = stored.settings.filter { $0.name == .cache || $0.name == .cacheLimit }
-    try cacheOptions.validateStoredValues()
-    return try ParsedOptions(cacheOptions).cache
+    return try cacheOptions.validateStoredValues().cache
   }
 
   /// Returns a store that shows its progress on standard error, and keeps images in memory if there is no cache.
@@ -81,12 +80,13 @@ extension URL {
   /// gets a separate one beside it, so that they do not share images, or train on each other's features.
   /// - Returns: `nil`, after a warning, if the separate folder belongs to another user as well.
   fileprivate func perUserFolder(_ name: String, warn: (String) -> Void) -> URL? {
-    let usual = appending(path: name)
-    let owner = (usual.fileStatus ?? fileStatus)?.st_uid ?? geteuid()
-    if owner == geteuid(), !usual.belongsToAnotherUser { return usual }
-    let separate = appending(path: "\(name)-\(geteuid())")
-    guard separate.belongsToAnotherUser else { return separate }
-    warn("\(separate.path): belongs to another user, and is not used; choose another directory with --cache")
+    let defaultFolder = appending(path: name)
+    // A folder that does not exist yet counts as that of the directory's owner.
+    let owner = (defaultFolder.fileStatus ?? fileStatus)?.st_uid ?? geteuid()
+    if owner == geteuid(), !defaultFolder.belongsToAnotherUser { return defaultFolder }
+    let userFolder = appending(path: "\(name)-\(geteuid())")
+    guard userFolder.belongsToAnotherUser else { return userFolder }
+    warn("\(userFolder.path): belongs to another user, and is not used; choose another directory with --cache")
     return nil
   }
 

@@ -96,7 +96,7 @@ struct RunCommand: ParsableCommand {
       resuming: directory, with: options.settings, without: resumption.removedOptions, mode: options.mode)
     let studyRun = try StudyRun(
       resuming: directory, dataFolder: resumption.data.map { URL(filePath: $0) },
-      datasets: launch.parsed.cache.makeDatasetStore())
+      datasets: launch.options.cache.makeDatasetStore())
     let session = try StudySession(
       studyRun: studyRun, launch: launch, allowsMixedTrainingVersions: versionOption.mixTrainingVersions)
     try session.start(retrying: resumption.trialRetry)

@@ -21,7 +21,7 @@ struct StudyArgument: ParsableArguments {
     _ launch: LaunchConfiguration, subset: SubsetOptions, folder: FolderOptions, versionOption: TrainingVersionOption,
     output: String?
   ) throws {
-    let datasets = launch.parsed.cache.makeDatasetStore()
+    let datasets = launch.options.cache.makeDatasetStore()
     let wholeFile = try source.loadOrCreateFile(draft: folder.options, datasets: datasets)
     let file = try wholeFile.subset(trials: subset.trials, images: subset.images)
     let session = try StudySession(

@@ -20,7 +20,7 @@ package struct StatusReader {
   func status() throws -> StudyStatus {
     var status = try cache.status { try StudyDirectory.status(of: directory) }
     let isResumable = FileManager.default.fileExists(atPath: StoredLaunch.file(in: directory).path)
-    if isResumable { status.resumeCommand = LaunchConfiguration.resumeCommand(for: directory) }
+    if isResumable { status.resumeCommand = CommandHints.resumeCommand(for: directory) }
     return status
   }
 

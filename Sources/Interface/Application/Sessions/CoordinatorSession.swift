@@ -22,7 +22,7 @@ struct CoordinatorSession {
   private var directory: URL { session.directory }
 
   /// Prepares the output directory, and creates the coordinator, which keeps it locked until this value is released.
-  init(_ session: StudySession) throws {
+  init(session: StudySession) throws {
     let launch = session.launch
     let directory = session.directory
     self.session = session
@@ -32,8 +32,8 @@ struct CoordinatorSession {
     isFirstRun = !StudyDirectory.containsStudy(directory)
     sshLauncher = try launch.hostFile.map {
       try SSHLauncher(
-        hostFile: $0, device: session.device, cacheLimit: launch.parsed.cache.explicitLimit, directory: directory,
-        keys: launch.parsed.keyDirectory)
+        hostFile: $0, device: session.device, cacheLimit: launch.options.cache.explicitLimit, directory: directory,
+        keys: launch.options.keyDirectory)
     }
     dashboard = try launch.webAddress.flatMap { try Self.makeDashboard(at: $0, for: directory) }
     var observers: [any StudyObserver] = [
@@ -50,7 +50,7 @@ struct CoordinatorSession {
   }
 
   /// Runs the trials, and writes the report.
-  /// - Throws: `ExitRequest` if the study is stopped, or a setup error. Later errors are returned in the outcome.
+  /// - Throws: `ExitRequest` if the study is stopped, or an error of `begin()`. Others are returned in the outcome.
   func run() throws -> StudyOutcome {
     defer { dashboard?.page.close() }
     try begin()
@@ -107,21 +107,21 @@ struct CoordinatorSession {
     Logger.console.log(level: .info, lines: sshLauncher?.summary ?? [])
     if let trials { return trials }
     dashboard?.finish(.stopped)
-    // The workers are kept only after SIGTERM, with which Slurm preempts or cancels a job.
+    // `keepsExternalWorkers` is set only by SIGTERM, with which Slurm preempts or cancels a job.
     if session.settings.backend == .slurm, coordinator.keepsExternalWorkers {
       Logger.console.info("stopped by Slurm; progress is saved. Unless the job was cancelled, it is requeued")
       throw ExitRequest(EX_TEMPFAIL)
     }
     Logger.console.info("\(StudyOverview.dashboardAdvice(directory: directory.relativePath))")
-    throw ExitRequest.stopped(resumingWith: LaunchConfiguration.resumeCommand(for: directory))
+    throw ExitRequest.stopped(resumingWith: CommandHints.resumeCommand(for: directory))
   }
 
   /// Returns `nil` if `heatsweep status --web` already serves the dashboard at this address.
   private static func makeDashboard(at address: WebAddress, for directory: URL) throws -> DashboardObserver? {
-    guard let link = try WebServerState.existing(for: .study(directory))?.localServedLink(at: address) else {
-      return try DashboardObserver(at: address, directory: directory)
+    if let link = try WebServerState.existing(for: .study(directory))?.localServedLink(at: address) {
+      Logger.console.info("dashboard: \(link.stderrText) (served by 'heatsweep status --web')")
+      return nil
     }
-    Logger.console.info("dashboard: \(link.stderrText) (served by 'heatsweep status --web')")
-    return nil
+    return try DashboardObserver(at: address, directory: directory)
   }
 }

@@ -37,7 +37,7 @@ final class DetachingDisplay: StudyObserver {
     guard !isDetached else { return }
     isDetached = true
     Logger.console.info(
-      "running in the background as process \(getpid())\n\(LaunchConfiguration.usageHints(for: directory))")
+      "running in the background as process \(getpid())\n\(CommandHints.backgroundCommands(for: directory))")
     do {
       try BackgroundProcess.leaveTerminal(log: StudyLogs(of: directory).studyPath)
     } catch {

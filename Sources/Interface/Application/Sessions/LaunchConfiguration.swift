@@ -4,12 +4,11 @@ import Files
 import Foundation
 import Launchers
 import Logging
-import Terminal
 import ZeroMQ
 
 /// The validated options that say where and how a study runs, from a command line or from its output directory.
 package struct LaunchConfiguration {
-  /// What the command does with its terminal. Unlike the settings, this is not stored.
+  /// Whether the study runs in the foreground, in the background, or not at all. It is not stored.
   package enum Mode {
     /// The study runs in the foreground.
     case attached
@@ -22,8 +21,14 @@ package struct LaunchConfiguration {
   }
 
   package let mode: Mode
+
+  /// The options as text, to store them, to pass them to other processes, and to read those that are plain strings.
   package let settings: LaunchSettings
-  package let parsed: ParsedOptions
+
+  /// The numbers, the device and the directories among the settings, which are valid or not regardless of the backend.
+  package let options: ParsedOptions
+
+  /// The contents of the file that `--hosts` names; `nil` for other backends.
   package let hostFile: HostFile?
 
   /// The address to listen on; `nil` to choose one automatically.
@@ -36,12 +41,11 @@ package struct LaunchConfiguration {
   let webAddress: WebAddress?
 
   /// The number of workers on this machine; `nil` for the default, which depends on the device.
-  var localWorkers: Int? { parsed.workers ?? (settings.backend == .local ? nil : 0) }
+  var localWorkers: Int? { options.workers ?? (settings.backend == .local ? nil : 0) }
 
-  /// Creates the configuration that a command line describes.
+  /// Creates the configuration that a command line describes. For Kubernetes, this may run `kubectl`.
   package init(_ settings: LaunchSettings, mode: Mode) throws {
-    try settings.validateValues()
-    try self.init(settings, mode: mode, readHostFile: HostFile.init(path:))
+    try self.init(settings, options: settings.validateValues(), mode: mode, readHostFile: HostFile.init(path:))
   }
 
   /// Creates the configuration that resumes an output directory: its stored options, overridden by a command line.
@@ -49,27 +53,30 @@ package struct LaunchConfiguration {
   package init(
     resuming directory: URL, with new: LaunchSettings, without removed: [LaunchSettings.Name], mode: Mode
   ) throws {
-    // This throws for a directory that a newer heatsweep wrote, whose unknown options would look like corruption.
-    _ = try StoreHeader(directory: directory)
+    try Self.requireSupportedVersion(of: directory)
     guard let stored = try StoredLaunch.read(in: directory) else {
       try self.init(new, mode: mode)
       return
     }
+    // The directory may come from someone else, so options that run commands are kept only if this user stored them.
     let kept = try stored.trustedSettings(in: directory, overriddenBy: new, removing: removed)
     let settings = LaunchSettings(options: kept.options + new.options)
-    try settings.validateStoredValues()
-    try self.init(settings, mode: mode) { path in
+    try self.init(settings, options: settings.validateStoredValues(), mode: mode) { path in
+      // If the stored path can no longer be read, the stored contents of the file are used.
       guard kept.contains(.hosts), let text = stored.hostFileText else { return try HostFile(path: path) }
       return try HostFile(path: path, previousText: text) { Logger.console.warning("\($0)") }
     }
   }
 
-  private init(_ settings: LaunchSettings, mode: Mode, readHostFile: (String) throws -> HostFile) throws {
+  private init(
+    _ settings: LaunchSettings, options: ParsedOptions, mode: Mode, readHostFile: (String) throws -> HostFile
+  ) throws {
     try settings.validateCombination(in: mode)
     self.mode = mode
     self.settings = mode == .dryRun ? settings : try Self.pinningCluster(in: settings)
-    parsed = try ParsedOptions(settings)
-    hostFile = try settings.value(.hosts).map(URL.currentDirectory().abbreviating).map(readHostFile)
+    self.options = options
+    // The path appears in messages, which are shorter with a relative one.
+    hostFile = try settings.value(.hosts).map { try readHostFile(URL.currentDirectory().abbreviating($0)) }
     advertisedAddresses = try settings.values(.advertise).map(AdvertisedAddress.init)
     webAddress = try settings.value(.web).map { try WebAddress($0) }
     endpoint = try settings.value(.bind).map { text in
@@ -78,12 +85,17 @@ package struct LaunchConfiguration {
     if settings.backend == .externalWorkers { try requireWorkerKeys() }
   }
 
+  /// Throws if a newer heatsweep wrote the directory, whose unknown options would otherwise look like corruption.
+  private static func requireSupportedVersion(of directory: URL) throws {
+    _ = try StoreHeader(directory: directory)
+  }
+
   /// Throws `HeatsweepError` if the study depends on workers on other machines, and none could authenticate.
   private func requireWorkerKeys() throws {
-    guard let endpoint, endpoint.usesNetwork, localWorkers == 0, try parsed.keyDirectory.list().isEmpty else { return }
+    guard let endpoint, endpoint.usesNetwork, localWorkers == 0, try options.keyDirectory.list().isEmpty else { return }
     throw HeatsweepError(
       """
-      \(endpoint): no worker can connect, since there are no keys in \(parsed.keyDirectory.url.path); create one with \
+      \(endpoint): no worker can connect, since there are no keys in \(options.keyDirectory.url.path); create one with \
       'heatsweep keys make NAME'
       """)
   }
@@ -93,24 +105,10 @@ package struct LaunchConfiguration {
     guard settings.contains(.kubernetes), !settings.contains(.context) || !settings.contains(.namespace) else {
       return settings
     }
-    let kubectl = try Kubectl(context: settings.value(.context), namespace: settings.value(.namespace)).target
-    guard !kubectl.context.isEmpty else { return settings }
-    let current = LaunchSettings([.context: [kubectl.context], .namespace: [kubectl.namespace]])
+    let target = try Kubectl(context: settings.value(.context), namespace: settings.value(.namespace)).target
+    guard !target.context.isEmpty else { return settings }
+    let current = LaunchSettings([.context: [target.context], .namespace: [target.namespace]])
     return LaunchSettings(options: settings.options + current.options.filter { !settings.contains($0.name) })
-  }
-
-  /// Returns the commands that control a study in the background, as indented lines.
-  static func usageHints(for directory: URL) -> String {
-    let path = directory.relativePath.shellWord
-    return """
-        progress: heatsweep status \(path) --watch
-        messages: heatsweep logs \(path)
-        to stop:  heatsweep stop \(path)
-      """
-  }
-
-  static func resumeCommand(for directory: URL) -> String {
-    [CommandLine.arguments[0], "run", directory.relativePath].map(\.shellWord).joined(separator: " ")
   }
 }
 

@@ -1,27 +1,30 @@
 extension LaunchSettings {
+  private static let maxLocalWorkers = 1024
+
   /// The options of `sbatch` with which heatsweep could not start or find its jobs, and the fix for each.
   private static let unsupportedSbatchOptions: [(long: String, short: String?, fix: String)] = [
-    ("--array", "-a", "give the number of workers with --slurm"),
+    ("--array", "-a", "set the number of workers with --slurm"),
     ("--clusters", "-M", "set SLURM_CLUSTERS instead, also for 'status' and 'stop'"),
     ("--job-name", "-J", "heatsweep finds the jobs by their names"),
     ("--wait", "-W", "wait with 'heatsweep status --watch'"),
-    ("--wrap", nil, "give commands with --prologue"),
+    ("--wrap", nil, "pass setup commands with --prologue"),
   ]
 
-  /// Throws `UsageError` if an option has an invalid value.
-  package func validateValues() throws {
-    _ = try ParsedOptions(self)
+  /// Returns the parsed options. Throws `UsageError` if an option has an invalid value.
+  @discardableResult package func validateValues() throws -> ParsedOptions {
+    let parsed = try ParsedOptions(self)
     if let invalid = values(.image).first(where: { $0.wholeMatch(of: /\w[\w.\/:@-]*/) == nil }) {
       throw UsageError("--image: expected a name such as REGISTRY/heatsweep:TAG, found '\(invalid)'")
     }
     try Self.validate(sbatchArguments: values(.coordinatorOption))
     try Self.validate(sbatchArguments: values(.sbatch))
+    return parsed
   }
 
   /// Calls `validateValues()` for options that an earlier run has saved in its output directory.
-  func validateStoredValues() throws {
+  func validateStoredValues() throws -> ParsedOptions {
     do {
-      try validateValues()
+      return try validateValues()
     } catch let error as UsageError {
       throw UsageError("the stored options are invalid: \(error.description.firstLine)")
     }
@@ -43,7 +46,7 @@ extension LaunchSettings {
     }
     if backend == .externalWorkers, !contains(.bind) { throw UsageError("--external-workers requires --bind") }
     if let workers = try ParsedOptions(self).workers {
-      try UsageError.require("--workers", workers, in: (backend == .local ? 1 : 0)...1024)
+      try UsageError.require("--workers", workers, in: (backend == .local ? 1 : 0)...Self.maxLocalWorkers)
     }
   }
 
@@ -69,7 +72,7 @@ extension LaunchSettings {
       let isValue = previous.hasPrefix("-") && !previous.contains("=")
       guard argument.hasPrefix("-") || isValue else {
         throw UsageError(
-          "\(argument): expected an option of sbatch, such as --partition=gpu; give commands with --prologue")
+          "\(argument): expected an option of sbatch, such as --partition=gpu; pass setup commands with --prologue")
       }
     }
   }

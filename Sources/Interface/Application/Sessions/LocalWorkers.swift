@@ -31,13 +31,13 @@ struct LocalWorkers {
   /// - Parameter count: `nil` for the default, which depends on the device.
   /// - Throws: `HeatsweepError` if a GPU is required and there is none.
   init(count: Int?, on requested: DeviceSetting, launch: LaunchConfiguration) throws {
-    let threads = launch.parsed.threads ?? 1
+    let threads = launch.options.threads ?? 1
     let python = launch.settings.value(.python) ?? TrainingDevice.defaultPython
     // Without local workers, this machine's GPUs do not matter.
     let device = try Self.findDevice(count == 0 ? .cpu : requested, python: python)
     deviceDescription = "training on \(device.description)"
     if device.setting == .gpu {
-      let capacity = device.gpuCount * launch.parsed.workersPerGPU
+      let capacity = device.gpuCount * launch.options.workersPerGPU
       self.count = count ?? capacity
       reservation = ResourceReservation(of: .gpus, capacity: capacity, unitsPerWorker: 1, isRequired: count == nil)
     } else {
@@ -47,7 +47,7 @@ struct LocalWorkers {
     }
     command =
       [CurrentExecutable.path, "worker", "--threads", "\(threads)", "--device", device.setting.rawValue]
-      + ["--python", python] + launch.parsed.cache.arguments
+      + ["--python", python] + launch.options.cache.arguments
   }
 
   private static func findDevice(_ requested: DeviceSetting, python: String) throws -> Device {

@@ -17,12 +17,12 @@ package struct SlurmSession {
   package static func runJob(in directory: URL, launch: LaunchConfiguration, allowsMixedTrainingVersions: Bool) throws {
     let outcome: StudyOutcome
     do {
-      let studyRun = try StudyRun(resuming: directory, datasets: launch.parsed.cache.makeDatasetStore())
+      let studyRun = try StudyRun(resuming: directory, datasets: launch.options.cache.makeDatasetStore())
       let session = try StudySession(
         studyRun: studyRun, launch: launch, allowsMixedTrainingVersions: allowsMixedTrainingVersions)
-      // The program may have been upgraded while the job was queued.
+      // The program may have been upgraded while the job was queued, to a version that trains differently.
       try session.checkTrainingVersion()
-      outcome = try CoordinatorSession(session).run()
+      outcome = try CoordinatorSession(session: session).run()
     } catch let error where !(error is ExitRequest) {
       // Jobs start unattended, so `--on-finish` also gets these errors, unless another coordinator runs the study.
       guard !StudyStore.isLocked(directory), let status = try? StudyDirectory.status(of: directory) else { throw error }
@@ -32,12 +32,14 @@ package struct SlurmSession {
     try outcome.requireComplete()
   }
 
-  /// Submits the study's jobs, without waiting for them.
-  func submit(retrying retry: TrialRetry?) throws {
+  static func requireSbatch() throws {
     guard SlurmCommand.isInstalled else {
       throw HeatsweepError("--slurm: sbatch is not on the PATH; run this command on a login node of the cluster")
     }
-    try session.prepareNextRun(retrying: retry)
+  }
+
+  /// Submits the study's jobs, without waiting for them.
+  func submit() throws {
     guard try !session.studyRun.isComplete() else {
       let path = session.directory.relativePath.shellWord
       Logger.console.info(
@@ -47,12 +49,13 @@ package struct SlurmSession {
     try session.applyStudyEdits()
     try session.directory.makeDirectory()
     let jobs = SlurmJobs(directory: session.directory)
-    let workerCount = session.launch.parsed.workerJobCount
+    let workerCount = session.launch.options.workerJobCount
     try session.submit(to: jobs) { (coordinatorJob(of: jobs), workerJob(of: jobs), workerCount) }
-    Logger.console.info("\(LaunchConfiguration.usageHints(for: session.directory))")
+    Logger.console.info("\(CommandHints.backgroundCommands(for: session.directory))")
   }
 
   private var prologue: SlurmJob.Prologue {
+    // Without `--prologue`, there are no commands, and any existing directory will do.
     SlurmJob.Prologue(commands: settings.values(.prologue), directory: settings[.prologue]?.directory ?? "/")
   }
 
@@ -70,7 +73,7 @@ package struct SlurmSession {
     var command = [CurrentExecutable.path, "worker", "--connect", jobs.directory.path]
     command += ["--key", jobs.workerKeyFile.path, "--device", session.device.rawValue]
     command += settings.arguments(for: .threads, .python, .cache, .cacheLimit)
-    let cores = session.launch.parsed.threads.map { ["--cpus-per-task=\($0)"] } ?? []
+    let cores = session.launch.options.threads.map { ["--cpus-per-task=\($0)"] } ?? []
     return SlurmJob(.workers, options: cores + settings.values(.sbatch), prologue: prologue, command: command)
   }
 }

@@ -54,7 +54,7 @@ struct StudyOutcome {
       Logger.console.info("\(trial.id) failed: \(trial.failureReason?.firstLine ?? "unknown reason")")
     }
     if state == .failed {
-      Logger.console.info("to retry failed trials, run: \(LaunchConfiguration.resumeCommand(for: directory))")
+      Logger.console.info("to retry failed trials, run: \(CommandHints.resumeCommand(for: directory))")
     }
     guard state == .complete else { throw ExitRequest(state) }
   }

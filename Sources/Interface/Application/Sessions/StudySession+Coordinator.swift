@@ -24,10 +24,10 @@ extension StudySession {
     options.endpoint = launch.endpoint
     options.advertisedAddresses = launch.advertisedAddresses
     options.reservation = workers.reservation
-    options.keyDirectory = slurmJobs?.keys ?? launch.parsed.keyDirectory
+    options.keyDirectory = slurmJobs?.keys ?? launch.options.keyDirectory
     try studyRun.configure(&options)
     if !settings.contains(.noSharedFeatures) {
-      options.fileSharing = studyRun.featureSharing(maxBytes: launch.parsed.cache.maxFeatureBytes)
+      options.fileSharing = studyRun.featureSharing(maxBytes: launch.options.cache.maxFeatureBytes)
     }
     let tensorBoard = settings.contains(.tensorboard) ? [TensorBoardWriter.observer(of: directory)] : []
     return try Coordinator.make(

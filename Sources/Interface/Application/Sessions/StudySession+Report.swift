@@ -6,7 +6,7 @@ import StudyRuns
 import ZeroMQ
 
 extension StudySession {
-  /// Runs the pending external tests, writes the report, and logs its findings.
+  /// Evaluates the models on the pending external test sets, which may take long, then writes and logs the report.
   func writeReport() throws -> (report: StudyReport, conclusion: DashboardConclusion) {
     let results = try StudyDirectory.readShowingProgress(at: directory)
     results.runPendingExternalTests(datasets: studyRun.datasets, makeEvaluator: launch.makeEvaluator)
@@ -28,7 +28,7 @@ extension StudyDirectory {
       do {
         try test(on: dataset, datasets: datasets, using: makeEvaluator())
       } catch is DistributedEvaluator.Stopped {
-        let command = LaunchConfiguration.resumeCommand(for: url)
+        let command = CommandHints.resumeCommand(for: url)
         Logger.console.warning("\(dataset.path): the test was stopped; to resume it, run: \(command)")
         return
       } catch {
@@ -49,8 +49,8 @@ extension LaunchConfiguration {
       Logger.console.warning("\(error); testing on the hosts that the study began with")
     }
     // The study's coordinator still uses the port of `--bind`, and a firewall may block all others. So the test listens
-    // on a loopback address, which workers reach through an SSH tunnel.
-    let loopback = endpoint.map { _ in Endpoint(.tcp(host: "127.0.0.1", port: 0)) }
-    return DistributedEvaluator(hostFile: hostFile, endpoint: loopback, keys: parsed.keyDirectory, cache: parsed.cache)
+    // on a loopback address, which workers reach through an SSH tunnel. Without `--bind`, any free port will do.
+    let loopback = endpoint == nil ? nil : Endpoint(.tcp(host: "127.0.0.1", port: 0))
+    return DistributedEvaluator(hostFile: hostFile, endpoint: loopback, keys: options.keyDirectory, cache: options.cache)
   }
 }

@@ -1,9 +1,29 @@
 import Logging
+import Report
 import Studies
 import StudyRuns
+import Training
+import TrialResults
 
-/// The messages for a run with `--trials` or `--images`, which estimate the cost of the study without these limits.
 extension StudySession {
+  /// The estimated size of the output directory in bytes, without the limits of `--trials` and `--images`.
+  private var estimatedFullStudyBytes: Double { studyRun.study.fullStudyBytes(like: studyRun.trials) }
+
+  func warnOfDiskSpace() {
+    guard let warning = DiskSpace(directory: directory).warning(forStudyOf: estimatedFullStudyBytes) else { return }
+    Logger.console.warning("\(warning)")
+  }
+
+  /// Logs notes on the design of the study and on its datasets. The warnings among them start with `warning:`.
+  func logWarnings(about datasets: [DatasetRecord]) {
+    let study = studyRun.study
+    var lines = [study.statisticalPowerWarning].compactMap(\.self) + study.foldNotes
+    lines += study.modelWarnings.map { "warning: \($0)" }
+    lines += study.lines(for: datasets.warnings, in: studyRun.file)
+    Logger.console.log(level: .info, lines: lines)
+  }
+
+  /// Logs the size of a run with `--trials` or `--images`, and the estimated cost of the study without these limits.
   func logStart(of subset: StudySubset, localWorkers: Int) {
     let estimate = fullStudyEstimate(localWorkers: localWorkers).map { "; \($0)" } ?? ""
     Logger.console.info("running a subset of the study: \(subset.description); \(subsetSize)\(estimate)")
