@@ -121,9 +121,9 @@ import Testing
     #expect(try outcome.status == 0 && comparisons(outcome).map(\.experiment) == ["size"])
     #expect(
       outcome.errors == """
+        warning: experiment lost is not compared: none of its rows in t.csv has included=true
         warning: experiment marker is not compared: t.csv: column "y": expected a number in group "cce", found only \
         empty cells
-        warning: experiment lost is not compared: t.csv: has no rows of it where included=true
 
         """)
     let none = try compare(Self.results, "--value", "x", "--where", "arm=cce")

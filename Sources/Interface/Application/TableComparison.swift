@@ -26,85 +26,116 @@ package struct TableComparison {
     self.conditions = conditions
   }
 
-  /// Compares all pairs of groups by the values of some columns, with Holm's correction within each experiment.
+  /// Compares every two groups by the values of some columns, with Holm's correction within each experiment.
   package func comparisons(by metrics: [String]) throws -> [CorrectedComparison] {
     let table = try CSVTable(path: file)
     if groupColumn == Self.armColumn, !table.columns.contains(groupColumn) {
       throw HeatsweepError("\(file): has no column `arm`; name the column that contains the groups with --group")
     }
-    // This metric is computed over all folds together, so their equal values would make any difference significant.
-    let pooled = Metric(.worstGroupAccuracy).name
-    if metrics.contains(pooled), Set(["trial_id", "fold"]).isSubset(of: table.columns) {
+    let rules = ResultsTableRules(columns: table.columns, namedByUser: [groupColumn] + conditions.map(\.column))
+    if let pooled = metrics.first(where: rules.isPooledOverFolds) {
       throw HeatsweepError(
         "\(file): \(pooled) is pooled over the folds, so the rows are not independent; compare the study's directory")
     }
-    let all = try metrics.uniqued().flatMap { try compareExperiments(in: table, by: $0) }
+    let all = try metrics.uniqued().flatMap { try comparisons(in: table, by: $0, following: rules) }
     return try all.map(\.experiment).uniqued().flatMap { experiment in
       let family = all.filter { $0.experiment == experiment }
       return zip(family, try holm(family.map { $0.statistics.p })).map(CorrectedComparison.init)
     }
   }
 
-  /// In the `results.csv` of a study, compares only rows whose `included` is true, and only within each experiment,
-  /// since experiments are not comparable. Either default is dropped if `--group` or `--where` names its column.
-  private func compareExperiments(in table: CSVTable, by metric: String) throws -> [Comparison] {
-    let isStudy = Set(["experiment", "included"]).isSubset(of: table.columns)
-    let namedColumns = [groupColumn] + conditions.map(\.column)
-    var filter = conditions
-    if isStudy, !namedColumns.contains("included") { filter.append(RowCondition(column: "included", value: "true")) }
-    guard isStudy, !namedColumns.contains("experiment") else {
-      return try comparePairs(of: groups(of: table, by: metric, where: filter), metric, experiment: nil)
+  private func comparisons(in table: CSVTable, by metric: String, following rules: ResultsTableRules) throws -> [Comparison] {
+    let filter = conditions + rules.defaultConditions
+    let matchID = pairColumn ?? rules.defaultPairColumn
+
+    func values(where filter: [RowCondition]) throws -> GroupedColumn {
+      try GroupedColumn(table: table, value: metric, group: groupColumn, matchID: matchID, where: filter)
     }
-    let index = try table.index(ofColumn: "experiment")
-    let selected = try GroupedColumn(table: table, value: metric, group: "experiment", where: filter).groups.map(\.name)
+
+    guard let experimentColumn = rules.experimentColumn else {
+      let values = try values(where: filter)
+      if let problem = problem(with: values, metric: metric) { throw problem }
+      return try compareEveryTwoGroups(of: values, metric: metric, experiment: nil)
+    }
     var comparisons: [Comparison] = []
-    for name in table.rows.map({ $0.cells[index] }).uniqued() {
-      guard selected.contains(name) else {
-        let text = filter.map(\.description).joined(separator: ", ")
-        Logger.console.warning("experiment \(name) is not compared: \(file): has no rows of it where \(text)")
-        continue
-      }
-      let column = try groups(of: table, by: metric, where: filter + [RowCondition(column: "experiment", value: name)])
-      do {
-        comparisons += try comparePairs(of: column, metric, experiment: name)
-      } catch let error as CSVError {
+    for name in try experiments(in: table, column: experimentColumn, metric: metric, where: filter) {
+      let values = try values(where: filter + [RowCondition(column: experimentColumn, value: name)])
+      if let problem = problem(with: values, metric: metric) {
         // Some metrics are undefined for some datasets, which must not prevent the other comparisons.
-        Logger.console.warning("experiment \(name) is not compared: \(error.description)")
+        Logger.console.warning("experiment \(name) is not compared: \(problem.description)")
+      } else {
+        comparisons += try compareEveryTwoGroups(of: values, metric: metric, experiment: name)
       }
     }
     guard !comparisons.isEmpty else { throw HeatsweepError("\(file): no experiment can be compared by \(metric)") }
     return comparisons
   }
 
-  private func groups(of table: CSVTable, by metric: String, where filter: [RowCondition]) throws -> GroupedColumn {
-    // In the results of a study, paired trials have the same `match_id`.
-    let matchID = pairColumn ?? table.columns.first { $0 == "match_id" }
-    return try GroupedColumn(table: table, value: metric, group: groupColumn, matchID: matchID, where: filter)
+  /// Returns the experiments that have rows that pass the filter, and warns about the others.
+  /// - Throws: `CSVError` if no row passes, or if the metric of such a row is not a number.
+  private func experiments(in table: CSVTable, column: String, metric: String, where filter: [RowCondition]) throws -> [String] {
+    let selected = try GroupedColumn(table: table, value: metric, group: column, where: filter).groups.map(\.name)
+    let index = try table.index(ofColumn: column)
+    let all = table.rows.map { $0.cells[index] }.uniqued()
+    let filterText = filter.map(\.description).joined(separator: ", ")
+    for name in all where !selected.contains(name) {
+      Logger.console.warning("experiment \(name) is not compared: none of its rows in \(file) has \(filterText)")
+    }
+    return all.filter(selected.contains)
   }
 
-  /// Compares all pairs of groups, in the order of the table.
-  /// - Throws: `CSVError` unless there are at least two groups, each with a value.
-  private func comparePairs(of column: GroupedColumn, _ metric: String, experiment: String?) throws -> [Comparison] {
-    let groups = column.groups
-    guard groups.count >= 2 else {
-      let found = groups.first.map { "only \(CSVError.quoted($0.name))" } ?? "none"
-      throw CSVError(file: file, column: groupColumn, expected: "at least two groups", found: found)
+  /// Returns why the groups cannot be compared; `nil` if there are at least two, each with a value.
+  private func problem(with values: GroupedColumn, metric: String) -> CSVError? {
+    guard values.groups.count >= 2 else {
+      let found = values.groups.first.map { "only \(CSVError.quoted($0.name))" } ?? "none"
+      return CSVError(file: file, column: groupColumn, expected: "at least two groups", found: found)
     }
-    if let empty = groups.first(where: \.values.isEmpty) {
-      let expected = "a number in group \(CSVError.quoted(empty.name))"
-      throw CSVError(file: file, column: metric, expected: expected, found: "only empty cells")
-    }
-    if column.skippedRowCount > 0 {
+    guard let empty = values.groups.first(where: \.values.isEmpty) else { return nil }
+    let expected = "a number in group \(CSVError.quoted(empty.name))"
+    return CSVError(file: file, column: metric, expected: expected, found: "only empty cells")
+  }
+
+  /// Returns the comparisons in the order of the table, and logs how many rows were skipped.
+  private func compareEveryTwoGroups(of values: GroupedColumn, metric: String, experiment: String?) throws -> [Comparison] {
+    if values.skippedRowCount > 0 {
       let scope = experiment.map { " of experiment \($0)" } ?? ""
       Logger.console.info(
-        "\(file): skipped \(column.skippedRowCount) of \(column.selectedRowCount) rows\(scope) due to empty cells")
+        "\(file): skipped \(values.skippedRowCount) of \(values.selectedRowCount) rows\(scope) due to empty cells")
     }
-    return try groups.enumerated().flatMap { index, a in
-      try groups[(index + 1)...].map { b in
+    return try values.groups.enumerated().flatMap { index, a in
+      try values.groups[(index + 1)...].map { b in
         let statistics = try compareGroups(a.values, b.values, pairs: b.pairs(with: a))
         return Comparison(experiment: experiment, metric: metric, a: a.name, b: b.name, statistics: statistics)
       }
     }
+  }
+}
+
+/// The rules for tables with columns of a study's `results.csv`. For other tables, they have no effect.
+private struct ResultsTableRules {
+  let columns: [String]
+
+  /// The columns of `--group` and `--where`. Naming a column turns off the default that uses it.
+  let namedByUser: [String]
+
+  /// `included=true`, which leaves out the models that the study has excluded.
+  var defaultConditions: [RowCondition] {
+    isDefaultActive(for: "included") ? [RowCondition(column: "included", value: "true")] : []
+  }
+
+  /// The column within whose values the groups are compared, since experiments are not comparable with each other.
+  var experimentColumn: String? { isDefaultActive(for: "experiment") ? "experiment" : nil }
+
+  /// The column in which paired trials have the same value.
+  var defaultPairColumn: String? { columns.first { $0 == "match_id" } }
+
+  /// Returns whether every fold's row repeats one value of the metric. A test would treat these as independent samples.
+  func isPooledOverFolds(_ metric: String) -> Bool {
+    metric == Metric(.worstGroupAccuracy).name && ["trial_id", "fold"].allSatisfy(columns.contains)
+  }
+
+  private func isDefaultActive(for column: String) -> Bool {
+    ["experiment", "included"].allSatisfy(columns.contains) && !namedByUser.contains(column)
   }
 }
 

@@ -53,7 +53,7 @@ struct MasksCommand: ParsableCommand {
   func run() throws {
     Threads.setCount(AvailableCores.count)
     let session = MaskSession(
-      study: study.source, experiment: experiment, target: irrelevant ? .irrelevant : .object, side: size,
+      study: study.source, experiment: experiment, subject: irrelevant ? .irrelevant : .object, side: size,
       cache: cache.settings, command: command)
     print(try session.run(output: output, editorAddress: web.map { try WebAddress($0) }))
   }

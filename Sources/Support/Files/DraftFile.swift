@@ -80,7 +80,7 @@ package final class DraftFile: Sendable {
   }
 
   package func contents() throws -> Data {
-    try Data(mapping: open(path, O_RDONLY | O_CLOEXEC), path: path)
+    try Data(mappingFileAt: path)
   }
 
   /// Flushes and renames the file. Its exclusive lock becomes a shared one. Returns the descriptor, for the caller.

@@ -1,6 +1,11 @@
 import Foundation
 
 extension Data {
+  /// Opens a file, and maps it into memory; see `init(mapping:path:)`.
+  package init(mappingFileAt path: String) throws {
+    try self.init(mapping: open(path, O_RDONLY | O_CLOEXEC), path: path)
+  }
+
   /// Maps an open file into memory. The last reference to the data closes the descriptor, and thus releases a lock on
   /// it. The file must not be truncated meanwhile: that would end the process.
   /// - Throws: `FileError`.

@@ -43,7 +43,7 @@ const outlines = data.samples.map((sample, index) => {
   const title = makeShape("title", {});
   title.textContent = sample.label;
   const outline = makeShape("path", { d: sample.outline });
-  shape.append(title, makeShape("image", { href: sample.source, width: data.width, height: data.height }), outline);
+  shape.append(title, makeShape("image", { href: sample.imageDataURI, width: data.width, height: data.height }), outline);
   if (data.isServed) {
     shape.addEventListener("click", (event) => {
       const area = shape.getBoundingClientRect();

@@ -3,7 +3,7 @@ import Images
 
 /// The preparation that a model's training images went through. It is the first step of the model, and prepares new
 /// images in the same way.
-package struct Preprocessing: Codable, Sendable {
+package struct Preprocessing: Codable, Sendable, Equatable {
   private(set) var settings: DatasetSettings
   package let format: ImageFormat
 

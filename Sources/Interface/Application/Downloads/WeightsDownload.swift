@@ -15,7 +15,7 @@ package enum WeightsDownload {
     try fetchMissing(names.filter { !FileManager.default.fileExists(atPath: file.directory.appending(path: $0).path) })
   }
 
-  /// - Parameter names: the names of weights. Names that are not repository IDs are ignored.
+  /// Downloads the named weights unless they are stored already. Names that are not repository IDs are ignored.
   static func fetchMissing(_ names: [String]) throws {
     for name in Set(names).sorted() {
       guard let weights = HubWeights(repository: name), !weights.isDownloaded else { continue }
@@ -25,43 +25,56 @@ package enum WeightsDownload {
       } catch {
         throw HeatsweepError(
           """
-          \(error). To bring the weights from another machine, run 'heatsweep fetch \(name)' there, copy the \
-          printed folder, and run 'heatsweep fetch \(name) --from FOLDER' here. To train without them, from \
+          \(error). To bring the weights from another machine, run 'heatsweep fetch \(name)' there, copy the folder \
+          whose path it prints, and run 'heatsweep fetch \(name) --from FOLDER' here. To train without them, from \
           random weights, add '--model compact' for a folder of images, or remove `weights` from the study
           """)
       }
     }
   }
 
-  /// - Parameter folder: a folder with the files, or a copy of Hugging Face's cache; `nil` to look in this machine's
-  ///   cache, and to download what it lacks.
+  /// Stores weights in the user's data directory.
+  /// - Parameter folder: a folder to import them from; `nil` to download them.
   package static func fetch(_ weights: HubWeights, from folder: String? = nil) throws {
-    let environment = ProcessInfo.processInfo.environment
-    // The user's folder may be a Hugging Face cache, in which a snapshot is the folder of one revision's files.
-    let userFolder = folder.map { URL(filePath: $0) }
-    let cache = userFolder.map(HubCache.init(directory:)) ?? HubCache(environment: environment)
-    let localFolder = cache.snapshot(of: weights) ?? userFolder
-    let isOffline = ["1", "on", "true", "yes"].contains(environment["HF_HUB_OFFLINE", default: ""].lowercased())
-    let endpoint = environment["HF_ENDPOINT"].flatMap { $0.isEmpty ? nil : $0 } ?? "https://huggingface.co"
     do {
-      try weights.fetch { file, target in
-        // A file that the user's folder lacks is an error; one that this machine's cache lacks is downloaded.
-        if let source = localFolder?.appending(path: file),
-          userFolder != nil || FileManager.default.fileExists(atPath: source.path)
-        {
-          // The cache consists of relative links, whose copies would dangle, so the contents are copied.
-          let contents = try Data(mapping: open(source.path, O_RDONLY | O_CLOEXEC), path: source.path)
-          try DurableFile.write(contents, to: target.path)
-        } else if isOffline {
-          throw HeatsweepError(
-            "\(cache.directory.path) has no \(file) of \(weights.repository); to download it, unset HF_HUB_OFFLINE")
-        } else {
-          try downloadShowingProgress("\(endpoint)/\(weights.repository)/resolve/main/\(file)", to: target)
-        }
+      if let folder {
+        try importWeights(weights, from: URL(filePath: folder))
+      } else {
+        try download(weights)
       }
     } catch let error as WeightsError {
       throw HeatsweepError(error.description)
     }
+  }
+
+  /// Copies the files from a folder that contains them, or that is a copy of Hugging Face's cache.
+  private static func importWeights(_ weights: HubWeights, from folder: URL) throws {
+    let source = HubCache(directory: folder).snapshot(of: weights) ?? folder
+    try weights.fetch { file, target in try copyContents(of: source.appending(path: file), to: target) }
+  }
+
+  /// Copies the files that Hugging Face's cache on this machine has, and downloads the others.
+  private static func download(_ weights: HubWeights) throws {
+    let environment = ProcessInfo.processInfo.environment
+    let isOffline = ["1", "on", "true", "yes"].contains(environment["HF_HUB_OFFLINE", default: ""].lowercased())
+    let endpoint = environment["HF_ENDPOINT"].flatMap { $0.isEmpty ? nil : $0 } ?? "https://huggingface.co"
+    let cache = HubCache(environment: environment)
+    let cachedFolder = cache.snapshot(of: weights)
+    try weights.fetch { file, target in
+      if let cached = cachedFolder?.appending(path: file), FileManager.default.fileExists(atPath: cached.path) {
+        try copyContents(of: cached, to: target)
+      } else if isOffline {
+        throw HeatsweepError(
+          "\(cache.directory.path) has no \(file) of \(weights.repository); to download it, unset HF_HUB_OFFLINE")
+      } else {
+        try downloadShowingProgress("\(endpoint)/\(weights.repository)/resolve/main/\(file)", to: target)
+      }
+    }
+  }
+
+  /// Follows symbolic links, unlike `FileManager.copyItem`. The cache has relative ones, whose copies would dangle.
+  private static func copyContents(of source: URL, to target: URL) throws {
+    try DurableFile.write(Data(mappingFileAt: source.path), to: target.path)
   }
 }
 

@@ -12,6 +12,9 @@ import Synchronization
 import Terminal
 
 /// The web page on which a user corrects masks. Each click changes the masks of all images, and is stored at once.
+///
+/// Requests are handled synchronously, and a click blocks the server's event loop while the masks are computed. That is
+/// deliberate: the server has a loop of its own for this one page, and each click depends on the previous one.
 final class MaskEditor: Sendable {
   /// The number of samples, the example images with their mask outlines, that the page shows at a time.
   private static let samplesPerPage = 24
@@ -20,23 +23,25 @@ final class MaskEditor: Sendable {
   /// repeats an image.
   private static let sampleStride = 7919
 
-  private enum Request {
+  private enum Change {
     /// A point at which the mask of the page's `sample`-th image is wrong, as fractions of its height and width.
-    case click(sample: Int, y: Double, x: Double)
+    case click(sample: Int, row: Double, column: Double)
 
-    case undo, nextPage, finish
+    case undo, nextPage
 
+    /// Reads the fields of a query, such as `undo=1` or `sample=3&row=0.25&column=0.5`.
     init(fields: [String: String], sampleCount: Int) throws(HTTPError) {
-      let buttons: [String: Request] = ["finish": .finish, "more": .nextPage, "undo": .undo]
-      if let button = fields.keys.compactMap({ buttons[$0] }).first {
-        self = button
-        return
+      if fields["undo"] != nil {
+        self = .undo
+      } else if fields["more"] != nil {
+        self = .nextPage
+      } else {
+        guard let sample = fields["sample"].flatMap(Int.init), (0..<sampleCount).contains(sample),
+          let row = fields["row"].flatMap(Double.init), (0..<1).contains(row),
+          let column = fields["column"].flatMap(Double.init), (0..<1).contains(column)
+        else { throw HTTPError(status: 400, reason: "expected a position within an image") }
+        self = .click(sample: sample, row: row, column: column)
       }
-      guard let sample = fields["sample"].flatMap(Int.init), (0..<sampleCount).contains(sample),
-        let y = fields["row"].flatMap(Double.init), (0..<1).contains(y),
-        let x = fields["column"].flatMap(Double.init), (0..<1).contains(x)
-      else { throw HTTPError(status: 400, reason: "expected a position within an image") }
-      self = .click(sample: sample, y: y, x: x)
     }
   }
 
@@ -44,12 +49,19 @@ final class MaskEditor: Sendable {
     var clickFile: ClickFile
     var masks: ObjectMasks
     var page = 0
+
+    /// Stores the clicks, and updates the masks last, so that they still match the file if an error is thrown.
+    mutating func setClicks(_ clicks: [ObjectMasks.Click]) throws {
+      let corrected = try masks.corrected(by: clicks)
+      try clickFile.write(clicks)
+      masks = corrected
+    }
   }
 
   private struct PageData: Encodable {
     struct Sample: Encodable {
       let label: String
-      let source: String
+      let imageDataURI: String
       let outline: String
     }
 
@@ -68,23 +80,23 @@ final class MaskEditor: Sendable {
   }
 
   private let splits: ImageSets
-  private let target: MaskSubject
+  private let subject: MaskSubject
   private let directory: URL
   private let command: String
   private let state: Mutex<State>
 
   /// - Parameter command: the command line that starts the editor, which the saved copy of the page shows.
-  init(_ features: PatchFeatures, target: MaskSubject, directory: URL, command: String) throws {
+  init(_ features: PatchFeatures, subject: MaskSubject, directory: URL, command: String) throws {
     splits = features.sets
-    self.target = target
+    self.subject = subject
     self.directory = directory
     self.command = command
     // Synthetic images have no file names, so they are identified by their indices, which never change.
     let names = DatasetSplit.allCases.flatMap { features.sets[$0].names }
     let clickFile = try ClickFile(
-      at: directory.appending(path: target == .object ? "clicks.json" : "irrelevant-clicks.json"),
+      at: directory.appending(path: subject == .object ? "clicks.json" : "irrelevant-clicks.json"),
       imageNames: names.isEmpty ? (0..<splits.imageCount).map(String.init) : names)
-    let masks = try ObjectMasks(features, marksObjects: target == .object).corrected(by: clickFile.clicks)
+    let masks = try ObjectMasks(features, marksObjects: subject == .object).corrected(by: clickFile.clicks)
     state = Mutex(State(clickFile: clickFile, masks: masks))
   }
 
@@ -101,14 +113,11 @@ final class MaskEditor: Sendable {
     let link = try pageServer.registerLink()
     let finished = DispatchSemaphore(value: 0)
     let page = EditablePage(styles: MaskPage.styles, scripts: [MaskPage.script]) { [self] in
-      (try? html(isServed: true)) ?? "<!DOCTYPE html><title>heatsweep</title><p>The page cannot be created."
+      servedHTML()
     } change: { [self] fields throws(HTTPError) in
-      let request = try Request(fields: fields, sampleCount: sampleCount)
-      do {
-        return try handle(request, finish: { finished.signal() })
-      } catch {
-        throw HTTPError(status: 500, reason: "the change cannot be stored: \(error)")
-      }
+      if fields["finish"] == nil { return try respond(to: Change(fields: fields, sampleCount: sampleCount)) }
+      finished.signal()
+      return "heatsweep writes the masks. The terminal shows how to continue."
     }
     pageServer.server.open(page, token: link.token)
     Logger.console.info("correct the masks: \(link.stderrText)")
@@ -120,32 +129,31 @@ final class MaskEditor: Sendable {
     try DurableFile.write(Data(try html(isServed: false).utf8), to: directory.appending(path: "masks.html").path)
   }
 
-  /// Returns the body of the response: the new outlines of the samples as JSON, or the message after finishing.
-  private func handle(_ request: Request, finish: () -> Void) throws -> String {
-    try state.withLock { state in
-      switch request {
-      case .finish:
-        finish()
-        return "heatsweep writes the masks. The terminal shows how to continue."
-      case .nextPage: state.page += 1
-      case .undo: try Self.apply(state.clickFile.clicks.dropLast(), to: &state)
-      case .click(let sample, let y, let x):
-        let image = imageIndices(onPage: state.page)[sample]
-        let format = splits.training.format
-        let pixel = Int(y * Double(format.height)) * format.width + Int(x * Double(format.width))
-        let wasInside = try state.masks.mask(at: image)[pixel]
-        let click = ObjectMasks.Click(image: image, row: y, column: x, isObject: !wasInside)
-        try Self.apply(state.clickFile.clicks + [click], to: &state)
+  /// Applies a change, and returns the new outlines of the samples as JSON.
+  private func respond(to change: Change) throws(HTTPError) -> String {
+    do {
+      let updated = try state.withLock { state in
+        try apply(change, to: &state)
+        return state
       }
-      return String(decoding: try JSONEncoder.stable.encode(outlines(in: state)), as: UTF8.self)
+      return String(decoding: try JSONEncoder.stable.encode(outlines(in: updated)), as: UTF8.self)
+    } catch {
+      throw HTTPError(status: 500, reason: "the change cannot be stored: \(error)")
     }
   }
 
-  /// Stores the clicks, and updates the masks last, so that they still match the file if an error is thrown.
-  private static func apply(_ clicks: [ObjectMasks.Click], to state: inout State) throws {
-    let masks = try state.masks.corrected(by: clicks)
-    try state.clickFile.write(clicks)
-    state.masks = masks
+  private func apply(_ change: Change, to state: inout State) throws {
+    switch change {
+    case .nextPage: state.page += 1
+    case .undo: try state.setClicks(state.clickFile.clicks.dropLast())
+    case .click(let sample, let row, let column):
+      let image = imageIndices(onPage: state.page)[sample]
+      let format = splits.training.format
+      let pixel = Int(row * Double(format.height)) * format.width + Int(column * Double(format.width))
+      let wasInside = try state.masks.mask(at: image)[pixel]
+      let click = ObjectMasks.Click(image: image, row: row, column: column, isObject: !wasInside)
+      try state.setClicks(state.clickFile.clicks + [click])
+    }
   }
 
   /// Returns the indices of the images of a page among the images of all splits.
@@ -164,6 +172,15 @@ final class MaskEditor: Sendable {
     return try outlines.map { try $0.get() }
   }
 
+  private func servedHTML() -> String {
+    do {
+      return try html(isServed: true)
+    } catch {
+      Logger.console.warning("cannot create the page: \(error)")
+      return "<!DOCTYPE html><title>heatsweep</title><p>The page cannot be created."
+    }
+  }
+
   private func html(isServed: Bool) throws -> String {
     let state = state.withLock(\.self)
     let format = splits.training.format
@@ -171,11 +188,11 @@ final class MaskEditor: Sendable {
       let image = splits.image(at: index)
       return PageData.Sample(
         label: ([image.className(of: 0)] + image.names).joined(separator: ": "),
-        source: try ImageRenderer.imageDataURI(image.bytes(of: 0), format), outline: outline)
+        imageDataURI: try ImageRenderer.imageDataURI(image.bytes(of: 0), format), outline: outline)
     }
     let data = PageData(
       study: directory.lastPathComponent, command: command, width: format.width, height: format.height,
-      isServed: isServed, marksObjects: target == .object, clickCount: state.clickFile.clicks.count, samples: samples)
+      isServed: isServed, marksObjects: subject == .object, clickCount: state.clickFile.clicks.count, samples: samples)
     return try MaskPage.html(data: data)
   }
 }

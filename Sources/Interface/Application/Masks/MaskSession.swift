@@ -13,61 +13,68 @@ import Terminal
 
 /// Predicts masks for the images of a study, lets the user correct them, and writes them.
 package struct MaskSession {
-  private let study: StudySource
+  /// The images to mask, the study that they come from, and the directory for their masks.
+  private struct Job {
+    let studyFile: StudyFile
+    let experiment: Experiment
+    let images: ImageSets
+    let directory: URL
+  }
+
+  private let source: StudySource
   private let experimentName: String?
-  private let target: MaskSubject
+  private let subject: MaskSubject
   private let side: Int
   private let cache: CacheSettings
   private let command: String
 
   /// - Parameters:
   ///   - experiment: the experiment whose images are used; `nil` for the first one.
-  ///   - target: what the masks mark.
+  ///   - subject: what the masks mark.
   ///   - side: the images are scaled to about `side` x `side` pixels, with their own aspect ratio.
   ///   - command: the command line that repeats the session, for messages.
   package init(
-    study: StudySource, experiment: String?, target: MaskSubject, side: Int, cache: CacheSettings, command: String
+    study: StudySource, experiment: String?, subject: MaskSubject, side: Int, cache: CacheSettings, command: String
   ) {
-    self.study = study
+    source = study
     experimentName = experiment
-    self.target = target
+    self.subject = subject
     self.side = side
     self.cache = cache
     self.command = command
   }
+
+  private var commandWithEditor: String { "\(command) --web 8080" }
 
   /// Writes the masks, and returns lines that say how to continue.
   /// - Parameters:
   ///   - output: the directory of the masks; `nil` for the default one.
   ///   - editorAddress: the address of the page for corrections; `nil` to apply only the stored corrections.
   package func run(output: String?, editorAddress: WebAddress?) throws -> String {
-    let datasets = cache.makeDatasetStore()
-    let latestFile = try study.loadOrCreateFile(usesPseudoMasks: false, datasets: datasets)
-    try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
-    let directory = URL(filePath: output ?? PseudoMaskManifest.directoryPrefix + latestFile.unresolved.name)
-    let studyFile = try withoutEarlierMasks(latestFile, from: directory)
-    let experiment = try studyFile.resolvedExperiment(
-      of: experimentName, with: datasets, skippingDamagedFiles: study.skipsDamagedFiles)
-    let splits = try images(of: experiment, seed: studyFile.unresolved.imageSeed(of: experiment), datasets: datasets)
-
-    let features = try features(of: splits, precision: experiment.precision)
-    let editor = try MaskEditor(features, target: target, directory: directory, command: command)
+    let job = try loadJob(output: output)
+    let editor = try MaskEditor(features(of: job), subject: subject, directory: job.directory, command: command)
     if let editorAddress { try editor.edit(at: editorAddress) }
-    guard target == .object || editor.hasClicks else {
-      throw HeatsweepError("--irrelevant: click on what models must ignore; run: \(command) --web 8080")
+    // Objects are found without help, but only the user knows which regions are irrelevant.
+    guard subject == .object || editor.hasClicks else {
+      throw HeatsweepError("--irrelevant: click on what models must ignore; run: \(commandWithEditor)")
     }
-
-    let (manifest, nonEmptyCount) = try write(
-      editor.masks, of: splits, in: experiment, studyText: studyFile.text, to: directory)
+    let (manifest, nonEmptyCount) = try write(editor.masks, of: job)
     try editor.writePage()
-    try manifest.write(to: directory)
-    return """
-      masks of \(nonEmptyCount) of \(splits.imageCount.counted("image")): \
-      \(directory.appending(path: target.folderName).relativePath)
-      Look at some of them: \(directory.appending(path: "masks.html").path)
-      If they are wrong, correct them with a few clicks: \(command) --web 8080
-      \(try trainingHint(for: studyFile, using: manifest))
-      """
+    try manifest.write(to: job.directory)
+    return try summary(of: job, manifest: manifest, nonEmptyCount: nonEmptyCount)
+  }
+
+  /// Reads the study file and its images, and downloads the weights of the network that finds the masks.
+  private func loadJob(output: String?) throws -> Job {
+    let datasets = cache.makeDatasetStore()
+    let currentFile = try source.loadOrCreateFile(usesPseudoMasks: false, datasets: datasets)
+    try WeightsDownload.fetchMissing([PatchFeatures.weightsRepository])
+    let directory = URL(filePath: output ?? PseudoMaskManifest.directoryPrefix + currentFile.unresolved.name)
+    let file = try withoutEarlierMasks(currentFile, from: directory)
+    let experiment = try file.resolvedExperiment(
+      of: experimentName, with: datasets, skippingDamagedFiles: source.skipsDamagedFiles)
+    let images = try images(of: experiment, seed: file.unresolved.imageSeed(of: experiment), datasets: datasets)
+    return Job(studyFile: file, experiment: experiment, images: images, directory: directory)
   }
 
   /// Returns the study file as it was before it used the masks of an earlier session. Otherwise, the mask predictor
@@ -77,24 +84,7 @@ package struct MaskSession {
     return try StudyFile(text: earlier.studyText, name: file.name, directory: file.directory)
   }
 
-  /// Writes a file per mask, and returns the manifest of the files and the number of masks that are not empty.
-  private func write(
-    _ masks: ObjectMasks, of splits: ImageSets, in experiment: Experiment, studyText: String, to directory: URL
-  ) throws -> (manifest: PseudoMaskManifest, nonEmptyCount: Int) {
-    let writer = MaskFiles(
-      of: target, directory: directory, sets: splits, files: try experiment.source.customDataset?.settings.imageFiles(),
-      planes: experiment.source.customDataset?.fingerprint?.planes ?? SlicePlanes())
-    let progress = ProgressLine()
-    defer { progress.update(nil) }
-    let (files, nonEmptyCount) = try writer.write(
-      region: { try masks.mask(at: splits.position($0, $1)) }, report: { progress.update($0) })
-    let manifest = PseudoMaskManifest(
-      files: files, irrelevantValues: writer.irrelevantValues, source: URL(filePath: study.path),
-      studyText: studyText, time: Date().timeIntervalSince1970)
-    return (manifest, nonEmptyCount)
-  }
-
-  /// Returns the images. Those of files are resized to about `side` x `side`; synthetic ones keep their size.
+  /// Returns the images. Images read from files are resized to about `side` x `side`; synthetic ones keep their size.
   private func images(of experiment: Experiment, seed: UInt64, datasets: DatasetStore) throws -> ImageSets {
     switch experiment.source {
     case .generated(let stored):
@@ -112,18 +102,41 @@ package struct MaskSession {
     }
   }
 
-  private func features(of splits: ImageSets, precision: Precision) throws -> PatchFeatures {
+  private func features(of job: Job) throws -> PatchFeatures {
     let progress = ProgressLine()
     defer { progress.update(nil) }
     let featureCache = cache.makeFeatureCache { Logger.console.warning("\($0)") }
-    return try PatchFeatures(splits, usesBFloat16: precision.usesBFloat16, cache: featureCache) { progress.update($0) }
+    let usesBFloat16 = job.experiment.precision.usesBFloat16
+    return try PatchFeatures(job.images, usesBFloat16: usesBFloat16, cache: featureCache) { progress.update($0) }
   }
 
-  private func trainingHint(for file: StudyFile, using masks: PseudoMaskManifest) throws -> String {
-    let run = "run: heatsweep run \(study.path.shellWord)"
+  /// Writes a file per mask, and returns the manifest of the files and the number of masks that are not empty.
+  private func write(_ masks: ObjectMasks, of job: Job) throws -> (manifest: PseudoMaskManifest, nonEmptyCount: Int) {
+    let dataset = job.experiment.source.customDataset
+    let writer = MaskFiles(
+      of: subject, directory: job.directory, sets: job.images, files: try dataset?.settings.imageFiles(),
+      planes: dataset?.fingerprint?.planes ?? SlicePlanes())
+    let progress = ProgressLine()
+    defer { progress.update(nil) }
+    let (files, nonEmptyCount) = try writer.write(
+      region: { split, index in try masks.mask(at: job.images.position(split, index)) }, report: { progress.update($0) })
+    let manifest = PseudoMaskManifest(
+      files: files, irrelevantValues: writer.irrelevantValues, source: URL(filePath: source.path),
+      studyText: job.studyFile.text, time: Date().timeIntervalSince1970)
+    return (manifest, nonEmptyCount)
+  }
+
+  private func summary(of job: Job, manifest: PseudoMaskManifest, nonEmptyCount: Int) throws -> String {
     // The study that is generated for a folder of images uses the latest masks in the current directory automatically.
-    let latest = try PseudoMaskManifest.latest(for: URL(filePath: study.path), in: .currentDirectory())
-    if study.isFolderOfImages, latest == masks { return "To train with them, \(run)" }
-    return "To train with them, set \(masks.fieldList(from: file.directory)) in `data` of \(file.name), and \(run)"
+    let latest = try PseudoMaskManifest.latest(for: URL(filePath: source.path), in: .currentDirectory())
+    let needsEdit = !source.isFolderOfImages || latest != manifest
+    let edit = "set \(manifest.fieldList(from: job.studyFile.directory)) in `data` of \(job.studyFile.name), and "
+    return """
+      masks of \(nonEmptyCount) of \(job.images.imageCount.counted("image")): \
+      \(job.directory.appending(path: subject.folderName).relativePath)
+      Look at some of them: \(job.directory.appending(path: "masks.html").path)
+      If they are wrong, correct them with a few clicks: \(commandWithEditor)
+      To train with them, \(needsEdit ? edit : "")run: heatsweep run \(source.path.shellWord)
+      """
   }
 }

@@ -26,6 +26,7 @@ package struct StudySource {
 
   package var isOutputDirectory: Bool { StudyDirectory.containsStudy(url) }
 
+  /// Whether the path is any other directory, in which images are then looked for.
   package var isFolderOfImages: Bool { PathKind(of: path) == .directory && !isOutputDirectory }
 
   /// Returns the study file, which is written first if the path is a folder of images.
@@ -36,7 +37,7 @@ package struct StudySource {
     draft options: StudyDraft.Options = StudyDraft.Options(), usesPseudoMasks: Bool = true, datasets: DatasetStore
   ) throws -> StudyFile {
     guard isFolderOfImages else {
-      if FileManager.default.fileExists(atPath: path) { try requireStudyFile(options) }
+      if FileManager.default.fileExists(atPath: path) { try rejectMistakes(options: options) }
       return try StudyFile(path: path)
     }
     let masks = usesPseudoMasks ? try PseudoMaskManifest.latest(for: url, in: .currentDirectory()) : nil
@@ -44,28 +45,28 @@ package struct StudySource {
       .loadOrCreateFile(datasets: datasets)
   }
 
-  /// Throws an error with advice if the path is something that users often mistake for a study file, or if `options`
-  /// are set, which apply only to folders.
-  private func requireStudyFile(_ options: StudyDraft.Options) throws {
-    guard !isOutputDirectory else {
-      throw HeatsweepError(
-        "\(path): this is the output directory of a study; to resume it, run: heatsweep run \(path.shellWord)")
-    }
-    let folder = path.lastIndex(of: "/").map { path[..<$0] } ?? "."
-    let runFolder = "run its folder: heatsweep run \(String(folder).shellWord)"
-    let advice: [(extensions: [String], text: String)] = [
-      (["csv", "tab", "tsv"], "this is a table; name it in a study file (`data: {table: \(path)}`), or \(runFolder)"),
-      (["ods", "xls", "xlsx"], "this is a workbook; save the table as CSV, and \(runFolder)"),
-      (["npz"], "name the file in a study file: `data: {npz: \(path)}`"),
-      (["7z", "gz", "rar", "tar", "tgz", "xz", "zip"], "this is an archive; unpack it, and run its folder"),
-      (Array(ImageDecoder.fileExtensions), "this is an image; \(runFolder)"),
-    ]
-    if let match = advice.first(where: { $0.extensions.contains(url.pathExtension.lowercased()) }) {
-      throw HeatsweepError("\(path): \(match.text)")
-    }
+  /// Throws an error with advice if the path is obviously no study file, or if options for folders are set.
+  private func rejectMistakes(options: StudyDraft.Options) throws {
+    if let adviceForWrongPath { throw HeatsweepError("\(path): \(adviceForWrongPath)") }
     guard options == StudyDraft.Options() else {
       throw HeatsweepError(
         "--model, --epochs and --counterexamples are for folders of images; set these fields in \(path)")
+    }
+  }
+
+  /// The advice for a path that users often pass in place of a study file; `nil` for any other path.
+  private var adviceForWrongPath: String? {
+    if isOutputDirectory {
+      return "this is the output directory of a study; to resume it, run: heatsweep run \(path.shellWord)"
+    }
+    let parent = NSString(string: path).deletingLastPathComponent
+    let useFolder = "pass its folder: heatsweep run \(parent.isEmpty ? "." : parent.shellWord)"
+    return switch url.pathExtension.lowercased() {
+    case "csv", "tab", "tsv": "this is a table; name it in a study file (`data: {table: \(path)}`), or \(useFolder)"
+    case "ods", "xls", "xlsx": "this is a workbook; save the table as CSV, and \(useFolder)"
+    case "npz": "name the file in a study file: `data: {npz: \(path)}`"
+    case "7z", "gz", "rar", "tar", "tgz", "xz", "zip": "this is an archive; unpack it, and pass its folder"
+    case let other: ImageDecoder.fileExtensions.contains(other) ? "this is an image; \(useFolder)" : nil
     }
   }
 
@@ -74,34 +75,47 @@ package struct StudySource {
   package func load(_ file: StudyFile, shard: Shard?, output: String?, datasets: DatasetStore) throws -> StudyRun {
     try WeightsDownload.fetchMissing(for: file)
     let study = try file.resolved(with: datasets, skippingDamagedFiles: skipsDamagedFiles)
-    try checkExternalFiles(of: study, datasets: datasets)
-    // Warns of mask files beside the images that the study file does not use.
-    let unmasked = study.experiments.compactMap(\.source.customDataset).filter(\.format.segments.isEmpty)
-    for note in unmasked.compactMap({ LayoutProposal.note(onMasksUnusedBy: $0.settings) }).uniqued() {
-      let alternative = isFolderOfImages ? ". Or delete \(file.name), so that the folder is examined again" : ""
-      Logger.console.warning("\(file.name): \(note)\(alternative)")
-    }
+    try validateExternalTestSets(of: study, datasets: datasets)
+    warnAboutUnusedMasks(of: study, file: file)
     let directory = URL(filePath: output ?? StudyDirectory.defaultName(study: study.name))
     return try StudyRun(study, file: file, directory: directory, shard: shard, datasets: datasets)
   }
 
-  /// Reads the external test sets, so that their unusable files are found before the training, and not after it.
-  private func checkExternalFiles(of study: Study, datasets: DatasetStore) throws {
-    var skippedFileLists: [String] = []
-    for dataset in study.external {
-      defer { datasets.report(nil) }
-      for experiment in study.experiments {
-        do {
-          let images = try ExternalImages(
-            dataset, preprocessing: experiment.source.preprocessing, progress: datasets.report, warn: { _ in })
-          if let listing = images.unusableFiles.listing { skippedFileLists.append("\(dataset.path): \(listing)") }
-        } catch let unusable as UnusableFiles {
-          throw unusable
-        } catch {
-          // Other errors are reported when the test runs, and do not prevent the study from completing.
-        }
-      }
+  /// Warns if a dataset has no masks, although there are mask files beside its images.
+  private func warnAboutUnusedMasks(of study: Study, file: StudyFile) {
+    let datasetsWithoutMasks = study.experiments.compactMap(\.source.customDataset).filter(\.format.segments.isEmpty)
+    let alternative = isFolderOfImages ? ". Or delete \(file.name), so that the folder is examined again" : ""
+    for note in datasetsWithoutMasks.compactMap({ LayoutProposal.note(onMasksUnusedBy: $0.settings) }).uniqued() {
+      Logger.console.warning("\(file.name): \(note)\(alternative)")
     }
-    Logger.console.log(level: .warning, lines: skippedFileLists.uniqued())
+  }
+
+  /// Reads the external test sets, so that their unusable files are found before the training, and not after it.
+  private func validateExternalTestSets(of study: Study, datasets: DatasetStore) throws {
+    // Whether a file is usable depends on the preprocessing, which experiments often share.
+    var preprocessings: [Preprocessing] = []
+    for preprocessing in study.experiments.map(\.source.preprocessing) where !preprocessings.contains(preprocessing) {
+      preprocessings.append(preprocessing)
+    }
+    let warnings = try study.external.flatMap { testSet in
+      try preprocessings.compactMap { try testSet.skippedFileWarning(for: $0, updateProgress: datasets.report) }
+    }
+    Logger.console.log(level: .warning, lines: warnings.uniqued())
+  }
+}
+
+extension ExternalDataset {
+  /// Reads the images, and returns a warning that lists the skipped files; `nil` if there are none.
+  /// - Parameter updateProgress: receives the text of the progress line, and at last `nil` to clear it.
+  /// - Throws: `UnusableFiles` unless they may be skipped.
+  fileprivate func skippedFileWarning(for preprocessing: Preprocessing, updateProgress: (String?) -> Void) throws -> String? {
+    defer { updateProgress(nil) }
+    do {
+      let images = try ExternalImages(self, preprocessing: preprocessing, progress: updateProgress, warn: { _ in })
+      return images.unusableFiles.listing.map { "\(path): \($0)" }
+    } catch let error where !(error is UnusableFiles) {
+      // A test set that cannot be read at all does not prevent the training. The error is logged when the test runs.
+      return nil
+    }
   }
 }
