@@ -235,26 +235,26 @@ extension EndToEndTests {
         try sandbox.start(["run", "images.csv"]),
         [
           """
-          images.csv: this is a table; name it in a study file (`data: {table: images.csv}`), or run its folder: \
+          images.csv: this is a table; name it in a study file (`data: {table: images.csv}`), or pass its folder: \
           heatsweep run .
           """
         ])
       try sandbox.write("", to: "images.xlsx")
       try expectSingleLineError(
         try sandbox.start(["run", "images.xlsx"]),
-        ["images.xlsx: this is a workbook; save the table as CSV, and run its folder: heatsweep run ."])
+        ["images.xlsx: this is a workbook; save the table as CSV, and pass its folder: heatsweep run ."])
       try sandbox.write("", to: "cat.JPG")
       try expectSingleLineError(
-        try sandbox.start(["check", "cat.JPG"]), ["cat.JPG: this is an image; run its folder: heatsweep run ."])
+        try sandbox.start(["check", "cat.JPG"]), ["cat.JPG: this is an image; pass its folder: heatsweep run ."])
       // Printed commands can be pasted.
       let folder = sandbox.root.appending(path: "Anna's photos")
       try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
       try sandbox.write("", to: "Anna's photos/cat.jpg")
       try expectSingleLineError(
-        try sandbox.start(["run", "Anna's photos/cat.jpg"]), [#"run its folder: heatsweep run 'Anna'\''s photos'"#])
+        try sandbox.start(["run", "Anna's photos/cat.jpg"]), [#"pass its folder: heatsweep run 'Anna'\''s photos'"#])
       try sandbox.write("", to: "photos.zip")
       try expectSingleLineError(
-        try sandbox.start(["check", "photos.zip"]), ["photos.zip: this is an archive; unpack it, and run its folder"])
+        try sandbox.start(["check", "photos.zip"]), ["photos.zip: this is an archive; unpack it, and pass its folder"])
       try sandbox.write("", to: "study.sqlite")
       try expectSingleLineError(
         try sandbox.start(["check", "."]),

@@ -33,7 +33,8 @@ package struct CheckResult: Encodable {
 
   /// `ok       CPU: AMD EPYC, AVX-512`, and the fix on a second line.
   package var text: String {
-    let label = status.rawValue.padding(toLength: 8, withPad: " ", startingAt: 0)
-    return "\(label) \(name): \(message)" + (fix.map { "\n         -> \($0)" } ?? "")
+    let indent = String(repeating: " ", count: 9)
+    let label = status.rawValue.padding(toLength: indent.count, withPad: " ", startingAt: 0)
+    return "\(label)\(name): \(message)" + (fix.map { "\n\(indent)-> \($0)" } ?? "")
   }
 }

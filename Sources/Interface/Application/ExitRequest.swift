@@ -16,7 +16,7 @@ package struct ExitRequest: Error {
   }
 
   /// Logs how to resume work that the user has stopped, and returns the request for its exit code.
-  package static func stopped(resumingWith command: String) -> ExitRequest {
+  package static func logStopped(resumeCommand command: String) -> ExitRequest {
     Logger.console.info("stopped; progress is saved. To resume, run: \(command)")
     return ExitRequest(StudyState.stopped)
   }

@@ -8,7 +8,8 @@ package struct UsageError: Error, CustomStringConvertible {
   }
 
   package static func require(_ option: String, _ value: Int, in range: ClosedRange<Int>) throws {
-    guard !range.contains(value) else { return }
-    throw UsageError("\(option): expected a number from \(range.lowerBound) to \(range.upperBound), found \(value)")
+    guard range.contains(value) else {
+      throw UsageError("\(option): expected a number from \(range.lowerBound) to \(range.upperBound), found \(value)")
+    }
   }
 }

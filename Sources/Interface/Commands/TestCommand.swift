@@ -88,7 +88,7 @@ struct TestCommand: ParsableCommand {
     do {
       try results.test(on: dataset, datasets: cache.makeDatasetStore(), using: distributed)
     } catch is DistributedEvaluator.Stopped {
-      throw ExitRequest.stopped(resumingWith: CurrentExecutable.commandLine)
+      throw ExitRequest.logStopped(resumeCommand: CurrentExecutable.commandLine)
     }
     try results.printReport()
   }

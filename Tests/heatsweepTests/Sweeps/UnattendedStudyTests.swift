@@ -18,7 +18,7 @@ extension EndToEndTests {
       let run = try sandbox.start(SmallStudy.run)
       try sandbox.waitForTraining(of: "size-endless-00")
       run.signal(SIGHUP)
-      try expectSingleLineError(try sandbox.run("cancel", "output", "size-a-00"), ["'size-a-00' has ended already"])
+      try expectSingleLineError(try sandbox.run("cancel", "output", "size-a-00"), ["'size-a-00' has already finished"])
       #expect(try sandbox.succeed(["cancel", "output", "size-endless-00"]).output == "size-endless-00: cancelled\n")
       #expect(try run.waitForExit() == 3, "\(run.errors)")
       #expect(try sandbox.column("state") == ["size-a-00": "done", "size-endless-00": "cancelled"])

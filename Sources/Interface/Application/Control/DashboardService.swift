@@ -9,7 +9,7 @@ import StudyRuns
 package struct DashboardService {
   /// The values that decide whether the page of a study that is not running is out of date.
   private struct Snapshot: Equatable {
-    let generation: Int
+    let coordinatorRunCount: Int
     let state: StudyState
     let trials: StudyStatus.TrialCounts
 
@@ -18,7 +18,7 @@ package struct DashboardService {
 
     init(_ status: StudyStatus, in directory: URL) {
       let report = OutputEntry.report.url(in: directory)
-      generation = status.generation
+      coordinatorRunCount = status.generation
       state = status.state
       trials = status.trials
       reportDate = try? FileManager.default.attributesOfItem(atPath: report.path)[.modificationDate] as? Date
@@ -54,7 +54,7 @@ package struct DashboardService {
     while true {
       let status = try StudyDirectory.status(of: directory)
       // A new coordinator may run an edited study.
-      if status.generation != (shown?.generation ?? firstGeneration) { try dashboard.open() }
+      if status.generation != (shown?.coordinatorRunCount ?? firstGeneration) { try dashboard.open() }
       let snapshot = Snapshot(status, in: directory)
       if status.isRunning || snapshot != shown {
         let conclusion = try status.hasVerdict ? StudyDirectory(directory).updateDashboardConclusion() : nil
@@ -70,11 +70,11 @@ package struct DashboardService {
 
   /// Returns once no other process serves this dashboard at the address.
   private func waitForOtherServer(at address: WebAddress?) throws {
-    guard let files = try WebServerState.existing(for: .study(directory)), let link = files.localServedLink(at: address)
+    guard let state = try WebServerState.existing(for: .study(directory)), let link = state.localServedLink(at: address)
     else { return }
     printLink(link)
-    Logger.console.info("another command serves it; this one takes over when that ends")
-    while files.localServedLink(at: address) != nil {
+    Logger.console.info("another heatsweep process is serving this dashboard; this one takes over when it exits")
+    while state.localServedLink(at: address) != nil {
       sleep(1)
     }
     // A killed process may release its lock before its port. A failed bind cannot be retried instead, since the server

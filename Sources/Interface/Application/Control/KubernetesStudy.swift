@@ -20,7 +20,7 @@ package struct KubernetesStudy {
 
   /// Runs a command in the coordinator's pod, and prints its output.
   /// - Returns: `false` if the study is not on Kubernetes, or has ended and was downloaded instead.
-  func runInCoordinatorPod(_ command: String, _ arguments: [String]) throws -> Bool {
+  func forwardIfRunning(_ command: String, _ arguments: [String]) throws -> Bool {
     try fetchIfEnded()
     guard try jobs.activeSubmissionName != nil else { return false }
     print(try jobs.execute([command, PodFiles.study.path] + arguments), terminator: "")
@@ -38,7 +38,7 @@ package struct KubernetesStudy {
     }
   }
 
-  /// Runs `work` with the submission and the directory locked, so that other commands see the study as running.
+  /// Runs `work` with the record of the Jobs and the directory locked, so that other commands see a running study.
   func withLocks<Value>(_ work: () throws -> Value) throws -> Value {
     try jobs.withLock { _ in try withExtendedLifetime(StudyStore.lock(directory), work) }
   }

@@ -7,6 +7,7 @@ extension KubernetesSubmission {
   /// - Parameters:
   ///   - study: the name of the study on Kubernetes, or its output directory.
   ///   - confirm: asks the user a question, and returns whether they agree.
+  /// - Returns: the submission that was deleted.
   package static func remove(_ study: String, confirm: (String) throws -> Bool) throws -> KubernetesSubmission {
     let namedDirectory = isName(study) ? nil : URL(filePath: study)
     let found =
@@ -19,7 +20,7 @@ extension KubernetesSubmission {
       throw HeatsweepError("\(study): expected a study on Kubernetes; see 'heatsweep list'")
     }
     let name = submission.name
-    let namespace = submission.kubectl.description
+    let location = submission.kubectl.description
 
     // The output directory according to the cluster; `nil` if the study is no longer there.
     var originalDirectory: URL?
@@ -27,11 +28,11 @@ extension KubernetesSubmission {
       let question: String
       if let originalPath {
         originalDirectory = URL(filePath: originalPath)
-        question = "Delete \(name) (\(originalPath)) in \(namespace), with all results that were not fetched?"
+        question = "Delete \(name) (\(originalPath)) in \(location), with all results that were not fetched?"
       } else if namedDirectory != nil {
-        question = "\(name) is not in \(namespace). Discard all results that were not fetched?"
+        question = "\(name) is not in \(location). Discard all results that were not fetched?"
       } else {
-        throw HeatsweepError("\(study): is not in \(namespace); see 'heatsweep list'")
+        throw HeatsweepError("\(study): is not in \(location); see 'heatsweep list'")
       }
       guard try confirm(question) else { throw HeatsweepError("\(name): cancelled; nothing was deleted") }
     }

@@ -44,7 +44,7 @@ package struct LogPrinter {
     guard try KubernetesJobs(directory: directory).activeSubmissionName != nil else {
       throw HeatsweepError("\(path): \(trial?.id ?? "the study") has no log, since it has not started")
     }
-    Logger.console.info("no line has arrived from Kubernetes; see: heatsweep status \(path.shellWord)")
+    Logger.console.info("no log output has been received from Kubernetes yet; see: heatsweep status \(path.shellWord)")
   }
 
   /// Prints new lines until the trial or the study ends.

@@ -108,13 +108,14 @@ package final class StatusProbe {
   }
 }
 
-/// Collects the data of a pipe without blocking, and closes the pipe at its end.
+/// Collects the data of a pipe without blocking, and closes the pipe at EOF.
 private final class PipeReader {
   private(set) var data = Data()
   private var handle: FileHandle?
   private var buffer = [UInt8](repeating: 0, count: 4096)
 
   init(_ readEnd: Int32) {
+    // Only this end is non-blocking: the child's writes must wait while the pipe is full.
     _ = fcntl(readEnd, F_SETFL, O_NONBLOCK)
     handle = FileHandle(fileDescriptor: readEnd, closeOnDealloc: true)
   }
@@ -122,6 +123,7 @@ private final class PipeReader {
   func readAvailable() {
     while let descriptor = handle?.fileDescriptor {
       let count = read(descriptor, &buffer, buffer.count)
+      // After EAGAIN or any other error, the next call tries again.
       guard count >= 0 else { return }
       if count == 0 { handle = nil }
       data += buffer.prefix(count)

@@ -24,7 +24,7 @@ package struct StatusReader {
     return status
   }
 
-  /// Returns the status. If the study has ended on Kubernetes and no command is monitoring it, its results are
+  /// Returns the status. If the study has ended on Kubernetes and no other process is monitoring it, its results are
   /// downloaded first, and its report is written.
   package func statusAfterFetchingResults() throws -> StudyStatus {
     let current = try status()
@@ -39,6 +39,7 @@ package struct StatusReader {
   }
 
   /// Returns the status once the study is running or complete, or after a minute: its coordinator may be just starting.
+  /// Like `statusAfterFetchingResults()`, this may download results.
   package func waitForStart() throws -> StudyStatus {
     if let status = try statusIfStarted() { return status }
     Logger.console.info("\(directory.path): waiting for a coordinator")

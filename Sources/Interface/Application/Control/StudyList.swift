@@ -16,7 +16,7 @@ package struct StudyList {
     let kubernetes: KubernetesInventory.Entry?
   }
 
-  /// The running and queued studies, then the others, and last those whose directory is missing or unreadable.
+  /// The running and queued studies, then the others, and last those on Kubernetes without a readable directory.
   package let entries: [Entry]
 
   /// Finds the studies. Directories that cannot be read are logged and skipped.
@@ -52,7 +52,7 @@ package struct StudyList {
       tables.append(
         """
         \(TextTable([header] + kubernetesRows, textColumns: .max))
-        to fetch one that has ended, run: heatsweep status DIRECTORY; to discard one instead: heatsweep remove NAME
+        to download finished results, run: heatsweep status DIRECTORY; to discard them instead: heatsweep remove NAME
         """)
     }
     return tables.joined(separator: "\n\n")
@@ -69,8 +69,8 @@ extension StudyList.Entry {
 
   fileprivate var kubernetesRow: [String]? {
     guard let kubernetes else { return nil }
-    let kubectl = kubernetes.submission.kubectl.target
+    let target = kubernetes.submission.kubectl.target
     let location = status == nil ? "\(directory) (moved or deleted, or unreadable)" : directory
-    return [kubernetes.submission.name, kubernetes.state.rawValue, kubectl.context, kubectl.namespace, location]
+    return [kubernetes.submission.name, kubernetes.state.rawValue, target.context, target.namespace, location]
   }
 }

@@ -15,6 +15,7 @@ package struct StudyStopper {
 
   /// - Throws: `HeatsweepError` if the directory contains no study.
   package init(directory: URL) throws {
+    // Reading the status fails for a directory without a study.
     _ = try StudyDirectory.status(of: directory)
     self.directory = directory
     wasOnKubernetes = try KubernetesJobs(directory: directory).submission != nil
@@ -32,7 +33,7 @@ package struct StudyStopper {
 
   /// Asks the coordinator to stop when the running trials are finished, and returns at once.
   package func stopAfterRunningTrials() throws {
-    let wasForwarded = try KubernetesStudy(directory: directory).runInCoordinatorPod("stop", ["--after-running"])
+    let wasForwarded = try KubernetesStudy(directory: directory).forwardIfRunning("stop", ["--after-running"])
     if wasForwarded { return }
     guard try StudyControl(directory: directory).send(.stopAfterRunningTrials) else {
       return try stopWithoutCoordinator()
@@ -61,9 +62,9 @@ package struct StudyStopper {
   /// Cancels the study's Slurm or Kubernetes jobs, and returns whether it had any.
   private func cancelJobs() throws -> Bool {
     // This is read first, since cancelling downloads the results.
-    let hadResultsOnVolume = try KubernetesJobs(directory: directory).activeSubmissionName != nil
+    let hadUnfetchedResults = try KubernetesJobs(directory: directory).activeSubmissionName != nil
     let hadJobs = try BatchSystem.submittedJobs(of: directory)?.cancel() ?? false
-    if hadResultsOnVolume { try KubernetesStudy(directory: directory).finishIfComplete() }
+    if hadUnfetchedResults { try KubernetesStudy(directory: directory).finishIfComplete() }
     return hadJobs
   }
 }

@@ -16,13 +16,14 @@ package enum TrialCancellation {
   package func apply(in directory: URL) throws {
     let control = StudyControl(directory: directory)
     try control.requireOwner()
-    let wasForwarded = try KubernetesStudy(directory: directory).runInCoordinatorPod("cancel", arguments)
+    let wasForwarded = try KubernetesStudy(directory: directory).forwardIfRunning("cancel", arguments)
     if wasForwarded { return }
     let study = try StudyDirectory.readShowingProgress(at: directory)
     let selected = try selectedTrials(of: study)
     let ids = selected.map(\.id)
     let wasDelivered = try control.send(.cancel(trialIDs: ids))
     if !wasDelivered {
+      // No coordinator is running, so the store is changed directly.
       try withExtendedLifetime(StudyStore.lock(directory)) {
         try StudyStore(directory: directory, sweep: study.stored.sweep).cancel(selected.map(\.number))
       }
@@ -45,9 +46,9 @@ package enum TrialCancellation {
     switch self {
     case .trials(let names):
       return try names.map { name in
-        let trial = study.stored.trials[try study.trial(name).trial.number]
+        let trial = try study.storedTrial(name)
         guard !trial.state.isFinal else {
-          throw HeatsweepError("\(path): the trial '\(name)' has ended already (\(trial.state.rawValue))")
+          throw HeatsweepError("\(path): the trial '\(name)' has already finished (\(trial.state.rawValue))")
         }
         return trial
       }
@@ -56,7 +57,7 @@ package enum TrialCancellation {
       let unfinished = study.stored.trials.filter {
         !$0.state.isFinal && study.records[$0.number].trial.arm.name == arm
       }
-      guard !unfinished.isEmpty else { throw HeatsweepError("\(path): all trials of '\(arm)' have ended already") }
+      guard !unfinished.isEmpty else { throw HeatsweepError("\(path): all trials of '\(arm)' have already finished") }
       return unfinished
     }
   }

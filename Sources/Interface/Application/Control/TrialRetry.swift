@@ -14,7 +14,7 @@ package enum TrialRetry {
 
   /// Downloads any results that are still on Kubernetes, and requeues the trials without starting the study.
   package func requeueForLaterRun(in directory: URL) throws {
-    // Results that are downloaded from Kubernetes later would overwrite the change.
+    // Results that are downloaded from Kubernetes later would overwrite the change. Slurm shares the directory.
     let jobs = KubernetesJobs(directory: directory)
     if jobs.isSubmitted { try jobs.cleanUpPreviousSubmission() }
     try requeue(in: directory)
@@ -31,17 +31,17 @@ package enum TrialRetry {
   }
 
   func selectedTrials(of study: StudyDirectory) throws -> [StoredTrial] {
-    let name = study.url.relativePath
+    let path = study.url.relativePath
     switch self {
     case .failed:
       let failed = study.stored.trials.filter { $0.state == .failed }
-      guard !failed.isEmpty else { throw HeatsweepError("\(name): has no failed trials") }
+      guard !failed.isEmpty else { throw HeatsweepError("\(path): has no failed trials") }
       return failed
     case .trials(let ids):
       return try ids.map { id in
-        let trial = study.stored.trials[try study.trial(id).trial.number]
+        let trial = try study.storedTrial(id)
         guard trial.state.isFinal else {
-          throw HeatsweepError("\(name): the trial '\(id)' is not finished; run: heatsweep run \(name.shellWord)")
+          throw HeatsweepError("\(path): the trial '\(id)' is not finished; run: heatsweep run \(path.shellWord)")
         }
         return trial
       }

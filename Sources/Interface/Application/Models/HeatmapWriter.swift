@@ -38,8 +38,8 @@ package struct HeatmapWriter {
   ) throws -> [[PredictionTable.Heatmap]] {
     let explainedIndex = explainedClass.flatMap(pipeline.classes.firstIndex)
     let requests = methods.map { method in
-      let defaults = method.type.explainsTrueClass ? trueClasses ?? predicted : predicted
-      return HeatmapRequest(method, classes: defaults.map { explainedIndex ?? $0 })
+      let defaultClasses = method.type.explainsTrueClass ? trueClasses ?? predicted : predicted
+      return HeatmapRequest(method, classes: defaultClasses.map { defaultClass in explainedIndex ?? defaultClass })
     }
     let mapsByMethod = try pipeline.heatmaps(requests, for: batch)
     return try batch.images().enumerated().map { index, image in
@@ -56,9 +56,9 @@ package struct HeatmapWriter {
     }
   }
 
-  /// Writes the map of one image, and returns the paths of the two files.
+  /// Writes the heatmap of one image, and returns the paths of the two files.
   func write(
-    _ map: [Float], of image: ImageDataset, name: String, suffix: String
+    _ pixels: [Float], of image: ImageDataset, name: String, suffix: String
   ) throws -> (overlay: String, array: String) {
     try directory.makeDirectory()
     let stem = directory.appending(path: "\(Self.fileName(name))-\(suffix)")
@@ -69,8 +69,8 @@ package struct HeatmapWriter {
       Self.maxOverlaySides.shorter / min(format.height, format.width),
       Self.maxOverlaySides.longer / max(format.height, format.width))
     try DurableFile.write(
-      ImageRenderer.png(of: map, on: image.bytes(of: 0), format, scale: max(1, scale)), to: overlay.path)
-    try DurableFile.write(NumPyWriter.npy(shape: [format.height, format.width], floats: map), to: array.path)
+      ImageRenderer.png(of: pixels, on: image.bytes(of: 0), format, scale: max(1, scale)), to: overlay.path)
+    try DurableFile.write(NumPyWriter.npy(shape: [format.height, format.width], floats: pixels), to: array.path)
     return (overlay.relativePath, array.relativePath)
   }
 

@@ -86,17 +86,18 @@ package struct ModelAudit {
       throw HeatsweepError("\(path): the outputs are not finite")
     }
     let byPatient = patientPredictions(decisions)
+    // No trial has run; the report reads the predictions from the same type as for a trial.
     var result = TrialResult(test: nil, testByClass: [:])
     result.trueClasses = images.classIndices
     result.predictions = decisions.images.map(\.classIndex)
     result.logits = ClassLogits(of: decisions.images)
     var examples = try TrialExamples(of: result, on: images) { try heatmaps(of: $0, predictions: result.predictions) }
     progress.update("Checking the input size and normalization")
-    let preprocessingFinding = try checkInferenceSettings()
+    let inferenceFinding = try checkInferenceSettings()
     try testBackground(swapPolicy, result: &result, examples: &examples, progress: progress)
     let audit = Audit(
       format: images.format, files: images.names, result: result, byImage: byImage, byPatient: byPatient,
-      examples: examples, inference: preprocessingFinding)
+      examples: examples, inference: inferenceFinding)
     return (audit, decisions.oodLevels)
   }
 

@@ -26,10 +26,10 @@ package struct ModelExport {
   }
 
   /// ONNX, unless the model has a second pass or aggregates a patient's images, which ONNX files do not represent.
-  package var defaultFormat: Format { plainNetwork != nil && !classifiesPatients ? .onnx : .heatsweep }
+  package var defaultFormat: Format { singleStageNetwork != nil && !classifiesPatients ? .onnx : .heatsweep }
 
-  /// The first model's network; `nil` if the models have a second pass, which classifies a region that was found first.
-  private var plainNetwork: FittedNetwork? {
+  /// The first model's network; `nil` for models with a second pass, which find a region and then classify it.
+  private var singleStageNetwork: FittedNetwork? {
     pipeline.models.allSatisfy { $0.singleStageNetwork != nil } ? pipeline.models.first?.singleStageNetwork : nil
   }
 
@@ -66,8 +66,8 @@ package struct ModelExport {
       try model.write(to: file)
       if classifiesPatients { Logger.console.notice("\(Pipeline.patientWarning)") }
     case .safetensors:
-      guard let plainNetwork else { throw unsupported }
-      try safetensors(like: plainNetwork).write(to: file)
+      guard let singleStageNetwork else { throw unsupported }
+      try safetensors(like: singleStageNetwork).write(to: file)
     }
     return file
   }

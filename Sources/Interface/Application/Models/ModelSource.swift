@@ -9,8 +9,8 @@ import Terminal
 
 /// The model that a user names in `predict` or `test`.
 package enum ModelSource {
-  /// A model in a file, with its `ThirdPartyNetwork` if it is a third-party ONNX file.
-  case file(Pipeline, ThirdPartyNetwork?)
+  /// The preprocessing and models of a file, with its `ThirdPartyNetwork` if it is a third-party ONNX file.
+  case file(Pipeline, thirdParty: ThirdPartyNetwork?)
 
   /// The trained models of a study.
   case study(StudyDirectory)
@@ -32,7 +32,7 @@ package enum ModelSource {
       // `heatsweep export` marks its ONNX files. All others are third-party networks, to which the options apply.
       if let onnx, !Pipeline.isExport(onnx: onnx) {
         let network = try ThirdPartyNetwork(onnx, name: path, options: options, defaultClasses: defaultClasses)
-        self = .file(try network.pipeline(), network)
+        self = .file(try network.pipeline(), thirdParty: network)
         if let line = network.assumptionLine { Logger.console.notice("\(line)") }
         return
       }
@@ -40,9 +40,9 @@ package enum ModelSource {
         throw UsageError("--\(option): applies only to ONNX files of other programs, and not to \(path); remove it")
       }
       if let onnx {
-        self = .file(try Pipeline(onnx: onnx, name: path), nil)
+        self = .file(try Pipeline(onnx: onnx, name: path), thirdParty: nil)
       } else if fileExtension == Pipeline.fileExtension {
-        self = .file(try Pipeline(contentsOf: url), nil)
+        self = .file(try Pipeline(contentsOf: url), thirdParty: nil)
       } else {
         self = .study(try StudyDirectory(resolving: path))
       }

@@ -12,7 +12,7 @@ import Terminal
 
 /// The image files that a user wants to classify.
 package struct PredictionInput {
-  /// The number of files that are in memory at a time.
+  /// The target number of files in memory at a time. A patient's files are never split, so a chunk may have more.
   private static let chunkSize = 200
 
   private static let maxFileWarnings = 10
@@ -57,7 +57,8 @@ package struct PredictionInput {
   ) throws {
     var unusable = UnusableFiles(list.unusableFiles)
     var headerRemarks: [FileRemark] = []
-    var fileWarnings: [String] = []
+    var sizeAndMaskWarnings: [String] = []
+    // The patients without any imaging view, such as frontal, that the models were trained on.
     var patientsWithoutKnownView = 0
     var doneCount = 0
     let progress = ProgressLine()
@@ -69,7 +70,7 @@ package struct PredictionInput {
       // Once the command is going to fail, the remaining files are only read, and the error names all unusable ones.
       if !unusable.areFatal(skipping: skipsDamagedFiles) {
         headerRemarks += read.remarks
-        fileWarnings += read.warnings
+        sizeAndMaskWarnings += read.warnings
         patientsWithoutKnownView += pipeline.models.countPatientsWithoutKnownView(in: read.images)
         try classify(read.images) { fraction in
           let count = doneCount + Int((fraction * Double(chunk.count)).rounded())
@@ -83,7 +84,7 @@ package struct PredictionInput {
     if let skippedFiles = unusable.listing { Logger.console.warning("\(skippedFiles)") }
     // These say which files of a folder or table were not listed, and why.
     Logger.console.log(level: .warning, lines: list.omissions)
-    Logger.console.log(level: .warning, lines: headerRemarks.lines + Self.truncated(fileWarnings))
+    Logger.console.log(level: .warning, lines: headerRemarks.lines + Self.truncated(sizeAndMaskWarnings))
     if let warning = [TrainedModel].unknownViewWarning(patientCount: patientsWithoutKnownView) {
       Logger.console.warning("\(warning)")
     }

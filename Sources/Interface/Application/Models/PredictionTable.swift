@@ -28,8 +28,7 @@ package struct PredictionTable {
 
     var patient: String?
 
-    /// The fraction of the image that the model's localizer, its segmentation head, has selected; `nil` for a model
-    /// without a localizer.
+    /// The fraction of the image that the model's localizer (segmentation head) has selected; `nil` without one.
     var regionArea: Double?
 
     /// The path of the PNG file that shows the predicted region over the image.
@@ -103,7 +102,7 @@ package struct PredictionTable {
       Column("probability", \.probability),
     ]
     columns += classes.map { name in Column("probability_\(name)") { $0.probabilities[name] ?? 0 } }
-    // Unlike the other optional columns, `heatmap` is kept even if it is empty.
+    // Unlike the other optional columns, `heatmap` is kept even if it is empty, since scripts may read it.
     columns += [
       Column("disagreement", \.disagreement), Column("out_of_distribution", \.isOutOfDistribution),
       Column("patient", \.patient), Column("patient_predicted", \.patientPredicted),

@@ -11,7 +11,7 @@ import TrialResults
 /// Classifies images with a trained model for `heatsweep predict`, and writes their heatmaps.
 package struct Predictor {
   private let pipeline: Pipeline
-  private let heatmaps: HeatmapWriter?
+  private let heatmapWriter: HeatmapWriter?
 
   /// - Parameters:
   ///   - sensitivity: the true positive rate that sets the decision threshold; `nil` for the model's own threshold.
@@ -20,11 +20,11 @@ package struct Predictor {
   package init(_ pipeline: Pipeline, sensitivity: Double?, heatmaps: HeatmapWriter?) throws {
     let adjusted: Pipeline? = if let sensitivity { pipeline.withSensitivity(sensitivity) } else { pipeline }
     guard let adjusted else {
-      throw HeatsweepError("--sensitivity: needs two classes, and a study or a .\(Pipeline.fileExtension) file")
+      throw HeatsweepError("--sensitivity requires a two-class model from a study or a .\(Pipeline.fileExtension) file")
     }
     try heatmaps?.validate(for: pipeline)
     self.pipeline = adjusted
-    self.heatmaps = heatmaps
+    heatmapWriter = heatmaps
   }
 
   /// Classifies the first `count` test images of a study, and the other images of their patients, with its models.
@@ -52,7 +52,7 @@ package struct Predictor {
   }
 
   package func classify(_ input: PredictionInput) throws -> PredictionTable {
-    let usesMasks = heatmaps != nil || pipeline.preprocessing.needsMasks
+    let usesMasks = heatmapWriter != nil || pipeline.preprocessing.needsMasks
     guard input.masks.isEmpty || usesMasks else {
       throw UsageError("--mask applies to heatmaps; add --heatmaps FOLDER")
     }
@@ -104,15 +104,15 @@ package struct Predictor {
     for batch: ImageBatch, named names: [String], _ decisions: [Decision], trueClasses: [Int]?
   ) throws -> [PredictionTable.Row] {
     let regions = try pipeline.regions(in: batch)
-    let maps = try heatmaps?.writeHeatmaps(
+    let heatmaps = try heatmapWriter?.writeHeatmaps(
       of: batch, named: names, by: pipeline, predicted: decisions.map(\.classIndex), trueClasses: trueClasses)
     return try names.enumerated().map { index, name in
       var row = PredictionTable.Row(file: name, decisions[index], classes: pipeline.classes)
       row.trueClass = trueClasses.map { pipeline.classes[$0[index]] }
-      row.heatmaps = maps?[index] ?? []
+      row.heatmaps = heatmaps?[index] ?? []
       if let region = regions?[index] {
         row.regionArea = region.area
-        row.regionImage = try heatmaps?.write(
+        row.regionImage = try heatmapWriter?.write(
           region.probabilities, of: batch.images()[index], name: name, suffix: "region"
         ).overlay
       }

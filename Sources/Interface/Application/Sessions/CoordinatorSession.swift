@@ -113,7 +113,7 @@ struct CoordinatorSession {
       throw ExitRequest(EX_TEMPFAIL)
     }
     Logger.console.info("\(StudyOverview.dashboardAdvice(directory: directory.relativePath))")
-    throw ExitRequest.stopped(resumingWith: CommandHints.resumeCommand(for: directory))
+    throw ExitRequest.logStopped(resumeCommand: CommandHints.resumeCommand(for: directory))
   }
 
   /// Returns `nil` if `heatsweep status --web` already serves the dashboard at this address.

@@ -28,21 +28,21 @@ package struct DistributedEvaluator {
   }
 
   /// Returns the predictions by experiment, chunk of images, and model.
-  fileprivate func classify(_ run: ExternalTestWorkload) throws -> [[[ChunkPredictions]]] {
+  fileprivate func classify(_ workload: ExternalTestWorkload) throws -> [[[ChunkPredictions]]] {
     var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: try CurrentExecutable.buildID())
     options.endpoint = endpoint
     options.keyDirectory = keys
     options.resumeCommand =
       "cd \(FileManager.default.currentDirectoryPath.shellWord) && \(CurrentExecutable.commandLine)"
-    options.workload = run
+    options.workload = workload
     let launcher = try SSHLauncher(
-      hostFile: hostFile, device: .cpu, cacheLimit: cache.explicitLimit, directory: run.directory, keys: keys)
+      hostFile: hostFile, device: .cpu, cacheLimit: cache.explicitLimit, directory: workload.directory, keys: keys)
     let coordinator = try Coordinator.make(
-      for: run.sweep, in: run.directory, options: options, observers: [makeDisplay()], launcher: launcher)
-    StudyRegistry.add(run.directory)
+      for: workload.sweep, in: workload.directory, options: options, observers: [makeDisplay()], launcher: launcher)
+    StudyRegistry.add(workload.directory)
     guard try coordinator.run() != nil else { throw Stopped() }
     Logger.console.log(level: .info, lines: launcher.summary)
-    return try run.predictions()
+    return try workload.predictions()
   }
 }
 
@@ -54,15 +54,15 @@ extension StudyDirectory {
   {
     let warn = { (line: String) in Logger.console.warning("\(line)") }
     guard let evaluator else { return try test(on: dataset, datasets: datasets, warn: warn) }
-    var run: ExternalTestWorkload?
+    var startedWorkload: ExternalTestWorkload?
     try test(on: dataset, datasets: datasets, warn: warn) { jobs in
       // The coordinator's display replaces the progress line.
       datasets.report(nil)
-      let started = try ExternalTestWorkload(jobs, of: self)
-      run = started
-      return try evaluator.classify(started)
+      let workload = try ExternalTestWorkload(jobs, of: self)
+      startedWorkload = workload
+      return try evaluator.classify(workload)
     }
     // The workers' predictions are kept until the results are stored, so that an interrupted test can be resumed.
-    run?.removeDirectory()
+    startedWorkload?.removeDirectory()
   }
 }

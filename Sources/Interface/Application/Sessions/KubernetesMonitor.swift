@@ -11,7 +11,7 @@ import Terminal
 /// has ended. Transient errors of the cluster or of `kubectl` are retried.
 final class KubernetesMonitor {
   enum State {
-    /// The study is on the cluster. `canDetach` once a worker has joined, or all wait for free nodes.
+    /// The study is on the cluster. `canDetach` once a worker has joined, or all workers are unschedulable.
     case active(canDetach: Bool, nextPoll: Duration)
 
     /// The results have been downloaded, by this command or by another.
@@ -22,7 +22,7 @@ final class KubernetesMonitor {
   private let directory: URL
 
   /// The name of the submission that is monitored; `nil` if none was needed, since the study is complete.
-  private let name: String?
+  private let submissionName: String?
 
   /// The number of workers of a new study, until the first one has joined.
   private var expectedWorkerCount: Int?
@@ -35,7 +35,7 @@ final class KubernetesMonitor {
     self.jobs = jobs
     self.directory = directory
     self.expectedWorkerCount = expectedWorkerCount
-    name = try jobs.activeSubmissionName
+    submissionName = try jobs.activeSubmissionName
     log = LogReader(path: StudyLogs(of: directory).studyPath)
     // The lines of earlier runs are skipped.
     _ = log.readNewBytes()
@@ -43,9 +43,9 @@ final class KubernetesMonitor {
 
   func poll() throws -> State {
     // Another command may have downloaded the results, and even submitted the study again.
-    guard name != nil, try jobs.activeSubmissionName == name else { return try end() }
-    let jobStatus = try jobs.queue()
-    return try jobStatus.isEmpty ? fetchResults() : supervise(jobStatus)
+    guard submissionName != nil, try jobs.activeSubmissionName == submissionName else { return try end() }
+    let queue = try jobs.queue()
+    return try queue.isEmpty ? fetchResults() : supervise(queue)
   }
 
   /// Continues in the background, with a log file in place of the terminal.
@@ -60,21 +60,21 @@ final class KubernetesMonitor {
   }
 
   /// Shows the progress of active Jobs, and ends a new study whose workers have failed.
-  private func supervise(_ jobStatus: BatchQueue) throws -> State {
+  private func supervise(_ queue: BatchQueue) throws -> State {
     // A failed request leaves a gap in the progress until the next poll.
-    let status = jobStatus.error == nil ? try? jobs.fetchStatusAndLog().status : nil
+    let status = queue.error == nil ? try? jobs.fetchStatusAndLog().status : nil
     let isRunning = status?.isRunning == true
     let hasWorkers = status?.workers.isEmpty == false
-    show(jobStatus.lines)
+    show(queue.lines)
     showLog()
     progress.update(isRunning ? status?.summaryLine : nil)
     if hasWorkers { expectedWorkerCount = nil }
     // A new study whose workers cannot join fails now, since Kubernetes would retry them for about twelve minutes.
-    if isRunning, let expectedWorkerCount, let reason = jobStatus.failure(ofWorkers: expectedWorkerCount) {
+    if isRunning, let expectedWorkerCount, let reason = queue.failure(ofWorkers: expectedWorkerCount) {
       try jobs.fail(reason: "the job of the workers has failed: \(reason)")
       return .active(canDetach: false, nextPoll: .zero)
     }
-    return .active(canDetach: hasWorkers || jobStatus.areWorkersUnschedulable, nextPoll: jobs.system.pollInterval)
+    return .active(canDetach: hasWorkers || queue.areWorkersUnschedulable, nextPoll: jobs.system.pollInterval)
   }
 
   private func fetchResults() throws -> State {

@@ -149,7 +149,7 @@ final class KubernetesSession {
   private func writeReport() throws -> StudyOutcome {
     let status = try StatusReader(directory: directory).statusAfterFetchingResults()
     guard status.isComplete || status.error != nil else {
-      throw ExitRequest.stopped(resumingWith: CommandHints.resumeCommand(for: directory))
+      throw ExitRequest.logStopped(resumeCommand: CommandHints.resumeCommand(for: directory))
     }
     let result = Result {
       if let error = status.error { throw HeatsweepError(error) }

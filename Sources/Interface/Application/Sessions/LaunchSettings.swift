@@ -26,6 +26,8 @@ package struct LaunchSettings: Codable, Equatable {
     case noSharedFeatures = "no-shared-features"
     case onFinish = "on-finish"
     case prologue
+
+    /// An option of `sbatch` for the coordinator's job.
     case coordinatorOption = "coordinator-option"
 
     /// The arguments after `--`, which are passed to `sbatch` for the workers' jobs.
@@ -65,7 +67,7 @@ package struct LaunchSettings: Codable, Equatable {
 
     /// Whether the option may come from an untrusted file: it runs no program, names no file, and listens on no
     /// external address.
-    var isAllowedWithoutTrust: Bool {
+    var isSafeInUntrustedFile: Bool {
       switch name {
       case .workers, .workersPerGPU, .threads, .device, .cacheLimit, .tensorboard, .noSharedFeatures: true
       // A port without an address binds to the loopback interface.
@@ -103,6 +105,7 @@ package struct LaunchSettings: Codable, Equatable {
     }
   }
 
+  /// The backend whose option is set; `.local` if none is.
   package var backend: Backend { Backend.allCases.first { $0.option.map(contains) == true } ?? .local }
 
   var arguments: [String] { Name.allCases.compactMap { self[$0] }.flatMap(\.arguments) }

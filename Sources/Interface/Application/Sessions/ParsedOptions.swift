@@ -4,7 +4,7 @@ import Files
 import Foundation
 import Studies
 
-/// The typed values of the launch options that are more than text.
+/// The launch options that are not plain strings, parsed and validated.
 package struct ParsedOptions {
   /// The number of workers on this machine; `nil` for the default. Its range depends on the backend, and is checked by
   /// `LaunchSettings.validateCombination(in:)`.
@@ -34,6 +34,7 @@ package struct ParsedOptions {
       return numbers.last
     }
 
+    // `LaunchSettings.validateCombination(in:)` rejects the two options together.
     workerJobCount = try integer(.slurm, in: 1...10_000) ?? integer(.kubernetes, in: 1...1000) ?? 0
     workers = try parsed(.workers, by: Int.init).last
     workersPerGPU = try integer(.workersPerGPU, in: 1...32) ?? 1
@@ -47,6 +48,7 @@ package struct ParsedOptions {
   /// Returns the device of the workers, given the one that the study file sets.
   /// - Throws: `HeatsweepError` if `--device` contradicts the study file.
   func device(for study: StudyDevice) throws -> DeviceSetting {
+    // PyTorch on the CPU stands in for a GPU in tests.
     switch (study, requestedDevice) {
     case (.auto, _), (.any, _), (.cpu, .cpu), (.gpu, .gpu), (.gpu, .torchCPU): return requestedDevice
     case (.cpu, .auto): return .cpu

@@ -34,11 +34,12 @@ struct StoredLaunch: Codable {
       Self.self, at: file(in: directory), fix: "remove it, and give the launch options again")
   }
 
-  /// Replaces the stored options and their trust record. The directory must be locked, and contain the study.
+  /// Replaces the stored options and their trust record, and logs a change of the backend.
+  /// The directory must be locked, and contain the study.
   static func write(_ launch: LaunchConfiguration, to directory: URL) throws {
     let previous = try? read(in: directory)
     let new = Self(path: canonicalPath(of: directory), settings: launch.settings, hostFileText: launch.hostFile?.text)
-    if !new.settings.options.allSatisfy(\.isAllowedWithoutTrust) { try new.writeRecord(for: directory) }
+    if !new.settings.options.allSatisfy(\.isSafeInUntrustedFile) { try new.writeRecord(for: directory) }
     try DurableFile.write(JSONEncoder.pretty.encode(new), to: file(in: directory).path)
     guard let previous else { return }
     // The old record is revoked, so that options that the user has removed cannot be restored. If the directory is a
@@ -58,7 +59,7 @@ struct StoredLaunch: Codable {
     in directory: URL, overriddenBy new: LaunchSettings, removing removed: [LaunchSettings.Name]
   ) throws -> LaunchSettings {
     let kept = settings.inherited(by: new, removing: removed)
-    let unsafeOptions = kept.filter { !$0.isAllowedWithoutTrust }
+    let unsafeOptions = kept.filter { !$0.isSafeInUntrustedFile }
     if try unsafeOptions.options.isEmpty || isTrusted(in: directory) { return kept }
     let problem = """
       \(directory.relativePath): was launched with \(describe(unsafeOptions)), but your home directory has no record \
@@ -68,10 +69,10 @@ struct StoredLaunch: Codable {
     let choosesBackend = new.backend != .local || LaunchSettings.Name.backendOptions.allSatisfy(removed.contains)
     guard choosesBackend else {
       throw HeatsweepError(
-        "\(problem); check them, and give those that you want, with --local to train on this machine")
+        "\(problem); check them, and pass the ones you want on the command line, with --local to train on this machine")
     }
     Logger.console.notice("\(problem); they are not used")
-    return kept.filter(\.isAllowedWithoutTrust)
+    return kept.filter(\.isSafeInUntrustedFile)
   }
 
   /// Returns whether this user has stored the options, in this directory and for the study that it contains.

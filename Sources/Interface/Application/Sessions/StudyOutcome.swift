@@ -20,7 +20,7 @@ struct StudyOutcome {
     if case .failure = result { .failed } else { StudyState(endedWith: status.trials) }
   }
 
-  private var message: String {
+  private var findingOrError: String {
     switch result {
     case .success(let finding): finding
     case .failure(let error): "\(error)"
@@ -33,9 +33,9 @@ struct StudyOutcome {
   }
 
   /// Writes the outcome to the study's log, and runs the command of `--on-finish`.
-  /// - Precondition: the directory is not locked, so that this command can run the study again.
+  /// - Precondition: the directory is not locked, so that the hook can run the study again.
   func logAndRunHook(of settings: LaunchSettings) {
-    StudyLogs(of: directory).appendToStudy("\(state.rawValue): \(message)")
+    StudyLogs(of: directory).appendToStudy("\(state.rawValue): \(findingOrError)")
     guard let hook = settings[.onFinish], let command = hook.values.last else { return }
     // A failure of the command is only a warning, since the results are stored.
     do {
@@ -61,10 +61,10 @@ struct StudyOutcome {
 
   private func run(_ command: String, in workingDirectory: String) throws -> ExitStatus {
     let environment = [
-      "HEATSWEEP_OUTCOME": state.rawValue, "HEATSWEEP_TRIALS": status.trials.summary, "HEATSWEEP_VERDICT": message,
+      "HEATSWEEP_OUTCOME": state.rawValue, "HEATSWEEP_TRIALS": status.trials.summary, "HEATSWEEP_VERDICT": findingOrError,
       "HEATSWEEP_STUDY": status.study, "HEATSWEEP_OUTPUT": directory.absoluteURL.path,
     ]
-    let input = [message, incompleteSummary].compactMap(\.self).joined(separator: "\n")
+    let input = [findingOrError, incompleteSummary].compactMap(\.self).joined(separator: "\n")
     // The script runs the command ($1) with the input ($2) in the working directory ($3). If that is gone, it uses the
     // home directory: the current one may belong to someone else, and relative paths would then refer to their files.
     let script = #"cd "$3" || cd || exit; printf '%s\n' "$2" | /bin/sh -c "$1""#

@@ -12,7 +12,7 @@ import Training
 /// The study file of a folder of images, in the current directory.
 ///
 /// The first command for a folder scans it, preprocesses the images if the choice of arms depends on them, and writes
-/// the file. The same command later finds that file by the checksum in its header comment.
+/// the file. The same command later finds that file by the checksum in its header comment, which also reveals edits.
 struct FolderStudy {
   /// The characters of the folder's name that are kept before a number such as `-2`, since study names have at most 40.
   static let numberedNamePrefixLength = 36
@@ -76,9 +76,10 @@ struct FolderStudy {
       try StudyDraft(folder: folder, name: name, directory: directory, options: options, pseudoMasks: pseudoMasks)
     }
     Logger.console.log(level: .notice, lines: draft.notes)
+    // A draft that needs no check is written like one whose check has found nothing.
     var check = StudyDraft.ConfounderCheck.nothingFound
     if draft.needsConfounderCheck {
-      // This fails fast without a network, before the preprocessing takes minutes.
+      // This fails fast when offline, before the preprocessing takes minutes.
       try WeightsDownload.fetchMissing([draft.architecture.pretrainedWeights].compactMap(\.self))
       do {
         check = try checkConfounders(for: draft, datasets: datasets)

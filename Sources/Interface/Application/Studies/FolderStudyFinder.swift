@@ -15,7 +15,7 @@ struct FolderStudyFinder {
   private var folder: URL { URL(filePath: path) }
   private var studyName: String { StudyDraft.name(of: folder) }
 
-  /// The start of the names of all studies of the folder, numbered or not.
+  /// The start of the names of all studies of the folder, with or without a suffix such as `-2`.
   private var namePrefix: String { String(studyName.prefix(FolderStudy.numberedNamePrefixLength)) }
 
   /// Returns the study that was run last; `nil` if the folder has none.
@@ -27,7 +27,7 @@ struct FolderStudyFinder {
   }
 
   /// Returns `nil` for a study that cannot be read, since it may belong to another folder.
-  /// - Throws: the error of reading the folder's default output directory.
+  /// - Throws: only if `directory` is the folder's default output directory.
   private func readStudy(in directory: URL) throws -> StudyDirectory? {
     do {
       return try StudyDirectory(directory)

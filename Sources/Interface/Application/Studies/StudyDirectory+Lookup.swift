@@ -1,3 +1,5 @@
+import Cluster
+import Coordination
 import DatasetSources
 import Files
 import Foundation
@@ -23,7 +25,7 @@ extension StudyDirectory {
       return
     }
     guard let kind = PathKind(of: url.path) else { throw HeatsweepError("\(path): no such file or directory") }
-    // The path may be a model in a format that must be converted to ONNX first.
+    // If the user has passed the model file of another framework, the error explains how to convert it.
     if let advice = ImportedNetwork.exportAdvice(for: path) { throw HeatsweepError("\(path): \(advice)") }
     if kind == .directory {
       let latest = try FolderStudyFinder(path: path).latestStudy()
@@ -35,6 +37,11 @@ extension StudyDirectory {
       guard Self.containsStudy(output) else { throw Self.missingStudyError(path, in: output.relativePath) }
       try self.init(output)
     }
+  }
+
+  /// Returns the stored state of the trial that a user names by its ID or number.
+  func storedTrial(_ name: String) throws -> StoredTrial {
+    stored.trials[try trial(name).trial.number]
   }
 
   /// Logs which study and models a command uses, since a folder of images may have several studies. Warns if the

@@ -5,12 +5,12 @@ import StudyRuns
 import Terminal
 
 extension StudyDirectory {
-  /// Reads a study, which takes seconds for thousands of trials.
+  /// Reads a study while showing a progress line, since that takes seconds for thousands of trials.
   package static func readShowingProgress(at url: URL) throws -> StudyDirectory {
     try ProgressLine.showing("Reading the results") { try StudyDirectory(url) }
   }
 
-  /// Writes the report, which takes minutes for thousands of trials or classes, and logs its warnings.
+  /// Writes the report while showing a progress line, since that may take minutes, and logs its warnings.
   @discardableResult
   package func writeReportShowingProgress(format: StudyReport.Format = .html) throws -> (report: StudyReport, file: URL)
   {

@@ -68,13 +68,17 @@ struct StudyPlan {
   /// A warning if the estimate assumes cached features that exceed the default limit of the cache.
   private var cacheWarning: String? {
     // All trials of an arm have the same network, unless its search space has categorical hyperparameters.
-    let representatives = rows.flatMap { $0.arm.searchSpace.subspaces.count > 1 ? $0.trials[...] : $0.trials.prefix(1) }
+    let representatives = rows.flatMap { row in
+      let hasCategoricalDimensions = row.arm.searchSpace.subspaces.count > 1
+      return hasCategoricalDimensions ? row.trials : Array(row.trials.prefix(1))
+    }
     let sizes = representatives.filter { $0.featurePlan != .recomputed && $0.arm.isPretrained }.map { trial in
       let counts = trial.experiment.images
       let bytesPerImage = trial.networkForTraining.featureShape.count * MemoryLayout<Float>.size
       return bytesPerImage * (counts.training + counts.validation + counts.test)
     }
     guard let bytes = sizes.max(), bytes > FeatureCache.defaultMaxBytes else { return nil }
+    // This is rounded up, so that the suggested limit suffices.
     let gigabytes = bytes / 1_000_000_000 + 1
     return """
       this estimate assumes \(gigabytes) GB of cached features. Give `run` the option --cache-limit \(gigabytes), or \

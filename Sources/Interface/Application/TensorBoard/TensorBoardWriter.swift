@@ -13,7 +13,7 @@ import TrialResults
 /// adds events that the files do not contain yet.
 package struct TensorBoardWriter {
   package let url: URL
-  private let results: StudyDirectory
+  private let directory: StudyDirectory
   private let warn: (String) -> Void
 
   /// The settings that differ between trials, which are logged as additional hyperparameters.
@@ -44,7 +44,7 @@ package struct TensorBoardWriter {
   package init(of results: StudyDirectory, at url: URL? = nil, warn: @escaping (String) -> Void) throws {
     self.warn = warn
     self.url = url ?? OutputEntry.tensorboard.url(in: results.url)
-    self.results = results
+    directory = results
     // All trials have hyperparameters with the same names, in the same order.
     let settings = SettingColumn.varying(among: results.records.map(\.trial))
     varyingSettings = settings
@@ -60,7 +60,7 @@ package struct TensorBoardWriter {
   /// Writes the results of a finished trial, or the finished epochs of a pending one, which may be running.
   package mutating func write(_ record: TrialRecord) throws {
     // The weights file is written just before a trial ends, so its modification time is about the end of the trial.
-    let attributes = try? FileManager.default.attributesOfItem(atPath: results.weightsFile(of: record.trial).path)
+    let attributes = try? FileManager.default.attributesOfItem(atPath: directory.weightsFile(of: record.trial).path)
     let time = attributes?[.modificationDate] as? Date ?? .now
     switch record.state {
     case .pending: try writeEpochs(of: record.trial, at: time)
@@ -74,11 +74,11 @@ package struct TensorBoardWriter {
   private mutating func update(_ changes: [StoredTrial]) {
     let trials = runningTrials.merging(changes.map { ($0.number, $0) }) { _, changed in changed }
     for (number, stored) in trials.sorted(by: { $0.key < $1.key }) {
-      runningTrials[number] = stored.state == .leased ? stored : nil
+      runningTrials[number] = [.leased, .running].contains(stored.state) ? stored : nil
       // A retried trial is written when it has its new result, since TensorBoard cannot reopen a finished run.
       guard !stored.isOutdated else { continue }
       do {
-        try write(results.record(of: stored))
+        try write(directory.record(of: stored))
       } catch {
         warn("\(error)")
         runningTrials[number] = nil
@@ -87,7 +87,7 @@ package struct TensorBoardWriter {
   }
 
   private mutating func writeEpochs(of trial: Trial, at time: Date) throws {
-    let checkpoints = Checkpoints(directory: OutputEntry.modelDirectory(ofTrial: trial.id, in: results.url))
+    let checkpoints = Checkpoints(directory: OutputEntry.modelDirectory(ofTrial: trial.id, in: directory.url))
     guard let latest = checkpoints.all.first, latestCheckpoints[trial.id] != latest.url else { return }
     latestCheckpoints[trial.id] = latest.url
     // The checkpoint may be damaged, or deleted in the meantime.
@@ -124,7 +124,7 @@ package struct TensorBoardWriter {
   private func heatmaps(of record: TrialRecord) -> [ClassHeatmap] {
     guard record.result?.test != nil else { return [] }
     do {
-      return try ClassHeatmap.all(of: record, in: OutputEntry.models.url(in: results.url))
+      return try ClassHeatmap.all(of: record, in: OutputEntry.models.url(in: directory.url))
     } catch {
       warn("no heatmaps of \(record.trial.id): \(error)")
       return []
