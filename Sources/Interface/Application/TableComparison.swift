@@ -11,60 +11,57 @@ package struct TableComparison {
   package static let armColumn = "arm"
 
   private let file: String
+  private let table: CSVTable
+  private let rules: ResultsTableRules
   private let groupColumn: String
   private let pairColumn: String?
-  private let conditions: [RowCondition]
+  private let filter: [RowCondition]
 
   /// - Parameters:
   ///   - group: the column with the group of each row.
   ///   - pair: the column that identifies matched pairs; `nil` for `match_id`, if the table has it.
   ///   - conditions: the conditions of `--where`, which select the rows.
-  package init(file: String, group: String, pair: String?, conditions: [RowCondition]) {
+  package init(file: String, group: String, pair: String?, conditions: [RowCondition]) throws {
     self.file = file
+    table = try CSVTable(path: file)
+    if group == Self.armColumn, !table.columns.contains(group) {
+      throw HeatsweepError("\(file): has no column `arm`; name the column that contains the groups with --group")
+    }
+    let rules = ResultsTableRules(columns: table.columns, namedByUser: [group] + conditions.map(\.column))
+    self.rules = rules
     groupColumn = group
-    pairColumn = pair
-    self.conditions = conditions
+    pairColumn = pair ?? rules.defaultPairColumn
+    filter = conditions + rules.defaultConditions
   }
 
   /// Compares every two groups by the values of some columns, with Holm's correction within each experiment.
   package func comparisons(by metrics: [String]) throws -> [CorrectedComparison] {
-    let table = try CSVTable(path: file)
-    if groupColumn == Self.armColumn, !table.columns.contains(groupColumn) {
-      throw HeatsweepError("\(file): has no column `arm`; name the column that contains the groups with --group")
-    }
-    let rules = ResultsTableRules(columns: table.columns, namedByUser: [groupColumn] + conditions.map(\.column))
     if let pooled = metrics.first(where: rules.isPooledOverFolds) {
       throw HeatsweepError(
         "\(file): \(pooled) is pooled over the folds, so the rows are not independent; compare the study's directory")
     }
-    let all = try metrics.uniqued().flatMap { try comparisons(in: table, by: $0, following: rules) }
+    let all = try metrics.uniqued().flatMap(uncorrectedComparisons)
     return try all.map(\.experiment).uniqued().flatMap { experiment in
       let family = all.filter { $0.experiment == experiment }
       return zip(family, try holm(family.map { $0.statistics.p })).map(CorrectedComparison.init)
     }
   }
 
-  private func comparisons(in table: CSVTable, by metric: String, following rules: ResultsTableRules) throws -> [Comparison] {
-    let filter = conditions + rules.defaultConditions
-    let matchID = pairColumn ?? rules.defaultPairColumn
-
-    func values(where filter: [RowCondition]) throws -> GroupedColumn {
-      try GroupedColumn(table: table, value: metric, group: groupColumn, matchID: matchID, where: filter)
-    }
-
+  private func uncorrectedComparisons(by metric: String) throws -> [Comparison] {
     guard let experimentColumn = rules.experimentColumn else {
-      let values = try values(where: filter)
+      let values = try GroupedColumn(table: table, value: metric, group: groupColumn, matchID: pairColumn, where: filter)
       if let problem = problem(with: values, metric: metric) { throw problem }
-      return try compareEveryTwoGroups(of: values, metric: metric, experiment: nil)
+      return try compareAll(values, metric: metric, experiment: nil)
     }
     var comparisons: [Comparison] = []
-    for name in try experiments(in: table, column: experimentColumn, metric: metric, where: filter) {
-      let values = try values(where: filter + [RowCondition(column: experimentColumn, value: name)])
+    for name in try experiments(in: experimentColumn, metric: metric) {
+      let rows = filter + [RowCondition(column: experimentColumn, value: name)]
+      let values = try GroupedColumn(table: table, value: metric, group: groupColumn, matchID: pairColumn, where: rows)
       if let problem = problem(with: values, metric: metric) {
         // Some metrics are undefined for some datasets, which must not prevent the other comparisons.
         Logger.console.warning("experiment \(name) is not compared: \(problem.description)")
       } else {
-        comparisons += try compareEveryTwoGroups(of: values, metric: metric, experiment: name)
+        comparisons += try compareAll(values, metric: metric, experiment: name)
       }
     }
     guard !comparisons.isEmpty else { throw HeatsweepError("\(file): no experiment can be compared by \(metric)") }
@@ -73,7 +70,7 @@ package struct TableComparison {
 
   /// Returns the experiments that have rows that pass the filter, and warns about the others.
   /// - Throws: `CSVError` if no row passes, or if the metric of such a row is not a number.
-  private func experiments(in table: CSVTable, column: String, metric: String, where filter: [RowCondition]) throws -> [String] {
+  private func experiments(in column: String, metric: String) throws -> [String] {
     let selected = try GroupedColumn(table: table, value: metric, group: column, where: filter).groups.map(\.name)
     let index = try table.index(ofColumn: column)
     let all = table.rows.map { $0.cells[index] }.uniqued()
@@ -95,8 +92,8 @@ package struct TableComparison {
     return CSVError(file: file, column: metric, expected: expected, found: "only empty cells")
   }
 
-  /// Returns the comparisons in the order of the table, and logs how many rows were skipped.
-  private func compareEveryTwoGroups(of values: GroupedColumn, metric: String, experiment: String?) throws -> [Comparison] {
+  /// Compares every two groups in the order of the table, and logs how many rows were skipped.
+  private func compareAll(_ values: GroupedColumn, metric: String, experiment: String?) throws -> [Comparison] {
     if values.skippedRowCount > 0 {
       let scope = experiment.map { " of experiment \($0)" } ?? ""
       Logger.console.info(

@@ -87,7 +87,7 @@ struct CompareCommand: ParsableCommand {
   }
 
   private func compareRows() throws {
-    let comparison = TableComparison(file: path, group: group, pair: pair, conditions: conditions)
+    let comparison = try TableComparison(file: path, group: group, pair: pair, conditions: conditions)
     let results = try comparison.comparisons(by: values)
     guard !json else { return try printJSON(results) }
     ComparisonTable(results, format: format).show()

@@ -118,8 +118,8 @@ package struct MaskSession {
       planes: dataset?.fingerprint?.planes ?? SlicePlanes())
     let progress = ProgressLine()
     defer { progress.update(nil) }
-    let (files, nonEmptyCount) = try writer.write(
-      region: { split, index in try masks.mask(at: job.images.position(split, index)) }, report: { progress.update($0) })
+    let mask = { (split: DatasetSplit, index: Int) in try masks.mask(at: job.images.position(split, index)) }
+    let (files, nonEmptyCount) = try writer.write(region: mask, report: { progress.update($0) })
     let manifest = PseudoMaskManifest(
       files: files, irrelevantValues: writer.irrelevantValues, source: URL(filePath: source.path),
       studyText: job.studyFile.text, time: Date().timeIntervalSince1970)

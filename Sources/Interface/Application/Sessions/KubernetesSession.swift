@@ -94,7 +94,8 @@ final class KubernetesSession {
       return false
     }
     // A complete study needs no request, and thus no cluster. Others check the cluster before the directory is changed.
-    let request = try session.studyRun.isComplete() ? nil : session.makeKubernetesRequest(checkInterruption: signals.check)
+    let isComplete = try session.studyRun.isComplete()
+    let request = isComplete ? nil : try session.makeKubernetesRequest(checkInterruption: signals.check)
     try session.applyStudyEdits()
     try directory.makeDirectory()
     try session.submit(to: jobs) {

@@ -5,6 +5,7 @@ import Foundation
 import Launchers
 import Logging
 import StudyRuns
+import Terminal
 
 /// Starts a study on the backend that the options select: this machine, SSH hosts, Slurm or Kubernetes.
 package struct StudySession {
@@ -19,7 +20,7 @@ package struct StudySession {
 
   /// Whether results that were produced with different images or settings are moved aside instead of causing an error.
   /// This suits the study that is generated for a folder, to which users add images.
-  let archivesOldResults: Bool
+  private let archivesOldResults: Bool
 
   /// Whether the user accepts that an upgrade of heatsweep trains the remaining trials differently.
   let allowsMixedTrainingVersions: Bool
@@ -88,5 +89,37 @@ package struct StudySession {
         """)
     }
     Logger.console.warning("\(mismatch)")
+  }
+
+  /// Applies the edits of the study file since the last run to the output directory, or archives its results.
+  /// A backend calls this after it has found its GPU or cluster, so that a failure to do so archives nothing.
+  func applyStudyEdits() throws {
+    try StudyDirectory.checkForUnrelatedFiles(in: directory)
+    guard StudyDirectory.containsStudy(directory) else { return }
+    let lock = try StudyStore.lock(directory)
+    defer { withExtendedLifetime(lock) {} }
+    do {
+      let changes = try ProgressLine.showing("Checking the stored trials", during: studyRun.applyEdits)
+      if let changes { Logger.console.info("\(changes)") }
+    } catch let conflict as EditConflict {
+      guard archivesOldResults else { throw HeatsweepError("\(directory.path): \(conflict.message)") }
+      try archiveResults(because: conflict)
+    }
+  }
+
+  /// Renames the output directory by appending the first free number, as in `results.1`.
+  private func archiveResults(because conflict: EditConflict) throws {
+    let parent = directory.deletingLastPathComponent()
+    var number = 1
+    var archive: URL { parent.appending(path: "\(directory.lastPathComponent).\(number)") }
+    while FileManager.default.fileExists(atPath: archive.path) {
+      number += 1
+    }
+    try FileManager.default.moveItem(at: directory, to: archive)
+    Logger.console.info(
+      """
+      since the last run, the images or settings have changed (\(conflict.changeList)); training new models. The \
+      earlier results are now in \(archive.relativePath)
+      """)
   }
 }

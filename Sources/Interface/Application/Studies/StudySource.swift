@@ -98,7 +98,7 @@ package struct StudySource {
       preprocessings.append(preprocessing)
     }
     let warnings = try study.external.flatMap { testSet in
-      try preprocessings.compactMap { try testSet.skippedFileWarning(for: $0, updateProgress: datasets.report) }
+      try preprocessings.compactMap { try testSet.skippedFileWarning(for: $0, progress: datasets.report) }
     }
     Logger.console.log(level: .warning, lines: warnings.uniqued())
   }
@@ -106,12 +106,12 @@ package struct StudySource {
 
 extension ExternalDataset {
   /// Reads the images, and returns a warning that lists the skipped files; `nil` if there are none.
-  /// - Parameter updateProgress: receives the text of the progress line, and at last `nil` to clear it.
+  /// - Parameter progress: receives the text of the progress line, and at last `nil` to clear it.
   /// - Throws: `UnusableFiles` unless they may be skipped.
-  fileprivate func skippedFileWarning(for preprocessing: Preprocessing, updateProgress: (String?) -> Void) throws -> String? {
-    defer { updateProgress(nil) }
+  fileprivate func skippedFileWarning(for preprocessing: Preprocessing, progress: (String?) -> Void) throws -> String? {
+    defer { progress(nil) }
     do {
-      let images = try ExternalImages(self, preprocessing: preprocessing, progress: updateProgress, warn: { _ in })
+      let images = try ExternalImages(self, preprocessing: preprocessing, progress: progress, warn: { _ in })
       return images.unusableFiles.listing.map { "\(path): \($0)" }
     } catch let error where !(error is UnusableFiles) {
       // A test set that cannot be read at all does not prevent the training. The error is logged when the test runs.
