@@ -121,7 +121,8 @@ package enum MachineCheck {
     let message = "\(directory.path), \(free.formattedBytes) free"
     if free >= minFreeBytes { return .ok("output directory", message) }
     return .error(
-      "output directory", message, fix: "make at least \(minFreeBytes.formattedBytes) available; 100 VGG16 models take about 6 GB")
+      "output directory", message,
+      fix: "make at least \(minFreeBytes.formattedBytes) available; 100 VGG16 models take about 6 GB")
   }
 
   /// Checks that the disk has enough space for the feature cache; empty without a cache.

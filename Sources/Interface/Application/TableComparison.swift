@@ -49,7 +49,8 @@ package struct TableComparison {
 
   private func uncorrectedComparisons(by metric: String) throws -> [Comparison] {
     guard let experimentColumn = rules.experimentColumn else {
-      let values = try GroupedColumn(table: table, value: metric, group: groupColumn, matchID: pairColumn, where: filter)
+      let values = try GroupedColumn(
+        table: table, value: metric, group: groupColumn, matchID: pairColumn, where: filter)
       if let problem = problem(with: values, metric: metric) { throw problem }
       return try compareAll(values, metric: metric, experiment: nil)
     }

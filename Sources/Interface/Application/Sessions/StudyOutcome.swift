@@ -61,7 +61,8 @@ struct StudyOutcome {
 
   private func run(_ command: String, in workingDirectory: String) throws -> ExitStatus {
     let environment = [
-      "HEATSWEEP_OUTCOME": state.rawValue, "HEATSWEEP_TRIALS": status.trials.summary, "HEATSWEEP_VERDICT": findingOrError,
+      "HEATSWEEP_OUTCOME": state.rawValue, "HEATSWEEP_TRIALS": status.trials.summary,
+      "HEATSWEEP_VERDICT": findingOrError,
       "HEATSWEEP_STUDY": status.study, "HEATSWEEP_OUTPUT": directory.absoluteURL.path,
     ]
     let input = [findingOrError, incompleteSummary].compactMap(\.self).joined(separator: "\n")

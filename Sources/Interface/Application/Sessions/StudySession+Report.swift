@@ -51,6 +51,7 @@ extension LaunchConfiguration {
     // The study's coordinator still uses the port of `--bind`, and a firewall may block all others. So the test listens
     // on a loopback address, which workers reach through an SSH tunnel. Without `--bind`, any free port will do.
     let loopback = endpoint == nil ? nil : Endpoint(.tcp(host: "127.0.0.1", port: 0))
-    return DistributedEvaluator(hostFile: hostFile, endpoint: loopback, keys: options.keyDirectory, cache: options.cache)
+    return DistributedEvaluator(
+      hostFile: hostFile, endpoint: loopback, keys: options.keyDirectory, cache: options.cache)
   }
 }

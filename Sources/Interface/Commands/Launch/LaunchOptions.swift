@@ -60,7 +60,7 @@ struct LaunchOptions: ParsableArguments {
   }
 
   func validate() throws {
-    try withUsageErrors(settings.validateValues)
+    try withUsageErrors { try settings.validateValues() }
   }
 }
 
