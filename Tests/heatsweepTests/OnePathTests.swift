@@ -33,6 +33,7 @@ extension EndToEndTests {
       try expectAllAgree(["--arm", "none"], on: "new/images.csv", with: results(of: "none-mean", in: "new", tested))
       let ofTestImages = try sandbox.succeed("predict", "output").errors
       #expect(ofTestImages.contains("classifies the test images of its fold"), "\(ofTestImages)")
+      #expect(ofTestImages.contains(": the model ") && !ofTestImages.contains("the mean of"), "\(ofTestImages)")
 
       // More files than `predict` reads at once. The first and the last patient keep their views.
       let many = try scans.write(200..<310, to: sandbox.root.appending(path: "many"), hasMasks: false)

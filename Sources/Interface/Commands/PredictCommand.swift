@@ -113,11 +113,12 @@ struct PredictCommand: ParsableCommand {
       return try Predictor(pipeline, sensitivity: sensitivity, heatmaps: writer).classify(input)
     case .study(let results):
       let members = try selection.members(in: results)
-      selection.logSelection(members, in: results)
       if images.isEmpty, mask.isEmpty {
+        selection.logSelection(Predictor.modelsForTestImages(among: members), in: results)
         return try Predictor.classifyTestImages(
           count: count, of: members, in: results, sensitivity: sensitivity, heatmaps: writer)
       }
+      selection.logSelection(members, in: results)
       return try Predictor(results.pipeline(of: members), sensitivity: sensitivity, heatmaps: writer).classify(input)
     }
   }

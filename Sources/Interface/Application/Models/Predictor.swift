@@ -27,14 +27,19 @@ package struct Predictor {
     heatmapWriter = heatmaps
   }
 
+  /// Returns the members of an ensemble that can classify the study's test images. In a cross-validation, that is only
+  /// the first, since the test images of one fold are training images of the others.
+  package static func modelsForTestImages(among members: [TrialRecord]) -> [TrialRecord] {
+    members.first?.trial.fold == nil ? members : [members[0]]
+  }
+
   /// Classifies the first `count` test images of a study, and the other images of their patients, with its models.
-  /// - Parameter members: the trials whose models form the ensemble; at least one. Of folds, the first is used.
+  /// - Parameter members: the trials whose models form the ensemble; at least one. See `modelsForTestImages(among:)`.
   package static func classifyTestImages(
     count: Int, of members: [TrialRecord], in results: StudyDirectory, sensitivity: Double?, heatmaps: HeatmapWriter?
   ) throws -> PredictionTable {
     let trial = members[0].trial
-    // In a cross-validation, the test images of one fold are training images of the others.
-    let usable = trial.fold == nil ? members : [members[0]]
+    let usable = modelsForTestImages(among: members)
     if usable.count < members.count {
       Logger.console.info("only \(trial.id) classifies the test images of its fold, on which other models were trained")
     }
