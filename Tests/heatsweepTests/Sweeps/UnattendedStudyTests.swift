@@ -160,6 +160,25 @@ extension EndToEndTests {
       #expect(list.errors.contains("/hanging: its file system does not respond\n"))
     }
 
+    @Test func `list names a study whose probe is killed`() throws {
+      let sandbox = try StudySandbox()
+      let directory = sandbox.root.appending(path: "hanging")
+      try sandbox.write(directory.path, to: "state/heatsweep/studies/\(ProcessInfo.processInfo.hostName)/hanging")
+      try directory.makeDirectory()
+      try #require(mkfifo(directory.appending(path: "study.sqlite").path, 0o644) == 0)
+      let list = try sandbox.start(["list"])
+      try eventually("the probe is killed") {
+        for name in try FileManager.default.contentsOfDirectory(atPath: "/proc") {
+          let command = try? FileHandle(forReadingAtPath: "/proc/\(name)/cmdline")?.readToEnd()
+          let isProbe = command?.range(of: Data("probe\0\(directory.path)".utf8)) != nil
+          if isProbe, let process = pid_t(name) { return kill(process, SIGKILL) == 0 }
+        }
+        return false
+      }
+      #expect(try list.waitForExit() == 0)
+      #expect(list.errors.contains("/hanging: reading its status ended with signal 9"), "\(list.errors)")
+    }
+
     @Test func `second study on a machine waits for the cores of the first, and says so`() throws {
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 1))
       try sandbox.write(SmallStudy.text(arms: ["{name: a}"], trials: 1), to: "second.yaml")

@@ -75,6 +75,9 @@ package final class StatusProbe {
   func status() -> StudyStatus? {
     do {
       guard let exitStatus else { throw HeatsweepError("\(directory.path): its file system does not respond") }
+      if case .signalled = exitStatus {
+        throw HeatsweepError("\(directory.path): reading its status ended with \(exitStatus.description)")
+      }
       guard exitStatus == .exited(0) else {
         // The child has printed its error with ArgumentParser's prefix.
         throw HeatsweepError(String(String(decoding: errors.data, as: UTF8.self).firstLine.trimmingPrefix("Error: ")))
