@@ -58,8 +58,10 @@ package enum ChildProcess {
   }
 
   /// This process's own program is started from the running image, since another build may have replaced the file.
+  /// - Parameter joinsProcessGroup: whether the child stays in this process's group, and so may read from the terminal.
   package static func spawn(
-    command: [String], streams: Streams, environment additions: [String: String] = [:], startsNewSession: Bool = false
+    command: [String], streams: Streams, environment additions: [String: String] = [:], startsNewSession: Bool = false,
+    joinsProcessGroup: Bool = false
   ) throws -> pid_t {
     var actions = posix_spawn_file_actions_t()
     posix_spawn_file_actions_init(&actions)
@@ -70,7 +72,7 @@ package enum ChildProcess {
     var attributes = posix_spawnattr_t()
     posix_spawnattr_init(&attributes)
     defer { posix_spawnattr_destroy(&attributes) }
-    posix_spawnattr_setpgroup(&attributes, 0)
+    posix_spawnattr_setpgroup(&attributes, joinsProcessGroup ? getpgrp() : 0)
     // Without an empty mask, the child would inherit the signals that this thread blocks.
     var noSignals = sigset_t()
     sigemptyset(&noSignals)

@@ -73,6 +73,16 @@ extension EndToEndTests {
         try sandbox.succeed(["status", "moved"]).output.contains(/^small: failed, 0\/1 .*\n.*\nerror: .* was moved/))
     }
 
+    @Test func `command runs in the process group of heatsweep, so that it can use the terminal`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 1))
+      let run = try sandbox.start(SmallStudy.run + ["--on-finish", "cut -d ' ' -f 5 /proc/self/stat > group"])
+      try sandbox.waitForTraining(of: "size-endless-00")
+      let group = getpgid(run.identifier)
+      try FileManager.default.moveItem(at: sandbox.output, to: sandbox.root.appending(path: "moved"))
+      #expect(try run.waitForExit() == 1)
+      #expect(sandbox.text("group") == "\(group)\n")
+    }
+
     @Test func `study stops after its running trial`() throws {
       let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm, "{name: a}"], trials: 1))
       let run = try sandbox.start(SmallStudy.run)

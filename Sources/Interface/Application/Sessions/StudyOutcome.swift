@@ -71,7 +71,8 @@ struct StudyOutcome {
     let script = #"cd "$3" || cd || exit; printf '%s\n' "$2" | /bin/sh -c "$1""#
     let process = try ChildProcess.spawn(
       command: ["/bin/sh", "-c", script, "sh", command, input, workingDirectory],
-      streams: (input: STDIN_FILENO, output: STDOUT_FILENO, errors: STDERR_FILENO), environment: environment)
+      streams: (input: STDIN_FILENO, output: STDOUT_FILENO, errors: STDERR_FILENO), environment: environment,
+      joinsProcessGroup: true)
     return ChildProcess.wait(for: process)
   }
 }
