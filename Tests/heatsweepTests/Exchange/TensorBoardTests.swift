@@ -1,4 +1,5 @@
 import Foundation
+import Networks
 import TensorBoard
 import TestKit
 import Testing
@@ -97,6 +98,17 @@ extension EndToEndTests {
       #expect(Set(experiment.hparamInfos.map(\.name)) == Set(session.hparams.keys))
       let metrics = Set(experiment.metricInfos.compactMap { $0.name["tag"] })
       #expect(metrics.isSuperset(of: ["accuracy/validation", "test/accuracy", "test/hirescam_inside"]))
+    }
+
+    @Test func `linear probe has no epochs and no batch size`() throws {
+      let arm = "{name: a, weights: start.safetensors, trainable_layers: head, optimizer: lbfgs}"
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: [arm], trials: 1).replacing("epochs: 1\n", with: ""))
+      try Network.compact.initialParameters(seed: 1).safetensors()
+        .write(to: sandbox.root.appending(path: "start.safetensors"))
+      try sandbox.succeed(SmallStudy.run + ["--tensorboard"])
+      let run = try #require(try RunReport.all(in: sandbox.file("tensorboard"))["size-a-00"])
+      let settings = try #require(run.hparams["_hparams_/session_start_info"]?.sessionStartInfo?.hparams)
+      #expect(settings["epochs"] == .number(0) && settings["batch_size"] == .number(0))
     }
 
     @Test func `second export of a finished study changes nothing`() throws {

@@ -66,13 +66,16 @@ extension Trial {
   }
 
   private var commonHyperparameters: [(name: String, value: HyperparameterValue)] {
-    [
+    // A linear probe is fitted without epochs or minibatches, so these settings do not apply.
+    let epochs = arm.isLinearProbe ? 0 : arm.epochs
+    let batchSize = arm.isLinearProbe ? 0 : arm.batchSize
+    return [
       ("experiment", .text(experiment.name)), ("arm", .text(arm.name)), ("replicate", .number(Double(replicate))),
       // The seed is a string, since TensorBoard stores numbers as Float64, which cannot represent all 64-bit seeds.
       ("seed", .text("\(seed)")), ("model", .text(arm.model.name)),
       ("trainable_layers", .text(arm.trainableLayers.rawValue)), ("optimizer", .text(arm.optimizer.rawValue)),
-      ("learning_rate", .number(arm.learningRate)), ("epochs", .number(Double(arm.epochs))),
-      ("batch_size", .number(Double(arm.batchSize))), ("classification_loss", .text(arm.classificationLoss.rawValue)),
+      ("learning_rate", .number(arm.learningRate)), ("epochs", .number(Double(epochs))),
+      ("batch_size", .number(Double(batchSize))), ("classification_loss", .text(arm.classificationLoss.rawValue)),
       ("mitigation", .text(arm.mitigationText(\.type.name))),
       ("mitigation_method", .text(arm.mitigationText(\.method.rawValue))),
       ("mitigation_mask", .text(arm.mitigationText(\.mask.rawValue))),
