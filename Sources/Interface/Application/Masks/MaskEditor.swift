@@ -7,6 +7,7 @@ import Images
 import Kernels
 import Logging
 import Masking
+import Randomness
 import StudyRuns
 import Synchronization
 import Terminal
@@ -18,10 +19,6 @@ import Terminal
 final class MaskEditor: Sendable {
   /// The number of samples, the example images with their mask outlines, that the page shows at a time.
   private static let samplesPerPage = 24
-
-  /// The distance between the indices of the sample images. As a large prime, it mixes classes and splits, and rarely
-  /// repeats an image.
-  private static let sampleStride = 7919
 
   private enum Change {
     /// A point at which the mask of the page's `sample`-th image is wrong, as fractions of its height and width.
@@ -85,12 +82,17 @@ final class MaskEditor: Sendable {
   private let command: String
   private let state: Mutex<State>
 
+  /// The indices of all images in the order in which the pages show them, shuffled to mix classes and splits.
+  private let sampleOrder: [Int]
+
   /// - Parameter command: the command line that starts the editor, which the saved copy of the page shows.
   init(_ features: PatchFeatures, subject: MaskSubject, directory: URL, command: String) throws {
     splits = features.sets
     self.subject = subject
     self.directory = directory
     self.command = command
+    var random = RandomGenerator(seed: 0)
+    sampleOrder = random.permutation(of: features.sets.imageCount)
     // Synthetic images have no file names, so they are identified by their indices, which never change.
     let names = DatasetSplit.allCases.flatMap { features.sets[$0].names }
     let clickFile = try ClickFile(
@@ -158,7 +160,7 @@ final class MaskEditor: Sendable {
 
   /// Returns the indices of the images of a page among the images of all splits.
   private func imageIndices(onPage page: Int) -> [Int] {
-    (0..<sampleCount).map { (page * Self.samplesPerPage + $0) * Self.sampleStride % splits.imageCount }
+    (0..<sampleCount).map { sampleOrder[(page * Self.samplesPerPage + $0) % sampleOrder.count] }
   }
 
   /// Returns the SVG path of each sample's mask.
