@@ -81,10 +81,11 @@ package enum MachineCheck {
         "memory", message, fix: "close other programs; a worker needs about \(compactWorkerBytes.formattedBytes)")
     }
     if available >= Double(AvailableCores.count) * vgg16WorkerBytes { return .ok("memory", message) }
-    let workers = max(1, Int(available / vgg16WorkerBytes))
+    let workers = Int(available / vgg16WorkerBytes)
+    let advice = workers > 0 ? "train VGG16 with --workers \(workers)" : "close other programs before training VGG16"
     return .warning(
       "memory", "\(message) for \(AvailableCores.count.counted("core"))",
-      fix: "train VGG16 with --workers \(workers); each worker needs about \(vgg16WorkerBytes.formattedBytes)")
+      fix: "\(advice); each worker needs about \(vgg16WorkerBytes.formattedBytes)")
   }
 
   private static func checkLibraries() -> [CheckResult] {
