@@ -32,7 +32,7 @@ extension StudySession {
   func logEndOfSubset(after duration: Duration, localWorkers: Int) {
     let estimate =
       fullStudyEstimate(localWorkers: localWorkers)
-      ?? "no estimate for the full study, since an arm has no trained model"
+      ?? "no estimate for the full study, since not every arm has a readable result"
     Logger.console.info("subset finished: \(subsetSize) in \((duration / .seconds(1)).formattedDuration); \(estimate)")
     warnOfDiskSpace()
   }
