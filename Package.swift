@@ -217,7 +217,13 @@ let interface = group(
   [
     .target(
       name: "Application",
-      dependencies: ["Attribution", "CProcessor", "Cluster", "Conclusions", "Coordination", "Dashboard", "DashboardPage", "DatasetSources", "Datasets", "Demos", "Documents", "Downloads", "Files", "Images", "Kernels", "Launchers", "Masking", "Mitigations", "ModelExchange", "Models", "Networks", "PixelProcessing", "Processes", "PyTorch", "Randomness", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Terminal", "Training", "TrialResults", "ZeroMQ", logging]),
+      dependencies: [
+        "Attribution", "CProcessor", "Cluster", "Conclusions", "Coordination", "Dashboard", "DashboardPage",
+        "DatasetSources", "Datasets", "Demos", "Documents", "Downloads", "Files", "Images", "Kernels", "Launchers",
+        "Masking", "Mitigations", "ModelExchange", "Models", "Networks", "PixelProcessing", "Processes", "PyTorch",
+        "Randomness", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Terminal", "Training",
+        "TrialResults", "ZeroMQ", logging,
+      ]),
     .target(
       name: "Commands",
       dependencies: [

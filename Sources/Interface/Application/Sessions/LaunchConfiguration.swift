@@ -62,7 +62,7 @@ package struct LaunchConfiguration {
     let kept = try stored.trustedSettings(in: directory, overriddenBy: new, removing: removed)
     let settings = LaunchSettings(options: kept.options + new.options)
     try self.init(settings, options: settings.validateStoredValues(), mode: mode) { path in
-      // If the stored path can no longer be read, the stored contents of the file are used.
+      // The stored contents replace a host file that is gone, or that other users may have changed.
       guard kept.contains(.hosts), let text = stored.hostFileText else { return try HostFile(path: path) }
       return try HostFile(path: path, previousText: text) { Logger.console.warning("\($0)") }
     }
