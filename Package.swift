@@ -221,8 +221,8 @@ let interface = group(
         "Attribution", "CProcessor", "Cluster", "Conclusions", "Coordination", "Dashboard", "DashboardPage",
         "DatasetSources", "Datasets", "Demos", "Documents", "Downloads", "Files", "Images", "Kernels", "Launchers",
         "Masking", "Mitigations", "ModelExchange", "Models", "Networks", "PixelProcessing", "Processes", "PyTorch",
-        "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Terminal", "Training", "TrialResults", "ZeroMQ",
-        logging,
+        "Randomness", "Report", "Statistics", "Studies", "StudyRuns", "TensorBoard", "Terminal", "Training",
+        "TrialResults", "ZeroMQ", logging,
       ]),
     .target(
       name: "Commands",

@@ -81,10 +81,11 @@ package enum MachineCheck {
         "memory", message, fix: "close other programs; a worker needs about \(compactWorkerBytes.formattedBytes)")
     }
     if available >= Double(AvailableCores.count) * vgg16WorkerBytes { return .ok("memory", message) }
-    let workers = max(1, Int(available / vgg16WorkerBytes))
+    let workers = Int(available / vgg16WorkerBytes)
+    let advice = workers > 0 ? "train VGG16 with --workers \(workers)" : "close other programs before training VGG16"
     return .warning(
       "memory", "\(message) for \(AvailableCores.count.counted("core"))",
-      fix: "train VGG16 with --workers \(workers); each worker needs about \(vgg16WorkerBytes.formattedBytes)")
+      fix: "\(advice); each worker needs about \(vgg16WorkerBytes.formattedBytes)")
   }
 
   private static func checkLibraries() -> [CheckResult] {
@@ -121,7 +122,8 @@ package enum MachineCheck {
     let message = "\(directory.path), \(free.formattedBytes) free"
     if free >= minFreeBytes { return .ok("output directory", message) }
     return .error(
-      "output directory", message, fix: "free some space; 100 compact models take about 0.1 GB, 100 VGG16 models 6 GB")
+      "output directory", message,
+      fix: "make at least \(minFreeBytes.formattedBytes) available; 100 VGG16 models take about 6 GB")
   }
 
   /// Checks that the disk has enough space for the feature cache; empty without a cache.

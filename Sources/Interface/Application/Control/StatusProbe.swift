@@ -75,6 +75,9 @@ package final class StatusProbe {
   func status() -> StudyStatus? {
     do {
       guard let exitStatus else { throw HeatsweepError("\(directory.path): its file system does not respond") }
+      if case .signalled = exitStatus {
+        throw HeatsweepError("\(directory.path): reading its status ended with \(exitStatus.description)")
+      }
       guard exitStatus == .exited(0) else {
         // The child has printed its error with ArgumentParser's prefix.
         throw HeatsweepError(String(String(decoding: errors.data, as: UTF8.self).firstLine.trimmingPrefix("Error: ")))
@@ -108,13 +111,14 @@ package final class StatusProbe {
   }
 }
 
-/// Collects the data of a pipe without blocking, and closes the pipe at its end.
+/// Collects the data of a pipe without blocking, and closes the pipe at EOF.
 private final class PipeReader {
   private(set) var data = Data()
   private var handle: FileHandle?
   private var buffer = [UInt8](repeating: 0, count: 4096)
 
   init(_ readEnd: Int32) {
+    // Only this end is non-blocking: the child's writes must wait while the pipe is full.
     _ = fcntl(readEnd, F_SETFL, O_NONBLOCK)
     handle = FileHandle(fileDescriptor: readEnd, closeOnDealloc: true)
   }
@@ -122,6 +126,7 @@ private final class PipeReader {
   func readAvailable() {
     while let descriptor = handle?.fileDescriptor {
       let count = read(descriptor, &buffer, buffer.count)
+      // After EAGAIN or any other error, the next call tries again.
       guard count >= 0 else { return }
       if count == 0 { handle = nil }
       data += buffer.prefix(count)

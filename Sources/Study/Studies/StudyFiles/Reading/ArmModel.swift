@@ -50,7 +50,7 @@ struct ArmModel {
     if let field = fields["weights"], try field.weightsName() != "auto" {
       weights = try field.weights(for: kind, network: network, directory: directory)
     }
-    inputNormalization = explicitNormalization ?? model.network.flatMap { weights?.declaredNormalization(for: $0) }
+    inputNormalization = try explicitNormalization ?? model.network.flatMap { try weights?.declaredNormalization(for: $0) }
 
     guard network != nil, let weights, weights == model.embeddedWeights else { return }
     if let thirdParty = try weights.thirdPartyNetwork(for: format, normalization: explicitNormalization) {
