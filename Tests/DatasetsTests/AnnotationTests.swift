@@ -263,7 +263,7 @@ import Testing
     ),
     ("a.xml", String(repeating: "<a>", count: 60), "a.xml line 1: the XML cannot be read: parsing aborted"),
     ("a.txt", "1 0.5 0.5 0.1 0.1\nx 1 2 3 4", "a.txt line 2: expected a class number, found `x`"),
-    ("a.txt", "1 20 30 40 50", "a.txt line 1: expected fractions of the image's sides, 0 to 1, found `20`"),
+    ("a.txt", "1 20 30 40 50", "a.txt line 1: expected normalized coordinates, 0 to 1, found `20`"),
     (
       "a.txt", "1 0.5 0.5 0.1 0.1 0.1 0.1 0.1",
       """
@@ -278,6 +278,16 @@ import Testing
       try folder.write(text, to: file)
       let message = try #require(folder.message("annotations: \(file)"))
       #expect(message.hasPrefix(expected), "\(message)")
+    }
+  }
+
+  @Test(arguments: [("classes.txt", "lesion\n\nruler\n"), ("data.yaml", "names: [lesion, [hair], ruler]\n")])
+  func `gap in the names of YOLO classes is rejected`(file: String, text: String) throws {
+    try inTemporaryDirectory { url in
+      let folder = try AnnotatedFolder(url)
+      try folder.write(text, to: file)
+      try folder.write("1 0.5 0.5 0.1 0.1", to: "image0.txt")
+      #expect(folder.message("annotations: image0.txt")?.contains("the name of class 1 is missing") == true)
     }
   }
 

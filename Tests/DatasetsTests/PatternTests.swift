@@ -28,8 +28,9 @@ import Testing
   @Test(arguments: [
     ("images: '{label/*.png'", "data.images: expected a field such as `{label}` at `{label/*.png`"),
     ("images: '{label,(}/*.png'", "invalid regular expression"),
+    ("images: '{label,a)|(b}/*.png'", "invalid regular expression"),
     ("images: {label}", "a pattern of paths in quotation marks"),
-    ("folder: .\nmasks: '{id}.png'", "a pattern of masks needs one in `images`"),
+    ("folder: .\nmasks: '{id}.png'", "a `masks` pattern requires an `images` pattern"),
     ("images: '{id}.png'\nlabel_from_mask: value", "it needs a pattern in `masks`"),
     ("images: '{label}/{id}.png'\nmasks: '{id}.png'\nlabel_from_mask: value", "`label` already defines the classes"),
     ("images: '{id}.jpg'\nmasks: '{id}.png'\nlabel_from_mask: value\ncounterexamples: .", "only masks define classes"),
@@ -92,7 +93,9 @@ import Testing
         ("_{view}.png", "_{view}.jpg", "`images`: `{patient}/{patient}_{view}.jpg` matches no file"),
         ("_seg.png", "_gt.png", "`masks`: `{patient}/{patient}_gt.png` matches no file"),
         ("patient: Id, ", "", "no column matches a placeholder in the paths"),
-        ("patient: Id, label: Category", "patient: Category", "no row matches an image in `{patient}`"),
+        (
+          "patient: Id, label: Category", "patient: Category", "no row matches the `{patient}` in the path of any image"
+        ),
         ("{patient}/{patient}_seg", "*_seg", "In `images` and `masks`, give the same name"),
       ]
       for (old, new, problem) in cases {
@@ -433,6 +436,18 @@ import Testing
       let labels = try set.folder.prepare("images: images/{id}.png\nmasks: masks/{id}.png\nlabel_from_mask: value")
         .labels
       #expect(labels["images/100.png"] == "#ff0000" && labels["images/111.png"] == "#00ff00")
+    }
+  }
+
+  @Test func `tables that name folders are ranked by the matches in their own folders`() throws {
+    try LesionFolder.with { set in
+      for (name, count) in [("set 1", 8), ("set 2", 12)] {
+        for number in 0..<count {
+          try set.writeImage(number, to: "\(name)/\(number).png")
+        }
+        try set.writeTable(header: "number,class", row: "N,C", to: "labels of \(name).csv")
+      }
+      #expect(PatternProposer(folder: set.url.path)?.proposal.layout.images[0].text == "set 2/{id}.png")
     }
   }
 

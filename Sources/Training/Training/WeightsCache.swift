@@ -40,14 +40,14 @@ package final class WeightsCache: Sendable {
 
   private func contents(for trial: Trial, remoteData: (_ name: String) throws -> RemoteData?) throws -> Contents? {
     guard let file = trial.arm.weights else { return nil }
-    let network = trial.backbone
+    let network = trial.baseNetwork
     let key = Key(file: file, model: trial.arm.model, channels: network.imageChannels)
     if let contents = latest.withLock({ $0?.key == key ? $0?.contents : nil }) { return contents }
     let contents: Contents
     do {
       contents = Contents(weights: try file.read(for: network), trainingImages: try file.trainingImages())
     } catch let error as WeightsError {
-      guard let data = try remoteData(file.name)?.contents(), sha256(data) == file.digest else { throw error }
+      guard let data = try remoteData(file.requestKey)?.contents(), sha256(data) == file.digest else { throw error }
       contents = Contents(
         weights: try file.weights(for: network, in: data),
         trainingImages: try file.trainingImages(in: data))

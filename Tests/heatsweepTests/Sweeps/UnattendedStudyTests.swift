@@ -18,7 +18,7 @@ extension EndToEndTests {
       let run = try sandbox.start(SmallStudy.run)
       try sandbox.waitForTraining(of: "size-endless-00")
       run.signal(SIGHUP)
-      try expectSingleLineError(try sandbox.run("cancel", "output", "size-a-00"), ["'size-a-00' has ended already"])
+      try expectSingleLineError(try sandbox.run("cancel", "output", "size-a-00"), ["'size-a-00' has already finished"])
       #expect(try sandbox.succeed(["cancel", "output", "size-endless-00"]).output == "size-endless-00: cancelled\n")
       #expect(try run.waitForExit() == 3, "\(run.errors)")
       #expect(try sandbox.column("state") == ["size-a-00": "done", "size-endless-00": "cancelled"])
@@ -71,6 +71,16 @@ extension EndToEndTests {
       #expect(sandbox.text("verdict").contains(/^failed\n.*the output directory was moved/))
       #expect(
         try sandbox.succeed(["status", "moved"]).output.contains(/^small: failed, 0\/1 .*\n.*\nerror: .* was moved/))
+    }
+
+    @Test func `command runs in the process group of heatsweep, so that it can use the terminal`() throws {
+      let sandbox = try StudySandbox(study: SmallStudy.text(arms: [SmallStudy.endlessArm], trials: 1))
+      let run = try sandbox.start(SmallStudy.run + ["--on-finish", "cut -d ' ' -f 5 /proc/self/stat > group"])
+      try sandbox.waitForTraining(of: "size-endless-00")
+      let group = getpgid(run.identifier)
+      try FileManager.default.moveItem(at: sandbox.output, to: sandbox.root.appending(path: "moved"))
+      #expect(try run.waitForExit() == 1)
+      #expect(sandbox.text("group") == "\(group)\n")
     }
 
     @Test func `study stops after its running trial`() throws {
@@ -158,6 +168,25 @@ extension EndToEndTests {
       #expect(list.output.wholeMatch(of: /study .*\nsmall +complete +1\/1 .*\/good\n/) != nil, "\(list.output)")
       #expect(list.errorLines.count == 2 && list.errors.contains("damaged/study.sqlite: is damaged"), "\(list.errors)")
       #expect(list.errors.contains("/hanging: its file system does not respond\n"))
+    }
+
+    @Test func `list names a study whose probe is killed`() throws {
+      let sandbox = try StudySandbox()
+      let directory = sandbox.root.appending(path: "hanging")
+      try sandbox.write(directory.path, to: "state/heatsweep/studies/\(ProcessInfo.processInfo.hostName)/hanging")
+      try directory.makeDirectory()
+      try #require(mkfifo(directory.appending(path: "study.sqlite").path, 0o644) == 0)
+      let list = try sandbox.start(["list"])
+      try eventually("the probe is killed") {
+        for name in try FileManager.default.contentsOfDirectory(atPath: "/proc") {
+          let command = try? FileHandle(forReadingAtPath: "/proc/\(name)/cmdline")?.readToEnd()
+          let isProbe = command?.range(of: Data("probe\0\(directory.path)".utf8)) != nil
+          if isProbe, let process = pid_t(name) { return kill(process, SIGKILL) == 0 }
+        }
+        return false
+      }
+      #expect(try list.waitForExit() == 0)
+      #expect(list.errors.contains("/hanging: reading its status ended with signal 9"), "\(list.errors)")
     }
 
     @Test func `second study on a machine waits for the cores of the first, and says so`() throws {

@@ -15,13 +15,13 @@ struct YOLOClasses {
 
   /// Reads the class files among the `paths` in `folder`, or else the nearest one up to two levels above.
   init(folder: URL, paths: [String]) throws {
-    let pathsInFolder = paths.filter(Self.isClassFile)
+    let classPaths = paths.filter(Self.isClassFile)
     let parent = folder.deletingLastPathComponent()
     // `folder` is included, since `paths` is empty if the user gave a single file.
     let folders = [folder, parent, parent.deletingLastPathComponent()]
     let nearbyFiles = folders.flatMap { folder in Self.fileNames.map { folder.appending(path: $0) } }
       .filter { FileManager.default.fileExists(atPath: $0.path) }
-    let files = pathsInFolder.isEmpty ? Array(nearbyFiles.prefix(1)) : pathsInFolder.map { folder.appending(path: $0) }
+    let files = classPaths.isEmpty ? Array(nearbyFiles.prefix(1)) : classPaths.map { folder.appending(path: $0) }
     let classFiles = try files.map { (path: $0.path, names: try Self.names(in: $0.path)) }
     if let other = classFiles.first(where: { $0.names != classFiles[0].names }) {
       throw DatasetError(other.path, "the class names differ from those in \(classFiles[0].path)")
@@ -39,13 +39,14 @@ struct YOLOClasses {
     try withErrorLocation(path) {
       let text = try DocumentFile.text(path: path, expected: "class names", maxBytes: 1_000_000)
       guard path.hasSuffix(".yaml") || path.hasSuffix(".yml") else {
-        let lines = text.split(whereSeparator: \.isNewline).map(trimmed)
-        return Dictionary(uniqueKeysWithValues: zip(0..., lines.filter { !$0.isEmpty }))
+        let content = text.trimmingCharacters(in: .whitespacesAndNewlines)
+        let lines = content.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline).map(trimmed)
+        return content.isEmpty ? [:] : try numbered(lines, path: path)
       }
       let document = try DocumentField(document: text, file: path, expected: "class names")
       let names = document.node.fields?.first { $0.name.text == "names" }?.value
       // The names are a list, or a mapping from numbers to names.
-      if let list = names?.list { return Dictionary(uniqueKeysWithValues: zip(0..., list.compactMap(\.text))) }
+      if let list = names?.list { return try numbered(list.map { $0.text ?? "" }, path: path) }
       let fields = (names?.fields ?? []).compactMap { field -> (Int, String)? in
         guard let key = field.name.text, let number = Int(key), let name = field.value.text else { return nil }
         return (number, name)
@@ -53,5 +54,11 @@ struct YOLOClasses {
       guard !fields.isEmpty else { throw DatasetError(path, "missing field `names` with the class names") }
       return Dictionary(fields, uniquingKeysWith: { first, _ in first })
     }
+  }
+
+  /// Numbers the names from 0. A gap is an error, since tools disagree on whether it takes a number.
+  private static func numbered(_ names: [String], path: String) throws -> [Int: String] {
+    if let gap = names.firstIndex(of: "") { throw DatasetError(path, "the name of class \(gap) is missing") }
+    return Dictionary(uniqueKeysWithValues: zip(0..., names))
   }
 }

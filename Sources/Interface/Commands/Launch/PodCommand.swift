@@ -80,7 +80,7 @@ struct PodCommand: ParsableCommand {
           "the jobs ended before the study was complete: they were deleted, or their pods failed; "
             + "run the study again to see the cause")
         try FileTransferChannel().receive(
-          into: PodFiles.volume, allowedPaths: [PodFiles.imageFolder, PodFiles.dataFolder])
+          into: PodFiles.volume, allowedPaths: [PodFiles.imageDirectoryName, PodFiles.dataDirectoryName])
       }
     }
   }

@@ -5,29 +5,30 @@ import Images
 import Mitigations
 import Networks
 
-/// The rules that an arm must satisfy. Each returns a complete error message, or `nil` if it is satisfied.
+/// The rules that an arm must satisfy. Each returns an error message, or `nil` if it is satisfied.
 extension Arm {
-  /// Returns the first rule that an arm of a study file breaks.
+  /// Returns the message of the first rule that the arm violates.
   /// - Parameter network: `nil` if it is unknown, since the files that define it have not been read.
   func validationError(in experiment: Experiment, network: Network?) -> String? {
-    datasetError(in: experiment)
-      ?? network.flatMap { networkError(in: $0, for: experiment.source.format) }
-      ?? conflictingSettingsError
-      ?? mitigations.map { missingDataError(of: $0, in: experiment) }.firstError
+    let source = experiment.source
+    if let error = duplicateRecommendationError(on: source) { return error }
+    if refit, let error = refitError(on: source) { return error }
+    if let error = batchSizeError(in: experiment) { return error }
+    if let network, let error = networkError(in: network, for: source.format) { return error }
+    if let error = conflictingSettingsError { return error }
+    return mitigations.map { missingDataError(of: $0, in: experiment) }.firstError
   }
 
-  /// Checks that no two settings contradict each other.
+  /// Rejects settings that contradict each other, such as `weight_decay: 0.1` with `optimizer: adam`.
   var conflictingSettingsError: String? {
+    let loss = classificationLoss.rawValue
     if labelSmoothing != 0, classificationLoss != .crossEntropy {
-      return """
-        `label_smoothing` applies to `classification_loss: cross_entropy`, found `\(classificationLoss.rawValue)`; set \
-        it to 0
-        """
+      return "`label_smoothing` applies to `classification_loss: cross_entropy`, found `\(loss)`; set it to 0"
     }
     if usesGroupAdjustment, classificationLoss == .meanSquaredError {
       return """
         `group_adjustment` needs a loss on the probabilities of all classes together, found `classification_loss: \
-        \(classificationLoss.rawValue)`; set `classification_loss: cross_entropy`
+        \(loss)`; set `classification_loss: cross_entropy`
         """
     }
     if let name = mitigationRequiringLinearProbe?.name, !isLinearProbe {
@@ -39,18 +40,37 @@ extension Arm {
     return nil
   }
 
-  /// Checks that the settings fit the images of an experiment.
-  private func datasetError(in experiment: Experiment) -> String? {
-    let source = experiment.source
-    // Until the images have been read, `mitigation: recommended` may still resolve to another mitigation.
-    if source.format.isResolved, let recommendation, mitigations.count(where: { $0.type == recommendation }) > 1 {
-      return "mitigation: `recommended` means `\(recommendation.name)`, which is also listed; remove one"
+  /// Checks that the arm can use `refit`, which retrains the head on the training and validation images together.
+  func refitError(on source: ImageSource) -> String? {
+    let areImagesRead = source.format.isResolved
+    if areImagesRead, source.foldCount == nil { return "`refit` needs `split: {folds: N}`" }
+    // Retraining by gradient descent would invalidate the calibrated probabilities, with no images left to recalibrate.
+    // The default optimizer depends on the network, and so on the images. Without them, any frozen backbone passes.
+    let mayBeLinearProbe = isLinearProbe || (!areImagesRead && frozenBackbonePlan != nil)
+    guard mayBeLinearProbe else {
+      return "`refit` needs a linear probe: `weights`, `trainable_layers: head` and `optimizer: lbfgs`"
     }
-    if refit, let error = refitError(on: source) { return error }
+    // A mitigation that needs counterexamples retrains the head itself, on those images.
+    let retraining = mitigations.first { $0.implementation.requirement == .counterexamples }
+    return retraining.map { "`refit` cannot be combined with `\($0.type.name)`; remove one of them" }
+  }
+
+  /// Rejects `mitigation: [recommended, X]` if `recommended` resolves to X, which is known once the images are read.
+  private func duplicateRecommendationError(on source: ImageSource) -> String? {
+    let count = mitigations.count { $0.type == recommendation }
+    guard source.format.isResolved, let recommendation, count > 1 else { return nil }
+    return "mitigation: `recommended` means `\(recommendation.name)`, which is also listed; remove one"
+  }
+
+  /// Rejects a batch that is larger than the training set of any fold.
+  private func batchSizeError(in experiment: Experiment) -> String? {
     let imageCount = experiment.minTrainingImageCount
-    guard batchSize > imageCount else { return nil }
-    let dataset = "\(source.foldCount == nil ? "" : "the smallest fold of ")experiment `\(experiment.name)`"
-    return "batch_size \(batchSize) is larger than the \(imageCount) training images of \(dataset)"
+    if batchSize <= imageCount { return nil }
+    let fold = experiment.source.foldCount == nil ? "" : "the smallest fold of "
+    return """
+      `batch_size` \(batchSize) is larger than the \(imageCount) training images of \(fold)experiment \
+      `\(experiment.name)`; lower it
+      """
   }
 
   /// Checks that the dataset has the masks, counterexamples (bias-conflicting samples) or groups of a mitigation.
@@ -58,94 +78,101 @@ extension Arm {
     let source = experiment.source
     let name = mitigation.type.name
     switch mitigation.implementation.requirement {
-    case .masks where !experiment.learnsRegionsFromAttention(self):
+    case .masks:
+      if experiment.learnsRegionsFromAttention(self) { return nil }
       return source.missingMasksError(for: ArmSetting.mitigationName)
-    case .counterexamples where source.customDataset?.settings.counterexampleFolder == nil:
-      return "`\(name)` needs images: set `counterexamples` in `data`"
-    case .groups where source.format.isResolved:
-      guard let group = source.customDataset?.group, source.format.groups != CounterexampleGroup.names else {
-        return "`\(name)` needs groups: set `group` in `data` to the name of a column, such as `scanner`"
-      }
-      guard group.determinesClass else { return nil }
-      return """
-        `\(name)` needs training images whose group does not predict their class, but \
-        \(DocumentField.quoted(group.name)) has a single value in each class, or a single class for each value; set \
-        `group` in `data` to another column
-        """
-    case .masks, .counterexamples, .groups, nil: return nil
+    case .counterexamples:
+      if source.customDataset?.settings.counterexampleFolder != nil { return nil }
+      return "`\(name)` needs counterexample images: set `counterexamples` in `data`"
+    case .groups: return source.format.isResolved ? groupColumnError(for: name, on: source) : nil
+    case nil: return nil
     }
   }
 
-  /// Checks that `refit`, which retrains the head with the validation images, is possible.
-  func refitError(on source: ImageSource) -> String? {
-    let areImagesRead = source.format.isResolved
-    if areImagesRead, source.foldCount == nil { return "`refit` needs `split: {folds: N}`" }
-    // Retraining by gradient descent would invalidate the calibrated probabilities, with no images left to recalibrate.
-    let mayBeLinearProbe = isLinearProbe || (!areImagesRead && frozenBackbonePlan != nil)
-    guard mayBeLinearProbe else {
-      return "`refit` needs a linear probe: `weights`, `trainable_layers: head` and `optimizer: lbfgs`"
+  /// Checks that a metadata column, such as `scanner`, divides the images into groups that differ from the classes.
+  private func groupColumnError(for mitigation: String, on source: ImageSource) -> String? {
+    // A folder of counterexamples also defines two groups, "counterexamples" and "original", which are no metadata.
+    let hasCounterexampleGroups = source.format.groups == CounterexampleGroup.names
+    guard let column = source.customDataset?.group, !hasCounterexampleGroups else {
+      return "`\(mitigation)` needs groups: set `group` in `data` to the name of a column, such as `scanner`"
     }
-    return usesCounterexamples ? "`refit` does not apply to last-layer retraining" : nil
+    if !column.determinesClass { return nil }
+    return """
+      `\(mitigation)` needs training images whose group does not predict their class, but \
+      \(DocumentField.quoted(column.name)) has a single value in each class, or a single class for each value; set \
+      `group` in `data` to another column
+      """
   }
 
-  /// Returns the first rule that the settings break on a network.
+  // MARK: Network
+
+  /// Checks the settings against the network as `model` defines it, before a mitigation replaces its head.
   func networkError(in backbone: Network, for format: ImageFormat) -> String? {
     if isLinearProbe, let error = linearProbeError(on: backbone, format: format) { return error }
     for mitigation in mitigations {
       if let error = backbone.layerNameError(in: mitigation.targetLayers) { return "mitigation: \(error)" }
       if let error = mitigation.unsupportedLayerError(in: backbone) { return error }
     }
-    return regionPredictionError(for: format) ?? croppingError
-      ?? regionPoolingError(in: network(from: backbone, for: format)) ?? missingLayerError(in: backbone)
+    return unusedMasksError(for: format) ?? ensembleError ?? duplicatePoolingError ?? croppingError
+      ?? replacedLayerError(in: network(from: backbone, for: format)) ?? missingLayerError(in: backbone)
   }
 
-  /// Checks that L-BFGS can fit the head as a linear probe.
+  /// Checks that L-BFGS can fit the head as a linear probe: a logistic regression on cached features.
   func linearProbeError(on backbone: Network, format: ImageFormat) -> String? {
-    func message(_ problem: String) -> String {
-      mitigationRequiringLinearProbe.map {
-        "`\($0.name)` \(problem); to train by gradient descent, use `mitigation: contrastive`"
-      } ?? "`optimizer: lbfgs` \(problem); set `optimizer: adamw`"
+    guard let problem = linearProbeProblem(on: backbone, format: format) else { return nil }
+    // If a mitigation works only with L-BFGS, changing the optimizer is no remedy: the mitigation has to be replaced.
+    if let mitigation = mitigationRequiringLinearProbe {
+      return "`\(mitigation.name)` \(problem); to train by gradient descent, use `mitigation: contrastive`"
     }
+    return "`optimizer: lbfgs` \(problem); set `optimizer: adamw`"
+  }
 
+  private func linearProbeProblem(on backbone: Network, format: ImageFormat) -> String? {
     guard let plan = frozenBackbonePlan else {
-      return message("needs `weights`, `trainable_layers: head` and no `augmentation`")
+      return "needs `weights`, `trainable_layers: head` and no `augmentation`"
     }
     let lossNeedsOnlyLogits = plan == .cached || plan == .cachedViews
-    guard lossNeedsOnlyLogits else { return message("cannot add a term to the loss") }
-    guard classificationLoss == .crossEntropy else { return message("needs `classification_loss: cross_entropy`") }
-    return network(from: backbone, for: format).hasLinearHead ? nil : message("needs a linear head")
+    guard lossNeedsOnlyLogits else { return "cannot add a term to the loss" }
+    guard classificationLoss == .crossEntropy else { return "needs `classification_loss: cross_entropy`" }
+    return network(from: backbone, for: format).hasLinearHead ? nil : "needs a linear head"
   }
 
-  /// Checks that the mitigations that predict the relevant region do not conflict with other settings.
-  private func regionPredictionError(for format: ImageFormat) -> String? {
-    let predicting = mitigations.filter(\.type.predictsRegions)
-    if let unmasked = predicting.first(where: { $0.maskFraction == 0 }), !format.segments.isEmpty {
-      return "`\(unmasked.type.name)` learns the region from masks, and `mask_fraction` is 0; raise it"
-    }
-    if let ensemble = mitigations.first(where: \.isEnsemble) {
-      guard trainsPretrainedHead else {
-        return "`\(ensemble.type.name)` trains heads on a frozen network; set `weights` and `trainable_layers: head`"
-      }
-      if let other = predicting.first(where: { $0 != ensemble }) {
-        return "`\(ensemble.type.name)` includes `\(other.type.name)`; remove one of them"
-      }
-    }
-    guard mitigations.contains(where: { $0.type == .regionPooling }) else { return nil }
-    return mitigationRequiringLinearProbe.map { "`\($0.name)` includes `region_pooling`; remove one of them" }
+  /// Rejects `{type: region_pooling, mask_fraction: 0}` on a dataset with masks: it leaves none to learn from.
+  private func unusedMasksError(for format: ImageFormat) -> String? {
+    let hasMasks = !format.segments.isEmpty
+    guard hasMasks, let mitigation = regionPredictors.first(where: { $0.maskFraction == 0 }) else { return nil }
+    return "`\(mitigation.type.name)` learns the region from masks, and `mask_fraction` is 0; raise it"
   }
 
-  /// Checks that a mitigation that crops the images to a predicted region can be applied.
+  /// Checks that an ensemble of heads has a frozen backbone, and is the only mitigation that predicts the region.
+  private var ensembleError: String? {
+    guard let ensemble = mitigations.first(where: \.isEnsemble) else { return nil }
+    guard trainsPretrainedHead else {
+      return "`\(ensemble.type.name)` trains heads on a frozen network; set `weights` and `trainable_layers: head`"
+    }
+    let other = regionPredictors.first { $0 != ensemble }
+    return other.map { "`\(ensemble.type.name)` includes `\($0.type.name)`; remove one of them" }
+  }
+
+  /// Rejects `mitigation: [region_pooling, cam_variance]`, since the latter is region pooling with a penalty.
+  private var duplicatePoolingError: String? {
+    let types = mitigations.map(\.type)
+    let hasBoth = types.contains(.regionPooling) && types.contains(.camVariance)
+    return hasBoth ? "`cam_variance` includes `region_pooling`; remove one of them" : nil
+  }
+
+  /// Checks that cropping to a predicted region has pretrained features, and precedes all other region predictors.
   private var croppingError: String? {
     guard let cropping = mitigations.first(where: \.type.cropsToRegion) else { return nil }
     guard isPretrained else {
       return "`\(cropping.type.name)` finds the region with a pretrained network; set `weights`"
     }
-    guard mitigations.first(where: \.type.predictsRegions) != cropping else { return nil }
+    if regionPredictors.first == cropping { return nil }
     return "`\(cropping.type.name)` changes the images that the other mitigations learn from; list it first"
   }
 
-  /// Checks that no setting names a layer that is replaced by pooling over the predicted region.
-  private func regionPoolingError(in network: Network) -> String? {
+  /// Rejects settings that name a layer of the original head, if pooling over a predicted region has replaced it.
+  private func replacedLayerError(in network: Network) -> String? {
     guard network.regionLayerIndex != nil else { return nil }
     var errors = [missingLayerError(in: network)]
     for mitigation in mitigations where !mitigation.type.predictsRegions {
@@ -155,19 +182,21 @@ extension Arm {
     return errors.firstError.map { "with the region-pooling head, \($0)" }
   }
 
+  /// Rejects `trainable_layers` and `lr_multipliers` that name a layer that the network lacks.
   private func missingLayerError(in network: Network) -> String? {
     if let error = trainableLayers.missingLayerError(in: network) { return "trainable_layers: \(error)" }
     let errors = learningRateMultipliers.map { $0.layers.missingLayerError(in: network) }
     return errors.firstError.map { "lr_multipliers: \($0)" }
   }
 
-  /// Checks that a mitigation can change the weights of a network.
+  /// Rejects a mitigation that cannot change any weight, since it starts too late or its heatmaps are trivial.
   func noEffectError(of mitigation: MitigationSettings, in network: Network) -> String? {
+    let subject = "mitigation: `\(mitigation.type.name)`"
     let delay = mitigation.delayEpochs
-    guard delay < epochs else {
-      return "mitigation: would never start, since `delay_epochs` is \(delay) and `epochs` is \(epochs); start earlier"
+    if delay >= epochs {
+      return "\(subject) would never start, since `delay_epochs` is \(delay) and `epochs` is \(epochs); lower the delay"
     }
-    let problem = "mitigation: `\(mitigation.type.name)` would have no effect"
+    let problem = "\(subject) would have no effect"
     let advice = "set `target_layers` to another layer (`heatsweep layers \(network.name.shellWord)`)"
     for layer in mitigation.lossTargetLayers(in: network) {
       if network.mapGeometry(ofLayer: layer)?.cellCount == 1 {

@@ -4,6 +4,8 @@ import Documents
 package struct StudySubset: Codable, Sendable, Equatable, CustomStringConvertible {
   package var trialsPerArm: Int?
   package var imagesPerSplit: Int?
+
+  /// The experiments before the limits were applied.
   package var fullExperiments: [Experiment]
 
   package init(trialsPerArm: Int?, imagesPerSplit: Int?, fullExperiments: [Experiment]) {
@@ -31,7 +33,7 @@ extension Study {
   fileprivate func unmetRequirement(imagesPerSplit count: Int) -> String? {
     let largestBatchSize = experiments.flatMap(\.alternatives).map(\.batchSize).max() ?? 1
     guard count >= largestBatchSize else { return "at least the largest batch size, \(largestBatchSize)" }
-    return experiments.map(\.source.imageCountDivisor).first { !count.isMultiple(of: $0) }.map(ImageCounts.requirement)
+    return experiments.map(\.source.imageCountDivisor).first { !count.isMultiple(of: $0) }.map(ImageCounts.expectation)
   }
 
   mutating func applySubset(_ field: DocumentField) throws {
