@@ -83,7 +83,7 @@ import Testing
     try Data("1\nanother-machine\n".utf8).write(to: lockFile)
     #expect(FileLock.isHeldOnOtherMachine(lockFile.path) == isLockedElsewhere)
     #expect(throws: HeatsweepError.self) {
-      try send([".received.sqlite"]) { try StudyCopy(of: directory).receive(from: $0) }
+      try send([".received.sqlite"]) { try StudyTransfer(of: directory).receive(from: $0) }
     }
     #expect(try StoredStudy(directory: directory).sweep.name == "s")
   }

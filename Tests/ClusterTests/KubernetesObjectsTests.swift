@@ -43,9 +43,9 @@ import Testing
     let url = FileManager.default.temporaryDirectory.appending(path: UUID().uuidString)
     defer { try? FileManager.default.removeItem(at: url) }
     try url.appending(path: "private").makeDirectory()
-    #expect(try StudyCopy(of: url).size == 0)
+    #expect(try StudyTransfer(of: url).size == 0)
     symlink("private", url.appending(path: "logs").path)
-    #expect(throws: HeatsweepError.self) { try StudyCopy(of: url).size }
+    #expect(throws: HeatsweepError.self) { try StudyTransfer(of: url).size }
   }
 
   @Test func `running trials stay running while the cluster is unreachable`() throws {

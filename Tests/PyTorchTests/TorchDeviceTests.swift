@@ -230,8 +230,8 @@ struct TorchDeviceTests {
     let copy = try Process.run(
       URL(filePath: "/usr/bin/install"), arguments: [directory.appending(path: "script").path, interpreter.path])
     copy.waitUntilExit()
-    let failure = #expect(throws: GPUSearch.Failure.self) {
-      try GPUSearch.run(python: interpreter.path, devices: directory.path)
+    let failure = #expect(throws: GPUProbe.Failure.self) {
+      try GPUProbe.run(python: interpreter.path, devices: directory.path)
     }
     let description = failure?.description ?? ""
     #expect(description.hasPrefix("a GPU was found, but ") && description.hasSuffix(reason), "\(description)")

@@ -167,6 +167,6 @@ struct ChoiceTests {
   @Test func `pruner is refused beside a baseline, and in shards`() throws {
     let search = "{name: b, pruner: asha, ema_decay: {low: 0.5, high: 0.9}}"
     #expect(throws: DocumentError.self) { try study("", arms: "[{name: a}, \(search)]") }
-    #expect(Shard.shardingError(of: try study("", arms: "[\(search)]").trials())?.contains("has a pruner") == true)
+    #expect(Shard.reasonNotShardable(of: try study("", arms: "[\(search)]").trials())?.contains("has a pruner") == true)
   }
 }

@@ -247,7 +247,7 @@ import Testing
       let study = try study(draft, directory)
       #expect(study.experiments[0].arms.map(\.name) == ["baseline", "recommended"])
       let frozen = try StudyDraft(folder: directory.appending(path: "photos"), directory: directory)
-      let harmless = StudyDraft.ConfounderCheck.nothingFound
+      let harmless = StudyDraft.ConfounderCheckResult.nothingFound
       for check in [harmless, .done(backgroundPredictsClass: true, group: nil), .failed] {
         let text = frozen.fileText(after: check)
         let isRevealed = check != harmless

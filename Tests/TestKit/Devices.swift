@@ -52,7 +52,7 @@ package enum TestDevice {
   package static let installation: TorchInstallation? = {
     guard let python = ProcessInfo.processInfo.environment["TEST_GPU_PYTHON"] else { return findPyTorch() }
     do {
-      return try GPUSearch.run(python: python)
+      return try GPUProbe.run(python: python)
     } catch {
       fatalError("no tests on a GPU: \(error)")
     }

@@ -16,7 +16,7 @@ extension EndToEndTests {
           try Data(contentsOf: sandbox.file("models/\(trial.id)/\($0)")).count
         }
       }
-      let ratio = study.fullStudyBytes(like: study.trials()) / Double(sizes.reduce(0, +))
+      let ratio = study.estimatedDiskUsage(like: study.trials()) / Double(sizes.reduce(0, +))
       #expect((0.7...1.4).contains(ratio), "\(ratio)")
     }
 
@@ -31,7 +31,7 @@ extension EndToEndTests {
         """
       let study = try StudyFile(text: text, name: "study.yaml").unresolved
       // ResNet-18 has 11.2 million weights.
-      #expect(abs(study.fullStudyBytes(like: study.trials()) / (3000 * 4 * 11.2e6) - 1) < 0.02)
+      #expect(abs(study.estimatedDiskUsage(like: study.trials()) / (3000 * 4 * 11.2e6) - 1) < 0.02)
     }
 
     @Test func `only a study that exceeds the free space gets a warning`() throws {

@@ -14,7 +14,7 @@ package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible,
   package private(set) var defect: FileDefect?
 
   /// Whether the problem is that the `DatasetLayout` yields no labels, so that another one may still fit the files.
-  package let lacksClasses: Bool
+  package let hasNoLabels: Bool
 
   /// Further lines, such as the path patterns that were inferred for a folder.
   package private(set) var details: [String] = []
@@ -23,8 +23,8 @@ package struct DatasetError: Error, Hashable, Sendable, CustomStringConvertible,
     self.init(location, "expected \(expected), found \(found)")
   }
 
-  package init(_ location: String, _ problem: String, lacksClasses: Bool = false) {
-    self.lacksClasses = lacksClasses
+  package init(_ location: String, _ problem: String, hasNoLabels: Bool = false) {
+    self.hasNoLabels = hasNoLabels
     self.location = DocumentField.sanitized(location.unicodeScalars)
     self.problem = DocumentField.sanitized(problem.unicodeScalars)
   }

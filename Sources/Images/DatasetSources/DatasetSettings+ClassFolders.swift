@@ -18,11 +18,11 @@ extension DatasetSettings {
     let advice = "Describe the paths in `images` or, if these folders are the classes, list them in `classes`"
     if Self.arePatientFolders(names, of: entries) {
       let problem = "the folders, such as \(quoted(names[0])), seem to be patients or series, not classes"
-      throw DatasetError(layout.root, "\(problem). \(advice)", lacksClasses: true)
+      throw DatasetError(layout.root, "\(problem). \(advice)", hasNoLabels: true)
     }
     if let name = Self.firstImageOrMaskFolder(among: names, of: entries) {
       let problem = "the folder \(quoted(name)) holds images or masks, and is not a class"
-      throw DatasetError(layout.root, "\(problem). \(advice)", lacksClasses: true)
+      throw DatasetError(layout.root, "\(problem). \(advice)", hasNoLabels: true)
     }
     // A series is named after its folder, so this finds the class folders that directly contain one DICOM series.
     let series = entries.filter { $0.pixels.isVolume && $0.name.split(separator: "/").last == $0.label[...] }
@@ -34,7 +34,7 @@ extension DatasetSettings {
       """
       the folder \(quoted(name)) is a single DICOM series, not a class. A study needs several patients of each class: \
       pass the folder that contains all patients, or describe their paths in `images`
-      """, lacksClasses: areAllFoldersSeries)
+      """, hasNoLabels: areAllFoldersSeries)
   }
 
   /// Whether the folders seem to be patients, videos or examinations.
@@ -55,9 +55,10 @@ extension DatasetSettings {
   private static func firstImageOrMaskFolder(among names: [String], of entries: [ManifestEntry]) -> String? {
     let subfolders = subfolders(of: entries)
     return names.first { name in
-      if ImagePath.imageFolders.contains(name.lowercased()) { return true }
+      if ImageMatchKey.imageFolders.contains(name.lowercased()) { return true }
       // `mask` can be a class (face masks), unless it repeats other class folders, as `masks/cat` next to `cat`.
-      let hasMaskName = name.lowercased().hasPrefix("mask") || ImagePath.annotationFolders.contains(name.lowercased())
+      let hasMaskName =
+        name.lowercased().hasPrefix("mask") || ImageMatchKey.annotationFolders.contains(name.lowercased())
       return hasMaskName && subfolders[name, default: []].contains { $0 != name && names.contains($0) }
     }
   }

@@ -21,7 +21,7 @@ extension MaskValues {
     if let field = fields["relevant"] { relevant = try parser.parseList(field) }
     if let field = fields["regions"] { try readRegions(field, with: &parser) }
     labels = parser.labels
-    let duplicate = regionValues.first { value in regionValues.count { $0 == value } > 1 }
+    let duplicate = configuredValues.first { value in configuredValues.count { $0 == value } > 1 }
     if let duplicate, let field = fields["regions"] ?? fields["relevant"] {
       let subject = name(of: duplicate).map(quoted) ?? "mask value \(duplicate)"
       throw field.error("\(subject) is in two regions")

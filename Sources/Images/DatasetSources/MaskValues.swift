@@ -50,10 +50,10 @@ package struct MaskValues: Codable, Sendable, Equatable {
   }
 
   /// All values that are listed for a region, by the study file or by `defaults(for:)`.
-  package var regionValues: [UInt8] { (relevant ?? []) + customRegions.flatMap(\.values) + irrelevant }
+  package var configuredValues: [UInt8] { (relevant ?? []) + customRegions.flatMap(\.values) + irrelevant }
 
   /// Whether no value other than 255 is listed, so that thresholding a noisy binary mask loses no region.
-  package var allowsThresholding: Bool { regionValues.allSatisfy { $0 == 255 } }
+  package var allowsThresholding: Bool { configuredValues.allSatisfy { $0 == 255 } }
 
   /// The region of each of the 256 mask values; `nil` for values without a region, such as the background.
   package var regionByValue: [Region?] { (0...UInt8.max).map(region(of:)) }

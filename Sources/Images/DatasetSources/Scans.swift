@@ -5,13 +5,13 @@ import Parallelism
 import Processes
 
 /// Groups files into images and volumes. The DICOM files of a series become a volume, and a DICOM segmentation is
-/// attached to the images to which it refers. Every other file is one `Scan`: an image, a volume or a mask.
+/// attached to the images to which it refers. Every other file is one `ImageFile`: an image, a volume or a mask.
 package struct Scans {
   struct File {
     /// The position in the list of all files, which determines the order of the scans.
     let index: Int
 
-    let scan: Scan
+    let scan: ImageFile
 
     /// The header if the file is a readable DICOM file.
     let header: DICOMHeader?
@@ -20,10 +20,10 @@ package struct Scans {
   }
 
   /// The scans that are not segmentations, in the order of their first files.
-  package private(set) var images: [Scan] = []
+  package private(set) var images: [ImageFile] = []
 
   /// The segmentations that refer to none of the images.
-  private(set) var unpairedSegmentations: [Scan] = []
+  private(set) var unpairedSegmentations: [ImageFile] = []
 
   /// The DICOM files without pixels, such as reports and radiotherapy structure sets.
   private(set) var nonImageFiles: [(path: String, problem: String)] = []
@@ -32,11 +32,11 @@ package struct Scans {
 
   /// - Parameter paths: the paths of any files in the folder, of which only image files are used.
   package init(_ paths: [String], in folder: URL) {
-    self.init(Scan.files(among: paths, in: folder))
+    self.init(ImageFile.files(among: paths, in: folder))
   }
 
   /// - Parameter volumeKeys: a key per path. Only files with equal keys are grouped into a volume.
-  init(_ allFiles: [Scan], volumeKeys: [String: AnyHashable] = [:]) {
+  init(_ allFiles: [ImageFile], volumeKeys: [String: AnyHashable] = [:]) {
     // `DICOMDIR` is the index of a DICOM medium.
     let imageFiles = allFiles.filter { NSString(string: $0.path).lastPathComponent != "DICOMDIR" }
     let headers = Self.headers(of: imageFiles.map { $0.pixels.isDICOM ? $0.pixels.files.first : nil })
@@ -57,11 +57,11 @@ package struct Scans {
     concurrentMap(files.count, threads: AvailableCores.count) { files[$0].flatMap { DICOMHeader(contentsOf: $0) } }
   }
 
-  private static func scan(of group: [File], isOnlySeriesInFolder: Bool) -> Scan {
+  private static func scan(of group: [File], isOnlySeriesInFolder: Bool) -> ImageFile {
     let first = group[0]
     guard group.count > 1 else { return first.scan }
     let name = isOnlySeriesInFolder && !first.folder.isEmpty ? first.folder : first.scan.path
-    return Scan(pixels: .series(group.flatMap(\.scan.pixels.files)), paths: group.map(\.scan.path), name: name)
+    return ImageFile(pixels: .series(group.flatMap(\.scan.pixels.files)), paths: group.map(\.scan.path), name: name)
   }
 
   /// Returns the groups without the scout images (DICOM's `LOCALIZER`), unless there are no others, and adds a note.

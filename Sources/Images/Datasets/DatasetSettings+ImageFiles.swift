@@ -9,7 +9,7 @@ extension DatasetSettings {
     if layout.masks != nil {
       // New masks replace the old ones, whose paths may define the classes.
       var unmasked = self
-      unmasked.source = .files(layout.withoutMasks)
+      unmasked.source = .files(layout.withoutExplicitMasks)
       guard (try? unmasked.manifest().entries.map(\.name)) == (try manifest().entries.map(\.name))
       else { return nil }
     }

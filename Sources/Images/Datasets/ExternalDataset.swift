@@ -82,7 +82,7 @@ package struct ExternalDataset: Codable, Sendable, Equatable {
     guard kind == .directory else { return try manifest(model.layout(ofTable: path), for: model) }
     if var trained = model.settings.source.layout, !trained.isFolder {
       trained.images = trained.images.map(\.withAnyExtension)
-      for layout in [trained, trained.withoutMasks].map({ $0.moved(to: path) }) {
+      for layout in [trained, trained.withoutExplicitMasks].map({ $0.moved(to: path) }) {
         if let manifest = try? manifest(layout, for: model) { return manifest }
       }
     }

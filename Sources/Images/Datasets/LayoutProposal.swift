@@ -45,7 +45,7 @@ package struct LayoutProposal {
   /// Makes a field or a column the class if the images have none, and nothing else could be it.
   private mutating func takeOnlyClassCandidate() {
     guard manifest.entries.allSatisfy(\.label.isEmpty), let layout = settings.source.layout,
-      let candidate = try? LabelCandidates(ImageLister(layout)).unambiguousChoice()
+      let candidate = try? LabelCandidates(ImageListing(layout)).unambiguousChoice()
     else { return }
     // Columns such as `sex` and `scanner` are rarely what is to be learned.
     if let column = candidate.layout.table?.columns["label"], ColumnMeaning(name: column) != .unknown { return }
@@ -98,7 +98,7 @@ extension LayoutProposal {
       // Only a second table can list masks that have not been found.
       guard !listed.hasMasks, tables(in: folder).count > 1,
         let layout = PatternProposer(folder: folder)?.proposal.layout,
-        layout.maskTable != nil, let manifest = try? ImageLister(layout).manifest()
+        layout.maskTable != nil, let manifest = try? ImageListing(layout).manifest()
       else { return listed }
       return Self(layout, manifest)
     }
@@ -110,11 +110,11 @@ extension LayoutProposal {
     guard let proposal = PatternProposer(folder: folder)?.proposal else {
       return try table.get() ?? tableWithoutImages(in: folder) ?? classFolders()
     }
-    guard proposal.hasClass,
+    guard proposal.hasClearLabel,
       let manifest = try? DatasetSettings(source: .files(proposal.layout)).manifest()
     else {
       if let listed = try? table.get() { return listed }
-      guard let unlabeled = try? ImageLister(proposal.layout).manifest() else {
+      guard let unlabeled = try? ImageListing(proposal.layout).manifest() else {
         return try table.get() ?? classFolders()
       }
       // The study file gets the patterns, and reading it lists what could be the class.
@@ -123,7 +123,7 @@ extension LayoutProposal {
       do {
         let other = try table.get() ?? classFolders()
         return other.takesStraysForClasses(beside: unlabeled) ? open : other
-      } catch let error as DatasetError where error.lacksClasses {
+      } catch let error as DatasetError where error.hasNoLabels {
         return open
       }
     }
@@ -131,8 +131,7 @@ extension LayoutProposal {
     do {
       let other = try (try? table.get()) ?? classFolders()
       return !other.takesStraysForClasses(beside: manifest) && other.isBetter(than: patterns) ? other : patterns
-    } catch let error as DatasetError where !error.lacksClasses && proposal.layout.images[0].text.hasPrefix("{label}/")
-    {
+    } catch let error as DatasetError where !error.hasNoLabels && proposal.layout.images[0].text.hasPrefix("{label}/") {
       // If the patterns also take the outermost folders for the classes, the objections to these apply to both.
       throw error
     } catch {
@@ -348,10 +347,10 @@ extension LayoutProposal {
   /// `_annotations.coco.json`.
   private static func hasAnnotations(_ folder: String) -> Bool {
     guard let files = try? FileTree(below: URL(fileURLWithPath: folder)).files else { return false }
-    let images = Set(files.filter(ImageFileName.isVisibleImage).map(ImagePath.init))
+    let images = Set(files.filter(ImageFileName.isVisibleImage).map(ImageMatchKey.init))
     return files.contains { file in
       AnnotationFiles.hasAnnotationExtension(file)
-        && (images.contains(ImagePath(file)) || NSString(string: file).lastPathComponent.hasPrefix("_annotations"))
+        && (images.contains(ImageMatchKey(file)) || NSString(string: file).lastPathComponent.hasPrefix("_annotations"))
     }
   }
 }

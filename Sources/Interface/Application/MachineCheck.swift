@@ -43,8 +43,8 @@ package enum MachineCheck {
   /// Checks the GPUs and PyTorch. A missing GPU is not a problem, since studies then run on the CPU.
   private static func checkGPUs(python: String) -> [CheckResult] {
     let installation: TorchInstallation
-    do throws(GPUSearch.Failure) {
-      installation = try GPUSearch.run(python: python)
+    do throws(GPUProbe.Failure) {
+      installation = try GPUProbe.run(python: python)
     } catch {
       let message = "\(error); studies use the CPU"
       guard let fix = error.fix else { return [.ok("GPU", message)] }
@@ -56,7 +56,7 @@ package enum MachineCheck {
       try device.describingErrors { try DeviceCheck.run(on: device) }
       pyTorch = .ok("PyTorch", installation.version)
     } catch {
-      let fix = error is HeatsweepError ? GPUSearch.installFix : GPUSearch.driverFix
+      let fix = error is HeatsweepError ? GPUProbe.installFix : GPUProbe.driverFix
       pyTorch = .warning(
         "PyTorch", "\(installation.version): \(error)", fix: "\(fix); until then, run studies with --device cpu")
     }

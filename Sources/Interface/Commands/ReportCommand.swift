@@ -21,7 +21,7 @@ struct ReportCommand: ParsableCommand {
   var format: StudyReport.Format = .html
 
   func run() throws {
-    try KubernetesStudy(directory: results.url).fetchIfEnded()
+    try KubernetesStudy(directory: results.url).finalizeIfEnded()
     try KubernetesJobs(directory: results.url).fetchSnapshot()
     let study = try StudyDirectory.readShowingProgress(at: results.url)
     let (_, file) = try study.writeReportShowingProgress(format: format)

@@ -97,7 +97,7 @@ struct WorkerCommand: ParsableCommand {
     let python = device.python.path ?? TrainingDevice.defaultPython
     let (trainingDevice, fallbackReason) = try TrainingDevice.acquire(device.setting ?? .auto, python: python)
     let options = try workerOptions(keyFile: keyFile, gpu: trainingDevice.gpu)
-    let warnings = MachineWarnings()
+    let warnings = MachineWarningForwarder()
     let runner = StudyTrialRunner(
       datasets: cache.settings.makeDatasetStore(warn: warnings.warn),
       features: cache.settings.makeFeatureCache(warn: warnings.warn), device: trainingDevice, build: options.build,

@@ -17,8 +17,8 @@ package struct InterimReportWriter {
   private var hasShownPath = false
 
   /// Returns the observer that writes the interim reports of a run.
-  package static func observer(of run: StudyRun) -> BackgroundObserver {
-    BackgroundObserver(directory: run.directory) { status, notify in
+  package static func observer(of run: StudyRun) -> ThreadedStudyObserver {
+    ThreadedStudyObserver(directory: run.directory) { status, notify in
       var writer = Self(directory: run.directory, notify: notify, trials: run.trials.map { ($0.replicate, .pending) })
       // On resume, the writer starts throttled, since the final report may be due at once.
       writer.throttle.recordWork(lasting: timePerTrial * status.trials.finished)

@@ -81,7 +81,7 @@ package struct StudyDirectory: Sendable {
     TrialRecord(records[changed.number].trial, changed, in: study)
   }
 
-  /// Returns the metadata that `StudyRun.recordDatasets` has stored; empty if all datasets are synthetic.
+  /// Returns the metadata that `StudyRun.writeDatasetMetadata` has stored; empty if all datasets are synthetic.
   /// - Throws: `HeatsweepError` if the study has a custom dataset, and the file is missing or damaged.
   func storedDatasets() throws -> [DatasetRecord] {
     guard study.experiments.contains(where: { $0.source.customDataset != nil }) else { return [] }

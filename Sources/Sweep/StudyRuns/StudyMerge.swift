@@ -19,7 +19,7 @@ package struct StudyMerge {
       guard !input.stored.isRunning else {
         throw HeatsweepError("\(input.url.path): the study is still running; wait for it, or stop it")
       }
-      if let reason = Shard.shardingError(of: input.records.map(\.trial)) {
+      if let reason = Shard.reasonNotShardable(of: input.records.map(\.trial)) {
         throw HeatsweepError("\(input.url.path): cannot be merged: \(reason)")
       }
       let changes = try Self.differences(of: input, from: reference)

@@ -81,8 +81,8 @@ extension StudyOverview {
     /// Returns the overview, after writing the report if the study has ended without a current one.
     package mutating func overview(of status: StudyStatus) -> StudyOverview {
       // `status` must work even if the dashboard's access token is damaged; its server reports that.
-      let link = (try? WebServerState.existing(for: .study(directory)))?.servedLink
-      let results = status.isOnKubernetes ? nil : Result { try self.results(at: status) }
+      let link = (try? WebServerState.existing(for: .study(directory)))?.runningServerLink
+      let results = status.isActiveOnKubernetes ? nil : Result { try self.results(at: status) }
       return StudyOverview(status: status, directory: directory.relativePath, results: results, link: link)
     }
 

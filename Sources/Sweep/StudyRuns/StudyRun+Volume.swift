@@ -20,7 +20,7 @@ extension StudyRun {
   }
 
   /// Returns the preprocessed images and the pretrained weights, by their paths relative to the volume.
-  package func volumeInputs() throws -> [String: Data] {
+  package func filesToUpload() throws -> [String: Data] {
     var inputs: [String: Data] = [:]
     // Synthetic datasets are also generated on the user's machine, since some are derived from downloaded files.
     for source in trials.map(ImageSets.Source.init) {

@@ -68,7 +68,7 @@ package struct StudyRun: Sendable {
     let isUnchanged = fresh.sweep.fingerprint == header.fingerprint
     guard !isUnchanged, let stored = try? StoredStudy(directory: directory) else { return fresh }
     let storedTrials = try stored.sweep.decodedTrials()
-    return try plan(continued, trials: continued.trials(keepingValuesOf: storedTrials, of: previous))
+    return try plan(continued, trials: continued.trials(reusingHyperparametersOf: storedTrials, of: previous))
   }
 
   /// Reads the study of an output directory, and checks that its images and weights are still available.
@@ -105,7 +105,7 @@ package struct StudyRun: Sendable {
 
   /// Stores the metadata of custom datasets, which reports need, in the existing output directory.
   /// - Returns: the records that this call has written.
-  package func recordDatasets() throws -> [DatasetRecord] {
+  package func writeDatasetMetadata() throws -> [DatasetRecord] {
     let path = OutputEntry.datasets.url(in: directory).path
     let records: [DatasetRecord]
     do {

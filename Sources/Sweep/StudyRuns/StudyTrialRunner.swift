@@ -16,7 +16,7 @@ package struct StudyTrialRunner: TrialRunner {
   private let features: FeatureCache
   private let device: TrainingDevice
   private let buildID: String
-  private let warnings: MachineWarnings
+  private let warnings: MachineWarningForwarder
   private let chunkRunner = ChunkRunner()
 
   /// A hook that is called on the trainer's thread after each batch, for tests that interrupt a trial there.
@@ -24,7 +24,7 @@ package struct StudyTrialRunner: TrialRunner {
 
   package init(
     datasets: DatasetStore = DatasetStore(), features: FeatureCache, device: TrainingDevice = .cpu,
-    build buildID: String, warnings: MachineWarnings = MachineWarnings()
+    build buildID: String, warnings: MachineWarningForwarder = MachineWarningForwarder()
   ) {
     imageCache = ImageCache(datasets: datasets)
     self.features = features
@@ -74,7 +74,7 @@ package struct StudyTrialRunner: TrialRunner {
       }
       let duration = ContinuousClock.now - start
       return (TrialTrainer(trial: trial, images: images, pretrained: weights, directory: session.directory), duration)
-    } catch let error where error is WeightsError || error is ImageError {
+    } catch let error where error is WeightsError || error is ImagesUnavailableError {
       // Another machine may have the files, so this is not a failure of the trial.
       throw WorkerFault("\(error)")
     }

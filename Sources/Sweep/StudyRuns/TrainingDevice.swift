@@ -42,7 +42,7 @@ package enum TrainingDevice: Sendable {
   }
 
   private static func acquireGPU(python: String) throws -> TrainingDevice {
-    let installation = try GPUSearch.run(python: python)
+    let installation = try GPUProbe.run(python: python)
     guard let slot = try slots.acquire(installation.gpus) else {
       throw HeatsweepError("the GPUs do not have enough memory for more workers")
     }

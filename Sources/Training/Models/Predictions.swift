@@ -89,7 +89,7 @@ extension [TrainedModel] {
   }
 
   /// Returns a sentence if some patients lack the views that a classifier of patients has learned; otherwise `nil`.
-  package func viewWarning(for images: ImageDataset) -> String? {
+  package func missingViewsWarning(for images: ImageDataset) -> String? {
     Self.unknownViewWarning(patientCount: countPatientsWithoutKnownView(in: images))
   }
 

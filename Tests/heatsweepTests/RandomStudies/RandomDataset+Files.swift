@@ -5,7 +5,7 @@ import Randomness
 import StudyTestKit
 
 extension RandomDataset {
-  private struct Scan {
+  private struct ImageFile {
     let patient: Int
     let classIndex: Int
     let view: String
@@ -44,13 +44,13 @@ extension RandomDataset {
     try writeFiles(scans(6000..<6000 + 4 * classCount), to: directory.appending(path: "counterexamples"))
   }
 
-  private func scans(_ patients: Range<Int>) -> [Scan] {
+  private func scans(_ patients: Range<Int>) -> [ImageFile] {
     patients.flatMap { patient in
       views.indices.map { scan(of: patient, view: $0) }
     }
   }
 
-  private func scan(of patient: Int, view: Int) -> Scan {
+  private func scan(of patient: Int, view: Int) -> ImageFile {
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "\(patient)", "\(view)"))
     // The first class is more frequent than the others.
     let classIndex = classCount < 5 && patient % 11 == 10 ? 0 : patient % classCount
@@ -59,7 +59,7 @@ extension RandomDataset {
       layout == .acdc
       ? "\(name)/\(name)_frame0\(view + 1).nii"
       : "\(classes[classIndex])/\(name)_\(views[view]).\(sliceCount == nil ? "png" : "nii")"
-    var scan = Scan(patient: patient, classIndex: classIndex, view: views[view], path: path)
+    var scan = ImageFile(patient: patient, classIndex: classIndex, view: views[view], path: path)
     let center = (row: 13 + random.uniform(below: rows - 25), column: 13 + random.uniform(below: columns - 25))
     scan.corner = (center.column - Self.radius, center.row - Self.radius)
     let period = Double(3 + 2 * (classIndex % 5))
@@ -94,17 +94,17 @@ extension RandomDataset {
     }
   }
 
-  private func imagePath(of scan: Scan) -> String {
+  private func imagePath(of scan: ImageFile) -> String {
     layout == .acdc ? scan.path : "images/\(scan.path)"
   }
 
   /// Returns an empty path if the scan has no mask.
-  private func maskPath(of scan: Scan) -> String {
+  private func maskPath(of scan: ImageFile) -> String {
     guard !scan.mask.isEmpty else { return "" }
     return layout == .acdc ? scan.path.replacing(".nii", with: "_gt.nii") : "masks/\(scan.path)"
   }
 
-  private func writeFiles(_ scans: [Scan], to folder: URL) throws {
+  private func writeFiles(_ scans: [ImageFile], to folder: URL) throws {
     func write(_ values: [UInt8], channels: Int, to path: String) throws {
       let file = folder.appending(path: path)
       try FileManager.default.createDirectory(at: file.deletingLastPathComponent(), withIntermediateDirectories: true)
@@ -122,7 +122,7 @@ extension RandomDataset {
     try writeTable(used.map(fileColumns), to: folder.appending(path: "images.csv"))
   }
 
-  private func fileColumns(of scan: Scan) -> [(String, String)] {
+  private func fileColumns(of scan: ImageFile) -> [(String, String)] {
     var columns = [("image", imagePath(of: scan)), ("label", classes[scan.classIndex]), ("patient", scan.patientName)]
     if views.count > 1 || layout == .patterns, layout != .folder { columns.append(("view", scan.view)) }
     return columns + ([.none, .boxes].contains(masks) ? [] : [("mask", maskPath(of: scan))])
@@ -133,7 +133,7 @@ extension RandomDataset {
     try Data(lines.joined().utf8).write(to: file)
   }
 
-  private func writeColumns(_ scans: [Scan], to folder: URL) throws {
+  private func writeColumns(_ scans: [ImageFile], to folder: URL) throws {
     let rows = scans.map { scan in
       var columns = fileColumns(of: scan)
       switch labels {
@@ -148,7 +148,7 @@ extension RandomDataset {
     try writeTable(rows, to: folder.appending(path: "columns.csv"))
   }
 
-  private func writePatientTables(_ scans: [Scan], to folder: URL) throws {
+  private func writePatientTables(_ scans: [ImageFile], to folder: URL) throws {
     let first = scans.filter { $0.view == views[0] }
     try writeTable(
       first.map { [("Id", $0.patientName), ("Category", classes[$0.classIndex])] },
@@ -158,7 +158,7 @@ extension RandomDataset {
       to: folder.appending(path: "masks.csv"))
   }
 
-  private func writeBoxes(_ scans: [Scan], to folder: URL) throws {
+  private func writeBoxes(_ scans: [ImageFile], to folder: URL) throws {
     let side = 2 * Self.radius
     let file: [String: Any] = [
       "categories": [["id": 1, "name": "disc"]],
@@ -171,7 +171,7 @@ extension RandomDataset {
       .write(to: folder.appending(path: "boxes.json"))
   }
 
-  private func writeArrays(_ scans: [Scan], to folder: URL) throws {
+  private func writeArrays(_ scans: [ImageFile], to folder: URL) throws {
     let shape = [scans.count, rows, columns]
     let isRenamed = data["arrays"] != nil
     var arrays = [
@@ -188,7 +188,7 @@ extension RandomDataset {
     }
   }
 
-  private func writeDiagnoses(_ scans: [Scan], to folder: URL) throws {
+  private func writeDiagnoses(_ scans: [ImageFile], to folder: URL) throws {
     for scan in scans {
       try Data("ED: 1\nES: 2\nGroup: \(classes[scan.classIndex])\n".utf8)
         .write(to: folder.appending(path: "\(scan.patientName)/Info.cfg"))

@@ -9,10 +9,10 @@ struct AnnotatedImage {
   var objects: [AnnotatedObject]
 
   /// The lookup keys for `paths`, then their variants without Label Studio's upload prefix, as in `3f2a1b9c-cat.jpg`.
-  var matchKeys: [ImagePath] {
-    let keys = paths.map(ImagePath.init)
+  var matchKeys: [ImageMatchKey] {
+    let keys = paths.map(ImageMatchKey.init)
     let uploads = keys.compactMap { $0.name.wholeMatch(of: /[0-9a-f]{8}-(?<name>.+)/) }
-    return keys + uploads.map { ImagePath(String($0.name)) }
+    return keys + uploads.map { ImageMatchKey(String($0.name)) }
   }
 }
 

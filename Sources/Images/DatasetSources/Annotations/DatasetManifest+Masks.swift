@@ -33,13 +33,13 @@ extension DatasetManifest {
   }
 
   /// Returns the image files below a folder, of which there is at least one.
-  private static func maskFiles(in folder: String) throws -> [Scan] {
+  private static func maskFiles(in folder: String) throws -> [ImageFile] {
     let url = URL(fileURLWithPath: folder)
     var files = try FileTree(below: url).visibleFiles
     // Exports of CVAT and Pascal VOC repeat these masks in `SegmentationObject`, with a color per object.
     let classMasks = files.filter { $0.split(separator: "/").dropLast().contains("SegmentationClass") }
     if !classMasks.isEmpty { files = classMasks }
-    let masks = Scan.files(among: files, in: url)
+    let masks = ImageFile.files(among: files, in: url)
     guard masks.isEmpty else { return masks }
     let problem = files.lazy.compactMap(ImageFileName.unsupportedFormatMessage).first
     throw DatasetError(folder, problem ?? "the folder contains no images")
@@ -49,13 +49,15 @@ extension DatasetManifest {
   func findMasks(in folder: String) throws -> FoundMasks {
     let url = URL(fileURLWithPath: folder)
     var sources: Set<PixelSource> = []
-    let images = entries.filter { sources.insert($0.pixels).inserted }.map { Scan(path: $0.name, pixels: $0.pixels) }
+    let images = entries.filter { sources.insert($0.pixels).inserted }.map {
+      ImageFile(path: $0.name, pixels: $0.pixels)
+    }
     // The directory that contains a CSV file may have many unrelated files, which are not read.
     let keys = Set(images.map { PathWords($0.path).key })
     let paths = try FileTree(below: url, skipsUnreadable: true).files.filter { path in
       ImageFileName.isVisibleImage(path) && PathWords(path).candidateImageKeys.contains(where: keys.contains)
     }
-    let others = Scan.files(among: paths, in: url).filter { !sources.contains($0.pixels) }
+    let others = ImageFile.files(among: paths, in: url).filter { !sources.contains($0.pixels) }
     return MaskFinder.masks(among: images + others)
   }
 

@@ -2,7 +2,7 @@
 struct ImageMatcher {
   /// An image file, a volume or a sample in a NumPy array.
   struct Image: Hashable {
-    var path: ImagePath
+    var path: ImageMatchKey
     var name: String
     var pixels: PixelSource
 
@@ -19,7 +19,7 @@ struct ImageMatcher {
       let entry = entries[indices[0]]
       // Samples in arrays have indices instead of names.
       let path = if case .arrayEntry(_, let index) = entry.pixels { "\(index)" } else { entry.name }
-      return Image(path: ImagePath(path), name: entry.name, pixels: entry.pixels, entryIndices: indices)
+      return Image(path: ImageMatchKey(path), name: entry.name, pixels: entry.pixels, entryIndices: indices)
     }
     imagesByName = Dictionary(grouping: images, by: \.path.name)
   }
@@ -30,9 +30,9 @@ struct ImageMatcher {
   /// Returns the image of each mask or annotation, or `nil` if it is not in the dataset.
   /// - Parameter candidatePaths: for each mask or annotation, the possible paths of its image, the most likely first.
   /// - Throws: `DatasetError` if a path matches several images, or files from different folders match one image.
-  func images(for candidatePaths: [[ImagePath]], location: String) throws -> [Image?] {
+  func images(for candidatePaths: [[ImageMatchKey]], location: String) throws -> [Image?] {
     // The longest path by which each image has been found. Its other paths are suffixes of it.
-    var longestPaths: [Image: ImagePath] = [:]
+    var longestPaths: [Image: ImageMatchKey] = [:]
     var matches = [Image?](repeating: nil, count: candidatePaths.count)
     for (index, paths) in candidatePaths.enumerated() {
       guard let (image, path) = try firstMatch(among: paths, location: location) else { continue }
@@ -55,7 +55,8 @@ struct ImageMatcher {
   }
 
   /// Returns the first path that ends with the path of an image, or the other way round, and the best such image.
-  private func firstMatch(among paths: [ImagePath], location: String) throws -> (image: Image, path: ImagePath)? {
+  private func firstMatch(among paths: [ImageMatchKey], location: String) throws -> (image: Image, path: ImageMatchKey)?
+  {
     for path in paths {
       let imagesByLength = Dictionary(grouping: imagesByName[path.name] ?? []) { $0.path.suffixMatchLength(with: path) }
       guard let maxLength = imagesByLength.keys.compactMap(\.self).max() else { continue }

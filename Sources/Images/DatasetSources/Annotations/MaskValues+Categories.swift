@@ -57,7 +57,7 @@ extension MaskValues {
   mutating func assignValues(to categories: [String]) -> [String: UInt8] {
     var values = Dictionary(labels.map { ($0.name, $0.value) }) { first, _ in first }
     guard relevant == nil, !marksIrrelevantRegion else { return values }
-    var unused = (1...Self.maxCategoryValue).filter { !regionValues.contains($0) }[...]
+    var unused = (1...Self.maxCategoryValue).filter { !configuredValues.contains($0) }[...]
     for category in categories where values[category] == nil {
       let value = unused.popFirst()
       if let value { labels.append(MaskLabel(name: category, value: value)) }
@@ -69,8 +69,8 @@ extension MaskValues {
   /// Sets `irrelevantBoxValue` to an unused value. If there are neither masks nor regions in the study file, also sets
   /// `marksIrrelevantRegion`, so that everything outside the boxes is relevant.
   mutating func reserveValueForIrrelevantBoxes(hasMasks: Bool) {
-    if regionValues.isEmpty, !hasMasks { marksIrrelevantRegion = true }
+    if configuredValues.isEmpty, !hasMasks { marksIrrelevantRegion = true }
     // The value 255 is avoided, since it is the most common one in mask files.
-    irrelevantBoxValue = (1...254).last { !regionValues.contains($0) && name(of: $0) == nil }
+    irrelevantBoxValue = (1...254).last { !configuredValues.contains($0) && name(of: $0) == nil }
   }
 }

@@ -45,7 +45,7 @@ struct MatchedAnnotations {
   /// - Throws: the error of a damaged file that is not named after an image, since it may annotate any image.
   func update(_ manifest: inout DatasetManifest) throws {
     for (file, error) in files.damagedFiles {
-      guard let image = try matcher.images(for: [[ImagePath(file)]], location: location)[0] else { throw error }
+      guard let image = try matcher.images(for: [[ImageMatchKey(file)]], location: location)[0] else { throw error }
       manifest.setMask(.unusable(error.caused(by: .damagedMask)), of: image)
     }
     let lines = [manifest.layoutDescription].compactMap(\.self) + files.formatNotes.sorted()

@@ -28,7 +28,7 @@ extension DatasetLayout {
       "mask_table",
       "With a pattern in `masks`, a table with a row per mask, if the paths do not identify the image of a mask."),
     FieldDefinition("mask_columns", "The columns of `mask_table`, by placeholder: `{id: Filename, mask: Mask}`."),
-    MaskClass.field,
+    MaskLabelRule.field,
   ]
 
   /// Reads a layout with the key `images` or `table`.
@@ -55,7 +55,7 @@ extension DatasetLayout {
     let tablePath = try keys["mask_table"]?.path(directory, expected: "a CSV file")
     maskTable = try tableSource(at: tablePath, columns: keys["mask_columns"], key: "mask_table")
     guard let labelFromMask = keys["label_from_mask"] else { return }
-    maskClass = try labelFromMask.choice(MaskClass.self)
+    maskClass = try labelFromMask.choice(MaskLabelRule.self)
     if hasLabelField { try labelFromMask.reject("the placeholder or column `label` already defines the classes") }
     // Counterexamples, extra images that contradict a shortcut, are labeled by their folders.
     try keys["counterexamples"]?.reject("with `label_from_mask`, only masks define classes")

@@ -27,7 +27,7 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   package var maskTable: TableSource?
 
   /// The rule that derives each image's class from its mask; `nil` if the field `label` is the class.
-  package var maskClass: MaskClass?
+  package var maskClass: MaskLabelRule?
 
   package var labelRule = LabelRule.name
 
@@ -74,7 +74,7 @@ package struct DatasetLayout: Codable, Sendable, Equatable {
   var customFields: [String] { perImageFields.filter { !Self.isReservedField($0) } }
 
   /// The layout without the pattern and the table of masks. `recognizesMasks` is unchanged.
-  package var withoutMasks: DatasetLayout {
+  package var withoutExplicitMasks: DatasetLayout {
     var layout = self
     layout.masks = nil
     layout.maskTable = nil

@@ -24,7 +24,7 @@ extension DatasetSettings {
   ) throws -> DatasetManifest {
     switch source {
     case .files(let layout):
-      let listing = try ImageLister(layout, classes: classes ?? [], needsLabels: true)
+      let listing = try ImageListing(layout, classes: classes ?? [], needsLabels: true)
       return try labeledFiles(listing.manifest(patientPatterns: patientPatterns, patientRule: patientRule), of: listing)
     case .archive(let path, let names): return labeledArrays(try NumPyLister.entries(archive: path, names: names))
     case .arrays(let names): return labeledArrays(try NumPyLister.entries(files: names))
@@ -38,7 +38,7 @@ extension DatasetSettings {
     return manifest
   }
 
-  private func labeledFiles(_ all: DatasetManifest, of listing: ImageLister) throws -> DatasetManifest {
+  private func labeledFiles(_ all: DatasetManifest, of listing: ImageListing) throws -> DatasetManifest {
     let layout = listing.layout
     var manifest = all
     try layout.labelRule.requireLabel(in: manifest.entries, location: layout.path)
@@ -55,7 +55,7 @@ extension DatasetSettings {
   }
 
   /// Takes the labels from the annotations if the layout has none, and rejects annotations that would be unused.
-  private func ensureLabelSource(of listing: ImageLister, in manifest: inout DatasetManifest) throws {
+  private func ensureLabelSource(of listing: ImageListing, in manifest: inout DatasetManifest) throws {
     if listing.lacksLabels {
       // The categories of annotations become the classes only if no path placeholder or column could be the label.
       let candidates = LabelCandidates(listing)
@@ -85,7 +85,7 @@ extension DatasetSettings {
       throw DatasetError(source.path, "the dataset has groups of its own; remove them, or `counterexamples`")
     }
     let names = Set(classes ?? manifest.entries.map(\.label))
-    let listed = try ImageLister(.folder(folder)).manifest(patientPatterns: patients.patterns)
+    let listed = try ImageListing(.folder(folder)).manifest(patientPatterns: patients.patterns)
     let added = listed.entries.filter { classes == nil || names.contains($0.label) }
     let counts = Dictionary(grouping: added, by: \.label).mapValues(\.count)
     // The counterexamples are cross-validated, so every fold needs an image of each class.

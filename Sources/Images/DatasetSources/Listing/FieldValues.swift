@@ -22,9 +22,11 @@ struct FieldValues: CustomStringConvertible {
   /// Whether the values can be classes: there are several, and at least half have enough patients for three splits.
   /// - Parameters:
   ///   - patients: the patient of each image. Each image without one counts as a separate patient.
-  ///   - allowsManyNumbers: `true` for folders, and for columns with a name such as `label`.
+  ///   - allowsManyNumericClasses: `true` for folders, and for columns with a name such as `label`.
   ///   - allowsRareValues: whether to accept many rare values if they cover at most a fifth of the patients.
-  func canBeClass(patients: [String?]? = nil, allowsManyNumbers: Bool = false, allowsRareValues: Bool = false) -> Bool {
+  func canBeClassLabels(
+    patients: [String?]? = nil, allowsManyNumericClasses: Bool = false, allowsRareValues: Bool = false
+  ) -> Bool {
     var patientsByValue: [String: Set<String>] = [:]
     for (index, value) in values.enumerated() {
       guard let value, !value.isEmpty else { continue }
@@ -32,7 +34,8 @@ struct FieldValues: CustomStringConvertible {
     }
     let count = patientsByValue.count
     let areNumbers = patientsByValue.keys.allSatisfy { decimalNumber($0) != nil }
-    guard ClassName.allowedCount.contains(count), allowsManyNumbers || !areNumbers || count <= Self.maxNumericClasses
+    guard ClassName.allowedCount.contains(count),
+      allowsManyNumericClasses || !areNumbers || count <= Self.maxNumericClasses
     else { return false }
     let sizes = patientsByValue.values.map(\.count)
     let frequent = sizes.filter { $0 >= Self.minClassSize }

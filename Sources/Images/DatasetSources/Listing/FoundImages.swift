@@ -18,7 +18,7 @@ struct FoundImages {
 
 /// An image, a volume or a mask, with its metadata.
 struct ImageRecord {
-  let file: Scan
+  let file: ImageFile
   var masks: [PixelSource] = []
 
   /// The value of each field, such as `label`, from a path placeholder or a table cell. Empty cells are included.

@@ -18,7 +18,7 @@ package struct LabelCandidates {
     var requiresConfirmation = false
   }
 
-  private let listing: ImageLister
+  private let listing: ImageListing
   private var candidates: [Candidate] = []
 
   /// Advice on spreadsheets and invalid CSV files in the folder, which may have the labels.
@@ -28,7 +28,7 @@ package struct LabelCandidates {
 
   var isEmpty: Bool { candidates.isEmpty }
 
-  package init(_ listing: ImageLister) {
+  package init(_ listing: ImageListing) {
     self.listing = listing
     unreadableTableHints = listing.layout.table == nil ? UnreadableTables.hints(in: listing.layout.root) : []
     let patients = listing.values(of: FieldName.patient).values
@@ -43,7 +43,9 @@ package struct LabelCandidates {
   private func candidate(placeholder field: String, patients: [String?]) -> Candidate? {
     let values = listing.values(of: field)
     let isFolder = layout.patterns.contains { $0.hasFolder(endingWith: field) }
-    guard values.canBeClass(patients: patients, allowsManyNumbers: isFolder, allowsRareValues: true) else { return nil }
+    guard values.canBeClassLabels(patients: patients, allowsManyNumericClasses: isFolder, allowsRareValues: true) else {
+      return nil
+    }
     // Folders that were not recognized as classes may be separate datasets that were merged.
     return Candidate(
       name: "{\(field)}", source: "the names of the files", values: values, labeledLayout: renamingToLabel(field),
@@ -53,7 +55,7 @@ package struct LabelCandidates {
   private func candidate(column: String, at index: Int, patients: [String?]) -> Candidate? {
     let values = FieldValues(values: listing.records.map { $0.rows.first.map { trimmed($0.cells[index]) } })
     let isAlias = TableColumns.isAlias(column, for: FieldName.label)
-    guard values.canBeClass(patients: patients, allowsManyNumbers: isAlias) else { return nil }
+    guard values.canBeClassLabels(patients: patients, allowsManyNumericClasses: isAlias) else { return nil }
     var labeled = layout
     labeled.table?.columns[FieldName.label] = column
     let name = "column \(quoted(column))"
@@ -109,7 +111,7 @@ package struct LabelCandidates {
         mask, set `label_from_mask: value`.
         """)
     }
-    return DatasetError(layout.root, "the class is not clear: no field is `label`", lacksClasses: true)
+    return DatasetError(layout.root, "the class is not clear: no field is `label`", hasNoLabels: true)
       .adding(details: details + unreadableTableHints)
   }
 }

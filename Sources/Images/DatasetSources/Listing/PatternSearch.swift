@@ -17,7 +17,7 @@ struct PatternSearch {
   private let folder: DatasetFolder
 
   /// The images and masks that match a pattern, in the order of their paths.
-  private var files: [Scan] = []
+  private var files: [ImageFile] = []
   private var matchesByPath: [String: Match] = [:]
 
   /// The paths of the images that match no pattern.
@@ -71,7 +71,7 @@ struct PatternSearch {
 
   /// Sorts the paths into `files`, `unmatched` and `nonImages`. A file that matches both kinds of pattern is a mask.
   private mutating func classify(_ paths: [String]) throws {
-    let imageValues = layout.images.firstValues(in: paths)
+    let imageValues = layout.images.firstMatches(in: paths)
     let maskValues = layout.masks?.values(in: paths)
     for (index, path) in paths.enumerated() {
       guard let values = maskValues?[index] ?? imageValues[index] else {
@@ -80,7 +80,7 @@ struct PatternSearch {
       }
       if let source = pixelSource(at: path) {
         try requireInsideFolder(path)
-        files.append(Scan(path: path, pixels: source))
+        files.append(ImageFile(path: path, pixels: source))
         matchesByPath[path] = Match(values: values, isMask: maskValues?[index] != nil)
       } else if !AnnotationFiles.hasAnnotationExtension(path), !ColumnDetector.isTable(path) {
         nonImages.append(path)
@@ -118,7 +118,7 @@ struct PatternSearch {
     }
   }
 
-  private func record(for file: Scan) -> ImageRecord {
+  private func record(for file: ImageFile) -> ImageRecord {
     var values = matchesByPath[file.path]?.values ?? [:]
     // The `slice` of a series' first file does not apply to the whole volume.
     if case .series = file.pixels { values[FieldName.slice] = nil }
@@ -131,7 +131,7 @@ struct PatternSearch {
 
   /// Auto-detects the masks among all image files, stores them in `found`, and returns their paths.
   private func autoDetectMasks(in found: inout FoundImages, classes: [String]) -> Set<String> {
-    let files = found.records.map(\.file) + Scan.files(among: unmatched, in: folder.url)
+    let files = found.records.map(\.file) + ImageFile.files(among: unmatched, in: folder.url)
     found.detectedMasks = MaskFinder.masks(among: files, classes: classes)
     let unpaired = found.detectedMasks.unpairedPaths.sorted()
     found.notes.add(.recognizedMasks, "Ignored masks that match no image, or several", files: unpaired)

@@ -35,7 +35,7 @@ struct TableFileFinder {
   }
 
   /// Finds the file or DICOM folder to which a cell refers; `nil` if it is missing. Errors begin with `location`.
-  mutating func findScan(_ cell: String, kind: FileKind, location: String) throws -> Scan? {
+  mutating func findScan(_ cell: String, kind: FileKind, location: String) throws -> ImageFile? {
     guard !cell.isEmpty else { throw DatasetError(location, expected: "a path", found: "an empty cell") }
     if let series = try findSeries(cell, location: location) { return series }
     guard let file = try findFile(cell, kind: kind, location: location) else { return nil }
@@ -45,26 +45,26 @@ struct TableFileFinder {
         ?? "expected a \(ImageFileName.formats) file, found \(quoted(cell))"
       throw DatasetError(location, problem).caused(by: .unsupportedFile)
     }
-    return Scan(path: file.path, pixels: pixels)
+    return ImageFile(path: file.path, pixels: pixels)
   }
 
   /// Returns a DICOM file; `nil` for other files, and for folders.
-  private func dicomFile(_ path: String, location: String) throws -> Scan? {
+  private func dicomFile(_ path: String, location: String) throws -> ImageFile? {
     guard PathKind(of: folder.url(of: path).path) != .directory else { return nil }
     let found = try folder.file(path, location: location)
     guard FileManager.default.isReadableFile(atPath: found.path) else {
       throw DatasetError(location, "no permission to read \(quoted(path))").caused(by: .damagedFile)
     }
     guard let pixels = PixelSource(file: found), pixels.isDICOM else { return nil }
-    return Scan(path: path, pixels: pixels)
+    return ImageFile(path: path, pixels: pixels)
   }
 
   /// Returns the volume in a folder of DICOM files, and adds to `seriesNotes`; `nil` if the folder has no series.
-  private mutating func findSeries(_ cell: String, location: String) throws -> Scan? {
+  private mutating func findSeries(_ cell: String, location: String) throws -> ImageFile? {
     guard ImageFileName(cell).fileExtension == nil,
       let names = try? FileManager.default.contentsOfDirectory(atPath: folder.url(of: cell).path)
     else { return nil }
-    var files: [Scan] = []
+    var files: [ImageFile] = []
     var errors: [any Error] = []
     for name in names.sorted() {
       do {
@@ -85,7 +85,7 @@ struct TableFileFinder {
     seriesNotes += scans.notes.filter { $0.kind == .omission }
     let name = folder.relativePath(cell)
     let pixels = scans.images[0].pixels
-    return Scan(pixels: pixels, paths: pixels.files.map { "\(name)/\($0.lastPathComponent)" }, name: name)
+    return ImageFile(pixels: pixels, paths: pixels.files.map { "\(name)/\($0.lastPathComponent)" }, name: name)
   }
 
   /// Finds a file by the whole cell, by a trailing subpath, or by its name; `nil` if it is missing.
@@ -117,7 +117,7 @@ struct TableFileFinder {
   mutating func index() throws -> ImageFileIndex {
     if let searchIndex { return searchIndex }
     let paths = try FileTree(below: folder.url, skipsUnreadable: true).files.filter(ImageFileName.isVisibleImage)
-    let index = ImageFileIndex(paths, masks: MaskFinder.masks(among: Scan.files(among: paths, in: folder.url)))
+    let index = ImageFileIndex(paths, masks: MaskFinder.masks(among: ImageFile.files(among: paths, in: folder.url)))
     searchIndex = index
     return index
   }

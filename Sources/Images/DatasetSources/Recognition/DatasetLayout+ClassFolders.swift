@@ -20,7 +20,7 @@ extension DatasetLayout {
   func classFolderError(found: String) -> DatasetError {
     let expected = "a folder per class with images, such as \(root)/cat and \(root)/dog"
     let advice = "For other layouts, `heatsweep check FOLDER` suggests path patterns for the key `images`"
-    return DatasetError(root, "expected \(expected), found \(found). \(advice)", lacksClasses: true)
+    return DatasetError(root, "expected \(expected), found \(found). \(advice)", hasNoLabels: true)
   }
 }
 
@@ -49,8 +49,8 @@ private struct FolderLevels {
   private func nextLevel() -> (part: WildcardPattern.Part, folders: Set<String>)? {
     var names = Set(paths.compactMap(\.first))
     // Next to `images`, folders such as `masks` hold annotations, not input images.
-    if names.contains(where: { ImagePath.imageFolders.contains($0.lowercased()) }) {
-      names = names.filter { !ImagePath.annotationFolders.contains($0.lowercased()) }
+    if names.contains(where: { ImageMatchKey.imageFolders.contains($0.lowercased()) }) {
+      names = names.filter { !ImageMatchKey.annotationFolders.contains($0.lowercased()) }
     }
     if names.isEmpty { return nil }
     if let splits = splitFolders(among: names) { return (DatasetLayout.splitField, splits) }

@@ -35,7 +35,7 @@ struct FieldRoles {
     assign(FieldName.patient, to: unassigned.first { isPatient(at: $0) })
     if let patient { assign(FieldName.view, to: unassigned.first { isView(fields[$0], of: patient) }) }
     assign(FieldName.slice, to: unassigned.first { isSlice(fields[$0]) })
-    classCandidates = unassigned.filter { canBeClass(fields[$0]) }
+    classCandidates = unassigned.filter { canBeClassLabels(fields[$0]) }
   }
 
   var roleByFieldIndex: [Int: String] { Dictionary(uniqueKeysWithValues: fieldIndexByRole.map { ($1, $0) }) }
@@ -51,7 +51,7 @@ struct FieldRoles {
     guard let outer = folders.first, folders.allSatisfy({ fields[$0].determines(fields[outer]) }) else { return nil }
     let values = fields[outer].distinctValues
     // A folder such as `images` next to `test_images` is named after a type of files, not a class.
-    if values.contains(where: { ImagePath.imageFolders.contains($0.lowercased()) }) { return nil }
+    if values.contains(where: { ImageMatchKey.imageFolders.contains($0.lowercased()) }) { return nil }
     // Names such as `group00041` are serial numbers, unlike `grade2`, or `n01443537` in ImageNet.
     if values.allSatisfy({ $0.wholeMatch(of: /[A-Za-z]{2,}[ _-]?[0-9]{4,}/) != nil }) { return nil }
     // Folders that each have their own splits and masks may be separate datasets that were merged.
@@ -65,9 +65,9 @@ struct FieldRoles {
     if fieldIndexByRole[role] == nil { fieldIndexByRole[role] = index }
   }
 
-  private func canBeClass(_ field: Field) -> Bool {
-    FieldValues(values: field.values).canBeClass(
-      patients: patient?.values, allowsManyNumbers: field.isInFolder, allowsRareValues: !field.isInFolder)
+  private func canBeClassLabels(_ field: Field) -> Bool {
+    FieldValues(values: field.values).canBeClassLabels(
+      patients: patient?.values, allowsManyNumericClasses: field.isInFolder, allowsRareValues: !field.isInFolder)
   }
 
   private func isSplit(_ field: Field) -> Bool {

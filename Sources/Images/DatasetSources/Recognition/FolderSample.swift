@@ -3,7 +3,7 @@ import Foundation
 /// The images of a folder from which patterns are inferred, with their masks. They are all at the same depth.
 package struct FolderSample {
   struct Image {
-    let file: Scan
+    let file: ImageFile
     var maskPaths: [String]
   }
 
@@ -49,19 +49,19 @@ package struct FolderSample {
 
   /// Returns the images, volumes and masks. DICOM series are split into their slices if each slice seems to have its
   /// own mask, as with `p1/1.dcm` and `p1/1_mask.png`, since a 2D mask cannot be paired with a volume.
-  private static func imageFiles(among paths: [String], in url: URL) -> [Scan] {
+  private static func imageFiles(among paths: [String], in url: URL) -> [ImageFile] {
     let files = Scans(paths, in: url).images
     let seriesCount = files.count { $0.paths.count > 1 }
     let nonDICOMImageCount = files.count { !$0.pixels.isVolume && !$0.pixels.isDICOM }
     guard nonDICOMImageCount > maxNonDICOMImagesPerSeries * seriesCount else { return files }
     return files.flatMap { file in
       guard case .series(let urls) = file.pixels else { return [file] }
-      return zip(file.paths, urls).map { Scan(path: $0, pixels: .image($1)) }
+      return zip(file.paths, urls).map { ImageFile(path: $0, pixels: .image($1)) }
     }
   }
 
   /// Pairs masks whose file names match no image by the words that their paths share, such as a patient's folder.
-  private mutating func pairByWords(_ masks: [Scan]) {
+  private mutating func pairByWords(_ masks: [ImageFile]) {
     let pairing = WordPairing(images: images.map(\.file.name))
     for mask in masks {
       guard let index = pairing.imageIndex(forMask: mask.name) else { continue }

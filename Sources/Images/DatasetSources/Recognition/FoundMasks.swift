@@ -8,13 +8,13 @@ struct FoundMasks {
   /// The paths of the masks without an image.
   private(set) var unpairedPaths: Set<String> = []
 
-  private(set) var masksByImage: [PixelSource: [Scan]] = [:]
+  private(set) var masksByImage: [PixelSource: [ImageFile]] = [:]
 
   /// The first paired mask of each group of similarly named files, as examples for the note to the user.
   private var examples: [String] = []
 
   /// - Parameter masks: each with its image, if it has one.
-  mutating func addGroup(_ masks: [(mask: Scan, image: Scan?)]) {
+  mutating func addGroup(_ masks: [(mask: ImageFile, image: ImageFile?)]) {
     for (mask, image) in masks {
       paths.insert(mask.name)
       if let image, mask.pixels.canBeMask(of: image.pixels) {

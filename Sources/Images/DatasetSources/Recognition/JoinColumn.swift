@@ -73,7 +73,8 @@ struct JoinColumn {
     return table.namedColumns.filter { $0 != column }.compactMap { index in
       let labels = FieldValues(values: rows.map { trimmed($0.cells[index]) })
       let hasLabelName = TableColumns.isAlias(table.columns[index], for: FieldName.label)
-      return labels.canBeClass(patients: patients, allowsManyNumbers: hasLabelName) ? table.columns[index] : nil
+      return labels.canBeClassLabels(patients: patients, allowsManyNumericClasses: hasLabelName)
+        ? table.columns[index] : nil
     }
   }
 

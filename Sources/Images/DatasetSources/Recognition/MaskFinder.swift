@@ -12,12 +12,12 @@ struct MaskFinder {
   /// The fraction of a group that must pair with images if its paths have no word such as `mask`.
   private static let minPairedFraction = 0.8
 
-  private let files: [Scan]
+  private let files: [ImageFile]
   private let paths: [PathWords]
 
   /// Finds the masks among some files, and the image of each.
   /// - Parameter classes: the names of class folders, whose files are kept as images if all of them look like masks.
-  static func masks(among files: [Scan], classes: [String] = []) -> FoundMasks {
+  static func masks(among files: [ImageFile], classes: [String] = []) -> FoundMasks {
     let finder = MaskFinder(files: files, paths: files.map { PathWords($0.name) })
     let groups = finder.maskGroups()
     return groups.isEmpty ? FoundMasks() : finder.pair(groups, classes: classes)

@@ -101,7 +101,7 @@ struct PathSegmenter {
   }
 
   private func looksLikeLabels(_ values: [Substring]) -> Bool {
-    FieldValues(values: values.map(String.init)).canBeClass()
+    FieldValues(values: values.map(String.init)).canBeClassLabels()
   }
 
   /// Returns the names of folders whole, except for a suffix such as `_images` or `_masks` that all of them have.

@@ -5,7 +5,7 @@ package struct PatternProposal {
   package fileprivate(set) var layout: DatasetLayout
 
   /// Whether a path field or a table column was clearly identified as the class label.
-  package let hasClass: Bool
+  package let hasClearLabel: Bool
 
   /// Whether the paths have a level of folders that could be mistaken for the classes, such as patients.
   package let hasAmbiguousFolders: Bool
@@ -75,7 +75,7 @@ package struct PatternProposer {
     var result = makeProposal(masksOfImages: images.map(\.maskPaths))
     // DICOM segmentations that the image patterns match name their images by UID, and need no pattern.
     let areSegmentations = images.allSatisfy { $0.maskPaths.count == $0.file.segmentations.count }
-    let matchImagePatterns = !result.layout.images.firstValues(in: images.flatMap(\.maskPaths)).contains(nil)
+    let matchImagePatterns = !result.layout.images.firstMatches(in: images.flatMap(\.maskPaths)).contains(nil)
     if areSegmentations, matchImagePatterns { result.layout.masks = nil }
     return result
   }
@@ -86,7 +86,7 @@ package struct PatternProposer {
     let masks = MaskTemplate(masksOfImages, images: template, patients: roles.patient?.values)
     var names = roles.roleByFieldIndex
     var table = names[Self.joinField].flatMap { joinColumn?.tableSource(joinedOn: $0, pathFields: Set(names.values)) }
-    var hasClass = true
+    var hasClearLabel = true
     switch labelSource(table: table, roles: roles, masks: masks) {
     case .tableColumn: break
     case .classFolder(let field):
@@ -95,7 +95,7 @@ package struct PatternProposer {
       table = nil
     case .undecided(let candidates):
       // The user can choose among `field1`, `field2`, ...
-      hasClass = false
+      hasClearLabel = false
       for (field, number) in zip(candidates, 1...) {
         names[field] = "field\(number)"
       }
@@ -107,7 +107,7 @@ package struct PatternProposer {
     layout.table = table
     let areMasksAmbiguous = masks.map { $0.hasClassFolders || !roles.classCandidates.isEmpty } ?? false
     return PatternProposal(
-      layout: layout, hasClass: hasClass, hasAmbiguousFolders: roles.hasAmbiguousFolders || areMasksAmbiguous)
+      layout: layout, hasClearLabel: hasClearLabel, hasAmbiguousFolders: roles.hasAmbiguousFolders || areMasksAmbiguous)
   }
 
   /// Returns the fields that are the patient, the split and so on. The join column decides the role of its own field.
@@ -164,7 +164,7 @@ private struct MaskTemplate {
       // A field that varies among the masks of an image is an organ or an annotator, not the class of the image.
       let valueCounts = masksByImage.map { masks in Set(masks.map { field.values[$0] }).count }
       let meanValuesPerImage = Double(valueCounts.reduce(0, +)) / Double(valueCounts.count)
-      return meanValuesPerImage < 2 && FieldValues(values: field.values).canBeClass(patients: maskPatients)
+      return meanValuesPerImage < 2 && FieldValues(values: field.values).canBeClassLabels(patients: maskPatients)
     }
     classCandidates = candidates.map(\.offset)
   }

@@ -172,7 +172,7 @@ extension DatasetChecks {
           + "to another size.", details: advice)
     }
     let colors = images.masks.otherColorNames(settings.maskValues)
-    if settings.maskValues.regionValues.isEmpty, colors.count > 1 {
+    if settings.maskValues.configuredValues.isEmpty, colors.count > 1 {
       warn(
         "Masks have the colors \(colors.shortList()): all of them are relevant. To distinguish them, list some, "
           + "such as `relevant: [\"\(colors[0])\"]`.")

@@ -9,11 +9,11 @@ struct MaskValidator {
   /// Rejects masks that mark nothing: a heatmap loss would have no target. Datasets without masks are valid.
   func validate(_ images: StoredImages) throws {
     let hasOnlyIgnoredBoxes =
-      settings.maskValues.irrelevantBoxValue != nil && settings.maskValues.regionValues.isEmpty
+      settings.maskValues.irrelevantBoxValue != nil && settings.maskValues.configuredValues.isEmpty
     guard hasOnlyIgnoredBoxes || images.entries.contains(where: { $0.mask != nil }) else {
       // Without masks, it is an error if the study file assigns mask values to regions, as this has no effect.
       let defaults = MaskValues.defaults(for: settings.source)
-      guard settings.maskValues.regionValues != defaults.regionValues else { return }
+      guard settings.maskValues.configuredValues != defaults.configuredValues else { return }
       let field =
         if settings.maskValues.marksIrrelevantRegion {
           "irrelevant"
@@ -35,7 +35,7 @@ struct MaskValidator {
     if !settings.irrelevantBoxes.isEmpty, images.masks.presentValues.contains(where: { $0 != 0 }) {
       throw DatasetError(settings.source.path, "the boxes of `irrelevant_boxes` cover everything that the masks mark")
     }
-    let values = settings.maskValues.regionValues.map(String.init).joined(separator: ", ")
+    let values = settings.maskValues.configuredValues.map(String.init).joined(separator: ", ")
     throw DatasetError(
       settings.source.path,
       "all masks are empty: no pixel has " + (values.isEmpty ? "a value other than 0" : "one of the values \(values)"))
@@ -65,7 +65,7 @@ struct MaskValidator {
   /// Rejects a field of the study file if no mask has any of its values, although masks have values without a region.
   private func rejectMissingValues(_ masks: MaskHistogram) throws {
     let unassignedValues = masks.presentValues.filter { value in
-      value != 0 && !settings.maskValues.regionValues.contains(value)
+      value != 0 && !settings.maskValues.configuredValues.contains(value)
     }
     guard let example = unassignedValues.max(by: { masks.counts[Int($0)] < masks.counts[Int($1)] }),
       let (field, missing) = explicitMaskValues.first(where: { $0.values.allSatisfy { masks.counts[Int($0)] == 0 } })

@@ -57,7 +57,7 @@ extension DatasetChecks {
     }
     let values = images.masks.presentValues
     let counts = images.masks.counts
-    guard settings.maskValues.regionValues.isEmpty, settings.maskValues.labels.isEmpty,
+    guard settings.maskValues.configuredValues.isEmpty, settings.maskValues.labels.isEmpty,
       images.maskEncoding == .labels,
       (2...MaskValueArea.maxValues).contains(values.count)
     else { return }

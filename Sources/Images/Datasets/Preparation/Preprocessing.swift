@@ -70,7 +70,7 @@ extension DatasetSource {
     case .arrays: return .files(.folder(""))
     case .archive(_, let names): return .archive(path: "", names: names)
     case .files(let layout):
-      var portable = layout.withoutMasks.moved(to: "")
+      var portable = layout.withoutExplicitMasks.moved(to: "")
       portable.images = layout.images.map(\.withoutLeadingFolders)
       return .files(portable)
     }

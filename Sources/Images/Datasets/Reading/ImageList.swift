@@ -82,14 +82,14 @@ package struct ImageList {
       let files = Array(rest.prefix { PathKind(of: $0) != .directory && !ColumnDetector.isTable($0) })
       rest = rest.dropFirst(max(files.count, 1))
       if !files.isEmpty {
-        add(try ImageLister(files: files).manifest(patientPatterns: patterns, patientRule: patients))
+        add(try ImageListing(files: files).manifest(patientPatterns: patterns, patientRule: patients))
       } else if PathKind(of: path) == .directory {
         add(try Self.manifest(ofFolder: path, patients, preprocessing), in: path)
       } else {
         var layout = preprocessing.layout(ofTable: path)
         layout.followsLinks = true
         add(
-          try ImageLister(layout.withoutLabels).manifest(patientPatterns: patterns, patientRule: patients),
+          try ImageListing(layout.withoutLabels).manifest(patientPatterns: patterns, patientRule: patients),
           in: layout.root)
       }
     }
@@ -145,13 +145,13 @@ package struct ImageList {
     ofFolder path: String, _ patients: PatientRule, _ preprocessing: Preprocessing
   ) throws -> DatasetManifest {
     let patterns = preprocessing.patientPatterns
-    let all = try ImageLister(.allImages(in: path)).manifest(patientPatterns: patterns, patientRule: patients)
+    let all = try ImageListing(.allImages(in: path)).manifest(patientPatterns: patterns, patientRule: patients)
     guard preprocessing.format.patients.problem(with: all.entries) != nil,
       let layout = preprocessing.settings.source.layout, layout.table != nil
     else { return all }
     // Without such a table, the error says how to name the patients.
-    let moved = layout.moved(to: path).withoutMasks.withoutLabels
-    return (try? ImageLister(moved).manifest(patientPatterns: patterns, patientRule: patients)) ?? all
+    let moved = layout.moved(to: path).withoutExplicitMasks.withoutLabels
+    return (try? ImageListing(moved).manifest(patientPatterns: patterns, patientRule: patients)) ?? all
   }
 
   /// - Parameter folder: the prefix for the names of the images.

@@ -39,7 +39,7 @@ package struct MaskClassReader {
   }
 
   /// Returns an entry for the image, or for each slice of a volume. Its label is empty if the mask has several classes.
-  private func slices(of entry: ManifestEntry, _ maskClass: MaskClass) throws -> [ManifestEntry] {
+  private func slices(of entry: ManifestEntry, _ maskClass: MaskLabelRule) throws -> [ManifestEntry] {
     // The image is not reduced, since a small mark could vanish from its mask.
     let stack = try StackReader.read(entry, maskValues: settings.maskValues)
     try stack.checkSlice(of: entry)
@@ -53,7 +53,7 @@ package struct MaskClassReader {
     let regions = settings.maskValues.regionByValue
     // Unless the study file lists colors, all of them have one value.
     let colors = stack.maskRemarks.compactMap { if case .otherColor(let color) = $0 { color.name } else { nil } }
-    let usesColors = !colors.isEmpty && settings.maskValues.regionValues.isEmpty && !stack.isVolume
+    let usesColors = !colors.isEmpty && settings.maskValues.configuredValues.isEmpty && !stack.isVolume
     return masks.enumerated().compactMap { slice, mask in
       guard entry.slice == nil || entry.slice == slice else { return nil }
       let values = mask.presentValues.filter { $0 != 0 && regions[Int($0)] == .inside }

@@ -60,7 +60,7 @@ package struct MaskColors {
       MaskColor(name: maskValues.colors?[label.name] ?? label.name).map { ($0, label.value) }
     }
     listed = Dictionary(colorsAndValues, uniquingKeysWith: { first, _ in first })
-    numbers = Set(maskValues.regionValues).subtracting(listed.values)
+    numbers = Set(maskValues.configuredValues).subtracting(listed.values)
   }
 
   /// The mask values of a file, height x width. `remarks` receives what was changed.

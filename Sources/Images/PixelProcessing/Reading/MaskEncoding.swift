@@ -46,7 +46,7 @@ package enum MaskEncoding {
 
 extension MaskValues {
   /// Whether the study file leaves it open what mask values mean.
-  package var mayBeSoft: Bool { areSoft == nil && regionValues.isEmpty && labels.isEmpty }
+  package var mayBeSoft: Bool { areSoft == nil && configuredValues.isEmpty && labels.isEmpty }
 }
 
 extension DatasetSettings {

@@ -35,7 +35,7 @@ package struct DashboardService {
   /// - Parameter address: `nil` for the address at which it was last served.
   package func serve(at address: WebAddress?) throws -> Never {
     let status = try StatusReader(directory: directory).statusAfterFetchingResults()
-    if status.isOnKubernetes {
+    if status.isActiveOnKubernetes {
       throw HeatsweepError("--web: the study is on Kubernetes; until its results are here, use --watch")
     }
     try waitForOtherServer(at: address)
@@ -70,11 +70,11 @@ package struct DashboardService {
 
   /// Returns once no other process serves this dashboard at the address.
   private func waitForOtherServer(at address: WebAddress?) throws {
-    guard let state = try WebServerState.existing(for: .study(directory)), let link = state.localServedLink(at: address)
+    guard let state = try WebServerState.existing(for: .study(directory)), let link = state.localServerLink(at: address)
     else { return }
     printLink(link)
     Logger.console.info("another heatsweep process is serving this dashboard; this one takes over when it exits")
-    while state.localServedLink(at: address) != nil {
+    while state.localServerLink(at: address) != nil {
       sleep(1)
     }
     // A killed process may release its lock before its port. A failed bind cannot be retried instead, since the server

@@ -14,14 +14,14 @@ package struct KubernetesStudy {
   private var jobs: KubernetesJobs { KubernetesJobs(directory: directory) }
 
   /// Downloads the results if the Jobs have ended while no command was monitoring them, and writes their report.
-  package func fetchIfEnded() throws {
-    if try jobs.fetchIfEnded() { try finishIfComplete() }
+  package func finalizeIfEnded() throws {
+    if try jobs.finalizeIfEnded() { try finishIfComplete() }
   }
 
   /// Runs a command in the coordinator's pod, and prints its output.
   /// - Returns: `false` if the study is not on Kubernetes, or has ended and was downloaded instead.
   func forwardIfRunning(_ command: String, _ arguments: [String]) throws -> Bool {
-    try fetchIfEnded()
+    try finalizeIfEnded()
     guard try jobs.activeSubmissionName != nil else { return false }
     print(try jobs.execute([command, PodFiles.study.path] + arguments), terminator: "")
     return true

@@ -29,7 +29,7 @@ package struct LogPrinter {
     statusReader = StatusReader(directory: directory)
     log = LogReader(path: self.trial.map { logs.path(ofTrial: $0.id) } ?? logs.studyPath)
     do {
-      try KubernetesStudy(directory: directory).fetchIfEnded()
+      try KubernetesStudy(directory: directory).finalizeIfEnded()
     } catch let error as KubernetesError {
       Logger.console.warning("the log may lack its last lines: \(error)")
     }

@@ -30,7 +30,7 @@ package struct StatusReader {
     let current = try status()
     guard current.queue?.isEmpty == true, KubernetesJobs(directory: directory).needsCleanup else { return current }
     do {
-      try KubernetesStudy(directory: directory).fetchIfEnded()
+      try KubernetesStudy(directory: directory).finalizeIfEnded()
     } catch is KubernetesError {
       // The error is stored, and shown in the status.
     }

@@ -130,7 +130,7 @@ package struct MaskSession {
     // The study that is generated for a folder of images uses the latest masks in the current directory automatically.
     let latest = try PseudoMaskManifest.latest(for: URL(filePath: source.path), in: .currentDirectory())
     let needsEdit = !source.isFolderOfImages || latest != manifest
-    let edit = "set \(manifest.fieldList(from: job.studyFile.directory)) in `data` of \(job.studyFile.name), and "
+    let edit = "set \(manifest.yamlFields(from: job.studyFile.directory)) in `data` of \(job.studyFile.name), and "
     return """
       masks of \(nonEmptyCount) of \(job.images.imageCount.counted("image")): \
       \(job.directory.appending(path: subject.folderName).relativePath)

@@ -66,7 +66,7 @@ package struct ModelAudit {
     let oodCount = oodLevels.count { $0 == .outOfDistribution }
     let details = oodLevels.isEmpty ? [] : ["out-of-distribution: \(oodCount) of \(images.count.counted("image"))"]
     var notes = warnings + details
-    if let assumptions = thirdParty?.assumptionLine { notes.insert(assumptions, at: 0) }
+    if let assumptions = thirdParty?.assumedSettingsDescription { notes.insert(assumptions, at: 0) }
     if DistributionShift(oodLevels, patients: images.imagesByPatient).isOutOfDistribution {
       let warning = "\(dataset.path): \(DistributionShift.testSetWarning)"
       Logger.console.warning("\(warning)")

@@ -33,7 +33,7 @@ package enum ModelSource {
       if let onnx, !Pipeline.isExport(onnx: onnx) {
         let network = try ThirdPartyNetwork(onnx, name: path, options: options, defaultClasses: defaultClasses)
         self = .file(try network.pipeline(), thirdParty: network)
-        if let line = network.assumptionLine { Logger.console.notice("\(line)") }
+        if let line = network.assumedSettingsDescription { Logger.console.notice("\(line)") }
         return
       }
       if let option = options.kinds.first?.rawValue {

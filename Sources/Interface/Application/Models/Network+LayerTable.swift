@@ -10,7 +10,7 @@ extension Network {
     let header = ["layer", "operation", "output shape", "receptive field", "parameters", "MACs", ""]
     let rows = layers.enumerated().map { index, layer in
       // A layer without a geometry is not spatial; one without a receptive field size sees the whole image.
-      let receptiveField = layer.geometry.map { $0.receptiveFieldSize ?? "whole image" } ?? ""
+      let receptiveField = layer.geometry.map { $0.receptiveFieldDescription ?? "whole image" } ?? ""
       let parameters = layer.parameterDeclarations.map(\.shape.count).reduce(0, +)
       let percentage = 100 * Double(layer.multiplyAccumulates) / max(1, totalMACs)
       let cost = percentage > 0 ? String(format: "%.1f%%", percentage) : ""

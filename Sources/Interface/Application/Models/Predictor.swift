@@ -72,7 +72,7 @@ package struct Predictor {
       table.rows += rows
       shift.add(oodLevels, patients: images.imagesByPatient)
     }
-    if shift.isOutOfDistribution { table.warning = DistributionShift.unlabeledSetWarning }
+    if shift.isOutOfDistribution { table.warning = DistributionShift.distributionShiftWarning }
     return table
   }
 

@@ -76,7 +76,7 @@ struct CoordinatorSession {
     } else {
       session.warnOfDiskSpace()
     }
-    let datasets = try studyRun.recordDatasets()
+    let datasets = try studyRun.writeDatasetMetadata()
     if isFirstRun {
       if localWorkers.count > 0 { Logger.console.info("\(localWorkers.deviceDescription)") }
       session.logWarnings(about: datasets)
@@ -118,7 +118,7 @@ struct CoordinatorSession {
 
   /// Returns `nil` if `heatsweep status --web` already serves the dashboard at this address.
   private static func makeDashboard(at address: WebAddress, for directory: URL) throws -> DashboardObserver? {
-    if let link = try WebServerState.existing(for: .study(directory))?.localServedLink(at: address) {
+    if let link = try WebServerState.existing(for: .study(directory))?.localServerLink(at: address) {
       Logger.console.info("dashboard: \(link.stderrText) (served by 'heatsweep status --web')")
       return nil
     }

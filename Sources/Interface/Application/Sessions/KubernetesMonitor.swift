@@ -80,7 +80,7 @@ final class KubernetesMonitor {
   private func fetchResults() throws -> State {
     clearProgress()
     do {
-      guard try jobs.fetchIfEnded() else { return .active(canDetach: false, nextPoll: jobs.system.pollInterval) }
+      guard try jobs.finalizeIfEnded() else { return .active(canDetach: false, nextPoll: jobs.system.pollInterval) }
     } catch let error as KubernetesError {
       show(["Kubernetes: cannot fetch the results yet: \(error.reason); retrying"])
       // The interval is longer, since each attempt may create a Job.

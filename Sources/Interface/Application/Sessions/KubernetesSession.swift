@@ -31,14 +31,14 @@ final class KubernetesSession {
 
   private var directory: URL { session.directory }
   private var workerCount: Int { session.launch.options.workerJobCount }
-  private var jobs: KubernetesJobs { KubernetesJobs(directory: directory, checkInterruption: signals.check) }
+  private var jobs: KubernetesJobs { KubernetesJobs(directory: directory, checkCancellation: signals.check) }
   private var isPrimaryMonitor: Bool { monitorLock != nil }
 
   /// Returns whether the cluster is running this study with the same options, except for the number of workers.
   /// If the study has ended there, its results are downloaded.
   func canAttach() throws -> Bool {
     do {
-      try jobs.fetchIfEnded()
+      try jobs.finalizeIfEnded()
     } catch is KubernetesError {
       // The monitor tries again.
     }
@@ -97,7 +97,7 @@ final class KubernetesSession {
     }
     // A complete study needs no request, and thus no cluster. Others check the cluster before the directory is changed.
     let isComplete = try session.studyRun.isComplete()
-    let request = isComplete ? nil : try session.makeKubernetesRequest(checkInterruption: signals.check)
+    let request = isComplete ? nil : try session.makeKubernetesRequest(checkCancellation: signals.check)
     try session.applyStudyEdits()
     try directory.makeDirectory()
     try session.submit(to: jobs) {

@@ -53,8 +53,8 @@ struct LocalWorkers {
   private static func findDevice(_ requested: DeviceSetting, python: String) throws -> Device {
     if requested == .cpu { return Device(setting: .cpu, description: "the CPU") }
     if requested == .torchCPU { return Device(setting: .torchCPU, description: "the CPU with PyTorch") }
-    do throws(GPUSearch.Failure) {
-      let torch = try GPUSearch.run(python: python)
+    do throws(GPUProbe.Failure) {
+      let torch = try GPUProbe.run(python: python)
       let names = torch.gpus.map(\.name).joined(separator: ", ")
       let description = "\(torch.gpus.count.counted("GPU")) with PyTorch \(torch.version): \(names)"
       return Device(setting: .gpu, description: description, gpuCount: torch.gpus.count)

@@ -7,7 +7,7 @@ import TrialResults
 
 extension StudySession {
   /// The estimated size of the output directory in bytes, without the limits of `--trials` and `--images`.
-  private var estimatedFullStudyBytes: Double { studyRun.study.fullStudyBytes(like: studyRun.trials) }
+  private var estimatedFullStudyBytes: Double { studyRun.study.estimatedDiskUsage(like: studyRun.trials) }
 
   func warnOfDiskSpace() {
     guard let warning = DiskSpace(directory: directory).warning(forStudyOf: estimatedFullStudyBytes) else { return }

@@ -31,28 +31,28 @@ extension StudySession {
     var options = CoordinatorOptions(localWorkers: 0, workerCommand: [], build: try CurrentExecutable.buildID())
     try studyRun.configure(&options)
     try Coordinator.store(studyRun.sweep, in: directory, options: options)
-    let datasets = try studyRun.recordDatasets()
+    let datasets = try studyRun.writeDatasetMetadata()
     warnOfDiskSpace()
     if isFirstRun { logWarnings(about: datasets) }
     try StoredLaunch.write(launch, to: directory)
   }
 
   func printKubernetesManifests() throws {
-    print(try manifests(uploading: studyRun.volumeInputs()).render().text)
+    print(try manifests(uploading: studyRun.filesToUpload()).render().text)
   }
 
   /// Checks the user's permissions on the cluster, and prepares the manifests and the files to upload.
-  /// - Parameter checkInterruption: called repeatedly while `kubectl` runs; it throws to cancel it.
-  func makeKubernetesRequest(checkInterruption: @escaping () throws -> Void) throws -> KubernetesJobs.Request {
+  /// - Parameter checkCancellation: called repeatedly while `kubectl` runs; it throws to cancel it.
+  func makeKubernetesRequest(checkCancellation: @escaping () throws -> Void) throws -> KubernetesJobs.Request {
     let progress = ProgressLine()
     progress.update("Contacting the cluster")
     defer { progress.update(nil) }
     var kubectl = try Kubectl(context: settings.value(.context), namespace: settings.value(.namespace))
-    kubectl.checkInterruption = checkInterruption
+    kubectl.checkCancellation = checkCancellation
     try kubectl.requirePermissions()
     let owner = try kubectl.user()
     progress.update("Preparing images and weights")
-    let files = try studyRun.volumeInputs()
+    let files = try studyRun.filesToUpload()
     var manifests = try manifests(uploading: files)
     manifests.owner = owner
     return KubernetesJobs.Request(
@@ -64,7 +64,7 @@ extension StudySession {
     guard let image = settings.value(.image) else { throw UsageError("--kubernetes requires --image") }
     var manifests = KubernetesManifests(directory: directory, image: image, workerCount: launch.options.workerJobCount)
     manifests.threads = launch.options.threads
-    manifests.inputBytes = try files.values.reduce(StudyCopy(of: directory).size) { $0 + $1.count }
+    manifests.inputBytes = try files.values.reduce(StudyTransfer(of: directory).size) { $0 + $1.count }
     manifests.patches = settings.values(.patch).map(URL.currentDirectory().abbreviating)
     manifests.workerOptions = ["--device", device.rawValue] + settings.arguments(for: .python, .cacheLimit)
     manifests.coordinatorOptions =

@@ -48,7 +48,7 @@ struct FolderStudy {
     let lacksMasks = pseudoMasks?.isUsed(by: file) == false
     if lacksMasks, !checksum.isEdited { return nil }
     Logger.console.info("study file: \(path)")
-    if lacksMasks, let fields = pseudoMasks?.fieldList(from: directory) {
+    if lacksMasks, let fields = pseudoMasks?.yamlFields(from: directory) {
       Logger.console.warning(
         "\(path) was edited, and does not use the masks of `heatsweep masks`; set \(fields) in `data`, or delete it")
     }
@@ -77,7 +77,7 @@ struct FolderStudy {
     }
     Logger.console.log(level: .notice, lines: draft.notes)
     // A draft that needs no check is written like one whose check has found nothing.
-    var check = StudyDraft.ConfounderCheck.nothingFound
+    var check = StudyDraft.ConfounderCheckResult.nothingFound
     if draft.needsConfounderCheck {
       // This fails fast when offline, before the preprocessing takes minutes.
       try WeightsDownload.fetchMissing([draft.architecture.pretrainedWeights].compactMap(\.self))
@@ -95,7 +95,9 @@ struct FolderStudy {
   }
 
   /// Preprocesses and caches the images, and checks whether their background or a table column predicts the class.
-  private func checkConfounders(for draft: StudyDraft, datasets: DatasetStore) throws -> StudyDraft.ConfounderCheck {
+  private func checkConfounders(for draft: StudyDraft, datasets: DatasetStore) throws
+    -> StudyDraft.ConfounderCheckResult
+  {
     var settings = draft.dataset
     settings.skipsDamagedFiles = skipsDamagedFiles
     let images = try datasets.dataset(settings, seed: StudyDraft.seed, progress: datasets.report)

@@ -38,7 +38,7 @@ struct StudyPlan {
     let trials = rows.flatMap(\.trials)
     let usedCores = min(cores, trials.count)
     let seconds = rows.map(\.seconds).reduce(0, +) / Double(usedCores)
-    let bytes = study.fullStudyBytes(like: trials)
+    let bytes = study.estimatedDiskUsage(like: trials)
     let heading = """
       Plan: \(rows.count.counted("arm")), \(trials.count.counted("trial")), roughly \(seconds.roughDuration) on \
       \(usedCores.counted("core")) of this machine, about \(bytes.formattedBytes) of disk space\

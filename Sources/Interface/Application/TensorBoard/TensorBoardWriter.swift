@@ -26,8 +26,8 @@ package struct TensorBoardWriter {
   private var runningTrials: [Int: StoredTrial] = [:]
 
   /// Returns the observer that writes the files while a study runs. Errors become warnings, and do not stop the study.
-  static func observer(of directory: URL) -> BackgroundObserver {
-    BackgroundObserver(directory: directory) { _, notify in
+  static func observer(of directory: URL) -> ThreadedStudyObserver {
+    ThreadedStudyObserver(directory: directory) { _, notify in
       let warn = { (line: String) in notify("warning: TensorBoard: \(line)") }
       do {
         var writer = try TensorBoardWriter(of: StudyDirectory(directory), warn: warn)

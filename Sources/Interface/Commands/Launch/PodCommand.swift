@@ -73,7 +73,7 @@ struct PodCommand: ParsableCommand {
 
     func run() throws {
       try FileLock.withLock(transferLock) {
-        try StudyCopy(of: PodFiles.study).receive(from: FileTransferChannel())
+        try StudyTransfer(of: PodFiles.study).receive(from: FileTransferChannel())
         // A killed coordinator cannot record anything, so this reason is written in advance. A coordinator that
         // finishes deletes it, one that fails replaces it, and one that is stopped, as by SIGTERM, keeps it.
         try recordFailure(
@@ -91,7 +91,7 @@ struct PodCommand: ParsableCommand {
     func run() throws {
       // This does not wait for the lock, which an interrupted transfer may still hold.
       try withExtendedLifetime(FileLock.acquire(transferLock)) {
-        try StudyCopy(of: PodFiles.study).send(through: FileTransferChannel())
+        try StudyTransfer(of: PodFiles.study).send(through: FileTransferChannel())
       }
     }
   }

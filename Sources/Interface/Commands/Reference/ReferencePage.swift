@@ -85,7 +85,7 @@ enum ReferencePage: String, CaseIterable {
     page.addParagraph(
       "Metrics are the columns of [`results.csv`](results.md), and the values of `metrics` in `comparisons`.")
     page.addList(Quantity.all.filter { !$0.needsHeatmap }.map(definition), heading: "Predictions")
-    let prefixable = Quantity.predictionQuantities.map { "`\($0.nameAfterPrefix)`" }.joined(separator: ", ")
+    let prefixable = Quantity.predictionQuantities.map { "`\($0.unprefixedName)`" }.joined(separator: ", ")
     page.addParagraph(
       "These also exist with the prefixes `patient_`, `external_` and `external_patient_`: \(prefixable).")
     page.addHeading("Heatmaps")

@@ -23,7 +23,7 @@ extension ExperimentAnalysis {
     let hollow =
       isPruned ? "pruned, with the last value, or below the accuracy threshold" : "below the accuracy threshold"
     let marks =
-      leaderboard.plotsConfigurations
+      leaderboard.plotsMeansOverFolds
       ? ", with a point for the mean of each configuration’s folds. Large: the best configuration; "
         + (isPruned ? "hollow: single folds of pruned ones; crosses" : "crosses")
       : ". Large: the best configuration; hollow: \(hollow); crosses"
@@ -39,7 +39,7 @@ extension ExperimentAnalysis {
   private typealias Point = (style: ArmStyle, record: TrialRecord, value: Double?)
 
   private func points(of leaderboard: Leaderboard) -> [Point] {
-    let means = leaderboard.plotsConfigurations ? leaderboard.finalValues : nil
+    let means = leaderboard.plotsMeansOverFolds ? leaderboard.finalValues : nil
     return arms.flatMap { arm in
       arm.records.filter(\.hasKnownOutcome).compactMap { record -> Point? in
         guard let means, record.state == .done else {
@@ -60,7 +60,7 @@ extension ExperimentAnalysis {
     let yScale = Scale.linear(
       all.compactMap(\.value), within: 0...1, unit: .fraction, on: (plot.yRange.start - 12, plot.yRange.end))
     let best = Set(leaderboard.ranking.configurations.first?.members.map(\.trial.id) ?? [])
-    let unit = leaderboard.plotsConfigurations ? "configuration" : "finished trial"
+    let unit = leaderboard.plotsMeansOverFolds ? "configuration" : "finished trial"
     return plot.panel(title: setting.name, description: "The \(metric.title), with one point per \(unit).") {
       plot.yAxis(yScale, title: metric.title)
       plot.xAxis(xScale, title: setting.name + (setting.distribution.isLogarithmic ? " (log)" : ""))

@@ -30,7 +30,7 @@ package struct Leaderboard: Sendable {
 
   /// Whether plots against the settings have a point per configuration instead of one per model. The single models of
   /// a cross-validation differ by their folds.
-  package var plotsConfigurations: Bool { experiment.isSearch && experiment.source.foldCount != nil }
+  package var plotsMeansOverFolds: Bool { experiment.isSearch && experiment.source.foldCount != nil }
 
   /// The values of the configurations that can stand for all folds, by the ID of their first model.
   package var finalValues: [String: Double] {

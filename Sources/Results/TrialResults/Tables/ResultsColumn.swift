@@ -153,7 +153,7 @@ extension ResultsColumn {
     _ estimates: @escaping @Sendable (TrialRecord) -> PredictionMetrics.Estimates?
   ) -> [ResultsColumn] {
     quantities.flatMap { quantity in
-      let name = prefix + quantity.nameAfterPrefix
+      let name = prefix + quantity.unprefixedName
       return [ResultsColumn(name, number: { estimates($0)?[quantity]?.value })]
         + intervalColumns(name) { estimates($0)?[quantity] }
     }

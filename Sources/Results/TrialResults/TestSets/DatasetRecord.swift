@@ -67,8 +67,8 @@ package struct TestImages: Codable, Sendable, Equatable {
 
 extension Study {
   /// Returns a record for each experiment on the user's own images.
-  /// - Throws: `DatasetError` or `ImageError` if the images cannot be read or have changed; `WeightsError` if initial
-  ///   weights have.
+  /// - Throws: `DatasetError` or `ImagesUnavailableError` if the images cannot be read or have changed; `WeightsError`
+  ///   if initial weights have.
   package func datasetRecords(from store: DatasetStore) throws -> [DatasetRecord] {
     try experiments.compactMap { experiment in
       guard let dataset = experiment.source.customDataset else { return nil }

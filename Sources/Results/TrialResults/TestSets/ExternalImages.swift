@@ -63,7 +63,7 @@ package struct ExternalImages {
   package var includedImages: [Int] { (0..<images.count).filter { !excluded.contains($0) } }
 
   /// The images as they are stored with the results.
-  package var withoutPredictions: ExternalTest.Predictions {
+  package var emptyPredictions: ExternalTest.Predictions {
     var stored = ExternalTest.Predictions(images: TestImages(images), trueClasses: images.classIndices)
     stored.excludedImages = excluded.sorted()
     stored.fingerprints = fingerprints

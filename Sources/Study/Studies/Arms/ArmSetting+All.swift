@@ -39,7 +39,7 @@ extension ArmSetting {
       model's ONNX file, if it is one, and otherwise `none`. The dense layers at the end are initialized randomly.
       """,
       columns: [.text("weights") { $0.weights?.title ?? "random" }],
-      hashInput: { arm in arm.weights.map { $0.digest ?? "" } }, checkedBy: { _ = try $0.weightsName() }),
+      hashInput: { arm in arm.weights.map { $0.digest ?? "" } }, checkedBy: { _ = try $0.weightsSpecifier() }),
     ArmSetting(
       "preprocessing", \.inputNormalization,
       """

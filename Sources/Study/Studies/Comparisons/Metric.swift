@@ -71,7 +71,7 @@ package struct Metric: Sendable, Hashable {
     if let method { return "\(method.rawValue)_\(quantity.rawValue)" }
     guard !scope.isEmpty else { return quantity.rawValue }
     let prefix = (scope.contains(.external) ? "external_" : "") + (scope.contains(.patients) ? "patient_" : "")
-    return prefix + quantity.nameAfterPrefix
+    return prefix + quantity.unprefixedName
   }
 
   package init?(name: String) {

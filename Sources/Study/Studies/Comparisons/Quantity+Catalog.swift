@@ -56,7 +56,7 @@ extension Quantity: RawRepresentable, Codable, CodingKeyRepresentable {
   private static let byName = Dictionary(uniqueKeysWithValues: all.map { ($0.rawValue, $0) })
 
   /// The name as it follows a prefix such as `external_`, which replaces the `test_` of `test_accuracy`.
-  package var nameAfterPrefix: String { self == .testAccuracy ? "accuracy" : rawValue }
+  package var unprefixedName: String { self == .testAccuracy ? "accuracy" : rawValue }
 
   package init?(rawValue: String) {
     guard let quantity = Self.byName[rawValue] else { return nil }

@@ -80,7 +80,7 @@ package struct PseudoMaskManifest: Codable, Sendable, Equatable {
   }
 
   /// Returns `fields(relativeTo:)` as a phrase, such as `` `masks: masks` and `irrelevant: [255]` ``.
-  package func fieldList(from directory: URL) -> String {
+  package func yamlFields(from directory: URL) -> String {
     fields(relativeTo: directory).map { "`\([$0].yaml.trimmingCharacters(in: .newlines))`" }.joined(separator: " and ")
   }
 
@@ -101,7 +101,9 @@ package struct PseudoMaskManifest: Codable, Sendable, Equatable {
   /// Returns the settings of a folder's images with this folder of masks instead of their own. A table of masks changes
   /// nothing, since it belongs to exported copies of the images; `latest` never returns one.
   func replacingMasks(of original: DatasetSettings) -> DatasetSettings {
-    guard case .folder(let path) = files, var layout = original.source.layout?.withoutMasks else { return original }
+    guard case .folder(let path) = files, var layout = original.source.layout?.withoutExplicitMasks else {
+      return original
+    }
     // The settings must equal those parsed from the study file, which auto-detects masks only with `data.folder`.
     if !layout.isFolder { layout.recognizesMasks = false }
     var settings = original

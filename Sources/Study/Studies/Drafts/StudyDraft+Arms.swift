@@ -2,7 +2,7 @@ import Documents
 
 /// The arms of a generated study file. Those that are slow or unlikely to help are commented out.
 extension StudyDraft {
-  func armEntries(after check: ConfounderCheck) -> [YAMLEntry] {
+  func armEntries(after check: ConfounderCheckResult) -> [YAMLEntry] {
     var arms: [YAMLEntry] = [.item(["name": "baseline"])]
     if options.counterexamples != nil {
       arms.append(.item(["name": "retrained", "mitigation": "last_layer_retraining"]))
@@ -26,7 +26,7 @@ extension StudyDraft {
   }
 
   /// Returns the arms whose mitigations need to know the relevant region of each image.
-  private func regionArms(after check: ConfounderCheck) -> [YAMLEntry] {
+  private func regionArms(after check: ConfounderCheckResult) -> [YAMLEntry] {
     let recommended = YAMLEntry.item(["name": "recommended", "mitigation": "recommended"])
     let loss = YAMLEntry.item(["name": "heatmap_loss", "mitigation": "cam_variance"])
     let swap = YAMLEntry.item(["name": "exchange", "mitigation": "background_exchange"])
@@ -50,7 +50,7 @@ extension StudyDraft {
   }
 
   /// Returns the arm, enabled or commented out, after a comment that says why.
-  private func entries(forBackgroundSwap arm: YAMLEntry, after check: ConfounderCheck) -> [YAMLEntry] {
+  private func entries(forBackgroundSwap arm: YAMLEntry, after check: ConfounderCheckResult) -> [YAMLEntry] {
     switch check {
     case .done(backgroundPredictsClass: true, _): [.comment("The area outside the masks predicts the class:"), arm]
     case .done:

@@ -8,7 +8,7 @@ extension StudyDraft {
   private static let reducedSide = 140.0
 
   /// Returns the contents of the study file, which end with a checksum line; see `StudyFileChecksum`.
-  package func fileText(after check: ConfounderCheck) -> String {
+  package func fileText(after check: ConfounderCheckResult) -> String {
     let classes = scan.classes.isEmpty ? "whose class is not clear" : "of \(scan.classes.count) classes"
     let experiment: [YAMLEntry] = [
       .field("name", .text(name)), .field("data", .block(dataEntries(after: check))),
@@ -30,7 +30,7 @@ extension StudyDraft {
     return StudyFileChecksum.appended(to: entries.yaml, command: command, isProvisional: check == .failed)
   }
 
-  private func dataEntries(after check: ConfounderCheck) -> [YAMLEntry] {
+  private func dataEntries(after check: ConfounderCheckResult) -> [YAMLEntry] {
     let dataset = dataset  // Computed once.
     var fields = sourceEntries(of: dataset)
     if let folder = dataset.counterexampleFolder {
@@ -63,7 +63,7 @@ extension StudyDraft {
     return fields + maskEntries(of: dataset)
   }
 
-  private func modelEntries(after check: ConfounderCheck) -> [YAMLEntry] {
+  private func modelEntries(after check: ConfounderCheckResult) -> [YAMLEntry] {
     // A network without pretrained weights is `compact`, which is the default of study files and needs no field.
     guard let weights = architecture.pretrainedWeights else { return [] }
     return [
@@ -74,7 +74,7 @@ extension StudyDraft {
     ]
   }
 
-  private func evaluationEntry(after check: ConfounderCheck) -> YAMLEntry {
+  private func evaluationEntry(after check: ConfounderCheckResult) -> YAMLEntry {
     // The robustness tests swap backgrounds. They are slow, and so are skipped if the background was found harmless.
     guard needsBackgroundCheck, case .done(backgroundPredictsClass: false, _) = check else {
       return .field("evaluation", ["methods": ["hirescam"]])

@@ -7,7 +7,8 @@ import Networks
 
 /// The study that heatsweep proposes for a folder of images. It trains a few models within minutes.
 ///
-/// A draft follows from a scan of the folder. Its study file, `fileText(after:)`, also depends on a `ConfounderCheck`.
+/// A draft follows from a scan of the folder. Its study file, `fileText(after:)`, also depends on a
+/// `ConfounderCheckResult`.
 package struct StudyDraft: Sendable {
   package struct Options: Sendable, Equatable {
     /// The name of an architecture, or one of `StudyDraft.modelAliases`; `nil` for `best`.
@@ -27,7 +28,7 @@ package struct StudyDraft: Sendable {
   }
 
   /// The result of checking the images of `dataset` for confounders, on which the arms depend.
-  package enum ConfounderCheck: Sendable, Equatable {
+  package enum ConfounderCheckResult: Sendable, Equatable {
     /// Whether the pixels outside the masks predict the class, and the metadata column that does, such as the scanner.
     case done(backgroundPredictsClass: Bool, group: ScreenedColumn?)
 
@@ -35,7 +36,7 @@ package struct StudyDraft: Sendable {
     case failed
 
     /// The result for a draft without `needsConfounderCheck`.
-    package static let nothingFound = ConfounderCheck.done(backgroundPredictsClass: false, group: nil)
+    package static let nothingFound = ConfounderCheckResult.done(backgroundPredictsClass: false, group: nil)
   }
 
   /// The source of the regions of interest, which determines the mitigations to propose.

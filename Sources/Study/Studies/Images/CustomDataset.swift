@@ -73,8 +73,8 @@ package struct CustomDataset: Codable, Sendable, Equatable {
   /// - Parameters:
   ///   - remoteData: returns the dataset that the coordinator sends; `nil` if this machine has the study's files.
   ///   - progress: receives a progress message from time to time. If it throws an error, the preparation stops.
-  /// - Throws: `DatasetError` or `UnusableFiles`; `ImageError` if the images have changed since the study began; errors
-  ///   of `remoteData`.
+  /// - Throws: `DatasetError` or `UnusableFiles`; `ImagesUnavailableError` if the images have changed since the study
+  ///   began; errors of `remoteData`.
   package func load(
     from store: DatasetStore, remoteData: () throws -> RemoteData?, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
@@ -84,22 +84,23 @@ package struct CustomDataset: Codable, Sendable, Equatable {
     if let file = try remoteData() {
       guard let dataset = try store.dataset(digest: fileDigest, progress: progress, remote: file),
         dataset.fileDigest == fileDigest
-      else { throw ImageError("images of \(settings.name): received data in another format") }
+      else { throw ImagesUnavailableError("images of \(settings.name): received data in another format") }
       return try dataset.selectingMetadataColumns(of: settings)
     }
     if let path = FileRelocation.missingPath(in: settings) {
-      throw ImageError("\(path): no longer exists; if the images were moved, run: heatsweep run OUTPUT --data FOLDER")
+      throw ImagesUnavailableError(
+        "\(path): no longer exists; if the images were moved, run: heatsweep run OUTPUT --data FOLDER")
     }
     let dataset = try store.dataset(settings, seed: seed, progress: progress)
     guard dataset.digest == digest else {
-      throw ImageError(
+      throw ImagesUnavailableError(
         """
         the images have changed since the study began; restore their files and the version of heatsweep, or start a \
         new study (expected SHA-256 \(digest), found \(dataset.digest))
         """)
     }
     guard dataset.fileDigest == fileDigest else {
-      throw ImageError(
+      throw ImagesUnavailableError(
         "the columns of \(settings.name) have changed since the study was last run; run the YAML file again")
     }
     return dataset

@@ -35,7 +35,7 @@ extension ImageSets {
     }
   }
 
-  /// - Throws: `DatasetError` or `ImageError` if the images cannot be read or have changed.
+  /// - Throws: `DatasetError` or `ImagesUnavailableError` if the images cannot be read or have changed.
   package init(_ source: Source, from store: DatasetStore) throws {
     switch source.imageSource {
     case .generated(let builtIn):

@@ -31,7 +31,7 @@ extension Experiment {
     return layers.compactMap { layer in
       guard let geometry = network.mapGeometry(ofLayer: layer) else { return nil }
       let coverage = geometry.receptiveFieldCoversImage ? ", which covers the image" : ""
-      let receptiveField = geometry.receptiveFieldSize.map { "\($0) pixels\(coverage)" } ?? "the whole image"
+      let receptiveField = geometry.receptiveFieldDescription.map { "\($0) pixels\(coverage)" } ?? "the whole image"
       return """
         Target layer \(layer): \(geometry.rows.cellCount) x \(geometry.columns.cellCount) cells for images of \
         \(network.imageHeight) x \(network.imageWidth) pixels. A cell sees \(receptiveField).
@@ -42,7 +42,7 @@ extension Experiment {
 
 extension MapGeometry {
   /// The size of the receptive field, such as `78 x 78`; `nil` if there is no limit.
-  package var receptiveFieldSize: String? {
+  package var receptiveFieldDescription: String? {
     // The receptive field may not fit an `Int`, since a network from a file can have any number of strides.
     let maxSide = 1e9
     guard rows.receptiveField < maxSide, columns.receptiveField < maxSide else { return nil }

@@ -36,7 +36,7 @@ extension Experiment {
         pruning would bias; remove `pruner`, or search in a single arm with `{choice: [...]}`
         """
     }
-    guard !tunesBySampling(arm) else { return nil }
+    guard !samplesTunedHyperparameters(arm) else { return nil }
     return """
       the trials of arm `\(arm.name)` are replicates, and pruning would bias their mean; remove `pruner`, \
       or give a setting a range or a `{choice: [...]}`

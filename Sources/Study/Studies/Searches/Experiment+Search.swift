@@ -12,10 +12,10 @@ extension Experiment {
   private var comparedArms: [Arm] { arms.filter { !isExploratory($0) } }
 
   /// Whether the experiment is a hyperparameter search, by a grid or by sampling.
-  package var isSearch: Bool { comparedArms.contains { $0.sweep != nil || tunesBySampling($0) } }
+  package var isSearch: Bool { comparedArms.contains { $0.sweep != nil || samplesTunedHyperparameters($0) } }
 
   /// Returns whether an arm samples a hyperparameter to find its best value, and not only to vary its replicates.
-  package func tunesBySampling(_ arm: Arm) -> Bool {
+  package func samplesTunedHyperparameters(_ arm: Arm) -> Bool {
     arm.searchSpace.dimensions.contains { !variesOnlyReplicates($0, of: arm) }
   }
 

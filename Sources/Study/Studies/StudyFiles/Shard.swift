@@ -23,7 +23,7 @@ package struct Shard: Sendable, Equatable, CustomStringConvertible {
   /// Returns the numbers of the trials that belong to other shards.
   /// - Throws: `HeatsweepError` if the study cannot be divided.
   package func excludedTrialNumbers(among trials: [Trial]) throws -> Set<Int> {
-    if let reason = Self.shardingError(of: trials) { throw HeatsweepError("--shard \(self): \(reason)") }
+    if let reason = Self.reasonNotShardable(of: trials) { throw HeatsweepError("--shard \(self): \(reason)") }
     let others = trials.filter { $0.replicate % count != number - 1 }
     guard others.count < trials.count else {
       let replicates = Set(trials.map(\.replicate)).count
@@ -34,7 +34,7 @@ package struct Shard: Sendable, Equatable, CustomStringConvertible {
   }
 
   /// Returns an error message if the trials cannot be trained independently of each other; otherwise `nil`.
-  package static func shardingError(of trials: [Trial]) -> String? {
+  package static func reasonNotShardable(of trials: [Trial]) -> String? {
     if let arm = trials.first(where: \.arm.isAdaptive)?.arm {
       return "arm `\(arm.name)` has a Bayesian search, whose trials depend on each other; use the sampler `sobol`"
     }

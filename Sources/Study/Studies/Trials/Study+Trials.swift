@@ -28,7 +28,7 @@ extension Study {
   /// Returns all trials. Those whose settings have not changed in the study file keep their stored values, even if the
   /// samplers of this version would give other ones.
   /// - Parameter storedStudy: the study of the output directory, of which this one may be an edited version.
-  package func trials(keepingValuesOf stored: [Trial], of storedStudy: Study) -> [Trial] {
+  package func trials(reusingHyperparametersOf stored: [Trial], of storedStudy: Study) -> [Trial] {
     let storedValues = Dictionary(stored.map { ($0.id, $0.sampledValues) }) { first, _ in first }
     // `overrides` maps the identity (settings hash) that the current sampler gives a stored trial to its stored values.
     // A trial of this study has such an identity if, and only if, its settings have not changed.

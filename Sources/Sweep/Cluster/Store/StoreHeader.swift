@@ -64,7 +64,7 @@ package struct StoreHeader: Sendable {
     // A coordinator writes only its own store, so a file with another name is read in place.
     let copy = fileName == StudyStore.fileName ? try StoreCopy(ifNeededFor: directory) : nil
     defer { withExtendedLifetime(copy) {} }
-    return try withReadableErrors(path: path) {
+    return try withUserFacingErrors(path: path) {
       guard StoreSchema.hasValidHeaderAndLength(copy?.path ?? path) else { throw Database.Failure.corrupted }
       return try format.read(Database(reading: copy?.path ?? path), at: path) { database in
         try body(StoreHeader(database, isRunning: isRunning), database)

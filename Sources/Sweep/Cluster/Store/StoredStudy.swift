@@ -102,7 +102,7 @@ package final class StudyReader {
     self.directory = directory
     path = directory.appending(path: StudyStore.fileName).path
     guard !StudyStore.isLockedOnOtherMachine(directory) else { return }
-    connection = try withReadableErrors(path: path) { [path] in try Database(reading: path) }
+    connection = try withUserFacingErrors(path: path) { [path] in try Database(reading: path) }
   }
 
   /// Returns the trials that have changed, sorted by number. Throws `HeatsweepError` if the store cannot be read.
@@ -110,7 +110,7 @@ package final class StudyReader {
     let copy = try StoreCopy(ifNeededFor: directory)
     defer { withExtendedLifetime(copy) {} }
     if copy != nil { connection = nil }
-    return try withReadableErrors(path: path) {
+    return try withUserFacingErrors(path: path) {
       let database = try connection ?? Database(reading: copy?.path ?? path)
       if copy == nil { connection = database }
       return try StoreFormat.current.read(database, at: path) { database in

@@ -31,7 +31,7 @@ package final class StudyStore {
   /// A store of an earlier version is migrated.
   package init(_ stored: StoredStudy, maxPages: Int? = nil) throws {
     path = stored.directory.appending(path: Self.fileName).path
-    database = try withReadableErrors(path: path) { [path] in
+    database = try withUserFacingErrors(path: path) { [path] in
       let database = try Database(path: path)
       // With these settings, a commit is durable once it returns.
       try database.execute("PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL")
@@ -49,7 +49,7 @@ package final class StudyStore {
       throw HeatsweepError("\(log): belongs to a missing \(fileName); restore that file, or remove this one")
     }
     let temporaryPath = "\(path).new"
-    try withReadableErrors(path: path) {
+    try withUserFacingErrors(path: path) {
       for suffix in ["", "-journal"] {
         try? FileManager.default.removeItem(atPath: temporaryPath + suffix)
       }
@@ -115,7 +115,7 @@ package final class StudyStore {
 
   /// Computes `TrialAttempt.token` from a secret in the store.
   package func tokenGenerator() throws -> @Sendable (_ trialNumber: Int, _ attempt: Int, _ keyName: String) -> String {
-    let secret: String? = try withReadableErrors(path: path) { try database.value("SELECT secret FROM study") }
+    let secret: String? = try withUserFacingErrors(path: path) { try database.value("SELECT secret FROM study") }
     // The digest is truncated to prevent length-extension attacks.
     return { trialNumber, attempt, keyName in
       String(sha256(Data("\(secret ?? "") \(trialNumber) \(attempt) \(keyName)".utf8)).prefix(32))
@@ -157,7 +157,7 @@ package final class StudyStore {
 
   /// Returns the stored shared files. Damaged rows are skipped, since workers compute such files again.
   func sharedFiles() throws -> [SharedFile] {
-    try withReadableErrors(path: path) {
+    try withUserFacingErrors(path: path) {
       try database.rows("SELECT * FROM shared_file").compactMap { row in
         let key: String = try row["key"]
         return SharedFile(json: try row["json"]).flatMap { $0.file.name == key ? $0 : nil }
@@ -175,7 +175,7 @@ package final class StudyStore {
 
   /// Returns the trials with their files. The coordinator does not need their results, which may be large.
   package func trials() throws -> [StoredTrial] {
-    try withReadableErrors(path: path) {
+    try withUserFacingErrors(path: path) {
       let checkpoints = try files(.checkpoint)
       let outputFiles = try files(.outputFile)
       var trials = try database.trials(where: "number < (SELECT trials FROM study)", includesResults: false)
@@ -189,7 +189,7 @@ package final class StudyStore {
 
   /// Returns, by trial number, the names of the workers to which unfinished trials were leased last.
   func owners() throws -> [Int: String] {
-    try withReadableErrors(path: path) {
+    try withUserFacingErrors(path: path) {
       try database.rows(
         "SELECT number, worker FROM trial WHERE state = 'leased' AND number < (SELECT trials FROM study)"
       ).reduce(into: [:]) { owners, row in
@@ -225,7 +225,7 @@ package final class StudyStore {
   }
 
   package func incidents() throws -> IncidentCounts {
-    try withReadableErrors(path: path) { try database.incidents() }
+    try withUserFacingErrors(path: path) { try database.incidents() }
   }
 
   /// A `StudyStatus` as JSON, for programs that read the directory.
@@ -234,7 +234,7 @@ package final class StudyStore {
   }
 
   func writeTransaction<Value>(_ work: () throws -> Value) throws -> Value {
-    try withReadableErrors(path: path) {
+    try withUserFacingErrors(path: path) {
       let value = try database.transaction(isWriting: true) {
         let value = try work()
         // Fault points mark where tests inject crashes.
@@ -247,7 +247,7 @@ package final class StudyStore {
   }
 }
 
-package func withReadableErrors<Value>(path: String, _ work: () throws -> Value) throws -> Value {
+package func withUserFacingErrors<Value>(path: String, _ work: () throws -> Value) throws -> Value {
   do {
     return try work()
   } catch let error as Database.Failure {

@@ -165,7 +165,7 @@ extension StudyStore {
   /// Renames the directories that the store lists for renaming. If the process is killed meanwhile, the next process
   /// that opens the store finishes the renaming.
   func finishRenamingDirectories() throws {
-    let renames = try withReadableErrors(path: path) {
+    let renames = try withUserFacingErrors(path: path) {
       try database.rows("SELECT * FROM renamed_directory").map { row -> (source: String, target: String) in
         try (row["source"], row["target"])
       }

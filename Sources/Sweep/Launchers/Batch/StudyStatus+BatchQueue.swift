@@ -15,5 +15,5 @@ extension StudyStatus {
   }
 
   /// Whether the study is active on Kubernetes, so that its directory lacks the latest results.
-  package var isOnKubernetes: Bool { isRunningOrQueued && queue?.system == .kubernetes }
+  package var isActiveOnKubernetes: Bool { isRunningOrQueued && queue?.system == .kubernetes }
 }

@@ -66,7 +66,7 @@ package enum RemoteScript: String {
     command -v tar >/dev/null && command -v gzip >/dev/null && emit tar yes;
     """
 
-  /// Importing PyTorch takes seconds, so it is done only if there is a GPU, as in `GPUSearch`: a known device file, or
+  /// Importing PyTorch takes seconds, so it is done only if there is a GPU, as in `GPUProbe`: a known device file, or
   /// a PCI address (which contains a colon) bound to Intel's driver.
   private static let emitGPUCount = """
     has_device_file() { ls /dev | grep -qE "^(nvidia[0-9]+|nvhost-gpu|kfd|dxg)$"; };

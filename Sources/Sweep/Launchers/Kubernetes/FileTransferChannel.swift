@@ -47,9 +47,9 @@ package struct FileTransferChannel {
 
   /// Creates a channel, by default on the standard streams. `PipeConnection.init` describes the parameters.
   package init(
-    input: Int32 = STDIN_FILENO, output: Int32 = STDOUT_FILENO, checkInterruption: @escaping () throws -> Void = {}
+    input: Int32 = STDIN_FILENO, output: Int32 = STDOUT_FILENO, checkCancellation: @escaping () throws -> Void = {}
   ) throws {
-    connection = try PipeConnection(input: input, output: output, checkInterruption: checkInterruption)
+    connection = try PipeConnection(input: input, output: output, checkCancellation: checkCancellation)
   }
 
   /// Sends files in their order, and returns when the receiver has stored them.

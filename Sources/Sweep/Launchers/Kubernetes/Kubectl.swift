@@ -32,7 +32,7 @@ package struct Kubectl: CustomStringConvertible {
   package let target: Target
 
   /// Called repeatedly while `kubectl` runs. It throws to cancel the call.
-  package var checkInterruption: () throws -> Void = {}
+  package var checkCancellation: () throws -> Void = {}
 
   var timeout = KubernetesTiming.kubectlTimeout
 
@@ -41,12 +41,12 @@ package struct Kubectl: CustomStringConvertible {
   private var options: [String] { ["--context=\(target.context)", "--namespace=\(target.namespace)"] }
 
   /// Starts `kubectl` without a context, for commands that need no cluster.
-  static func start(_ arguments: [String], timeout: Duration = KubernetesTiming.kubectlTimeout) throws -> BatchCommand {
-    guard BatchCommand.isInstalled("kubectl") else {
+  static func start(_ arguments: [String], timeout: Duration = KubernetesTiming.kubectlTimeout) throws -> Subprocess {
+    guard Subprocess.isInstalled("kubectl") else {
       throw KubernetesError(
         "kubectl is not on the PATH; install it: https://kubernetes.io/docs/tasks/tools/", isPermanent: true)
     }
-    return try BatchCommand("kubectl", command: ["kubectl"] + arguments, timeout: timeout)
+    return try Subprocess("kubectl", command: ["kubectl"] + arguments, timeout: timeout)
   }
 
   /// Writes manifests to a temporary file, and calls `body` with the option `--filename=PATH` for it.
@@ -60,8 +60,8 @@ package struct Kubectl: CustomStringConvertible {
 
   /// Runs `kubectl` in the context and the namespace, and returns its output.
   @discardableResult func run(_ arguments: [String]) throws -> String {
-    try checkInterruption()
-    return try Self.classifyingErrors { try Self.start(options + arguments, timeout: timeout).wait(checkInterruption) }
+    try checkCancellation()
+    return try Self.classifyingErrors { try Self.start(options + arguments, timeout: timeout).wait(checkCancellation) }
   }
 
   /// Calls `body`, and rethrows the failure of a call to the cluster as a permanent or transient `KubernetesError`.
@@ -116,7 +116,7 @@ package struct Kubectl: CustomStringConvertible {
     let queries = try verbs.map { try Self.start(options + ["auth", "can-i", $0] + arguments, timeout: timeout) }
     return try zip(verbs, queries).compactMap { verb, query in
       do {
-        _ = try Self.classifyingErrors { try query.wait(checkInterruption) }
+        _ = try Self.classifyingErrors { try query.wait(checkCancellation) }
         return nil
       } catch is KubernetesError where query.output.starts(with: "no".utf8) {
         return verb
@@ -139,11 +139,11 @@ package struct Kubectl: CustomStringConvertible {
     defer { process.kill() }
     do {
       let (input, output) = (process.output.fileDescriptor, process.input.fileDescriptor)
-      try body(FileTransferChannel(input: input, output: output, checkInterruption: checkInterruption))
+      try body(FileTransferChannel(input: input, output: output, checkCancellation: checkCancellation))
     } catch PipeConnection.Failure.closed {
       // The standard error of `kubectl` says why the connection was closed.
       process.kill()
-      let reason = BatchCommand.error(of: "kubectl", process.wait(), standardError: process.errorText)
+      let reason = Subprocess.error(of: "kubectl", process.wait(), standardError: process.errorText)
       throw KubernetesError("the copy was interrupted: \(reason)")
     } catch let failure as PipeConnection.Failure {
       throw KubernetesError("the copy was interrupted: \(failure)")

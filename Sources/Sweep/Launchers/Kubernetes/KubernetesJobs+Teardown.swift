@@ -25,7 +25,7 @@ extension KubernetesJobs {
   /// nothing while another command transfers the study.
   /// - Returns: whether this call has fetched the results.
   /// - Throws: `KubernetesError` if a later attempt may succeed.
-  @discardableResult package func fetchIfEnded() throws -> Bool {
+  @discardableResult package func finalizeIfEnded() throws -> Bool {
     guard try readRecord() != nil, let lock = try FileLock.acquire(lockPath) else { return false }
     defer { withExtendedLifetime(lock) {} }
     guard var record = try readRecord() else { return false }
@@ -49,7 +49,7 @@ extension KubernetesJobs {
     return true
   }
 
-  /// Makes the next `fetchIfEnded` stop the Jobs, and keeps the reason for `heatsweep status`.
+  /// Makes the next `finalizeIfEnded` stop the Jobs, and keeps the reason for `heatsweep status`.
   package func fail(reason: String) throws {
     try withLock { _ in
       guard var record = try readRecord(), record.phase == .submitted else { return }
@@ -152,7 +152,8 @@ extension KubernetesJobs {
   private func download(from pod: String, _ kubectl: Kubectl, _ progress: StepProgress) throws {
     try progress.show("Listing the results")
     try kubectl.execute(["pod", "send"], in: pod) { channel in
-      try StudyCopy(of: directory).receive(from: channel, progress: progress.copyProgressHandler(for: "the results"))
+      try StudyTransfer(of: directory).receive(
+        from: channel, progress: progress.copyProgressHandler(for: "the results"))
     }
   }
 

@@ -21,12 +21,12 @@ package struct KubernetesJobs: BatchJobs {
 
   package let system = BatchSystem.kubernetes
   package let directory: URL
-  private let checkInterruption: () throws -> Void
+  private let checkCancellation: () throws -> Void
 
-  /// - Parameter checkInterruption: called repeatedly during long operations; it throws to cancel them.
-  package init(directory: URL, checkInterruption: @escaping () throws -> Void = {}) {
+  /// - Parameter checkCancellation: called repeatedly during long operations; it throws to cancel them.
+  package init(directory: URL, checkCancellation: @escaping () throws -> Void = {}) {
     self.directory = directory.absoluteURL.resolvingSymlinksInPath()
-    self.checkInterruption = checkInterruption
+    self.checkCancellation = checkCancellation
   }
 
   /// The name of the submission whose volume holds the study; `nil` if the directory does.
@@ -81,7 +81,7 @@ package struct KubernetesJobs: BatchJobs {
   private func handlingStopRequests(_ progress: StepProgress) -> StepProgress {
     StepProgress(line: progress.line) {
       if StudyControl(directory: directory).receive().contains(where: { $0.request == .stop }) { throw Interrupted() }
-      try progress.checkInterruption()
+      try progress.checkCancellation()
     }
   }
 
@@ -130,7 +130,7 @@ package struct KubernetesJobs: BatchJobs {
         """)
     }
     try request.kubectl.execute(["pod", "receive"], in: pod) { channel in
-      try StudyCopy(of: directory).send(through: channel, progress: progress.copyProgressHandler(for: "the study"))
+      try StudyTransfer(of: directory).send(through: channel, progress: progress.copyProgressHandler(for: "the study"))
       try channel.send(request.inputs, progress: progress.copyProgressHandler(for: "images and weights"))
     }
   }
@@ -175,7 +175,7 @@ package struct KubernetesJobs: BatchJobs {
 
   /// Returns the submission of a record, with calls to the cluster that the user can interrupt.
   func makeSubmission(for record: KubernetesRecord) -> KubernetesSubmission {
-    let kubectl = Kubectl(target: record.submission.kubectl, checkInterruption: checkInterruption)
+    let kubectl = Kubectl(target: record.submission.kubectl, checkCancellation: checkCancellation)
     return KubernetesSubmission(kubectl: kubectl, name: record.submission.name)
   }
 
@@ -195,6 +195,6 @@ package struct KubernetesJobs: BatchJobs {
   func withProgress<Value>(_ body: (StepProgress) throws -> Value) throws -> Value {
     let line = ProgressLine()
     defer { line.update(nil) }
-    return try body(StepProgress(line: line, checkInterruption: checkInterruption))
+    return try body(StepProgress(line: line, checkCancellation: checkCancellation))
   }
 }

@@ -32,11 +32,11 @@ package enum KubernetesTiming {
   static let retryDelays = [1, 2, 4, 8, 15, 30, 30, 30].map { Duration.seconds($0) / testSpeedup }
 }
 
-/// Sleeps for `duration`. Calls `checkInterruption` at the start and every 50 ms, and ends early if that throws.
-package func interruptibleSleep(for duration: Duration, _ checkInterruption: () throws -> Void) rethrows {
+/// Sleeps for `duration`. Calls `checkCancellation` at the start and every 50 ms, and ends early if that throws.
+package func interruptibleSleep(for duration: Duration, _ checkCancellation: () throws -> Void) rethrows {
   let end = ContinuousClock.now + duration
   repeat {
-    try checkInterruption()
+    try checkCancellation()
     let remaining = max(.zero, end - .now)
     Thread.sleep(forTimeInterval: min(remaining, .milliseconds(50)) / .seconds(1))
   } while .now < end

@@ -29,15 +29,15 @@ package struct PipeConnection {
 
   private let input: Int32
   private let output: Int32
-  private let checkInterruption: () throws -> Void
+  private let checkCancellation: () throws -> Void
 
   /// Makes the descriptors non-blocking, permanently. The caller keeps them open, and must ignore SIGPIPE to survive a
   /// write to a closed pipe.
-  /// - Parameter checkInterruption: called while waiting for the peer; it throws to cancel the operation.
-  init(input: Int32, output: Int32, checkInterruption: @escaping () throws -> Void) throws {
+  /// - Parameter checkCancellation: called while waiting for the peer; it throws to cancel the operation.
+  init(input: Int32, output: Int32, checkCancellation: @escaping () throws -> Void) throws {
     self.input = input
     self.output = output
-    self.checkInterruption = checkInterruption
+    self.checkCancellation = checkCancellation
     for descriptor in [input, output] {
       let flags = fcntl(descriptor, F_GETFL)
       guard flags >= 0, fcntl(descriptor, F_SETFL, flags | O_NONBLOCK) == 0 else {
@@ -100,7 +100,7 @@ package struct PipeConnection {
       if count == 0 || code == EPIPE { throw Failure.closed }
       guard code == EAGAIN || code == EINTR else { throw Failure.systemCall(name, errno: code) }
       guard .now < deadline else { throw Failure.timedOut }
-      try checkInterruption()
+      try checkCancellation()
       var request = pollfd(fd: descriptor, events: Int16(event), revents: 0)
       let readyCount = poll(&request, 1, Self.interruptionCheckMilliseconds)
       guard readyCount >= 0 || errno == EINTR else { throw Failure.systemCall("poll", errno: errno) }

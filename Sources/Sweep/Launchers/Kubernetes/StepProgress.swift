@@ -6,12 +6,12 @@ package struct StepProgress {
   let line: ProgressLine
 
   /// Called with each update of the line. It throws to cancel the operation.
-  let checkInterruption: () throws -> Void
+  let checkCancellation: () throws -> Void
 
   /// Displays a text, and sleeps for `duration`.
   func show(_ text: String, for duration: Duration = .zero) throws {
     try interruptibleSleep(for: duration) {
-      try checkInterruption()
+      try checkCancellation()
       line.update(text)
     }
   }

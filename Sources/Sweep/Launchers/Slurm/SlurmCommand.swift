@@ -21,7 +21,7 @@ package enum SlurmCommand {
   ]
 
   /// Whether Slurm's commands are on the `PATH`.
-  package static var isInstalled: Bool { BatchCommand.isInstalled("sbatch") }
+  package static var isInstalled: Bool { Subprocess.isInstalled("sbatch") }
 
   /// Returns the names of the variables that Slurm's commands and the jobs do not get, sorted.
   package static func removedVariables(of environment: [String: String]) -> [String] {
@@ -32,9 +32,9 @@ package enum SlurmCommand {
     }
   }
 
-  static func start(_ name: String, _ arguments: [String]) throws -> BatchCommand {
+  static func start(_ name: String, _ arguments: [String]) throws -> Subprocess {
     // No shell is involved, since some would drop exported functions such as `module`.
     let removals = removedVariables(of: ProcessInfo.processInfo.environment).flatMap { ["-u", $0] }
-    return try BatchCommand(name, command: ["env"] + removals + [name] + arguments, timeout: .seconds(120))
+    return try Subprocess(name, command: ["env"] + removals + [name] + arguments, timeout: .seconds(120))
   }
 }

@@ -27,7 +27,7 @@ package struct SlurmJobs: BatchJobs {
   }
 
   /// Starts `squeue`, whose output is a `BatchQueue`.
-  func startQuery() throws -> BatchCommand {
+  func startQuery() throws -> Subprocess {
     let names = BatchQueue.Role.allCases.map(name).joined(separator: ",")
     let options = ["--all", "--noheader", "--array", "--user=\(user)", "--name=\(names)"]
     return try SlurmCommand.start("squeue", options + ["--format=\(BatchQueue.squeueFormat)"])

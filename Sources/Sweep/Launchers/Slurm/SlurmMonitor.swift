@@ -6,7 +6,7 @@ import Foundation
 package final class SlurmMonitor: WorkerMonitor {
   private enum State {
     case waiting(until: Duration)
-    case querying(BatchCommand)
+    case querying(Subprocess)
   }
 
   private let jobs: SlurmJobs

@@ -39,7 +39,7 @@ extension ExternalTest {
   /// Adds the results of an experiment's models, and the warnings about its test images.
   /// - Parameter chunks: the predictions by chunk and model.
   fileprivate mutating func add(_ chunks: [[ChunkPredictions]], of job: ExternalTestJob) throws {
-    var results = job.testSet.withoutPredictions
+    var results = job.testSet.emptyPredictions
     for (index, trial) in job.records.map(\.trial).enumerated() {
       let joined = ChunkPredictions(joining: chunks.map { $0[index] }, imageIndices: job.chunks)
       results.logits[trial.id] = joined.logits
@@ -51,7 +51,7 @@ extension ExternalTest {
     try addPredictedMaskExamples(of: job)
 
     warnings += job.testSet.omissions
-    if let text = job.models.viewWarning(for: job.testSet.images) { warnings.append(DatasetWarning(text)) }
+    if let text = job.models.missingViewsWarning(for: job.testSet.images) { warnings.append(DatasetWarning(text)) }
     if results.isOutOfDistribution { warnings.append(DatasetWarning(DistributionShift.testSetWarning)) }
     // All experiments read the same files, so they often have the same problems.
     warnings = warnings.uniqued()

@@ -100,12 +100,12 @@ package struct WebServerState {
   }
 
   /// The link of the process that is serving the app; `nil` if there is none.
-  package var servedLink: WebUILink? { FileLock.holder(path(Self.lockName)) == nil ? nil : lastLink }
+  package var runningServerLink: WebUILink? { FileLock.holder(path(Self.lockName)) == nil ? nil : lastLink }
 
   /// Returns the link of a process on this machine that is serving the app at an address; `nil` if there is none.
   /// - Parameter address: `nil` for any address. Port 0 stands for any port.
-  package func localServedLink(at address: WebAddress?) -> WebUILink? {
-    guard let link = servedLink, link.isOnThisMachine else { return nil }
+  package func localServerLink(at address: WebAddress?) -> WebUILink? {
+    guard let link = runningServerLink, link.isOnThisMachine else { return nil }
     guard let address else { return link }
     return address == link.address || address == link.address.with(port: 0) ? link : nil
   }
@@ -114,7 +114,7 @@ package struct WebServerState {
     WebUILink(address: address, machine: machine, token: token, tokenPath: path(Self.tokenName))
   }
 
-  /// Stores the address of a server, which `servedLink` returns until the returned lock is released.
+  /// Stores the address of a server, which `runningServerLink` returns until the returned lock is released.
   /// - Returns: `nil` if another server holds the lock.
   func register(_ link: WebUILink) throws -> FileLock? {
     guard let lock = try FileLock.acquire(path(Self.lockName)) else { return nil }

@@ -33,7 +33,7 @@ package struct DistributionShift: Sendable {
   }
 
   /// The sentence for an out-of-distribution set whose classes are unknown.
-  package static let unlabeledSetWarning = """
+  package static let distributionShiftWarning = """
     These images as a whole are out-of-distribution: they are unlike the training images, so that probabilities and \
     thresholds may not carry over; label some of them, and measure the model with `heatsweep test`.
     """

@@ -4,7 +4,7 @@ import TrialResults
 extension Study {
   /// Returns the estimated bytes that the models of the full study take in its output directory.
   /// - Parameter trials: at least one trial of each arm.
-  package func fullStudyBytes(like trials: [Trial]) -> Double {
+  package func estimatedDiskUsage(like trials: [Trial]) -> Double {
     var arms: Set<[String]> = []
     return trials.filter { arms.insert([$0.experiment.name, $0.arm.name]).inserted }.reduce(0) { sum, trial in
       let count = fullExperiments.first { $0.name == trial.experiment.name }?.trialsPerArm ?? 0

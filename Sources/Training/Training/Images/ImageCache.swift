@@ -57,16 +57,16 @@ package final class ImageCache: Sendable {
       do {
         return ImageSets(try dataset.load(from: datasets, remoteData: remoteData, progress: progress), source)
       } catch let error where error is DatasetError || error is UnusableFiles {
-        throw ImageError("\(error)")
+        throw ImagesUnavailableError("\(error)")
       }
     }
     // If this machine cannot create the images, the coordinator's images are used, and the error has no effect.
-    let localSets = Result { try ImageSets(source, from: datasets) }.mapError { ImageError("\($0)") }
+    let localSets = Result { try ImageSets(source, from: datasets) }.mapError { ImagesUnavailableError("\($0)") }
     // Images that were created on different machines can differ by rounding.
     guard let remoteSets = try remoteData() else { return try localSets.get() }
     if let local = try? localSets.get(), blake2b(local.encoded) == remoteSets.digest { return local }
     guard let sets = ImageSets(encoded: try remoteSets.contents(), source) else {
-      throw ImageError("images '\(source.name)': received data in another format")
+      throw ImagesUnavailableError("images '\(source.name)': received data in another format")
     }
     return sets
   }

@@ -47,10 +47,11 @@ struct ArmModel {
     try network?.validate(against: fields, normalization: explicitNormalization, evaluation: experiment.evaluation)
 
     weights = model.embeddedWeights
-    if let field = fields["weights"], try field.weightsName() != "auto" {
+    if let field = fields["weights"], try field.weightsSpecifier() != "auto" {
       weights = try field.weights(for: kind, network: network, directory: directory)
     }
-    inputNormalization = try explicitNormalization ?? model.network.flatMap { try weights?.declaredNormalization(for: $0) }
+    inputNormalization =
+      try explicitNormalization ?? model.network.flatMap { try weights?.declaredNormalization(for: $0) }
 
     guard network != nil, let weights, weights == model.embeddedWeights else { return }
     if let thirdParty = try weights.thirdPartyNetwork(for: format, normalization: explicitNormalization) {

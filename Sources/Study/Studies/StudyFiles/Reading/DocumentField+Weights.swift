@@ -4,7 +4,7 @@ import Foundation
 import Networks
 
 extension DocumentField {
-  func weightsName() throws -> String {
+  func weightsSpecifier() throws -> String {
     try nonEmptyText(
       expected: "`auto`, `none`, the path of a safetensors file, or weights such as timm/resnet18.a1_in1k")
   }
@@ -15,7 +15,7 @@ extension DocumentField {
   ///   - directory: the base of relative paths; `nil` to read no files.
   /// - Precondition: the value is not `auto`.
   func weights(for model: ModelKind, network: Network?, directory: URL?) throws -> WeightsFile? {
-    let name = try weightsName()
+    let name = try weightsSpecifier()
     if name == "none" {
       guard let constant = network?.parameterDeclarations.first(where: { $0.role == .constant }) else { return nil }
       throw error(

@@ -1,5 +1,5 @@
 /// The images of a trial are missing or have changed on this machine: a failure of the worker, and not of the trial.
-package struct ImageError: Error, CustomStringConvertible {
+package struct ImagesUnavailableError: Error, CustomStringConvertible {
   package let description: String
 
   package init(_ description: String) {

@@ -2,7 +2,7 @@ import Documents
 import Images
 
 /// Converts the records of the images to the entries of a manifest.
-extension ImageLister {
+extension ImageListing {
   /// Returns the manifest of the images, with their auto-detected masks. An image without a label gets an empty one.
   /// - Parameters:
   ///   - patientPatterns: capture `{patient}` and `{view}` at the end of a path, if the layout gives no value.
@@ -43,7 +43,8 @@ extension ImageLister {
 
   /// Returns the records with their final patients and views.
   private func recordsWithPatients(patterns: [WildcardPattern], rule: PatientRule) -> [ImageRecord] {
-    let captures = (rule == .unstated ? patterns : rule.patterns).firstValues(in: records.map(\.file.path), atEnd: true)
+    let captures = (rule == .unstated ? patterns : rule.patterns).firstMatches(
+      in: records.map(\.file.path), atEnd: true)
     return zip(records, captures).map { original, captured in
       var record = original
       for field in [FieldName.patient, FieldName.view] where !keepsValue(of: field, in: record, rule: rule) {

@@ -2,7 +2,7 @@ import Files
 import Foundation
 
 /// The search for GPUs with free memory that heatsweep can use through an installed PyTorch.
-package enum GPUSearch {
+package enum GPUProbe {
   /// The reason why heatsweep cannot use a GPU.
   package struct Failure: Error, Equatable, CustomStringConvertible {
     /// The reason as one clause, such as `no GPU found`.

@@ -4,7 +4,7 @@ import Foundation
 import Processes
 
 /// A running command of a batch system, such as `sbatch` or `kubectl`.
-final class BatchCommand {
+final class Subprocess {
   private let name: String
   private let process: PipedProcess
   private let timeout: Duration
@@ -48,11 +48,11 @@ final class BatchCommand {
   }
 
   /// Waits for the command, and returns or throws as `poll` does.
-  /// - Parameter checkInterruption: called every few milliseconds; it throws to end the wait.
-  @discardableResult func wait(_ checkInterruption: () throws -> Void = {}) throws -> String {
+  /// - Parameter checkCancellation: called every few milliseconds; it throws to end the wait.
+  @discardableResult func wait(_ checkCancellation: () throws -> Void = {}) throws -> String {
     while true {
       if let output = try poll() { return output }
-      try checkInterruption()
+      try checkCancellation()
       usleep(5_000)
     }
   }

@@ -4,7 +4,7 @@ import Foundation
 import Synchronization
 
 /// Runs a `StudyWatcher` while a coordinator is running, for work that is too slow for the coordinator's thread.
-package final class BackgroundObserver: StudyObserver, Sendable {
+package final class ThreadedStudyObserver: StudyObserver, Sendable {
   /// Creates the handler, or `nil` if there is no work. `notify` shows a notice to the user.
   package typealias HandlerFactory =
     @Sendable (StudyStatus, _ notify: @escaping (String) -> Void) -> StudyWatcher.ChangeHandler?

@@ -3,7 +3,7 @@ import Synchronization
 
 /// Passes warnings about a worker's machine, such as an unusable cache, to the coordinator of its latest trial.
 /// Warnings before the first trial are dropped.
-package final class MachineWarnings: Sendable {
+package final class MachineWarningForwarder: Sendable {
   private let session = Mutex<TrialSession?>(nil)
 
   package init() {}

@@ -1,5 +1,5 @@
 /// The key that matches masks to images: a lowercase path without its extension or generic folders such as `images`.
-package struct ImagePath: Hashable {
+package struct ImageMatchKey: Hashable {
   static let imageFolders: Set = ["images", "imgs", "jpegimages"]
 
   static let annotationFolders: Set = [
@@ -26,7 +26,7 @@ package struct ImagePath: Hashable {
   }
 
   /// Returns the number of components of the shorter path if it is a suffix of the longer one; `nil` otherwise.
-  func suffixMatchLength(with other: ImagePath) -> Int? {
+  func suffixMatchLength(with other: ImageMatchKey) -> Int? {
     let count = min(folders.count, other.folders.count)
     return name == other.name && folders.prefix(count) == other.folders.prefix(count) ? count + 1 : nil
   }

@@ -1,7 +1,7 @@
 import Documents
 
 /// The rule by which the mask of an image defines its class: the YAML key `label_from_mask`.
-package enum MaskClass: String, Codable, Sendable, CaseIterable {
+package enum MaskLabelRule: String, Codable, Sendable, CaseIterable {
   /// The class is `marked` if the mask has any foreground pixel, and otherwise `empty`.
   case presence
 

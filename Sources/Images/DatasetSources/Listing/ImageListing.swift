@@ -2,7 +2,7 @@ import Documents
 import Foundation
 
 /// The images that the path patterns and the metadata table of a dataset describe. `manifest` interprets their fields.
-package struct ImageLister {
+package struct ImageListing {
   let layout: DatasetLayout
   let table: MetadataTable?
   let found: FoundImages
@@ -46,7 +46,7 @@ package struct ImageLister {
     finder = TableFileFinder(layout.rootFolder)
     let files = paths.map { path in
       let url = URL(fileURLWithPath: path)
-      return Scan(path: path, pixels: PixelSource(file: url) ?? .image(url))
+      return ImageFile(path: path, pixels: PixelSource(file: url) ?? .image(url))
     }
     let grouped = Scans(files)
     let records = grouped.images.map { ImageRecord(file: $0, masks: $0.segmentations.map(\.pixels)) }

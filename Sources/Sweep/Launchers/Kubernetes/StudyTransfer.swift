@@ -6,7 +6,7 @@ import SQLite
 
 /// The files of an output directory that move to a Kubernetes persistent volume and back: all that a coordinator
 /// writes, except for what can be computed again.
-package struct StudyCopy {
+package struct StudyTransfer {
   /// The name under which the study's database is sent. It is renamed once all files that it refers to have arrived.
   private static let receivedDatabaseName = ".received.sqlite"
 
@@ -39,7 +39,7 @@ package struct StudyCopy {
     defer { withExtendedLifetime(scratch) {} }
     // The database is read first, so that the files listed afterwards include the weights of all its results.
     let snapshot = URL(filePath: scratch.path).appending(path: StudyStore.fileName)
-    try withReadableErrors(path: storePath) {
+    try withUserFacingErrors(path: storePath) {
       try Database(reading: storePath).execute("VACUUM INTO ?", [snapshot.path])
     }
     let files = try Self.copiedPaths.flatMap(paths).map {
