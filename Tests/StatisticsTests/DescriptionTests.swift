@@ -16,15 +16,13 @@ import Testing
       let sample = golden.sample.values
       #expect(isClose(try mean(sample), golden.mean, relative: 1e-15), "\(golden.name)")
       #expect(isClose(try median(sample), golden.median, relative: 1e-15), "\(golden.name)")
-      #expect(isClose(try quantile(sample, 0.25), golden.q1, relative: 1e-15), "\(golden.name)")
-      #expect(isClose(try quantile(sample, 0.75), golden.q3, relative: 1e-15), "\(golden.name)")
+      #expect(isClose(try quartiles(sample).lower, golden.q1, relative: 1e-15), "\(golden.name)")
+      #expect(isClose(try quartiles(sample).upper, golden.q3, relative: 1e-15), "\(golden.name)")
     }
   }
 
-  @Test func `extreme quantiles are minimum and maximum`() throws {
-    let sample = Recipe(count: 37, seed: 5).values()
-    #expect(try quantile(sample, 0) == sample.min())
-    #expect(try quantile(sample, 1) == sample.max())
+  @Test func `the quartiles of a single value are that value`() throws {
+    #expect(try quartiles([3]) == (3, 3, 3))
   }
 
   @Test func `invalid samples throw`() {
@@ -33,6 +31,6 @@ import Testing
     #expect(throws: empty) { try mean([]) }
     #expect(throws: empty) { try median([]) }
     #expect(throws: notANumber) { try mean([1, .nan]) }
-    #expect(throws: notANumber) { try quantile([1, .nan], 0.25) }
+    #expect(throws: notANumber) { try quartiles([1, .nan]) }
   }
 }

@@ -54,9 +54,8 @@ package func hodgesLehmannShift(_ a: [Double], _ b: [Double], confidence: Double
   let pairCount = a.count * b.count
   let rank: Int
   if max(a.count, b.count) <= 50, Set(a + b).count == a.count + b.count {
-    let sizes = (smaller: min(a.count, b.count), larger: max(a.count, b.count))
     rank = criticalRank(of: pairCount, confidence: confidence) {
-      mannWhitneyLowerTail(upTo: $0, smaller: sizes.smaller, larger: sizes.larger)
+      mannWhitneyLowerTail(upTo: $0, smaller: min(a.count, b.count), larger: max(a.count, b.count))
     }
   } else {
     let variance = Double(pairCount) * Double(a.count + b.count + 1) / 12

@@ -40,16 +40,8 @@ func scaled(_ values: [Double], byPowerOfTwo exponent: Int) -> [Double] {
   values.map { scalbn($0, exponent) }
 }
 
-/// Quantile, interpolated linearly between order statistics (type 7 of Hyndman and Fan, The American Statistician 50,
-/// 1996; NumPy's default). NaN only between infinities of opposite sign.
-package func quantile(_ sample: [Double], _ probability: Double) throws -> Double {
-  precondition((0...1).contains(probability), "a probability is within 0...1")
-  try requireNumbers(sample, called: "sample")
-  return quantile(sorted: sample.sorted(), probability)
-}
-
 package func median(_ sample: [Double]) throws -> Double {
-  try quantile(sample, 0.5)
+  try quartiles(sample).median
 }
 
 package func quartiles(_ sample: [Double]) throws -> (lower: Double, median: Double, upper: Double) {
@@ -58,7 +50,9 @@ package func quartiles(_ sample: [Double]) throws -> (lower: Double, median: Dou
   return (quantile(sorted: sorted, 0.25), quantile(sorted: sorted, 0.5), quantile(sorted: sorted, 0.75))
 }
 
-func quantile(sorted: [Double], _ probability: Double) -> Double {
+/// Quantile, interpolated linearly between order statistics (type 7 of Hyndman and Fan, The American Statistician 50,
+/// 1996; NumPy's default). NaN only between infinities of opposite sign.
+private func quantile(sorted: [Double], _ probability: Double) -> Double {
   let position = probability * Double(sorted.count - 1)
   let lowerIndex = Int(position)
   let fraction = position - Double(lowerIndex)
