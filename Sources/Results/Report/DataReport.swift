@@ -34,7 +34,7 @@ package struct DataReport: Sendable {
 
   private func html() throws -> String {
     let sections = try items.enumerated().flatMap { index, item in
-      try DataSection(id: "data-\(index + 1)", item: item).sections()
+      try item.sections(id: "data-\(index + 1)")
     }
     let imageCount = items.flatMap(\.sets.splits).reduce(0) { $0 + $1.images.count }
     return HTMLWriter.page(
@@ -81,30 +81,27 @@ extension ImageDataset {
   }
 }
 
-struct DataSection {
-  let id: String
-  let item: DataReport.Item
-
-  /// The most images that are shown of a split. With a thousand classes, the page would take minutes to write.
+extension DataReport.Item {
+  /// The maximum number of images per split. With a thousand classes, the page would take minutes to write.
   private static let maxImageCount = 120
 
-  func sections() throws -> [Section] {
-    var blocks: [Block] = [.paragraph(RichText(item.source.description.explanation)), .table(counts)]
-    blocks += try item.sets.splits.compactMap { name, images in try figure(name, images).map { Block.figure($0) } }
-    if let summary = item.summary {
+  fileprivate func sections(id: String) throws -> [Section] {
+    var blocks: [Block] = [.paragraph(RichText(source.description.explanation)), .table(counts)]
+    blocks += try sets.splits.compactMap { name, images in try figure(name, images, id: id).map { Block.figure($0) } }
+    if let summary {
       blocks.append(.details(summary: "Dataset summary", [.preformatted(summary.text)]))
     }
-    let imageSection = Section(id: id, title: "Experiment \(item.name)", blocks: blocks)
-    let warnings = [item.summary?.unusableFiles.summary].compactMap(\.self) + (item.summary?.warnings ?? []).map(\.text)
+    let imageSection = Section(id: id, title: "Experiment \(name)", blocks: blocks)
+    let warnings = [summary?.unusableFiles.summary].compactMap(\.self) + (summary?.warnings ?? []).map(\.text)
     let caveats = Section(
-      id: "\(id)-caveats", title: "Caveats for experiment \(item.name)", style: .warning, blocks: [.list(warnings)])
+      id: "\(id)-caveats", title: "Caveats for experiment \(name)", style: .warning, blocks: [.list(warnings)])
     return [caveats, imageSection]
   }
 
   private var counts: Table {
-    let classes = item.source.format.classes
+    let classes = source.format.classes
     let numberTitles = classes + ["total", "without mask", "mask area"]
-    let rows = item.sets.splits.map { name, images -> [RichText] in
+    let rows = sets.splits.map { name, images -> [RichText] in
       let fractions = (0..<images.count).filter { images.hasMask[$0] }.map { images.maskFraction(of: $0) }
       let classCounts = classes.indices.map { index in images.classIndices.count { $0 == index } }
       let counts = classCounts + [images.count, images.hasMask.count { !$0 }]
@@ -117,7 +114,7 @@ struct DataSection {
       columns: [.text("split")] + numberTitles.map { .number($0) }, rows: rows)
   }
 
-  private func figure(_ split: String, _ images: ImageDataset) throws -> Figure? {
+  private func figure(_ split: String, _ images: ImageDataset, id: String) throws -> Figure? {
     let classes = images.format.classes.indices.prefix(Self.maxImageCount)
     let imagesPerClass = min(6, Self.maxImageCount / classes.count)
     let subject = classes.count < images.format.classes.count ? "the first \(classes.count) classes" : "each class"

@@ -38,11 +38,21 @@ extension StudyReport {
       list("unusable-files", "Files that were left out", style: .expandedInPrint, unusableFiles),
     ]
     let figures = try maps.enumerated().map { try figureSection(id: "experiment-\($0 + 1)", $1) }
-    if isInterim { return interimDocument(overline: overline, figures: figures) }
+    if isInterim { return interimDocument(figures: figures) }
     let methods = [designSection, analysis.exclusionSection, methodsSection, reproducibilitySection]
     return Document(
       title: findings.page.title, lead: findings.page.lead, overline: overline, subtitle: subtitle,
       sections: (results + details).compactMap(\.self) + figures + methods)
+  }
+
+  /// The report of a study that is still running. It has figures, but no verdict: testing after each round and stopping
+  /// at a significant result would find differences that do not exist.
+  private func interimDocument(figures: [Section]) -> Document {
+    let expanded = figures.map { Section(id: $0.id, title: $0.title, blocks: $0.blocks) }
+    let methods = [designSection, analysis.exclusionSection]
+    return Document(
+      title: finding, overline: overline, subtitle: "The arms are compared when all trials are finished.",
+      sections: [modelSection, settingsSection].compactMap(\.self) + expanded + methods)
   }
 
   /// The question that the title answers.

@@ -140,7 +140,9 @@ package struct StudyReport: Sendable {
   }
 
   package func summaryJSON() throws -> Data {
-    try Summary(self).json()
+    let encoder = JSONEncoder.pretty
+    encoder.keyEncodingStrategy = .convertToSnakeCase
+    return try encoder.encode(Summary(self)) + Data("\n".utf8)
   }
 
   package func html() throws -> String {

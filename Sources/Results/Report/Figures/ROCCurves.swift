@@ -93,7 +93,7 @@ extension ExperimentAnalysis {
         let points = zip([0] + Self.falsePositiveRates, [0] + curve.truePositiveRates).map {
           (x.position($0), y.position($1))
         }
-        Plot.path(points, style: "curve main \(curve.arm.style.stroke)", title: curve.arm.name)
+        curve.arm.style.path(points, style: "curve main", title: curve.arm.name)
         if let point = curve.operatingPoint {
           let rates = "sensitivity \(NumberText.percent(point[1])), specificity \(NumberText.percent(1 - point[0]))"
           curve.arm.style.mark(

@@ -5,46 +5,36 @@ import Images
 import Statistics
 import Studies
 
-/// The words and tables for the columns of an experiment.
-struct ColumnFindings {
-  /// The columns, the strongest first; at least one.
-  private let columns: [ColumnAnalysis]
-
-  /// The name of the column whose table is on the first screen.
-  private let shownAbove: String?
-
+/// The words and tables for the columns of an experiment, the strongest first.
+extension [ColumnAnalysis] {
   /// The number of columns that get a table here. The results by column have those of the others.
   private static let maxTableCount = 3
 
-  /// Fails if there are no columns.
-  init?(_ columns: [ColumnAnalysis], shownAbove: ColumnAnalysis? = nil) {
-    guard !columns.isEmpty else { return nil }
-    self.columns = columns
-    self.shownAbove = shownAbove?.column.name
-  }
-
-  private var testable: [ColumnAnalysis] { columns.filter(\.hasTable) }
+  private var testable: [ColumnAnalysis] { filter(\.hasTable) }
 
   /// The columns that cannot be tested, and the limits of what is known about the others.
   private var notes: [String] {
-    let names = columns.filter { !$0.hasTable }.map(\.quotedName)
+    let names = filter { !$0.hasTable }.map(\.quotedName)
     let untested =
       names.isEmpty
       ? nil : "The test images of each class have a single value of \(names.list("and")), so that no test is possible."
     let association = """
-      These are associations, with 95\u{A0}% confidence intervals over the \(columns[0].experiment.unitNoun)s: images \
+      These are associations, with 95\u{A0}% confidence intervals over the \(self[0].experiment.unitNoun)s: images \
       with such a value may also show their class more clearly.
       """
     let disclaimer = testable.first(where: \.column.isNamed).map { ColumnScreening.disclaimer(example: $0.column.name) }
-    return [untested, columns.contains { !$0.effects.isEmpty } ? association : nil, disclaimer].compactMap(\.self)
+    return [untested, contains { !$0.effects.isEmpty } ? association : nil, disclaimer].compactMap(\.self)
   }
 
-  /// The sentences of each column, its table if it has one here, and the notes.
-  var blocks: [Block] {
+  /// Returns the sentences of each column, its table if it has one here, and the notes.
+  /// - Parameter shownAbove: the column whose table is on the first screen.
+  func blocks(shownAbove: ColumnAnalysis? = nil) -> [Block] {
+    guard !isEmpty else { return [] }
+    let shownName = shownAbove?.column.name
     var blocks: [Block] = []
     for (index, column) in testable.enumerated() {
       blocks.append(.paragraph(RichText(([column.sentence] + column.adjustmentSentences).joined(separator: " "))))
-      let isShown = (index < Self.maxTableCount || !column.adjustments.isEmpty) && column.column.name != shownAbove
+      let isShown = (index < Self.maxTableCount || !column.adjustments.isEmpty) && column.column.name != shownName
       if isShown { blocks.append(.table(CellTable(column, maxRowCount: 12).table)) }
     }
     if !notes.isEmpty { blocks.append(.note(notes.joined(separator: " ").replacing("`", with: ""))) }

@@ -1,6 +1,4 @@
 import Conclusions
-import Files
-import Foundation
 import Statistics
 import TrialResults
 
@@ -101,12 +99,6 @@ struct Summary: Encodable {
       ]
     }
     versions = report.versions
-  }
-
-  func json() throws -> Data {
-    let encoder = JSONEncoder.pretty
-    encoder.keyEncodingStrategy = .convertToSnakeCase
-    return try encoder.encode(self) + Data("\n".utf8)
   }
 }
 

@@ -29,8 +29,9 @@ extension StudyReport {
   }
 
   var columnFindingSection: Section? {
-    guard let main, let findings = ColumnFindings(main.columns, shownAbove: main.followedColumn) else { return nil }
-    return Section(id: "columns", title: "Possible shortcuts", blocks: findings.blocks)
+    main.map {
+      Section(id: "columns", title: "Possible shortcuts", blocks: $0.columns.blocks(shownAbove: $0.followedColumn))
+    }
   }
 
   var nextStepSection: Section? {
@@ -75,7 +76,7 @@ extension StudyReport {
       ]
       if let model = words.model { blocks.append(.paragraph(RichText(model))) }
       if !evidence.swapTests.isEmpty { blocks.append(.table(SwapTable(evidence: evidence).table)) }
-      return blocks + evidence.tables + (ColumnFindings(evidence.columns)?.blocks ?? [])
+      return blocks + evidence.tables + evidence.columns.blocks()
     }
     return Section(id: "other-experiments", title: "Other experiments", blocks: blocks)
   }

@@ -43,33 +43,31 @@ package struct Palette: Sendable {
 /// sheet defines the colors by classes `a0`, `a1`, ..., each combined with `fill` or `stroke`.
 struct ArmStyle: Sendable {
   let colorIndex: Int
-  let shape: Shape
 
-  enum Shape: CaseIterable, Sendable {
-    case circle, triangle, square, diamond, invertedTriangle, pentagon
-  }
+  /// The corners of the marker; empty for a circle.
+  private let corners: [(Double, Double)]
+
+  /// The corners of each shape, relative to its center, and scaled so that all shapes look equally large.
+  private static let shapes: [[(Double, Double)]] = [
+    [],  // circle
+    [(0, -1.2), (1.1, 0.85), (-1.1, 0.85)],  // triangle
+    [(-0.9, -0.9), (0.9, -0.9), (0.9, 0.9), (-0.9, 0.9)],  // square
+    [(0, -1.25), (1.25, 0), (0, 1.25), (-1.25, 0)],  // diamond
+    [(0, 1.2), (1.1, -0.85), (-1.1, -0.85)],  // inverted triangle
+    [(0, -1.1), (1.05, -0.34), (0.65, 0.9), (-0.65, 0.9), (-1.05, -0.34)],  // pentagon
+  ]
 
   init(index: Int) {
     colorIndex = index % Palette.light.arms.count
     // A repeated color gets a different shape.
-    shape = Shape.allCases[(index + index / Palette.light.arms.count) % Shape.allCases.count]
+    corners = Self.shapes[(index + index / Palette.light.arms.count) % Self.shapes.count]
   }
 
   var stroke: String { "a\(colorIndex) stroke" }
 
   func mark(x: Double, y: Double, radius: Double = 3.2, filled: Bool = true, title: String) -> Markup {
     let style = filled ? "mark a\(colorIndex) fill stroke" : "mark hollow a\(colorIndex) stroke"
-    // The corners are relative to the center, and scaled so that all shapes look equally large.
-    let corners: [(Double, Double)] =
-      switch shape {
-      case .circle: []
-      case .triangle: [(0, -1.2), (1.1, 0.85), (-1.1, 0.85)]
-      case .invertedTriangle: [(0, 1.2), (1.1, -0.85), (-1.1, -0.85)]
-      case .square: [(-0.9, -0.9), (0.9, -0.9), (0.9, 0.9), (-0.9, 0.9)]
-      case .diamond: [(0, -1.25), (1.25, 0), (0, 1.25), (-1.25, 0)]
-      case .pentagon: [(0, -1.1), (1.05, -0.34), (0.65, 0.9), (-0.65, 0.9), (-1.05, -0.34)]
-      }
-    if shape == .circle { return svgShape("circle", ["cx": x, "cy": y, "r": radius], ["class": style], title: title) }
+    if corners.isEmpty { return svgShape("circle", ["cx": x, "cy": y, "r": radius], ["class": style], title: title) }
     let points = corners.map { "\(NumberText.short(x + $0.0 * radius)),\(NumberText.short(y + $0.1 * radius))" }
     return svgShape("polygon", [:], ["points": points.joined(separator: " "), "class": style], title: title)
   }
