@@ -11,7 +11,7 @@ package struct ModelScores: Sendable {
   /// The number of independent patients, or images, on which any of the models was tested.
   package var patientCount: Int
 
-  /// The most independent observations that the metric can be worth, such as the number of positives for a
+  /// The maximum effective sample size of the metric, such as the number of positives for a
   /// sensitivity; `nil` if every patient counts.
   package var maxEffectiveCount: Int?
 

@@ -23,9 +23,6 @@ package struct ArmAnalysis: Sendable {
   /// The trials whose models are compared.
   package let included: [TrialRecord]
 
-  /// The trial IDs of `included`.
-  package let includedIDs: [String]
-
   package let counts: TrialCounts
   package let testSets: TestSets
   private let source: ImageSource
@@ -47,7 +44,6 @@ package struct ArmAnalysis: Sendable {
     self.testSet = testSet
     self.records = records
     included = records.filter(\.isIncluded)
-    includedIDs = included.map { $0.trial.id }
     counts = TrialCounts(records, planned: experiment.trialsPerArm)
   }
 
@@ -223,6 +219,6 @@ extension TrialCounts {
 
   package var excluded: Int { finished - included - (pruned ?? 0) }
 
-  /// The number of excluded trials that speak against their arm.
+  /// The number of excluded trials, except cancelled ones.
   package var lost: Int { belowThreshold + diverged + failed }
 }

@@ -122,13 +122,11 @@ package struct ArmComparison: Sendable {
 
   /// Applies Bonferroni's correction, which does not depend on the p-values of the other comparisons.
   package mutating func applyBonferroniCorrection(comparisonCount count: Int) {
-    func corrected(_ p: Double) -> Double {
-      min(p * Double(count), 1)
+    func corrected(_ p: Double?) -> Double? {
+      p.map { min($0 * Double(count), 1) }
     }
 
-    setCorrection(
-      comparisonCount: count, p: effect.map { corrected($0.p) },
-      worstRankP: worstRank.map { corrected($0.mannWhitney.p) })
+    setCorrection(comparisonCount: count, p: corrected(effect?.p), worstRankP: corrected(worstRank?.mannWhitney.p))
   }
 
   mutating func setCorrection(comparisonCount: Int, p: Double?, worstRankP: Double?) {

@@ -23,7 +23,7 @@ package struct ColumnAnalysis: Sendable {
     case tested([Effect])
   }
 
-  /// By how much a value of the column changes how often the models of an arm predict the classes that it speaks for.
+  /// The effect of a value of the column on how often an arm's models predict the classes associated with it.
   package struct Effect: Sendable {
     package let arm: ArmAnalysis
     package let contrast: ColumnContrast

@@ -65,7 +65,7 @@ package struct ExperimentAnalysis: Sendable {
       // Without external test sets, their comparisons are listed as not made.
       let own = planned.filter { testSets.count == 1 || $0.metric.scope.contains(.external) == (set.name != nil) }
       let added = addedComparisons(to: againstReference, on: set, areDefaults: areDefaults).filter { !own.contains($0) }
-      // Unless the study has chosen its metrics, one decides, and does not pay for the tests of the others.
+      // Unless the study names its metrics, one decides, and is not corrected for the tests of the others.
       let hasSecondaryMetrics = !added.isEmpty || (areDefaults && source.countsPatients(in: set.metric))
       compare(added + own, on: set) { comparison in
         guard plan?.lateAddition(of: comparison) == nil, !inTime.isEmpty else { return .exploratory }

@@ -13,7 +13,7 @@ extension StudyReport {
     let searches = analysis.evidence.compactMap { SweepAnalysis($0.experiment, isInterim: isInterim) }
     let blocks = searches.flatMap { sweep -> [Block] in
       var blocks: [Block] = analysis.experiments.count > 1 ? [.heading("Experiment \(sweep.experiment.name)")] : []
-      if let figure = sweep.experiment.settingsFigure(sweep.leaderboard) { blocks.append(.figure(figure)) }
+      if let figure = sweep.experiment.settingsFigure { blocks.append(.figure(figure)) }
       return blocks + [.table(sweep.ranking), .table(sweep.effects)]
     }
     return Section(id: "settings", title: "Effects of the settings", blocks: blocks)
@@ -58,7 +58,7 @@ private struct SweepAnalysis {
     records = experiment.arms.flatMap(\.records).filter(\.hasKnownOutcome)
   }
 
-  var leaderboard: Leaderboard { experiment.leaderboard }
+  private var leaderboard: Leaderboard { experiment.leaderboard }
 
   private var metric: SelectionMetric { leaderboard.ranking.metric }
 

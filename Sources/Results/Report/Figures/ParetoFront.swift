@@ -13,7 +13,7 @@ extension StudyReport {
   }
 }
 
-/// The models of one configuration: what the mitigation costs them, and what it gains.
+/// The cost and the benefit of the mitigation for the models of one configuration.
 private struct TradeOff {
   let label: String
   let models: ArmAnalysis
@@ -37,7 +37,7 @@ extension ExperimentAnalysis {
     return Dictionary(grouping: mitigations, by: \.type).values.contains { Set($0.map(\.weight)).count > 1 }
   }
 
-  /// What a mitigation is meant to raise.
+  /// The metric that mitigations raise.
   private var benefitMetric: Metric { hasValues(.swapAccuracy) ? .swapAccuracy : .hirescamInside }
 
   /// The means of the configurations in accuracy and in `benefitMetric`, with the Pareto front: those that no other one

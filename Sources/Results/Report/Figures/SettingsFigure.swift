@@ -5,13 +5,13 @@ import TrialResults
 
 /// The validation metric against each swept setting, with a point per finished trial.
 extension ExperimentAnalysis {
-  /// The most arms that the legend names. Those of lists of values can be told apart by their positions.
+  /// The maximum number of arms in the legend. Arms from lists of values differ in their positions.
   private static let maxLegendArms = 8
 
-  /// Returns `nil` unless several trials have finished.
-  func settingsFigure(_ leaderboard: Leaderboard) -> Figure? {
+  /// The figure; `nil` unless several trials have finished.
+  var settingsFigure: Figure? {
     let metric = leaderboard.ranking.metric
-    let points = points(of: leaderboard)
+    let points = settingPoints
     let settings = leaderboard.settings.filter { setting in
       points.count { $0.record.trial.value(of: setting) != nil } > 1
     }
@@ -30,7 +30,7 @@ extension ExperimentAnalysis {
     return figure(
       "settings", title: "Settings", caption: "\(metric.title) by setting\(marks): diverged or failed trials.",
       legend: (2...Self.maxLegendArms).contains(arms.count) ? arms : [],
-      panels: settings.map { panel(of: $0, leaderboard, points) },
+      panels: settings.map { panel(of: $0, points) },
       data: DataTable(
         columns: ["trial_id", "arm"] + settings.map(\.name) + ["state", "included", metric.rawValue], rows: rows))
   }
@@ -38,7 +38,7 @@ extension ExperimentAnalysis {
   /// A trial, or the first model of a configuration, and its validation metric; `nil` for a trial without a model.
   private typealias Point = (style: ArmStyle, record: TrialRecord, value: Double?)
 
-  private func points(of leaderboard: Leaderboard) -> [Point] {
+  private var settingPoints: [Point] {
     let means = leaderboard.plotsMeansOverFolds ? leaderboard.finalValues : nil
     return arms.flatMap { arm in
       arm.records.filter(\.hasKnownOutcome).compactMap { record -> Point? in
@@ -51,7 +51,7 @@ extension ExperimentAnalysis {
   }
 
   /// - Parameter all: the points of all panels, so that these have the same vertical axis.
-  private func panel(of setting: SearchDimension, _ leaderboard: Leaderboard, _ all: [Point]) -> Panel {
+  private func panel(of setting: SearchDimension, _ all: [Point]) -> Panel {
     let plot = Plot(height: 250)
     let metric = leaderboard.ranking.metric
     let points = all.compactMap { point in point.record.trial.value(of: setting).map { (point: point, position: $0) } }

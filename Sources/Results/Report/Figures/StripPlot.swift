@@ -101,8 +101,8 @@ struct StripPlot {
   }
 
   private func row(_ arm: ArmAnalysis, top: Double, _ scale: Scale, _ plot: Plot) -> Markup {
-    let points = zip(arm.includedIDs, arm.valuesByModel(of: metric)).compactMap { id, value in
-      value.map { (id: id, value: $0) }
+    let points = zip(arm.included, arm.valuesByModel(of: metric)).compactMap { record, value in
+      value.map { (id: record.trial.id, value: $0) }
     }
     let positions = points.map { scale.position($0.value) }
     let unit = metric.quantity.unit
@@ -128,8 +128,8 @@ struct StripPlot {
       columns: ["trial_id", "arm"] + metrics.map(\.name),
       rows: arms.flatMap { arm in
         let columns = metrics.map(arm.valuesByModel)
-        return arm.includedIDs.enumerated().map { index, id in
-          [id, arm.name] + columns.map { DataTable.number($0[index]) }
+        return arm.included.enumerated().map { index, record in
+          [record.trial.id, arm.name] + columns.map { DataTable.number($0[index]) }
         }
       })
   }

@@ -14,7 +14,7 @@ private struct Replication {
   init?(_ published: PublishedComparison, in analysis: Analysis) {
     guard let experiment = analysis.experiments.first(where: { $0.name == published.experiment }) else { return nil }
     let values = [published.reference, published.treatment].map { group in
-      experiment.arms.first { $0.name == group.arm }?.values(of: published.metric) ?? []
+      experiment.arms[named: group.arm]?.values(of: published.metric) ?? []
     }
     guard let statistics = try? compareGroups(values[0], values[1]) else { return nil }
     self.published = published
@@ -50,9 +50,7 @@ private struct Replication {
       [title, published.joined(separator: " → "), own.joined(separator: " → ")].map { RichText($0) }
     }
 
-    let means = [reference, treatment].map { group -> Double? in
-      experiment.arms.first { $0.name == group.arm }?.mean(of: published.metric)
-    }
+    let means = [reference, treatment].map { experiment.arms[named: $0.arm]?.mean(of: published.metric) }
     // `GroupComparison.u` is the statistic of the second group.
     let u = Double(statistics.countA * statistics.countB) - statistics.u
     let normality = [statistics.shapiroA, statistics.shapiroB].map { $0.map { NumberText.probability($0.p) } ?? "–" }

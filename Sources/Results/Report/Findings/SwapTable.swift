@@ -5,9 +5,6 @@ import Studies
 
 /// The accuracy of each arm on original images and in the swap test.
 struct SwapTable {
-  /// The maximum number of arms in a terminal: the reference, the chosen arm, and then the best.
-  private static let maxTerminalRowCount = 6
-
   static let titles = ["original images", "own class’s background", "another class’s"]
 
   /// The evidence, which must have `swapTests`.
@@ -38,7 +35,7 @@ struct SwapTable {
   var terminalTable: TerminalTable {
     let tests = evidence.swapTests
     let best = tests.sorted { $0.gap.swapAccuracy > $1.gap.swapAccuracy }.map(\.arm)
-    let names = ([tests[0].arm, evidence.chosenArm] + best).map(\.name).uniqued().prefix(Self.maxTerminalRowCount)
+    let names = ([tests[0].arm, evidence.chosenArm] + best).map(\.name).uniqued().prefix(TerminalTable.maxArmCount)
     let rows = tests.filter { names.contains($0.arm.name) }.map { [$0.name] + accuracies(of: $0, $1) }
     let selection = rows.count < tests.count ? "; \(rows.count) of \(tests.count) arms" : ""
     return TerminalTable(

@@ -5,6 +5,9 @@ struct TerminalTable {
   /// The number of columns of a terminal.
   static let width = 100
 
+  /// The maximum number of compared arms: the reference, the chosen arm, and then the best.
+  static let maxArmCount = 6
+
   /// The line above the table; empty for none.
   let title: String
 

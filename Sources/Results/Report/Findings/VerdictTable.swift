@@ -21,9 +21,6 @@ struct VerdictTable {
   private let verdict: TestSetVerdict
   private let rows: [Row]
 
-  /// The maximum number of compared arms in a terminal: the reference, the chosen arm, and then the best.
-  private static let maxTerminalRowCount = 6
-
   init(_ verdict: TestSetVerdict) {
     self.verdict = verdict
     let unit = verdict.metric.quantity.unit
@@ -97,7 +94,7 @@ struct VerdictTable {
   func terminalTable(groups: ColumnAnalysis?, chosen: ArmAnalysis) -> TerminalTable {
     let metric = verdict.metric
     let best = verdict.rows.sorted { $0.comparison.gain > $1.comparison.gain }.map(\.comparison.arm)
-    let names = ([verdict.reference, chosen] + best).map(\.name).uniqued().prefix(Self.maxTerminalRowCount)
+    let names = ([verdict.reference, chosen] + best).map(\.name).uniqued().prefix(TerminalTable.maxArmCount)
     let compared = rows.filter { names.contains($0.arm.name) }.map { row in
       let outcome = [row.outcome?.word ?? (hasComparisons ? "reference" : ""), row.qualification].compactMap(\.self)
       return (arm: row.arm, cells: [row.value, row.difference, outcome.joined(separator: " ")])
