@@ -133,7 +133,7 @@ package struct BenchLoss: ExpressibleByArgument, CustomStringConvertible, Sendab
     "heatmap",
     Objective(
       classification: SigmoidMeanSquaredError(),
-      heatmap: .init(ActivationMapLoss(loss: PaperLoss(), method: HiResCAM()), weight: 1)))
+      heatmap: .init(MapFunctionLoss(PaperLoss(), method: HiResCAM()), weight: 1)))
 
   /// `cce`, `heatmap`, and cross-entropy with each heatmap loss of study files.
   package static let all =

@@ -92,7 +92,7 @@ import TrialResults
     }
 
     func lossTerm(for network: Network, masks: MitigationMasks) -> Objective.WeightedLoss? {
-      Objective.WeightedLoss(ActivationMapLoss(loss: EnergyLoss(), method: HiResCAM()), weight: 1)
+      Objective.WeightedLoss(MapFunctionLoss(EnergyLoss(), method: HiResCAM()), weight: 1)
     }
 
     func didEndTraining(_ model: inout some RetrainableModel) throws {

@@ -36,8 +36,8 @@ package struct LossMitigation: Mitigation {
     switch type.init() {
     case let loss as any HeatmapLoss:
       // `method` is a class activation map in all validated trials, so the default is never used.
-      ActivationMapLoss(
-        loss: loss, method: (settings.method.method as? any ClassActivationMap) ?? HiResCAM(),
+      MapFunctionLoss(
+        loss, method: (settings.method.method as? any ClassActivationMap) ?? HiResCAM(),
         explainsPredictedClass: settings.targetClass == .predictedClass, layers: settings.targetLayers)
     case let loss as any ExplanationLoss: loss
     default: preconditionFailure("`\(type.name)` is neither a HeatmapLoss nor an ExplanationLoss")

@@ -23,7 +23,7 @@ import Testing
     func loss(_ parameters: Parameters, seed: UInt64) -> Tensor {
       let outputs = network.network(network.batch, parameters)
       let batch = TrainingBatch(outputs, classes: network.labels, seed: seed) { _ in outside.tensor }
-      return ActivationMapLoss(loss: ContrastiveLoss(), method: HiResCAM())(batch, CrossEntropy(), Tensor(0))
+      return MapFunctionLoss(ContrastiveLoss(), method: HiResCAM())(batch, CrossEntropy(), Tensor(0))
     }
   }
 

@@ -48,7 +48,7 @@ import Testing
   func `formula of a built-in loss has its gradients with respect to all weights`(name: String) throws {
     let formula = try Formula(try #require(Self.builtInFormulas[name]))
     let found = try valueAndGradients(of: MapFunctionLoss(formula, method: HiResCAM()))
-    let expected = try valueAndGradients(of: ActivationMapLoss(loss: builtInLoss(name), method: HiResCAM()))
+    let expected = try valueAndGradients(of: MapFunctionLoss(builtInLoss(name), method: HiResCAM()))
     expectEqual(Array(found.dropFirst()), Array(expected.dropFirst()))
   }
 
@@ -56,7 +56,7 @@ import Testing
     let formula = try Formula(try #require(Self.builtInFormulas["energy"]))
     let layers = ["block1_conv1", "block2_conv1"]
     let loss = MapFunctionLoss(formula, method: GradCAM(), explainsPredictedClass: true, layers: layers)
-    let builtIn = ActivationMapLoss(loss: EnergyLoss(), method: GradCAM(), explainsPredictedClass: true, layers: layers)
+    let builtIn = MapFunctionLoss(EnergyLoss(), method: GradCAM(), explainsPredictedClass: true, layers: layers)
     let hasMask = [false, true]
     expectEqual(try valueAndGradients(of: loss, hasMask: hasMask), try valueAndGradients(of: builtIn, hasMask: hasMask))
   }
@@ -67,8 +67,8 @@ import Testing
         + ratio(sum(abs(contrast) * outside), sum(abs(contrast)))
       """
     let rightReasons = try valueAndGradients(of: RightReasonsLoss())
-    let energy = try valueAndGradients(of: ActivationMapLoss(loss: EnergyLoss(), method: HiResCAM()))
-    let contrastive = try valueAndGradients(of: ActivationMapLoss(loss: ContrastiveLoss(), method: HiResCAM()))
+    let energy = try valueAndGradients(of: MapFunctionLoss(EnergyLoss(), method: HiResCAM()))
+    let contrastive = try valueAndGradients(of: MapFunctionLoss(ContrastiveLoss(), method: HiResCAM()))
     let sums = rightReasons.indices.map { rightReasons[$0] + energy[$0] + contrastive[$0] }
     expectEqual(try valueAndGradients(of: MapFunctionLoss(Formula(text), method: HiResCAM())), sums)
     let gradientOnly = try Formula("sum((gradient * outside)^2)")

@@ -32,8 +32,8 @@ import Testing
 
     private func explanationLoss() throws -> any ExplanationLoss {
       if loss == "right_reasons" { return RightReasonsLoss() }
-      return ActivationMapLoss(
-        loss: try heatmapLoss(loss), method: try attributionMethod(method),
+      return MapFunctionLoss(
+        try heatmapLoss(loss), method: try attributionMethod(method),
         explainsPredictedClass: explained == "predicted", layers: layers)
     }
 
@@ -165,8 +165,9 @@ import Testing
       let tracked = weights.requiringGradients(for: weights.names)
       let outputs = network(
         example.network.batch, tracked, layers: objective.layers, needsInputGradients: objective.needsInputGradients)
+      let batch = TrainingBatch(outputs, classes: example.network.labels, outside: example.outside(of:))
       let norms = objective.gradientNorms(
-        TrainingBatch(outputs, classes: example.network.labels, outside: example.outside(of:)),
+        logits: outputs.logits, classes: batch.classes, batches: objective.terms.map { _ in batch },
         parameters: weights.names.map { tracked[$0] })
       #expect(relativeError([Float(norms.classification)], [example.norms[0]]) < 1e-5, "\(example.name)")
       #expect(relativeError([Float(norms.heatmap)], [example.norms[1]]) < 1e-5, "\(example.name)")
@@ -181,14 +182,14 @@ import Testing
     let outputs = example.network.network(example.network.batch, tracked)
     let classification = CrossEntropy()
     let expected = classification(logits: outputs.logits, classes: example.network.labels).scalar
-    let zero = Objective.WeightedLoss(ActivationMapLoss(loss: PaperLoss(), method: HiResCAM()), weight: 0)
+    let zero = Objective.WeightedLoss(MapFunctionLoss(PaperLoss(), method: HiResCAM()), weight: 0)
     for heatmap in [nil, zero, Objective.WeightedLoss(RightReasonsLoss(), weight: 0)] {
       let objective = Objective(classification: classification, heatmap: heatmap)
       #expect(objective.layers.isEmpty && !objective.needsInputGradients)
       let batch = TrainingBatch(outputs, classes: example.network.labels) { _ in example.outside[0].tensor }
       #expect(objective(batch).scalar == expected)
       let norms = objective.gradientNorms(
-        TrainingBatch(outputs, classes: example.network.labels, outside: example.outside(of:)),
+        logits: outputs.logits, classes: batch.classes, batches: objective.terms.map { _ in batch },
         parameters: tracked.names.map { tracked[$0] })
       #expect(norms.heatmap == 0 && norms.ratio == 0 && norms.classification > 0)
     }
@@ -198,7 +199,7 @@ import Testing
     let example = try #require(try cases().first)
     let network = example.network.network
     let values = [[], network.attributionLayers].map { layers in
-      let loss = ActivationMapLoss(loss: PaperLoss(), method: GradCAM(), explainsPredictedClass: true, layers: layers)
+      let loss = MapFunctionLoss(PaperLoss(), method: GradCAM(), explainsPredictedClass: true, layers: layers)
       let objective = Objective(classification: CrossEntropy(), heatmap: .init(loss, weight: 1))
       let outputs = network(example.network.batch, example.network.weights, layers: layers)
       let batch = TrainingBatch(outputs, classes: example.network.labels) { _ in example.outside[0].tensor }

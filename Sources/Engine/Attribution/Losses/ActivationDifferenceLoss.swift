@@ -18,8 +18,6 @@ package struct ActivationDifferenceLoss: ExplanationLoss, NamedLoss {
 
   package init() {}
 
-  package var needsInputGradients: Bool { true }
-
   package func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
     let model = batch.model
     let region = batch.irrelevantPixels

@@ -23,15 +23,13 @@ package struct AdversarialLoss: ExplanationLoss, NamedLoss {
 
   package init() {}
 
-  /// The first step uses the gradient of the training batch itself.
-  package var needsInputGradients: Bool { true }
-
   package func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
     let model = batch.model
     let images = batch.images.detached
     let region = batch.irrelevantPixels
     let constantParameters = model.parameters.requiringGradients(for: [])
     var change = Tensor(repeating: 0, images.shape)
+    // The first step uses the gradient of the training batch itself.
     var gradient = gradient(of: loss, wrt: [batch.images], isDifferentiable: false)[0]
     for step in 1...steps {
       let direction = gradient.isBetween(0, .infinity) - gradient.isBetween(-.infinity, 0)

@@ -83,7 +83,7 @@ package struct ContextualDecomposition {
   /// Adds a bias to the two parts of a linear layer's output, in proportion to their magnitudes.
   private func distributeBias(_ bias: Tensor?, _ region: Tensor, _ rest: Tensor) -> (Tensor, Tensor) {
     guard let bias else { return (region, rest) }
-    let magnitudes = [region, rest].map { relu($0) + relu(-$0) + Self.epsilon }
+    let magnitudes = [region, rest].map { abs($0) + Self.epsilon }
     let fraction = magnitudes[0] / (magnitudes[0] + magnitudes[1])
     return (region + fraction * bias, rest + (1 - fraction) * bias)
   }
@@ -113,14 +113,9 @@ package struct CDEPLoss: ExplanationLoss, NamedLoss {
     ContextualDecomposition.unsupportedLayer(of: network)
   }
 
-  /// The loss needs the images for another forward pass.
-  package var needsInputGradients: Bool { true }
-
   package func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
     let parts = ContextualDecomposition(batch.model.network, batch.model.parameters)
       .logits(batch.images.detached, region: batch.irrelevantPixels, background: background)
-    let fractions = sigmoid(parts.region - parts.rest)
-    guard let hasMask = batch.hasMask, hasMask.contains(false) else { return fractions.mean() }
-    return (fractions * Tensor([hasMask.count, 1], hasMask.map { $0 ? 1 : 0 })).mean()
+    return batch.zeroingSamplesWithoutMask(sigmoid(parts.region - parts.rest)).mean()
   }
 }

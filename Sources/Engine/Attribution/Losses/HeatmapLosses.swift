@@ -2,7 +2,7 @@ import Autodiff
 import Kernels
 
 /// A loss on attribution maps. It penalizes attribution outside the mask, which marks the relevant region of an image.
-package protocol HeatmapLoss: NamedLoss {
+package protocol HeatmapLoss: NamedLoss, MapFunction {
   /// Whether the maps explain a random contrast between the classes instead of the logit of one class.
   static var explainsContrast: Bool { get }
 
@@ -14,6 +14,13 @@ package protocol HeatmapLoss: NamedLoss {
 
 extension HeatmapLoss {
   package static var explainsContrast: Bool { false }
+
+  package var maps: Set<LossMap> { [Self.explainsContrast ? .contrast : .classMap] }
+
+  package func perSample(_ inputs: [LossMap: MaskedMap]) -> Tensor {
+    guard let input = inputs.values.first else { preconditionFailure("a heatmap loss needs a map") }
+    return perSample(map: input.values, outside: input.outside)
+  }
 
   /// Reshapes both arguments to batch x cells, and scales down maps whose sums could overflow.
   func flattened(_ map: Tensor, _ outside: Tensor) -> (map: Tensor, outside: Tensor) {

@@ -130,9 +130,14 @@ package struct TrainingBatch {
   var irrelevantPixels: Tensor {
     let shape = images.shape
     let geometry = MapGeometry(height: shape[1], width: shape[2])
-    let pixels = fractionOutsideMask(geometry).reshaped([shape[0], shape[1], shape[2], 1])
-    guard let hasMask, hasMask.contains(false) else { return pixels }
-    return pixels * Tensor([shape[0], 1, 1, 1], hasMask.map { $0 ? 1 : 0 })
+    return zeroingSamplesWithoutMask(fractionOutsideMask(geometry).reshaped([shape[0], shape[1], shape[2], 1]))
+  }
+
+  /// - Parameter values: the first axis indexes the samples.
+  func zeroingSamplesWithoutMask(_ values: Tensor) -> Tensor {
+    guard let hasMask, hasMask.contains(false) else { return values }
+    let shape = values.shape.withSizeOne(at: Array(1..<values.shape.rank))
+    return values * Tensor(shape, hasMask.map { $0 ? 1 : 0 })
   }
 }
 
@@ -141,7 +146,7 @@ package protocol ExplanationLoss: Sendable {
   /// The layers whose activations the forward pass must return, in addition to the attribution layers.
   var layers: [String] { get }
 
-  /// Whether the forward pass must support gradients with respect to the images.
+  /// Whether the forward pass must support gradients with respect to the images. Default: `true`.
   var needsInputGradients: Bool { get }
 
   /// Computes the mean over the batch; `loss` is the classification loss. Without a mask, no pixel is irrelevant.
@@ -150,54 +155,12 @@ package protocol ExplanationLoss: Sendable {
 
 extension ExplanationLoss {
   package var layers: [String] { [] }
+
+  package var needsInputGradients: Bool { true }
 }
 
 /// Returns the fraction of each cell of a map that is outside the mask: batch x rows x columns, a constant.
 package typealias FractionOutsideMask = (MapGeometry) -> Tensor
-
-/// A heatmap loss on class activation maps: the mean over samples and layers.
-package struct ActivationMapLoss: ExplanationLoss {
-  package let loss: any HeatmapLoss
-  package let method: any ClassActivationMap
-
-  /// Whether maps explain the predicted class, as in the paper that heatsweep implements (see `README.md`), instead of
-  /// the true class. Ignored by losses on a contrast between the classes.
-  package let explainsPredictedClass: Bool
-
-  /// The layers to compute maps of; `Network.attributionLayers` if empty.
-  package let layers: [String]
-
-  package var needsInputGradients: Bool { false }
-
-  package init(
-    loss: any HeatmapLoss, method: any ClassActivationMap, explainsPredictedClass: Bool = false, layers: [String] = []
-  ) {
-    self.loss = loss
-    self.method = method
-    self.explainsPredictedClass = explainsPredictedClass
-    self.layers = layers
-  }
-
-  /// The gradient is of second order, since the maps are computed from gradients.
-  package func callAsFunction(_ batch: TrainingBatch, _: any ClassificationLoss, _: Tensor) -> Tensor {
-    let outputs = batch.outputs
-    let layers = layers.isEmpty ? outputs.attributionLayers : layers
-    let activations = layers.map(outputs.activations)
-    let gradients = outputs.gradients(of: explainedScores(batch), wrt: activations, isDifferentiable: true)
-    let layerLosses = layers.indices.map { index in
-      let map = method.map(activations: activations[index], gradient: gradients[index])
-      let outside = batch.fractionOutsideMask(outputs.mapGeometry(of: layers[index]))
-      return batch.meanCountingMaskedSamples(loss.perSample(map: map, outside: outside))
-    }
-    guard layerLosses.count > 1 else { return layerLosses[0] }
-    return layerLosses.dropFirst().reduce(layerLosses[0], +) / Float(layerLosses.count)
-  }
-
-  /// The number that the map of each sample explains.
-  private func explainedScores(_ batch: TrainingBatch) -> Tensor {
-    type(of: loss).explainsContrast ? batch.contrastScores : batch.classScores(isPredicted: explainsPredictedClass)
-  }
-}
 
 /// The Euclidean norms of the gradients of an objective's two losses with respect to all trained parameters.
 package struct GradientNorms: Codable, Sendable, Equatable {
@@ -216,13 +179,9 @@ package struct GradientNorms: Codable, Sendable, Equatable {
 }
 
 extension Objective {
-  /// - Parameter parameters: the tensors from which the outputs were computed, not copies of them.
-  package func gradientNorms(_ batch: TrainingBatch, parameters: [Tensor]) -> GradientNorms {
-    gradientNorms(
-      logits: batch.outputs.logits, classes: batch.classes, batches: terms.map { _ in batch }, parameters: parameters)
-  }
-
-  /// - Parameter batches: the same forward pass for each term, with that term's masks.
+  /// - Parameters:
+  ///   - batches: the same forward pass for each term, with that term's masks.
+  ///   - parameters: the tensors from which the outputs were computed, not copies of them.
   package func gradientNorms(
     logits: Tensor, classes: [Int], batches: [TrainingBatch], parameters: [Tensor]
   ) -> GradientNorms {

@@ -19,8 +19,6 @@ package struct RightReasonsLoss: ExplanationLoss, NamedLoss {
 
   package init() {}
 
-  package var needsInputGradients: Bool { true }
-
   package func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
     let masked = batch.logProbabilityGradient * batch.irrelevantPixels
     return (masked * masked).sum() / Float(batch.classes.count)
@@ -48,8 +46,6 @@ package struct BetterReasonsLoss: ExplanationLoss, NamedLoss {
     """
 
   package init() {}
-
-  package var needsInputGradients: Bool { true }
 
   package func callAsFunction(_ batch: TrainingBatch, _ criterion: any ClassificationLoss, _ loss: Tensor) -> Tensor {
     let weights = batch.model.trainedParameterNames.map { batch.model.parameters[$0] }

@@ -1,6 +1,6 @@
 import Autodiff
 
-/// A loss that is defined outside heatsweep, by a `Formula` or by another package, as a function of maps and masks.
+/// A loss that is a function of maps and masks: a `HeatmapLoss`, a `Formula`, or a loss of another package.
 package protocol MapFunction: Sendable {
   /// The maps that are computed for the function; at least one.
   var maps: Set<LossMap> { get }

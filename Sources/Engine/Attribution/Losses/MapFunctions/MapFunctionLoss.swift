@@ -2,7 +2,7 @@ import Autodiff
 import Kernels
 import Networks
 
-/// The mean of a `MapFunction` over samples and layers.
+/// The mean of a `MapFunction` over samples and layers. Samples without a mask count as 0.
 package struct MapFunctionLoss: ExplanationLoss {
   private let function: any MapFunction
   private let method: any ClassActivationMap
@@ -26,7 +26,7 @@ package struct MapFunctionLoss: ExplanationLoss {
 
   package func callAsFunction(_ batch: TrainingBatch, _: any ClassificationLoss, _: Tensor) -> Tensor {
     let layerLosses = inputsByLayer(batch).map { inputs in
-      batch.meanCountingMaskedSamples(function.perSample(inputs))
+      batch.zeroingSamplesWithoutMask(function.perSample(inputs)).mean()
     }
     guard layerLosses.count > 1 else { return layerLosses[0] }
     return layerLosses.dropFirst().reduce(layerLosses[0], +) / Float(layerLosses.count)
@@ -47,16 +47,26 @@ package struct MapFunctionLoss: ExplanationLoss {
     let activations = layers.map(outputs.activations)
     let masks = layers.map { batch.fractionOutsideMask(outputs.mapGeometry(of: $0)) }
     var inputs = layers.map { _ in sharedInputs }
-    // The maps are visited in a fixed order, which the set does not have, since the order decides how gradients are
-    // summed.
+    // The order of the maps must be fixed, since it determines the order in which gradients are summed.
     for kind in LossMap.allCases where kind.isActivationMap && function.maps.contains(kind) {
-      let scores = kind == .contrast ? batch.contrastScores : batch.classScores(isPredicted: explainsPredictedClass)
-      let gradients = outputs.gradients(of: scores, wrt: activations, isDifferentiable: true)
+      let gradients = outputs.gradients(of: scores(of: batch, for: kind), wrt: activations, isDifferentiable: true)
       for index in layers.indices {
         let map = method.map(activations: activations[index], gradient: gradients[index])
         inputs[index][kind] = MaskedMap(kind, values: map, outside: masks[index])
       }
     }
     return inputs
+  }
+
+  /// Returns the number that the map of each sample explains: shape [batch].
+  private func scores(of batch: TrainingBatch, for kind: LossMap) -> Tensor {
+    let logits = batch.outputs.logits
+    guard kind == .contrast else {
+      // The logit of the predicted class is the largest one.
+      return explainsPredictedClass ? logits.maximumOfRows() : logits.gathered(columns: batch.classes)
+    }
+    let contrasts = ContrastiveLoss.randomContrasts(
+      batchSize: logits.shape[0], classCount: logits.shape[1], seed: batch.seed)
+    return (logits * contrasts).sum(axes: [1])
   }
 }
