@@ -73,7 +73,7 @@ extension Architecture {
     let classCount: Int
   }
 
-  /// Trials ask for their network again and again, and a transformer has hundreds of layers.
+  /// A cache, since trials request networks often, and a transformer has hundreds of layers.
   private static let networks = Mutex<[NetworkKey: Network]>([:])
 
   package func network(imageHeight: Int, imageWidth: Int, imageChannels: Int, classCount: Int) throws -> Network {

@@ -7,19 +7,15 @@ extension Network {
     var counts: [String: Int] = [:]
     for (index, specification) in specifications.enumerated() {
       var words = specification.lowercased().split(separator: " ").map(String.init)
-
-      func invalid() -> NetworkError {
-        NetworkError("layer `\(specification)`: expected \(layerSyntax)")
-      }
-
-      guard !words.isEmpty else { throw invalid() }
+      let invalid = NetworkError("layer `\(specification)`: expected \(layerSyntax)")
+      guard !words.isEmpty else { throw invalid }
       let kind = words.removeFirst()
 
       /// Removes an option and its value, and returns the value.
       func removeOption(_ name: String) throws -> Int? {
         guard let position = words.firstIndex(of: name) else { return nil }
         guard position + 1 < words.count, let value = Int(words[position + 1]), (0...1024).contains(value) else {
-          throw invalid()
+          throw invalid
         }
         words.removeSubrange(position...position + 1)
         return value
@@ -33,7 +29,7 @@ extension Network {
         let stride = try removeOption("stride") ?? 1
         let padding = try removeOption("padding") ?? 0
         let sizes = (words.popLast() ?? "").split(separator: "x", omittingEmptySubsequences: false).map { Int($0) ?? 0 }
-        guard words.isEmpty, sizes.count == 3, sizes.allSatisfy({ $0 > 0 }), stride > 0 else { throw invalid() }
+        guard words.isEmpty, sizes.count == 3, sizes.allSatisfy({ $0 > 0 }), stride > 0 else { throw invalid }
         let window = Window(
           rows: .init(sizes[0], stride: stride, paddingBefore: padding, paddingAfter: padding),
           columns: .init(sizes[1], stride: stride, paddingBefore: padding, paddingAfter: padding))
@@ -41,22 +37,22 @@ extension Network {
           layerName, Convolution(filters: sizes[2], window: window, hasBias: true, initializer: .heUniform))
         try network.add("\(layerName).relu", Activation.relu)
       case "pool", "average":
-        guard words.count <= 1, let size = Int(words.first ?? "2"), size > 0 else { throw invalid() }
+        guard words.count <= 1, let size = Int(words.first ?? "2"), size > 0 else { throw invalid }
         let window = Window(size, stride: size)
         let pooling: any LayerOperation = kind == "pool" ? MaxPool(window) : AveragePool(window)
         try network.add(layerName, pooling)
       case "global" where words == ["average"]: try network.add(layerName, AveragePool.global)
       case "batchnorm" where words.isEmpty: try network.add(layerName, BatchNormalization())
       case "dropout":
-        guard words.count == 1, let rate = Float(words[0]) else { throw invalid() }
+        guard words.count == 1, let rate = Float(words[0]) else { throw invalid }
         try network.add(layerName, Dropout(rate))
       case "dense":
-        guard words.count == 1, let units = Int(words[0]), units > 0 else { throw invalid() }
+        guard words.count == 1, let units = Int(words[0]), units > 0 else { throw invalid }
         let shape = network.layers.last?.shape ?? inputShape
         if shape.rank > 1 { try network.add("flatten", Reshaping([shape.count])) }
         try network.add(layerName, Dense(units, initializer: isLast ? .nearZero : .heUniform))
         if !isLast { try network.add("\(layerName).relu", Activation.relu) }
-      default: throw invalid()
+      default: throw invalid
       }
     }
     guard network.layers.last?.operation is Dense else {

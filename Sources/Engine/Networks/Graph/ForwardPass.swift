@@ -18,7 +18,7 @@ extension Network {
     package let attributionLayers: [String]
 
     /// The activations of each attribution layer, batch x rows x columns x channels, requiring a gradient.
-    package let attributionActivations: [Tensor]
+    package var attributionActivations: [Tensor] { attributionLayers.compactMap { activationsByLayer[$0] } }
 
     /// The updated running statistics of batch normalization, by parameter name.
     package let runningStatistics: [(name: String, value: Tensor)]
@@ -27,22 +27,8 @@ extension Network {
     /// constants, so that a sample's gradient does not depend on the other samples.
     package let batchStatistics: [Tensor]
 
-    private let activationsByLayer: [String: Tensor]
-    private let network: Network
-
-    fileprivate init(
-      _ logits: Tensor, images: Tensor?, network: Network, activationsByLayer: [String: Tensor],
-      _ context: ForwardContext
-    ) {
-      self.logits = logits
-      self.images = images
-      self.activationsByLayer = activationsByLayer
-      runningStatistics = context.runningStatistics
-      batchStatistics = context.batchStatistics
-      self.network = network
-      attributionLayers = network.attributionLayers
-      attributionActivations = attributionLayers.compactMap { activationsByLayer[$0] }
-    }
+    fileprivate let activationsByLayer: [String: Tensor]
+    fileprivate let network: Network
 
     /// - Parameter layer: an attribution layer, or one of the `layers` that the forward pass was called with.
     package func activations(of layer: String) -> Tensor {
@@ -135,8 +121,9 @@ extension Network {
     guard let logits = results[end] else { preconditionFailure("\(name) has no layers") }
     let activations = requested.compactMap { name, index in results[index].map { (name, $0) } }
     return Outputs(
-      logits, images: images, network: self,
-      activationsByLayer: Dictionary(activations) { first, _ in first }, context)
+      logits: logits, images: images, attributionLayers: attributionLayers,
+      runningStatistics: context.runningStatistics, batchStatistics: context.batchStatistics,
+      activationsByLayer: Dictionary(activations) { first, _ in first }, network: self)
   }
 
   /// Runs the layers after `start` up to `end` in order, several of them in one pass over memory if possible
@@ -165,7 +152,9 @@ extension Network {
     for index in layers.indices where index > start && index <= end {
       if !computed.contains(index) {
         observer?(layers[index].name, x.shape[0])
-        var fusion = Fusion(of: self, parameters, context, from: index, to: end, keeping: exposed)
+        context.layerName = layers[index].name
+        var fusion = Fusion(
+          layerIndices: [index], network: self, parameters: parameters, context: context, end: end, keptLayers: exposed)
         let result = fusion.compute(results)
         computed.formUnion(fusion.layerIndices)
         store(result, of: fusion.lastLayerIndex)
@@ -198,25 +187,12 @@ extension Network {
 /// Layers that run in one pass over memory: a convolution, dense layer or normalization, and the layers after it if
 /// nothing else uses the outputs in between. Any other layer is computed alone.
 private struct Fusion {
-  private(set) var layerIndices: [Int]
-  private let network: Network
-  private let parameters: Parameters
-  private let context: ForwardContext
-  private let end: Int
-  private let keptLayers: Set<Int>
-
-  init(
-    of network: Network, _ parameters: Parameters, _ context: ForwardContext, from index: Int, to end: Int,
-    keeping kept: Set<Int>
-  ) {
-    layerIndices = [index]
-    self.network = network
-    self.parameters = parameters
-    self.context = context
-    self.end = end
-    self.keptLayers = kept
-    context.layerName = network.layers[index].name
-  }
+  var layerIndices: [Int]
+  let network: Network
+  let parameters: Parameters
+  let context: ForwardContext
+  let end: Int
+  let keptLayers: Set<Int>
 
   var lastLayerIndex: Int { layerIndices[layerIndices.count - 1] }
 
@@ -271,7 +247,7 @@ private struct Fusion {
         residual = network.layers[index].inputs.first { $0 != lastLayerIndex }.flatMap { results[$0] }
         return sum == .add && residual?.shape == x.shape
       }
-      // Also set if the closure then rejected the next layer.
+      // The closure sets it even if it rejects the layer.
       if sum == nil { residual = nil }
       let appliesRelu = fuseRelu()
       if let device = x.buffer.device, normalization.usesBatchStatistics(weights, context) {

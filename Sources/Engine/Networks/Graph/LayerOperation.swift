@@ -33,7 +33,7 @@ package protocol LayerOperation: Codable, Hashable, Sendable {
   /// A short description for tables and errors, such as `convolution 3 x 3, stride 2`. The settings may be invalid.
   var summary: String { get }
 
-  /// The layout that the ONNX operators take and return; `nil` if both are possible. Default: channels first.
+  /// The layout that the ONNX operators take and return; `nil` if both are possible. Default: channels last.
   func onnxLayout(for inputs: [Shape]) -> ONNXLayout?
 
   /// Returns the equivalent ONNX operators, each applied to the output of the previous one.
@@ -54,7 +54,7 @@ extension LayerOperation {
   }
 
   package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
-    .channelsFirst
+    .channelsLast
   }
 
   package func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
@@ -63,6 +63,19 @@ extension LayerOperation {
 
   package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
     inputs.lazy.compactMap { $0.grid?.fitting(shape) }.first
+  }
+}
+
+/// An operation that turns an image into an image with pixels of its own, such as a convolution.
+package protocol ImageOperation: LayerOperation {}
+
+extension ImageOperation {
+  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
+    PixelGrid(shape)
+  }
+
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    .channelsFirst
   }
 }
 

@@ -61,7 +61,7 @@ extension Network {
     let grids = layers.enumerated().map { index, layer -> PixelGrid? in
       guard let grid = layer.grid, affectsLogits[index],
         !(layer.operation is MaxPool || layer.operation is AveragePool),
-        // In transformers with a class token, as most people do: the normalization before the last attention.
+        // The usual choice in transformers with a class token: the normalization before the last attention.
         grid.leadingTokens == 0 || layer.operation is LayerNormalization,
         !normalizesOutput(ofLayerAt: index)
       else { return nil }

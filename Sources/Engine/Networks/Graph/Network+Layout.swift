@@ -28,7 +28,7 @@ extension Network {
     }
   }
 
-  /// A text that networks with equal layers and weights have in common if and only if they compute the same.
+  /// A key that is equal for networks with equal layers and weights if and only if their outputs are equal.
   package var identity: String {
     let normalization = inputNormalization.map { "\($0.mean) \($0.standardDeviation)" } ?? ""
     return "\(name) \(normalization) \(settings.bfloat16LayerCount)"

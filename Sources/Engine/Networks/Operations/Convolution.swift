@@ -2,7 +2,7 @@ import Autodiff
 import Kernels
 
 /// A two-dimensional convolution. Its kernel is rows x columns x channels / groups x filters; the bias is optional.
-package struct Convolution: LayerOperation {
+package struct Convolution: ImageOperation {
   package var filters: Int
   package var window: Window
 
@@ -48,10 +48,6 @@ package struct Convolution: LayerOperation {
     let image = inputs[0]
     return window.rows.outputSize(for: image[0]) * window.columns.outputSize(for: image[1]) * window.elementCount
       * image[2] / groups * filters
-  }
-
-  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
-    PixelGrid(shape)
   }
 
   package func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {

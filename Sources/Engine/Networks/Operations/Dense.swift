@@ -41,10 +41,6 @@ package struct Dense: LayerOperation {
 
   package var summary: String { "dense" }
 
-  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
-    .channelsLast
-  }
-
   package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     guard inputs[0].rank > 1 else { return [ONNXOperator("Gemm", ["transB": .integer(1)])] }
     // `Gemm` takes matrices only, and the kernel is stored as units x inputs.

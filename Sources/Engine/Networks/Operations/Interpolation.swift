@@ -2,7 +2,7 @@ import Autodiff
 import Kernels
 
 /// Resizes the rows and columns of images. Each output pixel is a weighted mean of input pixels.
-package struct Interpolation: LayerOperation {
+package struct Interpolation: ImageOperation {
   package enum Method: String, Codable, Sendable, CaseIterable {
     /// The pixel at the position rounded down, as in PyTorch's `nearest`.
     case nearest
@@ -66,10 +66,6 @@ package struct Interpolation: LayerOperation {
   package func temporaryValueCount(for inputs: [Shape]) -> Double {
     // The weights of the rows and of the columns, and the image with the new rows.
     Double(rows) * (Double(inputs[0][0]) + Double(inputs[0][1]) * Double(columns + inputs[0][2]))
-  }
-
-  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
-    PixelGrid(shape)
   }
 
   package func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {

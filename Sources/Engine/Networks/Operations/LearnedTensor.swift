@@ -29,10 +29,6 @@ package struct LearnedTensor: LayerOperation {
 
   package var summary: String { parameter.isTrainable ? "learned tensor" : "constant" }
 
-  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
-    .channelsLast
-  }
-
   package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("Expand", constants: [.sizesWithBatch(parameter.shape)], takesInputs: false)]
   }

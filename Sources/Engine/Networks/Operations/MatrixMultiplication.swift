@@ -49,10 +49,6 @@ package struct MatrixMultiplication: LayerOperation {
 
   package var summary: String { "matrix product" }
 
-  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
-    .channelsLast
-  }
-
   package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     let scaling = scale.map { [ONNXOperator("Mul", constants: [.float($0)])] } ?? []
     guard transposesLeft || transposesRight else { return [ONNXOperator("MatMul")] + scaling }
@@ -75,10 +71,6 @@ package struct Softmax: LayerOperation {
   }
 
   package var summary: String { "softmax" }
-
-  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
-    .channelsLast
-  }
 
   package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("Softmax", ["axis": .integer(-1)])]

@@ -1,5 +1,4 @@
 import Autodiff
-import Foundation
 import Kernels
 
 /// Batch normalization (Ioffe and Szegedy, 2015): standardizes each channel, then scales and shifts it.
@@ -77,6 +76,10 @@ package struct BatchNormalization: LayerOperation {
 
   package var summary: String { "batch normalization" }
 
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    .channelsFirst
+  }
+
   package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("BatchNormalization", ["epsilon": .float(epsilon), "momentum": .float(momentum)])]
   }
@@ -120,6 +123,10 @@ package struct GroupNormalization: LayerOperation {
 
   package var summary: String { "group normalization, \(groups) groups" }
 
+  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
+    .channelsFirst
+  }
+
   package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [
       ONNXOperator(
@@ -152,10 +159,6 @@ package struct LayerNormalization: LayerOperation {
   }
 
   package var summary: String { "layer normalization" }
-
-  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
-    .channelsLast
-  }
 
   package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("LayerNormalization", ["epsilon": .float(epsilon), "axis": .integer(-1)])]

@@ -42,10 +42,6 @@ package struct Padding: LayerOperation {
 
   package var summary: String { "padding" }
 
-  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
-    .channelsLast
-  }
-
   package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator("Pad", constants: [.integers([0] + before + [0] + after), .float(value)])]
   }

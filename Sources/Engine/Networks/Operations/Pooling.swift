@@ -2,7 +2,7 @@ import Autodiff
 import Kernels
 
 /// Max-pooling per channel. Padding is never the maximum.
-package struct MaxPool: LayerOperation {
+package struct MaxPool: ImageOperation {
   package var window: Window
 
   /// The default halves the rows and columns. If their number is odd, the last one is ignored.
@@ -18,10 +18,6 @@ package struct MaxPool: LayerOperation {
 
   package func callAsFunction(_ inputs: [Tensor], _ parameters: [Tensor], _ context: ForwardContext) -> Tensor {
     maxPool(inputs[0], window: window)
-  }
-
-  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
-    PixelGrid(shape)
   }
 
   package func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {
@@ -40,7 +36,7 @@ package struct MaxPool: LayerOperation {
 }
 
 /// Average-pooling per channel, with a window or over the whole image.
-package struct AveragePool: LayerOperation {
+package struct AveragePool: ImageOperation {
   /// The pooling window; `nil` for global pooling, whose output is 1 x 1 pixel.
   package var window: Window?
 
@@ -70,10 +66,6 @@ package struct AveragePool: LayerOperation {
   package func temporaryValueCount(for inputs: [Shape]) -> Double {
     // The kernel of the convolution that computes the sums.
     Double(window?.elementCount ?? 0) * Double(inputs[0][2])
-  }
-
-  package func pixelGrid(for inputs: [LayerInput], _ shape: Shape) -> PixelGrid? {
-    PixelGrid(shape)
   }
 
   package func mapGeometry(from input: MapGeometry, shape: Shape) -> MapGeometry {

@@ -116,10 +116,6 @@ package struct Rearrangement: LayerOperation {
     return offset == 0 && view.count == view.requiredCount ? "transpose" : "slice"
   }
 
-  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
-    .channelsLast
-  }
-
   package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     let result = ONNXOperator("Reshape", constants: [.integers([0] + shape)])
     guard let (axes, order) = factorization(of: inputs[0].count) else {

@@ -49,10 +49,6 @@ package struct Reduction: LayerOperation {
     return "\(function) over \(axes.count == 1 ? "axis" : "axes") \(numbers)"
   }
 
-  package func onnxLayout(for inputs: [Shape]) -> ONNXLayout? {
-    .channelsLast
-  }
-
   package func onnxOperators(for inputs: [Shape], _ layout: ONNXLayout) -> [ONNXOperator] {
     [ONNXOperator(function.rawValue, constants: [.integers(axes.map { $0 + 1 })], opsetVersion: 18)]
   }
