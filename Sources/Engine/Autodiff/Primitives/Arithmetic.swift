@@ -91,8 +91,7 @@ package func matrixProduct(
   let products = DenseProduct.multiply(
     a.buffer, isTransposed: transposesLeft, b.buffer, isTransposed: transposesRight, batch: batch.reduce(1, *),
     rows: rows, columns: columns, inner: inner, bias: bias?.buffer)
-  var inputs = [a, b]
-  if let bias { inputs.append(bias) }
+  let inputs = [a, b, bias].compactMap(\.self)
   return recorded(Shape(batch + [rows, columns]), products, from: inputs) { cotangent, inputs, _, needsGradient in
     let a = inputs[0]
     let b = inputs[1]

@@ -30,22 +30,11 @@ extension Tensor {
 
   package func channelAffine(scale: Tensor, offset: Tensor? = nil) -> Tensor {
     requireValuePerChannel(scale.shape, of: shape)
-    guard let offset else { return channelScaled(by: scale) }
-    requireValuePerChannel(offset.shape, of: shape)
-    let values = PerChannel.affine(buffer, scale: scale.buffer, offset: offset.buffer)
-    return recorded(shape, values, from: [self, scale, offset]) { cotangent, inputs, _, needsGradient in
+    if let offset { requireValuePerChannel(offset.shape, of: shape) }
+    let values = PerChannel.affine(buffer, scale: scale.buffer, offset: offset?.buffer)
+    let inputs = [self, scale, offset].compactMap(\.self)
+    return recorded(shape, values, from: inputs) { cotangent, inputs, _, needsGradient in
       channelAffineCotangents(cotangent, inputs: inputs, needsGradient: needsGradient)
-    }
-  }
-
-  /// Multiplies by a scale per channel: the adjoint of `channelDotProduct`.
-  fileprivate func channelScaled(by scale: Tensor) -> Tensor {
-    let values = PerChannel.affine(buffer, scale: scale.buffer, offset: nil)
-    return recorded(shape, values, from: [self, scale]) { cotangent, inputs, _, needsGradient in
-      [
-        needsGradient[0] ? cotangent.channelScaled(by: inputs[1]) : nil,
-        needsGradient[1] ? channelDotProduct(cotangent, inputs[0]) : nil,
-      ]
     }
   }
 
@@ -56,9 +45,7 @@ extension Tensor {
     if let residual { precondition(residual.shape == shape, "\(residual.shape) cannot be added to \(shape)") }
     let values = PerChannel.affine(
       buffer, scale: scale.buffer, offset: offset.buffer, adding: residual?.buffer, appliesRelu: true)
-    var inputs: [Tensor] = [self, scale, offset]
-    if let residual { inputs.append(residual) }
-    return ChannelAffineRelu().record(shape, values, from: inputs)
+    return ChannelAffineRelu().record(shape, values, from: [self, scale, offset, residual].compactMap(\.self))
   }
 
   /// Computes batch normalization on a device, optionally plus a residual and followed by ReLU. With `channelAffine`,
@@ -74,8 +61,7 @@ extension Tensor {
     if let residual { values = device.apply(.add, to: values, residual.buffer) }
     if appliesRelu { values = device.apply(.relu, to: values) }
     let rule = Normalization(device: device, epsilon: epsilon, appliesRelu: appliesRelu)
-    var inputs: [Tensor] = [self, scale, shift, moments.mean, moments.variance]
-    if let residual { inputs.append(residual) }
+    let inputs = [self, scale, shift, moments.mean, moments.variance, residual].compactMap(\.self)
     return rule.record(shape, values, from: inputs)
   }
 
@@ -92,12 +78,12 @@ extension Tensor {
   }
 }
 
-/// The cotangents of x, scale and offset for x * scale + offset.
+/// The cotangents of x, scale and offset for x * scale + offset; the offset is optional.
 private func channelAffineCotangents(_ cotangent: Tensor, inputs: [Tensor], needsGradient: [Bool]) -> [Tensor?] {
   [
-    needsGradient[0] ? cotangent.channelScaled(by: inputs[1]) : nil,
+    needsGradient[0] ? cotangent.channelAffine(scale: inputs[1]) : nil,
     needsGradient[1] ? channelDotProduct(cotangent, inputs[0]) : nil,
-    needsGradient[2] ? channelSum(cotangent) : nil,
+    inputs.count > 2 && needsGradient[2] ? channelSum(cotangent) : nil,
   ]
 }
 
@@ -107,8 +93,8 @@ private func channelDotProduct(_ x: Tensor, _ y: Tensor) -> Tensor {
   let sums = PerChannel.sumOfProducts(x.buffer, y.buffer, channels: channels)
   return recorded([channels], sums, from: [x, y]) { cotangent, inputs, _, needsGradient in
     [
-      needsGradient[0] ? inputs[1].channelScaled(by: cotangent) : nil,
-      needsGradient[1] ? inputs[0].channelScaled(by: cotangent) : nil,
+      needsGradient[0] ? inputs[1].channelAffine(scale: cotangent) : nil,
+      needsGradient[1] ? inputs[0].channelAffine(scale: cotangent) : nil,
     ]
   }
 }
@@ -181,7 +167,7 @@ private struct Normalization: DerivativeRule {
     }
     let inverseDeviation = inverseSquareRoot(variance + epsilon)
     let factor = scale * inverseDeviation
-    let xCotangent = needsGradient[0] ? cotangent.channelScaled(by: factor) : nil
+    let xCotangent = needsGradient[0] ? cotangent.channelAffine(scale: factor) : nil
     guard needsGradient[1..<5].contains(true) else { return [xCotangent, nil, nil, nil, nil] }
     let sum = channelSum(cotangent)
     // The sum of cotangent * (x - mean).
