@@ -86,11 +86,11 @@ enum BenchDevice: String, ExpressibleByArgument, CaseIterable {
 
 /// An architecture with the input size used for comparisons with other frameworks.
 package struct BenchModel: ExpressibleByArgument, CustomStringConvertible, Sendable {
-  package let name: String
+  let network: Network
+
+  package var name: String { network.name }
 
   package var description: String { name }
-
-  let network: Network
 
   package static let compact: BenchModel = {
     guard let model = BenchModel(argument: "compact") else { preconditionFailure("no architecture `compact`") }
@@ -104,7 +104,6 @@ package struct BenchModel: ExpressibleByArgument, CustomStringConvertible, Senda
         let model = try? ImportedNetwork(
           onnx: ImportedNetwork.contents(of: file), name: file.lastPathComponent, size: nil, defaultSize: (224, 224))
       else { return nil }
-      name = model.network.name
       network = model.network
       return
     }
@@ -114,7 +113,6 @@ package struct BenchModel: ExpressibleByArgument, CustomStringConvertible, Senda
       let network = try? Architecture(named: argument)?
         .network(imageHeight: height, imageWidth: width, imageChannels: 1, classCount: 4)
     else { return nil }
-    name = argument
     self.network = network
   }
 

@@ -14,7 +14,7 @@ enum ConstantFolding {
   static func evaluate(_ op: ONNXFile.Operator, _ inputs: [Constant?]) throws -> [Constant]? {
     if op.opType == "Constant" { return op.constant.map { [$0] } }
     guard let first = inputs.first ?? nil else { return nil }
-    let rearranging = Rearranging(op, inputs)
+    let rearranging = Rearranging(op: op, inputs: inputs)
     if let views = try rearranging.views(of: .init(contiguous: first.sizes)) {
       return try views.map { try first.elements(of: $0) }
     }

@@ -89,22 +89,17 @@ extension ONNXImporter {
       throw mismatch(main.sizes, other.sizes)
     }
     var main = main.with(view: expanded)
-
-    func view(of main: LayerView) -> StridedView? {
-      let shape = shape(of: main.layer)
-      guard main.covers(shape) else { return nil }
-      return repeated.transposed(main.memoryOrder).reshaped(to: shape.sizes)
-    }
-
-    var aligned = view(of: main)
-    if aligned == nil {
-      let order = main.storageOrder(shape(of: main.layer))
+    let shape = shape(of: main.layer)
+    let aligned: StridedView
+    if main.covers(shape), let reshaped = repeated.transposed(main.memoryOrder).reshaped(to: shape.sizes) {
+      aligned = reshaped
+    } else {
+      let order = main.storageOrder(shape)
       let axes = order.isEmpty ? [sizes.count - 1] : order
       let layer = try layer(of: main, axes: axes, for: op)
-      main = self.view(of: layer, axes, rank: sizes.count)
+      main = view(of: layer, axes, rank: sizes.count)
       aligned = repeated.transposed(axes)
     }
-    guard let aligned else { throw mismatch(main.sizes, other.sizes) }
     let distinct = zip(aligned.sizes, aligned.strides).map { size, stride in stride == 0 ? 1 : size }
     return (main, StridedView(offset: aligned.offset, sizes: distinct, strides: aligned.strides))
   }

@@ -73,7 +73,7 @@ extension ONNXImporter {
     _ value: LayerView, by op: ONNXFile.Operator, _ inputs: [Value?]
   ) throws -> [LayerView]? {
     guard Rearranging.operators.contains(op.opType) else { return nil }
-    let operation = Rearranging(op, inputs.indices.map(inputs.constant))
+    let operation = Rearranging(op: op, inputs: inputs.indices.map(inputs.constant))
     let name = name(of: op)
     if let sizes = try operation.targetSizes(of: value.sizes, batch: batch) {
       return [value.reshaped(to: sizes, name: name)]

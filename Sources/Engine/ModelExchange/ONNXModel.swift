@@ -11,7 +11,6 @@ import SwiftProtobuf
 /// (N x (1 + regions) x rows x columns); last, `predicted` (N, Int64), the index of the class that is decided on.
 package struct ONNXModel {
   private let message: Onnx_ModelProto
-  private let name: String
 
   /// - Parameters:
   ///   - preprocessing: a NumPy expression of an image's pixels.
@@ -49,13 +48,12 @@ package struct ONNXModel {
     properties.merge(metadata) { own, _ in own }
     model.metadataProps = .init(properties)
     message = model
-    name = network.name
   }
 
   /// - Throws: `WeightsError` if the model exceeds 2 GB, the maximum of the format.
   package func encoded() throws -> Data {
     guard let bytes = try? message.serializedData() else {
-      throw WeightsError("\(name): too large for an ONNX file (maximum 2 GB)")
+      throw WeightsError("\(message.graph.name): too large for an ONNX file (maximum 2 GB)")
     }
     return bytes
   }

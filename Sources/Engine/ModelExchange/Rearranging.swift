@@ -8,14 +8,10 @@ struct Rearranging {
     "Unsqueeze",
   ]
 
-  private let op: ONNXFile.Operator
-  private let inputs: [ONNXConstant?]
+  let op: ONNXFile.Operator
 
-  /// - Parameter inputs: the constant inputs by position; `nil` for those that are not constant.
-  init(_ op: ONNXFile.Operator, _ inputs: [ONNXConstant?]) {
-    self.op = op
-    self.inputs = inputs
-  }
+  /// The constant inputs by position; `nil` for those that are not constant.
+  let inputs: [ONNXConstant?]
 
   /// Returns views of the first input's memory; `nil` if the elements are not at constant distances.
   func views(of view: StridedView) throws -> [StridedView]? {

@@ -39,8 +39,6 @@ package final class TorchDevice: Device {
     /// Copies to main memory, which wait until all earlier operators have finished.
     package var synchronizations = 0
 
-    package init() {}
-
     package static func - (a: Statistics, b: Statistics) -> Statistics {
       var difference = a
       difference.operators -= b.operators
