@@ -274,44 +274,34 @@ extension DurableChange {
     switch self {
     case .leased(let attempt, let worker):
       // `open_attempts` is a list separated by spaces.
-      try database.writeRows(
-        of: "trial",
-        """
-        UPDATE trial SET attempts = max(attempts, ?1), state = 'leased', worker = ?2,
-          open_attempts = trim(replace(' ' || open_attempts || ' ', ' ' || ?1 || ' ', ' ') || ?1) WHERE number = ?3
-        """, [attempt.number, worker, attempt.trialNumber])
+      try database.updateTrial(
+        attempt.trialNumber,
+        set: """
+          attempts = max(attempts, ?1), state = 'leased', worker = ?2,
+          open_attempts = trim(replace(' ' || open_attempts || ' ', ' ' || ?1 || ' ', ' ') || ?1)
+          """, [attempt.number, worker])
     case .closed(let attempt):
-      try database.writeRows(
-        of: "trial",
-        """
-        UPDATE trial SET open_attempts = trim(replace(' ' || open_attempts || ' ', ' ' || ?1 || ' ', ' '))
-        WHERE number = ?2
-        """, [attempt.number, attempt.trialNumber])
+      let assignment = "open_attempts = trim(replace(' ' || open_attempts || ' ', ' ' || ?1 || ' ', ' '))"
+      try database.updateTrial(attempt.trialNumber, set: assignment, [attempt.number])
     case .requeued(let trialNumber):
-      try database.writeRows(of: "trial", "UPDATE trial SET state = 'pending' WHERE number = ?", [trialNumber])
+      try database.updateTrial(trialNumber, set: "state = 'pending'")
     case .cancelled(let trialNumber, let reason):
-      try database.writeRows(
-        of: "trial", "UPDATE trial SET state = 'cancelled', failure = ?, open_attempts = '' WHERE number = ?",
-        [reason, trialNumber])
+      try database.updateTrial(trialNumber, set: "state = 'cancelled', failure = ?, open_attempts = ''", [reason])
     case .sharedFileStored(let file):
       try database.execute("INSERT OR REPLACE INTO shared_file VALUES (?, ?)", [file.file.name, file.json])
     case .failed(let attempt, let failures, let reason, let domains, let state):
-      try database.writeRows(
-        of: "trial",
-        """
-        UPDATE trial SET state = ?, failures = ?, last_failed_attempt = ?, failure = ?, failure_domains = ?
-        WHERE number = ?
-        """, [state.rawValue, failures, attempt.number, reason, domains.json, attempt.trialNumber])
+      try database.updateTrial(
+        attempt.trialNumber, set: "state = ?, failures = ?, last_failed_attempt = ?, failure = ?, failure_domains = ?",
+        [state.rawValue, failures, attempt.number, reason, domains.json])
     case .accepted(let report, let worker):
-      try database.execute("DELETE FROM result WHERE trial = ? AND is_outdated", [report.attempt.trialNumber])
+      let trialNumber = report.attempt.trialNumber
+      try database.execute("DELETE FROM result WHERE trial = ? AND is_outdated", [trialNumber])
       try database.writeRows(
         of: "result", "INSERT INTO result VALUES (?, ?, ?, ?, ?, ?, 0, NULL)", report.columns(worker))
-      try database.writeRows(
-        of: "trial", "UPDATE trial SET state = 'done', worker = ? WHERE number = ?",
-        [worker, report.attempt.trialNumber])
-      try database.execute("DELETE FROM file WHERE trial = ?", [report.attempt.trialNumber])
+      try database.updateTrial(trialNumber, set: "state = 'done', worker = ?", [worker])
+      try database.execute("DELETE FROM file WHERE trial = ?", [trialNumber])
       for file in report.outputFiles {
-        try database.insert(file, .outputFile, ofTrial: report.attempt.trialNumber)
+        try database.insert(file, .outputFile, ofTrial: trialNumber)
       }
     case .fileStored(let attempt, let file, let kind):
       try database.insert(file, kind, ofTrial: attempt.trialNumber)
@@ -331,6 +321,10 @@ extension DurableChange {
 }
 
 extension Database {
+  fileprivate func updateTrial(_ number: Int, set assignments: String, _ values: [(any Storable)?] = []) throws {
+    try writeRows(of: "trial", "UPDATE trial SET \(assignments) WHERE number = ?", values + [number])
+  }
+
   func insert(_ file: TrialFile, _ kind: FileOffer.Kind, ofTrial number: Int) throws {
     try writeRows(
       of: "file", "INSERT OR REPLACE INTO file (trial, name, kind, digest, size) VALUES (?, ?, ?, ?, ?)",

@@ -68,14 +68,7 @@ extension StudyStore {
       for conflict in matching.replacements {
         try delete(conflict.stored)
       }
-      var numbers: [(old: Int, new: Int)] = []
-      for (new, old) in matching.storedNumbers.enumerated() {
-        if let old { numbers.append((old: old, new: new)) }
-      }
-      for (offset, old) in matching.omittedNumbers.enumerated() {
-        numbers.append((old: old, new: sweep.trials.count + offset))
-      }
-      try renumber(numbers)
+      try renumber(from: matching.storedNumbers + matching.omittedNumbers.map(Optional.some))
       try write(sweep.trials, isNew: matching.storedNumbers.map { $0 == nil })
       if try database.value("SELECT fingerprint FROM study") != sweep.fingerprint { try invalidateAttempts() }
       try database.writeRows(
@@ -124,12 +117,12 @@ extension StudyStore {
     try database.execute("DELETE FROM trial WHERE id = ?", [trial.id])
   }
 
-  private func renumber(_ numbers: [(old: Int, new: Int)]) throws {
+  /// - Parameter oldNumbers: the stored number of each trial, indexed by its new number; `nil` for new trials.
+  private func renumber(from oldNumbers: [Int?]) throws {
     let columns = [("trial", "number", true)] + Self.tablesOfTrials.map { ($0, "trial", $1) }
-    let changed = numbers.filter { $0.old != $0.new }
     for (table, column, hasChecksum) in columns {
       // Uses negative numbers at first, since a new number may still belong to another trial.
-      for (old, new) in changed {
+      for case (let new, let old?) in oldNumbers.enumerated() where old != new {
         try database.execute("UPDATE \(table) SET \(column) = ?2 WHERE \(column) = ?1", [old, -1 - new])
       }
       let statement = "UPDATE \(table) SET \(column) = -1 - \(column) WHERE \(column) < 0"
