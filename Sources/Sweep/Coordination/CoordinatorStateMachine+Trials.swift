@@ -1,5 +1,3 @@
-import Foundation
-
 /// The life cycle of trials: assignment, progress, results, failures and retries.
 extension CoordinatorStateMachine {
   /// Reconciles the reported state of a worker with its lease.

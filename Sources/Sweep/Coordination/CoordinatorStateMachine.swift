@@ -141,7 +141,7 @@ package struct CoordinatorStateMachine: Sendable {
     precondition(trials.indices.allSatisfy { trials[$0].number == $0 }, "trials are numbered 0, 1, 2, ...")
     order = configuration.order ?? Array(trials.indices)
     precondition(order.sorted() == Array(trials.indices), "the order contains each trial once")
-    self.trials = trials.map(ScheduledTrial.init)
+    self.trials = trials.map { ScheduledTrial(stored: $0) }
     self.sharedFiles = Dictionary(uniqueKeysWithValues: sharedFiles.map { ($0.file.name, $0) })
     self.configuration = configuration
     self.timing = timing
@@ -150,9 +150,8 @@ package struct CoordinatorStateMachine: Sendable {
 
   /// Whether every trial is finished.
   package var isComplete: Bool {
-    if hasAnnouncedCompletion { return true }
     // Trials are accessed by index, since iterating would copy each of them.
-    return order[finishedPrefixLength...].allSatisfy { trials[$0].state.isFinal }
+    order[finishedPrefixLength...].allSatisfy { trials[$0].state.isFinal }
   }
 
   /// - Parameter now: a monotonic time; only differences matter.

@@ -29,8 +29,8 @@ package enum MessageCodec {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
     let frames = [Data("\(magic) \(protocolVersion) \(message.kind)".utf8), try encoder.encode(message.body)]
-    guard let payload = message.payload else { return frames }
-    return frames + [payload]
+    guard let body = message.body as? any PayloadBody else { return frames }
+    return frames + [body.payload]
   }
 
   private static func decode<Message>(
@@ -56,7 +56,7 @@ package struct MalformedMessage: Error, Equatable, CustomStringConvertible {
 /// The functions that decode messages, by kind.
 typealias Decoders<Message> = [String: @Sendable (Envelope) throws -> Message]
 
-typealias MessageParts = (kind: String, body: any MessageBody, payload: Data?)
+typealias MessageParts = (kind: String, body: any MessageBody)
 
 /// A JSON frame, validated after decoding.
 protocol MessageBody: Codable, Sendable {

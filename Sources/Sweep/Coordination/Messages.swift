@@ -1,5 +1,3 @@
-import Foundation
-
 /// The type of each case's value documents the message.
 package enum WorkerMessage: Sendable, Equatable {
   case hello(Hello)
@@ -46,19 +44,19 @@ package enum CoordinatorMessage: Sendable, Equatable {
 extension WorkerMessage {
   var parts: MessageParts {
     switch self {
-    case .hello(let body): ("hello", body, nil)
-    case .heartbeat(let body): ("heartbeat", body, nil)
-    case .progress(let body): ("progress", body, nil)
-    case .log(let body): ("log", body, nil)
-    case .result(let body): ("result", body, body.payload)
-    case .failure(let body): ("failure", body, nil)
-    case .fileOffer(let body): ("file-offer", body, nil)
-    case .chunk(let body): ("chunk", body, body.payload)
-    case .chunkRequest(let body): ("chunk-request", body, nil)
-    case .dataQuery(let body): ("data-query", body, nil)
-    case .query(let body): ("query", body, nil)
-    case .sharedFileQuery(let body): ("shared-file-query", body, nil)
-    case .bye(let body): ("bye", body, nil)
+    case .hello(let body): ("hello", body)
+    case .heartbeat(let body): ("heartbeat", body)
+    case .progress(let body): ("progress", body)
+    case .log(let body): ("log", body)
+    case .result(let body): ("result", body)
+    case .failure(let body): ("failure", body)
+    case .fileOffer(let body): ("file-offer", body)
+    case .chunk(let body): ("chunk", body)
+    case .chunkRequest(let body): ("chunk-request", body)
+    case .dataQuery(let body): ("data-query", body)
+    case .query(let body): ("query", body)
+    case .sharedFileQuery(let body): ("shared-file-query", body)
+    case .bye(let body): ("bye", body)
     }
   }
 
@@ -75,22 +73,22 @@ extension WorkerMessage {
 extension CoordinatorMessage {
   var parts: MessageParts {
     switch self {
-    case .welcome(let body): ("welcome", body, nil)
-    case .reject(let body): ("reject", body, nil)
-    case .resync: ("resync", EmptyBody(), nil)
-    case .assign(let body): ("assign", body, body.payload)
-    case .acknowledge(let body): ("acknowledge", body, nil)
-    case .cancel(let body): ("cancel", body, nil)
-    case .heartbeat: ("heartbeat", EmptyBody(), nil)
-    case .chunkRequest(let body): ("chunk-request", body, nil)
-    case .receipt(let body): ("receipt", body, nil)
-    case .chunk(let body): ("chunk", body, body.payload)
-    case .fileNotFound(let body): ("file-not-found", body, nil)
-    case .dataInfo(let body): ("data-info", body, nil)
-    case .queryResult(let body): ("query-result", body, body.payload)
-    case .sharedFileAdvice(let body): ("shared-file-advice", body, nil)
-    case .drain(let body): ("drain", body, nil)
-    case .notice(let body): ("notice", body, nil)
+    case .welcome(let body): ("welcome", body)
+    case .reject(let body): ("reject", body)
+    case .resync: ("resync", EmptyBody())
+    case .assign(let body): ("assign", body)
+    case .acknowledge(let body): ("acknowledge", body)
+    case .cancel(let body): ("cancel", body)
+    case .heartbeat: ("heartbeat", EmptyBody())
+    case .chunkRequest(let body): ("chunk-request", body)
+    case .receipt(let body): ("receipt", body)
+    case .chunk(let body): ("chunk", body)
+    case .fileNotFound(let body): ("file-not-found", body)
+    case .dataInfo(let body): ("data-info", body)
+    case .queryResult(let body): ("query-result", body)
+    case .sharedFileAdvice(let body): ("shared-file-advice", body)
+    case .drain(let body): ("drain", body)
+    case .notice(let body): ("notice", body)
     }
   }
 

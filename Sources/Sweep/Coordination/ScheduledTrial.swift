@@ -37,10 +37,6 @@ package struct ScheduledTrial: Sendable, Equatable {
   /// The time during which workers have held the trial; counted only if it is limited.
   var heldTime: Duration = .zero
 
-  init(_ stored: StoredTrial) {
-    self.stored = stored
-  }
-
   package var number: Int { stored.number }
 
   package var id: String { stored.id }

@@ -138,11 +138,6 @@ struct UploadQueue: Sendable {
     if current == nil { advance() }
   }
 
-  mutating func removeAll() {
-    current = nil
-    pending = nil
-  }
-
   mutating func dueOffer(at now: Duration, _ timing: Timing, using random: inout SplitMix64) -> FileOffer? {
     guard let current, now >= timer.nextTry else { return nil }
     timer.didTry(at: now, timing, using: &random)

@@ -163,7 +163,7 @@ package struct WorkerStateMachine: Sendable {
     guard attempt == report.attempt else { return [] }
     var report = report
     report.requestNumber = requestNumber
-    uploads.removeAll()
+    uploads = UploadQueue()
     return beginDelivery(of: .result(report), for: report.attempt, outputFiles: outputFiles, at: now)
   }
 
@@ -267,7 +267,7 @@ package struct WorkerStateMachine: Sendable {
 
   /// Finishes the current task, then exits or requests the next trial.
   private mutating func finishTask(at now: Duration) -> [WorkerAction] {
-    uploads.removeAll()
+    uploads = UploadQueue()
     pendingRequest = nil
     if task != .idle {
       task = .idle
