@@ -174,7 +174,7 @@ package struct Hello: MessageBody, Equatable {
     self.crash = crash
   }
 
-  /// Decodes a greeting. If it has another protocol version, decodes only the fields that are needed to reject the
+  /// Decodes a `hello`. If it has another protocol version, decodes only the fields that are needed to reject the
   /// worker. These fields are the same in all versions.
   package init(from decoder: any Decoder) throws {
     let values = try decoder.container(keyedBy: CodingKeys.self)

@@ -121,7 +121,7 @@ package struct WorkerStateMachine: Sendable {
     return actions
   }
 
-  /// Greets the coordinator at once, since earlier messages went to another address.
+  /// Sends `hello` immediately, since earlier messages went to another address.
   package mutating func didChangeAddress(at now: Duration) -> [WorkerAction] {
     guard !hasExited else { return [] }
     helloAttempts = 0

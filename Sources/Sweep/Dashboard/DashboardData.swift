@@ -172,7 +172,7 @@ package struct DashboardTrial: Codable, Sendable, Equatable {
   }
 }
 
-/// What wins in an experiment.
+/// The ranking of an experiment's configurations.
 package struct DashboardLeaderboard: Codable, Sendable, Equatable {
   package struct Configuration: Codable, Sendable, Equatable {
     package var name: String

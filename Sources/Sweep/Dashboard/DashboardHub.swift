@@ -3,6 +3,7 @@ import DashboardPage
 import Files
 import Foundation
 import NIOCore
+import Synchronization
 
 /// A page that the server shows instead of the dashboard, and that sends changes back.
 package struct EditablePage: Sendable {
@@ -46,7 +47,7 @@ final class DashboardHub {
   private static let maxLogBytes = 64 << 10
 
   private let eventLoop: any EventLoop
-  private let onViewerCountChange: (Int) -> Void
+  private let viewerCount: ViewerCount
 
   /// The state of the study; `nil` until a study is opened.
   var state: DashboardState?
@@ -67,10 +68,9 @@ final class DashboardHub {
   /// A promise that is fulfilled when the final state is sent; `nil` before `finish`.
   private var completion: EventLoopPromise<Void>?
 
-  /// - Parameter onViewerCountChange: called with the number of event streams whenever it may have changed.
-  init(on eventLoop: any EventLoop, onViewerCountChange: @escaping (Int) -> Void) {
+  init(on eventLoop: any EventLoop, viewerCount: ViewerCount) {
     self.eventLoop = eventLoop
-    self.onViewerCountChange = onViewerCountChange
+    self.viewerCount = viewerCount
   }
 
   func apply(_ update: DashboardUpdate) {
@@ -140,7 +140,7 @@ final class DashboardHub {
   var hasRoom: Bool { connections.count(where: \.hasAccess) < Self.maxClients }
 
   func viewersChanged() {
-    onViewerCountChange(connections.count(where: \.isStreaming))
+    viewerCount.value.store(connections.count(where: \.isStreaming), ordering: .relaxed)
   }
 
   /// `ClientConnection` itself responds to GET requests for the event stream.

@@ -21,8 +21,7 @@ package final class DashboardServer: Sendable {
     let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let eventLoop = group.next()
     let hub = try eventLoop.submit { [viewerCount] in
-      let hub = DashboardHub(on: eventLoop) { viewerCount.value.store($0, ordering: .relaxed) }
-      return NIOLoopBound(hub, eventLoop: eventLoop)
+      NIOLoopBound(DashboardHub(on: eventLoop, viewerCount: viewerCount), eventLoop: eventLoop)
     }.wait()
     do {
       listener = try Self.listen(at: address, for: hub)
@@ -126,6 +125,6 @@ package final class DashboardServer: Sendable {
 }
 
 /// The number of event streams, which the server's thread writes and other threads read.
-private final class ViewerCount: Sendable {
+final class ViewerCount: Sendable {
   let value = Atomic(0)
 }

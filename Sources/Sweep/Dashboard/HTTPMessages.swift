@@ -15,9 +15,7 @@ package struct HTTPRequest {
     self.target = target
     self.headers = headers
   }
-}
 
-extension HTTPRequest {
   /// Rejects requests with a body, since the page never sends any.
   init(_ head: HTTPRequestHead) throws(HTTPError) {
     self.init(method: head.method.rawValue, target: head.uri)

@@ -1,6 +1,6 @@
 import Cluster
+import Coordination
 import Documents
-import Files
 
 /// The status as `heatsweep status` prints it.
 extension StudyStatus {

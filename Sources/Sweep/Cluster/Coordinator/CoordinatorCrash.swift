@@ -8,7 +8,7 @@ final class CoordinatorCrash {
   private let notes: [CrashNote]
   private let files: [FileHandle]
 
-  /// Forgets the crash of an earlier coordinator, so the directory must be locked. Files that cannot be opened are left
+  /// Deletes the record of an earlier crash, so the directory must be locked. Files that cannot be opened are left
   /// out, since they are not worth stopping a study for.
   init(recordingIn directory: URL) {
     let logs = StudyLogs(of: directory)

@@ -65,7 +65,7 @@ package final class LocalLauncher: Launcher {
       let arguments = ["--connect", endpoint, "--name", slot.name, "--identity", identity.description, "--supervised"]
       let process = try ChildProcess.spawn(
         command: command + arguments, standardInput: lifeline.readEnd, log: slot.logPath)
-      slot.recordStart(of: process, as: identity, at: now)
+      slot.recordStart(of: process, as: identity)
     }
     return events
   }

@@ -32,7 +32,6 @@ package final class WorkerSlot {
   /// started.
   package private(set) var nextStart: Duration? = .zero
 
-  private(set) var startTime: Duration = .zero
   private var consecutiveFailures = 0
 
   /// The value of `OutOfMemoryKiller.killCount` at the start of the process.
@@ -68,11 +67,10 @@ package final class WorkerSlot {
     PeerIdentity("\(name)-\(UInt64.random(in: 0...UInt64.max))")
   }
 
-  package func recordStart(of processID: pid_t, as identity: PeerIdentity, at now: Duration) {
+  package func recordStart(of processID: pid_t, as identity: PeerIdentity) {
     self.processID = processID
     self.identity = identity
     nextStart = nil
-    startTime = now
     earlierKills = OutOfMemoryKiller.killCount
   }
 

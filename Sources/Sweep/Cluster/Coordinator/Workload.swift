@@ -47,5 +47,5 @@ extension Workload {
   }
 }
 
-/// Trials of which nothing is known.
+/// A workload with all defaults.
 struct OpaqueWorkload: Workload {}

@@ -1,6 +1,5 @@
 import Coordination
 import Documents
-import Foundation
 
 /// The jobs of a study in the queue of a batch system.
 package struct BatchQueue: Codable, Sendable, Equatable {

@@ -1,5 +1,4 @@
 import Coordination
-import Foundation
 
 extension StudyStatus {
   /// A running coordinator's status before its first event.

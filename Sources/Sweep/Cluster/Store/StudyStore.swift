@@ -165,7 +165,7 @@ package final class StudyStore {
     }
   }
 
-  /// Forgets the shared files of a complete study, and returns them.
+  /// Deletes and returns the records of a complete study's shared files.
   func removeSharedFiles() throws -> [SharedFile] {
     let files = try sharedFiles()
     guard !files.isEmpty else { return [] }

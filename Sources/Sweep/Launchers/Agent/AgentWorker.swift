@@ -68,7 +68,7 @@ final class AgentWorker {
     previousIdentity = record.identity
     guard record.isAlive else { return }
     self.record = record
-    slot.recordStart(of: record.processID, as: PeerIdentity(record.identity), at: .zero)
+    slot.recordStart(of: record.processID, as: PeerIdentity(record.identity))
   }
 
   /// Returns whether the running process has this configuration, so that it need not be restarted.
@@ -78,7 +78,7 @@ final class AgentWorker {
   }
 
   /// Starts the process in a new Unix session, so that it survives the end of the ssh connection.
-  func start(_ configuration: AgentConfiguration, digest: String, keyFile: String, at now: Duration) throws {
+  func start(_ configuration: AgentConfiguration, digest: String, keyFile: String) throws {
     let identity = slot.makeIdentity()
     var command = [AgentConfiguration.programPath, "worker", "--connect", configuration.endpoint]
     command += ["--threads", "\(configuration.threads)", "--device", configuration.device.rawValue]
@@ -103,7 +103,7 @@ final class AgentWorker {
     _ = "go\n".withCString { write(writeEnd, $0, strlen($0)) }
     self.record = record
     isChild = true
-    slot.recordStart(of: process, as: identity, at: now)
+    slot.recordStart(of: process, as: identity)
   }
 
   /// Returns how the process has ended; `nil` if it is running, or if there is none.

@@ -210,7 +210,7 @@ package final class HostAgent {
 
   private func startWorker(named name: String) throws {
     guard let worker = worker(named: name), let settings = worker.settings else { return }
-    try worker.start(configuration, digest: configuration.digest(of: settings), keyFile: keyFile, at: now)
+    try worker.start(configuration, digest: configuration.digest(of: settings), keyFile: keyFile)
     report(.started(worker: settings.number))
   }
 
