@@ -338,6 +338,13 @@ import Testing
     }
   }
 
+  @Test func `folder that is named like an image file is searched`() throws {
+    try LesionFolder.with { set in
+      try set.folder.write("", to: "series.dcm/1.dcm")
+      #expect(try FileTree(below: set.url).files == ["series.dcm/1.dcm"])
+    }
+  }
+
   @Test func `collections with their own splits and masks are offered, but not taken for classes`() throws {
     try LesionFolder.with { set in
       for folder in ["challenge/train", "challenge/test", "atlas/train", "atlas/test"] {

@@ -2,7 +2,7 @@ import Foundation
 
 /// The files below a folder.
 package struct FileTree {
-  /// The limit that ends the search in a folder such as `/`. The largest supported dataset fits, with its masks.
+  /// Aborts an accidental scan of a huge tree such as `/`. The largest supported dataset fits, with its masks.
   private static let maxFiles = 700_000
 
   /// The lowercase name prefixes of heatsweep's output folders, and of folders in which systems and
@@ -42,11 +42,9 @@ package struct FileTree {
     }
     for name in ClassName.sortedByBytes(names) {
       let filePath = path.isEmpty ? name : "\(path)/\(name)"
-      let url = folder.appendingPathComponent(name)
-      // To save time, a name with an image extension is assumed to be a file. U+FFFD replaces invalid UTF-8.
-      let isImage = ImageFileName(name).fileExtension != nil && !name.unicodeScalars.contains("\u{FFFD}")
-      let kind = isImage ? .file : PathKind(of: url.path)
-      if kind == nil, !skipsUnreadable { try rejectUnreadable(name, in: folder) }
+      let url = folder.appending(path: name)
+      let kind = PathKind(of: url.path)
+      if kind == nil, !skipsUnreadable { try checkNameAndLink(name, in: folder) }
       if kind != .directory {
         files.append(filePath)
       } else if !name.hasPrefix("."), !Self.ignoredFolderPrefixes.contains(where: name.lowercased().hasPrefix) {
@@ -56,7 +54,8 @@ package struct FileTree {
   }
 
   /// Rejects a name that is not in UTF-8, and a dangling link without an extension, which may be a class folder.
-  private func rejectUnreadable(_ name: String, in folder: URL) throws {
+  private func checkNameAndLink(_ name: String, in folder: URL) throws {
+    // U+FFFD replaces invalid UTF-8.
     if name.unicodeScalars.contains("\u{FFFD}") {
       throw DatasetError(
         folder.path, "the name \(quoted(name)) is not in UTF-8. Rename the file, for example with `convmv`")
