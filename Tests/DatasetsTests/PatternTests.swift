@@ -345,6 +345,13 @@ import Testing
     }
   }
 
+  @Test func `one-hot columns are the label beside a known column in another case`() throws {
+    try LesionFolder.with { set in
+      try set.folder.write("image,Split,cat,dog\n1.png,train,1,0\n2.png,test,0,1\n", to: "labels.csv")
+      #expect(ColumnDetector.wellKnownColumns(in: set.url.appending(path: "labels.csv").path) == [:])
+    }
+  }
+
   @Test func `collections with their own splits and masks are offered, but not taken for classes`() throws {
     try LesionFolder.with { set in
       for folder in ["challenge/train", "challenge/test", "atlas/train", "atlas/test"] {

@@ -1,6 +1,6 @@
 import Documents
 
-/// Reads the tables of datasets, and merges groups of their columns into the columns `box` and `label`.
+/// Reads the tables of datasets, and decodes box coordinates and one-hot classes into the columns `box` and `label`.
 extension CSVTable {
   /// The maximum size of a file. A table with 300,000 long paths has about 40 MB.
   private static let maxBytes = 200_000_000
@@ -28,6 +28,11 @@ extension CSVTable {
 
   private var normalizedNames: [String] { columns.map(TableColumns.normalized) }
 
+  /// Returns the indices of the columns that these names select in a study file, which ignores case.
+  private func indices(named names: some Sequence<String>) -> Set<Int> {
+    Set(names.compactMap { TableColumns.index(of: $0, among: columns) })
+  }
+
   /// Whether a file is a table whose column names suggest boxes, even in an unsupported form.
   package static func seemsToHaveBoxes(_ path: String) -> Bool {
     guard let table = try? read(path) else { return false }
@@ -42,9 +47,9 @@ extension CSVTable {
   mutating func mergeBoxColumns(mapping: [String: String] = [:]) -> BoxColumns? {
     let hasMaskOrBox = [FieldName.mask, FieldName.box].contains { mapping[$0] != nil || normalizedNames.contains($0) }
     guard !hasMaskOrBox, let box = BoxColumns.find(in: columns) else { return nil }
-    guard !box.names.contains(where: mapping.values.contains) else { return nil }
+    guard indices(named: mapping.values).isDisjoint(with: box.indices) else { return nil }
     let cells = rows.map { row in box.indices.map { row.cells[$0] }.joined(separator: " ") }
-    supersede(box.indices, byColumn: FieldName.box, cells: cells)
+    replaceColumns(box.indices, with: FieldName.box, cells: cells)
     return box
   }
 
@@ -57,7 +62,7 @@ extension CSVTable {
       return
     }
     let labels = rows.map { row in indices.first { row.number(at: $0) == 1 }.map { columns[$0] } ?? "" }
-    supersede(indices, byColumn: FieldName.label, cells: labels)
+    replaceColumns(indices, with: FieldName.label, cells: labels)
   }
 
   /// The columns that contain only 0 and 1; `nil` unless there are several, and each row has exactly one 1 in them.
@@ -69,14 +74,14 @@ extension CSVTable {
 
   /// Whether all other columns have a known meaning. In a table with other metadata, one-hot columns may encode an
   /// attribute such as sex instead of the label.
-  private func hasOnlyKnownColumns(besides indices: [Int], mapping: [String: String]) -> Bool {
+  private func hasOnlyKnownColumns(besides oneHot: [Int], mapping: [String: String]) -> Bool {
     let suggested = [FieldName.image, FieldName.patient].compactMap { TableColumns.suggestion(for: $0, among: columns) }
     let knownNames = Array(mapping.values) + FieldName.files + FieldName.attributes + [FieldName.phase]
-    return namedColumns.allSatisfy { (indices + suggested).contains($0) || knownNames.contains(columns[$0]) }
+    return indices(named: knownNames).union(oneHot + suggested).isSuperset(of: namedColumns)
   }
 
   /// Appends a column that replaces others. They only lose their names, since a study file may select by number.
-  private mutating func supersede(_ indices: [Int], byColumn name: String, cells: [String]) {
+  private mutating func replaceColumns(_ indices: [Int], with name: String, cells: [String]) {
     for index in indices {
       columns[index] = ""
     }
