@@ -335,6 +335,10 @@ import Testing
       let withImageField = (lines + ", id: Source}").replacing("{id", with: "{image").replacing(" id:", with: " image:")
       #expect(try set.folder.prepare(withImageField).byName.values.allSatisfy { $0.mask != nil })
       #expect(set.folder.message(lines + "}")?.hasSuffix("specifies no column for a field of `images`") == true)
+
+      // A mask with two rows is one mask.
+      try set.folder.write("Source,Outline\n" + (rows + rows).joined(), to: "outlines.csv")
+      #expect(try !set.folder.prepare(lines + ", id: Source}").hasWarning("Merged the masks"))
     }
   }
 

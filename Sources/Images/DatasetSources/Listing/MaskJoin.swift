@@ -4,13 +4,13 @@ import Documents
 struct MaskJoin {
   private let layout: DatasetLayout
 
-  /// A record per mask or, with `mask_table`, per row of a mask. It is never empty.
+  /// A record per mask or, with `mask_table`, per table row that refers to a mask. It is never empty.
   private var masks: [ImageRecord]
 
   /// The fields that the masks have: their placeholders, and the columns of `mask_table`.
   private var maskFields: [String]
 
-  private var namesWithoutRow: [String] = []
+  private var maskNamesWithoutRow: [String] = []
 
   private var joinKeys: [String] { layout.imageFields.filter(maskFields.contains) }
 
@@ -34,13 +34,13 @@ struct MaskJoin {
     for (index, image) in found.records.enumerated() {
       guard let matching = masksByKey[key(image)] else { continue }
       try rejectManyToMany(images: imagesByKey[key(image), default: []], masks: matching)
-      found.records[index].masks += matching.map(\.file.pixels)
+      found.records[index].masks += matching.map(\.file.pixels).uniqued()
       let agree = Self.copy(copiedFields, from: matching, to: &found.records[index])
       if !agree { conflicting.append(image.file.name) }
     }
     if found.records.allSatisfy(\.masks.isEmpty) { throw noMatchError(image: found.records[0]) }
 
-    found.notes.add(.remark, "Ignored masks that have no row in their table", files: namesWithoutRow)
+    found.notes.add(.remark, "Ignored masks that have no row in their table", files: maskNamesWithoutRow)
     if let text = FoundMasks.mergeNote(for: found.records.map(\.masks)) { found.notes.append(ManifestNote(text)) }
     found.notes.add(.omission, "Left out images whose masks have conflicting labels or metadata", files: conflicting)
     let omitted = Set(conflicting)
@@ -63,8 +63,8 @@ struct MaskJoin {
   private mutating func addFields(from source: TableSource) throws {
     let table = try MetadataTable(
       source, in: layout.rootFolder, placeholders: maskFields, extraFields: layout.imageFields)
-    namesWithoutRow = masks.filter { table.rows(for: $0.values).isEmpty }.map(\.file.name)
-    guard namesWithoutRow.count < masks.count else {
+    maskNamesWithoutRow = masks.filter { table.rows(for: $0.values).isEmpty }.map(\.file.name)
+    guard maskNamesWithoutRow.count < masks.count else {
       throw DatasetError(table.csv.file, "no row refers to a mask such as \(quoted(masks[0].file.name))")
     }
     masks = masks.flatMap { mask in
@@ -79,9 +79,9 @@ struct MaskJoin {
   }
 
   private func rejectManyToMany(images: [ImageRecord], masks: [ImageRecord]) throws {
-    guard images.count > 1, masks.count > 1 else { return }
+    guard images.count > 1, let otherMask = masks.first(where: { $0.file.name != masks[0].file.name }) else { return }
     let imageNames = images.prefix(2).map { quoted($0.file.name) }.list("and")
-    let maskNames = masks.prefix(2).map { quoted($0.file.name) }.list("and")
+    let maskNames = [masks[0], otherMask].map { quoted($0.file.name) }.list("and")
     let advice = "In `images` and `masks`, give the same name, such as `{id}`, to the part that pairs them"
     throw DatasetError(layout.root, "the images \(imageNames) both match the masks \(maskNames). \(advice)")
   }
@@ -93,10 +93,11 @@ struct MaskJoin {
   }
 
   private func notes(onUnpaired masks: [ImageRecord], images: [ImageRecord]) -> [ManifestNote] {
-    guard let first = masks.map(\.file.name).min() else { return [] }
+    let names = Set(masks.map(\.file.name))
+    guard let first = names.min() else { return [] }
     let patientsWithImages = images.compactMap { $0.values[FieldName.patient] }
     let patients = Set(masks.compactMap { $0.values[FieldName.patient] }).subtracting(patientsWithImages)
     let details = patients.isEmpty ? "" : " There are masks but no images for \(patients.count.counted("patient"))."
-    return [ManifestNote("Ignored masks that match no image: \(masks.count), such as \(quoted(first)).\(details)")]
+    return [ManifestNote("Ignored masks that match no image: \(names.count), such as \(quoted(first)).\(details)")]
   }
 }
