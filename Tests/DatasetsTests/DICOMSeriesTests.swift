@@ -98,7 +98,7 @@ import Testing
       for name in names {
         try folder.write(try Data(contentsOf: folder.url.appending(path: name)), to: "\(name)-copy")
       }
-      let scans = Scans(names + names.map { "\($0)-copy" }, in: folder.url)
+      let scans = GroupedImages(names + names.map { "\($0)-copy" }, in: folder.url)
       #expect(scans.images.map { $0.pixels.files.map(\.lastPathComponent) } == [["IM3", "IM1", "IM4", "IM2"]])
       #expect(scans.notes.count == 1 && scans.notes[0].text.contains("`b/p4/IM3-copy` and `b/p4/IM4-copy`"))
     }
@@ -110,7 +110,7 @@ import Testing
       for name in repetitions {
         try writeRepetition(in: folder, series: "b/p4", name: name)
       }
-      let scans = Scans((Self.slices + repetitions).map { "b/p4/\($0)" }, in: folder.url)
+      let scans = GroupedImages((Self.slices + repetitions).map { "b/p4/\($0)" }, in: folder.url)
       #expect(scans.images.count == 8)
       #expect(scans.notes.count == 1 && scans.notes[0].text.contains("read as single images"))
     }

@@ -12,8 +12,8 @@ extension DatasetSettings {
     }
     let names = Set(entries.map(\.label)).sorted()
     guard names.count > 1 else {
-      let advice = entries.hasMasks ? " (if the masks are a class, list all classes in `classes`)" : ""
-      throw layout.classFolderError(found: names.first.map { "only \(quoted($0))\(advice)" } ?? "no images")
+      let maskHint = entries.hasMasks ? " (if the masks are a class, list all classes in `classes`)" : ""
+      throw layout.classFolderError(found: names.first.map { "only \(quoted($0))\(maskHint)" } ?? "no images")
     }
     let advice = "Describe the paths in `images` or, if these folders are the classes, list them in `classes`"
     if Self.arePatientFolders(names, of: entries) {
@@ -24,23 +24,27 @@ extension DatasetSettings {
       let problem = "the folder \(quoted(name)) holds images or masks, and is not a class"
       throw DatasetError(layout.root, "\(problem). \(advice)", hasNoLabels: true)
     }
-    // A series is named after its folder, so this finds the class folders that directly contain one DICOM series.
-    let series = entries.filter { $0.pixels.isVolume && $0.name.split(separator: "/").last == $0.label[...] }
-    guard let name = series.map(\.name).min() else { return }
-    // If every folder is a series, the folders may be patients, and a table may have the labels.
-    let areAllFoldersSeries = series.count == names.count
-    throw DatasetError(
-      layout.root,
-      """
-      the folder \(quoted(name)) is a single DICOM series, not a class. A study needs several patients of each class: \
-      pass the folder that contains all patients, or describe their paths in `images`
-      """, hasNoLabels: areAllFoldersSeries)
+    let seriesFolders = entries.filter(Self.isSeriesInClassFolder).map(\.name)
+    if let name = seriesFolders.min() {
+      let problem = """
+        the folder \(quoted(name)) is a single DICOM series, not a class. A study needs several patients of each \
+        class: pass the folder that contains all patients, or describe their paths in `images`
+        """
+      // If every folder is a series, the folders may be patients, and a table may have the labels.
+      throw DatasetError(layout.root, problem, hasNoLabels: seriesFolders.count == names.count)
+    }
+  }
+
+  /// Whether an entry is the only DICOM series directly in its class folder. Such a series is named after the folder.
+  private static func isSeriesInClassFolder(_ entry: ManifestEntry) -> Bool {
+    let lastComponent = entry.name.split(separator: "/").last.map(String.init)
+    return entry.pixels.isVolume && lastComponent == entry.label
   }
 
   /// Whether the folders seem to be patients, videos or examinations.
   private static func arePatientFolders(_ names: [String], of entries: [ManifestEntry]) -> Bool {
     // `patient07` or `video_3`: the name says so.
-    if names.allSatisfy(PathKeywords.hasGroupKeywordBeforeNumber) { return true }
+    if names.allSatisfy(PathKeywords.isNumberedSubject) { return true }
     // `D007`: this may also be a class, but not with fewer images per folder than there are splits.
     let hasFewImages = entries.count < DatasetSplit.allCases.count * names.count
     if hasFewImages, names.allSatisfy(PathKeywords.isPatient) { return true }
@@ -67,11 +71,11 @@ extension DatasetSettings {
   static func notes(onClassFoldersOf entries: [ManifestEntry]) -> [ManifestNote] {
     let subfolders = subfolders(of: entries)
     let names = Set(entries.map(\.label)).sorted()
-    let shared = names.reduce(Set(subfolders.values.joined())) { $0.intersection(subfolders[$1] ?? []) }
-    let common = shared.filter { DatasetSplit(name: $0) == nil }
-    guard names.count > 1, common.count > 1 else { return [] }
+    let inAllClasses = names.reduce(Set(subfolders.values.joined())) { $0.intersection(subfolders[$1] ?? []) }
+    let candidates = inAllClasses.filter { DatasetSplit(name: $0) == nil }
+    guard names.count > 1, candidates.count > 1 else { return [] }
     let outer = names.prefix(2).map(quoted).list("and")
-    let inner = common.sorted().prefix(2).map(quoted).list("and")
+    let inner = candidates.sorted().prefix(2).map(quoted).list("and")
     return ["The classes are the outer folders, such as \(outer), although they contain the same folders, \(inner)."]
   }
 

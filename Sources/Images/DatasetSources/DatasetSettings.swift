@@ -11,7 +11,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   package var source: DatasetSource
   package var slices = SliceSelection.masked
 
-  /// The cardiac phases to read from the ACDC layout: the field `frames`.
+  /// The cardiac phases to read from the ACDC cardiac MRI dataset: the field `frames`.
   package var phases = CardiacPhase.allCases
 
   /// The classes to use, in this order; `nil` for all, in the order of `ACDC.diagnoses` or sorted.
@@ -25,13 +25,13 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// A folder with a mask file per image: the field `masks`. `nil` for the masks that the source lists.
   package var maskFolder: String?
 
-  /// The field `masks` if it is `auto` or `none`; otherwise `nil`. It excludes `maskFolder`.
+  /// The field `masks` if it is `auto` or `none`; otherwise `nil`. Mutually exclusive with `maskFolder`.
   package var maskSearch: MaskSearch?
 
   /// A folder of additional images per class, in which a shortcut is absent or misleading: the field `counterexamples`.
   package var counterexampleFolder: String?
 
-  /// The class whose training images are watermarked with a letter, to plant a shortcut: the field `stamp`.
+  /// The class whose training images are watermarked with a letter, as a synthetic shortcut: the field `stamp`.
   package var stampedClass: String?
 
   /// A file or folder of annotated objects, from which masks are rasterized; `nil` for none.
@@ -63,7 +63,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
   /// The colors of the prepared images; `nil` for RGB if any image has three channels, else gray.
   package var color: ColorMode?
 
-  /// The fractions of the splits that the files do not define; `nil` for the default, and if `folds` is set.
+  /// The fractions of the splits that the dataset does not predefine; `nil` for the default, and if `folds` is set.
   package var splitFractions: SplitFractions?
 
   /// The folds of a cross-validation, each of which is the test set of one model; `nil` for a single test set.
@@ -74,7 +74,7 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
 
   package var balance = ClassBalance.none
 
-  /// The name of the column whose values are the groups of the images; `nil` to use a column named `group`, if any.
+  /// The name of the column whose values are the subgroup labels; `nil` to use a column named `group`, if any.
   package var group: String?
 
   /// The columns that are not reported as shortcuts, even if they correlate with the class: the field `not_shortcuts`.
@@ -100,8 +100,8 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
     return settings
   }
 
-  /// The reason why the settings are invalid; `nil` if they are valid. Settings that are decoded from a model file
-  /// bypass the parser of study files, so they are checked here.
+  /// The reason why settings from a model file cannot prepare images; `nil` if they can. It checks less than the parser
+  /// of study files: only the exclusive pairs, and the numbers that preparing an image depends on.
   package var validationMessage: String? {
     if maskFolder != nil, maskSearch != nil { return "masks: expected either a folder or a search, found both" }
     if splitFractions != nil, folds != nil { return "split: expected either fractions or folds, found both" }
@@ -110,8 +110,8 @@ package struct DatasetSettings: Codable, Sendable, Equatable {
       spacing.flatMap { Self.allowedSpacings.error(for: $0, of: "spacing") },
       maxResolution.flatMap { sides.error(for: $0, of: "max_resolution") },
       intensities.flatMap { $0.isValid ? nil : "intensities: invalid bounds \($0)" },
+      ctWindow?.rejectionReason,
     ]
-    errors.append(ctWindow?.rejectionReason)
     for (field, size) in [("size", size), ("crop", crop?.size)] {
       guard let size else { continue }
       errors += [size.rows, size.columns].map { sides.error(for: $0, of: field) }

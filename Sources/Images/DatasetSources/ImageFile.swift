@@ -10,7 +10,7 @@ package struct ImageFile {
   /// The path of the file or, for the only series in a folder, of that folder.
   package var name: String
 
-  /// The DICOM segmentations that refer to the scan.
+  /// The DICOM segmentations that refer to the image.
   var segmentations: [ImageFile] = []
 
   var path: String { paths[0] }
@@ -21,7 +21,7 @@ extension ImageFile {
     self.init(pixels: pixels, paths: [path], name: path)
   }
 
-  /// Returns a scan for each image file among paths that are relative to a folder.
+  /// Returns an `ImageFile` for each image file among paths that are relative to a folder.
   static func files(among paths: [String], in folder: URL) -> [ImageFile] {
     paths.filter { !ImageFileName.isHidden($0) }.compactMap { path in
       let url = folder.appendingPathComponent(path, isDirectory: false).standardizedFileURL

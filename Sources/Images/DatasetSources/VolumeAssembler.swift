@@ -4,7 +4,7 @@ import Images
 
 /// Stacks the DICOM files of each series into volumes, ordered by their position along the normal of the slices.
 struct VolumeAssembler {
-  private typealias Slice = (file: Scans.File, header: DICOMHeader, plane: VoxelAffine)
+  private typealias Slice = (file: GroupedImages.IndexedFile, header: DICOMHeader, plane: VoxelAffine)
 
   private struct SeriesKey: Hashable {
     var volumeKey: AnyHashable?
@@ -14,16 +14,16 @@ struct VolumeAssembler {
   }
 
   /// The slices of each volume, and a group of one file for each image that is not in a volume. They are unordered.
-  private(set) var groups: [[Scans.File]] = []
+  private(set) var groups: [[GroupedImages.IndexedFile]] = []
 
   /// The files that are left out because another file of their series has the same position.
-  private var duplicatePositionFiles: [Scans.File] = []
+  private var duplicatePositionFiles: [GroupedImages.IndexedFile] = []
 
   /// The first file of each series whose slice positions differ too much in their numbers of files to form volumes.
-  private var irregularSeries: [Scans.File] = []
+  private var irregularSeries: [GroupedImages.IndexedFile] = []
 
-  /// - Parameter volumeKeys: the values that its pattern captures, by path. They are equal within a volume.
-  init(_ files: [Scans.File], volumeKeys: [String: AnyHashable]) {
+  /// - Parameter volumeKeys: the values that the path pattern captured, by path. They are equal within a volume.
+  init(_ files: [GroupedImages.IndexedFile], volumeKeys: [String: AnyHashable]) {
     var series: [SeriesKey: [Slice]] = [:]
     for file in files {
       guard let header = file.header, header.frames.count == 1, let plane = header.frames[0].plane,
@@ -33,7 +33,7 @@ struct VolumeAssembler {
         continue
       }
       let size = PixelSize(rows: header.rows, columns: header.columns)
-      let key = SeriesKey(volumeKey: volumeKeys[file.scan.path], folder: file.folder, series: header.series, size: size)
+      let key = SeriesKey(volumeKey: volumeKeys[file.image.path], folder: file.folder, series: header.series, size: size)
       series[key, default: []].append((file, header, plane))
     }
     for stack in series.values.flatMap(Self.groupedByOrientation) {
@@ -50,11 +50,11 @@ struct VolumeAssembler {
     .compactMap(\.self)
   }
 
-  private static func note(_ text: String, _ files: [Scans.File]) -> ManifestNote? {
+  private static func note(_ text: String, _ files: [GroupedImages.IndexedFile]) -> ManifestNote? {
     guard !files.isEmpty else { return nil }
     // `quoted` would cut off the file names, which are at the ends of the paths.
     let listed = files.sorted { $0.index < $1.index }.prefix(10)
-    var items = listed.map { "`\(DocumentField.sanitized($0.scan.path.unicodeScalars))`" }
+    var items = listed.map { "`\(DocumentField.sanitized($0.image.path.unicodeScalars))`" }
     if files.count > listed.count { items.append("\(files.count - listed.count) more") }
     return ManifestNote("\(text) \(items.list("and")).", kind: .omission)
   }
@@ -95,7 +95,7 @@ struct VolumeAssembler {
     let volumeCount = positions.map(\.count).min() ?? 0
     let volumes = (0..<volumeCount).map { volume in positions.map { $0[volume] } }
     let used = Set(volumes.joined().map(\.index))
-    // Volumes that lack half of the files would not represent the series.
+    // The volumes are used only if they contain more than half of the files.
     if 2 * used.count > positions.joined().count {
       groups += volumes
       duplicatePositionFiles += stack.map(\.file).filter { !used.contains($0.index) }
@@ -106,7 +106,7 @@ struct VolumeAssembler {
   }
 
   /// Returns the files at one slice position in the order of their DICOM instance numbers, without duplicate files.
-  private static func distinctFiles(_ slices: [Slice]) -> [Scans.File] {
+  private static func distinctFiles(_ slices: [Slice]) -> [GroupedImages.IndexedFile] {
     let sorted = slices.sorted { ($0.header.instanceNumber, $0.file.index) < ($1.header.instanceNumber, $1.file.index) }
     var distinct: [Slice] = []
     for slice in sorted where !distinct.contains(where: { isCopy(slice, of: $0) }) {
@@ -120,7 +120,7 @@ struct VolumeAssembler {
       slice.header.frames[0].id == other.header.frames[0].id
     else { return false }
     // Some programs give all files the same identifiers, so the contents are compared too.
-    let paths = [slice, other].map { $0.file.scan.pixels.files[0].resolvingSymlinksInPath().path }
+    let paths = [slice, other].map { $0.file.image.pixels.files[0].resolvingSymlinksInPath().path }
     return FileManager.default.contentsEqual(atPath: paths[0], andPath: paths[1])
   }
 }

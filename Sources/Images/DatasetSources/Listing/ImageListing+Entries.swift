@@ -123,7 +123,7 @@ extension ImageListing {
     guard let path = record[FieldName.mask] else { return patternMask }
     let location = location(of: record, field: FieldName.mask)
     do {
-      guard let mask = try finder.findScan(path, kind: .mask, location: location)?.pixels else {
+      guard let mask = try finder.findImage(path, kind: .mask, location: location)?.pixels else {
         throw finder.folder.missingFileError(path, location: location)
       }
       // For a missing mask, the finder falls back to a file of the same name, which can be the image itself.

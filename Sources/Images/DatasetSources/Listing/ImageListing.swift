@@ -48,7 +48,7 @@ package struct ImageListing {
       let url = URL(fileURLWithPath: path)
       return ImageFile(path: path, pixels: PixelSource(file: url) ?? .image(url))
     }
-    let grouped = Scans(files)
+    let grouped = GroupedImages(files)
     let records = grouped.images.map { ImageRecord(file: $0, masks: $0.segmentations.map(\.pixels)) }
     found = FoundImages(records: records, notes: grouped.notes)
   }

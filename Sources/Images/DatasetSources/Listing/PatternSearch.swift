@@ -49,7 +49,7 @@ struct PatternSearch {
   ///   - classes: the names of folders that are never treated as masks.
   ///   - tableJoinKeys: the placeholders on which a table will be joined.
   func images(classes: [String], tableJoinKeys: [String]) throws -> FoundImages {
-    let grouped = Scans(files, volumeKeys: volumeKeys(joinKeys: layout.sharedMaskFields + tableJoinKeys))
+    let grouped = GroupedImages(files, volumeKeys: volumeKeys(joinKeys: layout.sharedMaskFields + tableJoinKeys))
     try requirePixelData(in: grouped)
     var found = FoundImages(records: grouped.images.filter { !isMask($0.path) }.map(record))
     found.notes.add(.remark, "Ignored files that are not images", files: nonImages)
@@ -152,7 +152,7 @@ struct PatternSearch {
     let reason = layout.isFolder ? "outside the folders of classes" : "that match no pattern"
     notes.add(.omission, "Ignored images \(reason)", files: paths)
     // Changing the patterns would not help with DICOM files that have no pixels, so the user is told about those.
-    let sample = Scans(paths.evenlySpacedSample(of: Self.unmatchedSampleSize), in: folder.url)
+    let sample = GroupedImages(paths.evenlySpacedSample(of: Self.unmatchedSampleSize), in: folder.url)
     if let file = sample.nonImageFiles.first { notes.append(ManifestNote("\(quoted(file.path)): \(file.problem).")) }
     return notes
   }
@@ -173,7 +173,7 @@ struct PatternSearch {
   }
 
   /// Throws if none of the masks, or none of the images, has pixel data. DICOM reports, for example, have none.
-  private func requirePixelData(in grouped: Scans) throws {
+  private func requirePixelData(in grouped: GroupedImages) throws {
     let unreadableMasks = grouped.nonImageFiles.filter { isMask($0.path) }
     if unreadableMasks.count == matchesByPath.count(where: \.value.isMask), let first = unreadableMasks.first {
       throw DatasetError("\(layout.root)/\(first.path)", first.problem)

@@ -35,7 +35,7 @@ struct TableFileFinder {
   }
 
   /// Finds the file or DICOM folder to which a cell refers; `nil` if it is missing. Errors begin with `location`.
-  mutating func findScan(_ cell: String, kind: FileKind, location: String) throws -> ImageFile? {
+  mutating func findImage(_ cell: String, kind: FileKind, location: String) throws -> ImageFile? {
     guard !cell.isEmpty else { throw DatasetError(location, expected: "a path", found: "an empty cell") }
     if let series = try findSeries(cell, location: location) { return series }
     guard let file = try findFile(cell, kind: kind, location: location) else { return nil }
@@ -73,18 +73,18 @@ struct TableFileFinder {
         if !name.hasPrefix(".") { errors.append(error) }
       }
     }
-    let scans = Scans(files)
-    guard scans.images.contains(where: \.pixels.isVolume) else { return nil }
+    let grouped = GroupedImages(files)
+    guard grouped.images.contains(where: \.pixels.isVolume) else { return nil }
     // A file that cannot be read may be a slice, without which the volume would be incomplete.
     if let error = errors.first { throw error }
-    guard scans.images.count == 1 else {
+    guard grouped.images.count == 1 else {
       throw DatasetError(
         location, expected: "one DICOM series in \(quoted(cell))",
-        found: "\(scans.images.count) series or images. Describe the files by a pattern in `images`")
+        found: "\(grouped.images.count) series or images. Describe the files by a pattern in `images`")
     }
-    seriesNotes += scans.notes.filter { $0.kind == .omission }
+    seriesNotes += grouped.notes.filter { $0.kind == .omission }
     let name = folder.relativePath(cell)
-    let pixels = scans.images[0].pixels
+    let pixels = grouped.images[0].pixels
     return ImageFile(pixels: pixels, paths: pixels.files.map { "\(name)/\($0.lastPathComponent)" }, name: name)
   }
 

@@ -48,7 +48,7 @@ struct TableJoin {
       let cell = table.name(of: row)
       let location = table.location(of: row, field: FieldName.image)
       do {
-        guard let file = try finder.findScan(cell, kind: .image, location: location) else { continue }
+        guard let file = try finder.findImage(cell, kind: .image, location: location) else { continue }
         if rowsByFile[file.pixels] == nil { listed.append(ImageRecord(file: file)) }
         rowsByFile[file.pixels, default: []].append(row)
       } catch {

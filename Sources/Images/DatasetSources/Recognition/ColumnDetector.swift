@@ -50,7 +50,7 @@ package struct ColumnDetector {
     guard table.rows.count > 1, let columns = Self.wellKnownColumns(in: table.file) else { return nil }
     let imageColumnName = columns[FieldName.image, default: FieldName.image]
     guard let image = TableColumns.index(of: imageColumnName, among: firstRow) else { return nil }
-    let firstImage = try? files.findScan(trimmed(table.rows[1].cells[image]), kind: .image, location: table.file)
+    let firstImage = try? files.findImage(trimmed(table.rows[1].cells[image]), kind: .image, location: table.file)
     return firstImage == nil ? nil : addingMaskColumn(to: columns)
   }
 
@@ -100,7 +100,7 @@ package struct ColumnDetector {
 
   /// Whether a cell refers to a file of some kind. A mask never counts as an image, even if its exact path is listed.
   private mutating func refersToFile(_ cell: String, kind: TableFileFinder.FileKind) -> Bool {
-    guard let file = try? files.findScan(cell, kind: kind, location: table.file) else { return false }
+    guard let file = try? files.findImage(cell, kind: kind, location: table.file) else { return false }
     if kind == .mask { return true }
     guard let masks = try? files.index().masks else { return false }
     return !masks.paths.contains(file.name)

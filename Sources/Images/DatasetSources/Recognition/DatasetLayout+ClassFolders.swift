@@ -7,7 +7,7 @@ extension DatasetLayout {
   package init(proposingClassFoldersIn root: String) throws {
     self = .folder(root)
     let url = URL(fileURLWithPath: root)
-    let files = Scans(try FileTree(below: url).visibleFiles, in: url).images
+    let files = GroupedImages(try FileTree(below: url).visibleFiles, in: url).images
     guard !files.isEmpty else { return }
     let maskPaths = MaskFinder.masks(among: files).paths
     let levels = FolderLevels(imagePaths: files.filter { !maskPaths.contains($0.name) }.map(\.path))

@@ -50,7 +50,7 @@ package struct FolderSample {
   /// Returns the images, volumes and masks. DICOM series are split into their slices if each slice seems to have its
   /// own mask, as with `p1/1.dcm` and `p1/1_mask.png`, since a 2D mask cannot be paired with a volume.
   private static func imageFiles(among paths: [String], in url: URL) -> [ImageFile] {
-    let files = Scans(paths, in: url).images
+    let files = GroupedImages(paths, in: url).images
     let seriesCount = files.count { $0.paths.count > 1 }
     let nonDICOMImageCount = files.count { !$0.pixels.isVolume && !$0.pixels.isDICOM }
     guard nonDICOMImageCount > maxNonDICOMImagesPerSeries * seriesCount else { return files }

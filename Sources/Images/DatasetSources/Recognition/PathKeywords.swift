@@ -21,12 +21,12 @@ package enum PathKeywords {
   }
 
   /// Whether the first number in a text follows a word in `patientsAndGroups`.
-  static func hasGroupKeywordBeforeNumber(_ text: some StringProtocol) -> Bool {
+  static func isNumberedSubject(_ text: some StringProtocol) -> Bool {
     patientsAndGroups.contains(wordBeforeNumber(in: text))
   }
 
   /// Whether a folder is named like a patient or a similar unit, not like a class: `patient07`, `p07`, `video_3`.
   static func isPatient(folder: some StringProtocol) -> Bool {
-    String(folder).wholeMatch(of: /\D{0,2}\d{2,}/) != nil || hasGroupKeywordBeforeNumber(folder)
+    String(folder).wholeMatch(of: /\D{0,2}\d{2,}/) != nil || isNumberedSubject(folder)
   }
 }

@@ -54,12 +54,12 @@ struct PathWords {
   }
 
   /// The folders without role words: equal for `p7/p7_image` and `p7/p7_mask`, or for `cat` and `masks/cat`.
-  var identifyingFolders: [[String]] {
+  var foldersWithoutRoleWords: [[String]] {
     folders.map { $0.filter { !Self.isRoleWord($0) } }.filter { !$0.isEmpty }
   }
 
   /// The folders, each with and without its role words.
-  var folderKeys: Set<[String]> { Set(folders + identifyingFolders) }
+  var folderNames: Set<[String]> { Set(folders + foldersWithoutRoleWords) }
 
   /// The folders without numbers and the hex digits of hashes or UUIDs: equal for the folders of all patients.
   var foldersWithoutIDs: [[String]] {

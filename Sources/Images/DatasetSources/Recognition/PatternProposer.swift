@@ -13,15 +13,18 @@ package struct PatternProposal {
 
 /// Derives a proposal from a sample of images, and from the table column that matches their paths, if there is one.
 /// For example, `cat/7.png` and `masks/7.png` give the patterns `{label}/{id}.png` and `masks/{id}.png`.
+///
+/// A template is a pattern with unnamed placeholders (fields). That of the masks begins with the fields of that of the
+/// images, so that an index means the same field in both.
 package struct PatternProposer {
-  /// Where the class of an image comes from. Fields are given by their indices in the templates.
+  /// Where the class of an image comes from.
   private enum LabelSource {
     case tableColumn
     case classFolder(field: Int)
     case undecided(candidates: [Int])
   }
 
-  /// The index of the field that has the values of `joinColumn`. The template is given it as its first field.
+  /// The index of the field that has the values of `joinColumn`. It is always the first field of the template.
   private static let joinField = 0
 
   private let root: String
@@ -54,14 +57,14 @@ package struct PatternProposer {
 
   /// Returns a proposal in which a table pairs the masks of one folder with the images; `nil` if no table lists both.
   private func maskTableProposal() -> PatternProposal? {
-    let folders = Set(unpairedMasks.map(\.parentFolder))
-    // Names have failed to pair the masks if more than a third of them are left over.
+    // Pairing by file name is considered to have failed if more than a third of the masks are left over.
     let maskCount = unpairedMasks.count + images.flatMap(\.maskPaths).count
-    let areManyUnpaired = unpairedMasks.count > maskCount / 3
-    guard let joinColumn, areManyUnpaired, folders.count == 1, let folder = folders.first, !folder.isEmpty
-    else { return nil }
+    guard let joinColumn, unpairedMasks.count > maskCount / 3 else { return nil }
+    let folders = Set(unpairedMasks.map(\.parentFolder))
+    guard folders.count == 1, let folder = folders.first, !folder.isEmpty else { return nil }
     var result = makeProposal(masksOfImages: [])
-    guard let field = result.layout.imageFields.first(where: { result.layout.table?.columns[$0] == joinColumn.name }),
+    let columnsByField = result.layout.table?.columns ?? [:]
+    guard let field = result.layout.imageFields.first(where: { columnsByField[$0] == joinColumn.name }),
       let table = TableSource.find(among: tables, field: field, values: joinColumn.matchedValues, masks: unpairedMasks)
     else { return nil }
     let fileName: [WildcardPattern.Part] = [.field(FieldName.mask), .literal("."), .anything]
@@ -75,7 +78,7 @@ package struct PatternProposer {
     var result = makeProposal(masksOfImages: images.map(\.maskPaths))
     // DICOM segmentations that the image patterns match name their images by UID, and need no pattern.
     let areSegmentations = images.allSatisfy { $0.maskPaths.count == $0.file.segmentations.count }
-    let matchImagePatterns = !result.layout.images.firstMatches(in: images.flatMap(\.maskPaths)).contains(nil)
+    let matchImagePatterns = result.layout.images.firstMatches(in: images.flatMap(\.maskPaths)).allSatisfy { $0 != nil }
     if areSegmentations, matchImagePatterns { result.layout.masks = nil }
     return result
   }
@@ -85,7 +88,10 @@ package struct PatternProposer {
     let roles = fieldRoles(hasMasks: !masksOfImages.joined().isEmpty)
     let masks = MaskTemplate(masksOfImages, images: template, patients: roles.patient?.values)
     var names = roles.roleByFieldIndex
-    var table = names[Self.joinField].flatMap { joinColumn?.tableSource(joinedOn: $0, pathFields: Set(names.values)) }
+    var table: TableSource?
+    if let joinColumn, let joinName = names[Self.joinField] {
+      table = joinColumn.tableSource(joinedOn: joinName, pathFields: Set(names.values))
+    }
     var hasClearLabel = true
     switch labelSource(table: table, roles: roles, masks: masks) {
     case .tableColumn: break
@@ -105,6 +111,7 @@ package struct PatternProposer {
     var layout = DatasetLayout(
       root: root, images: [template.pattern(names: names)], masks: masks?.paths.pattern(names: names))
     layout.table = table
+    // If there are masks, and any field could be the class, the folders of images and masks must not be taken for it.
     let areMasksAmbiguous = masks.map { $0.hasClassFolders || !roles.classCandidates.isEmpty } ?? false
     return PatternProposal(
       layout: layout, hasClearLabel: hasClearLabel, hasAmbiguousFolders: roles.hasAmbiguousFolders || areMasksAmbiguous)
@@ -113,13 +120,13 @@ package struct PatternProposer {
   /// Returns the fields that are the patient, the split and so on. The join column decides the role of its own field.
   private func fieldRoles(hasMasks: Bool) -> FieldRoles {
     let hasVolumes = images.count(where: \.file.pixels.isVolume) > images.count / 2
-    var known: [String: Int] = [:]
+    var assignedRoles: [String: Int] = [:]
     if let joinColumn {
       let isInFolder = template.fields[Self.joinField].isInFolder
       let isPatient = joinColumn.identifiesPatients(isInFolder: isInFolder, hasVolumes: hasVolumes)
-      known[isPatient ? FieldName.patient : FieldName.id] = Self.joinField
+      assignedRoles[isPatient ? FieldName.patient : FieldName.id] = Self.joinField
     }
-    return FieldRoles(template.fields, known: known, hasVolumes: hasVolumes, hasMasks: hasMasks)
+    return FieldRoles(template.fields, known: assignedRoles, hasVolumes: hasVolumes, hasMasks: hasMasks)
   }
 
   private func labelSource(table: TableSource?, roles: FieldRoles, masks: MaskTemplate?) -> LabelSource {
@@ -139,7 +146,7 @@ package struct PatternProposer {
   }
 }
 
-/// The common structure of the paths of masks. Its first fields are those of the images.
+/// The common structure of the paths of masks.
 private struct MaskTemplate {
   let paths: PathTemplate
 
@@ -153,14 +160,14 @@ private struct MaskTemplate {
     let allPairs = masksOfImages.enumerated().flatMap { image, masks in masks.map { (mask: $0, image: image) } }
     let pairs = allPairs.withMostCommonDepth(of: \.mask)
     guard !pairs.isEmpty else { return nil }
-    var known = images.fields
-    for index in known.indices {
-      known[index].values = pairs.map { images.fields[index].values[$0.image] }
+    var imageFields = images.fields
+    for index in imageFields.indices {
+      imageFields[index].values = pairs.map { images.fields[index].values[$0.image] }
     }
-    paths = PathTemplate(pairs.map(\.mask), known: known)
+    paths = PathTemplate(pairs.map(\.mask), known: imageFields)
     let maskPatients = pairs.map { patients?[$0.image] ?? "\($0.image)" }
     let masksByImage = Dictionary(grouping: pairs.indices) { pairs[$0].image }.values
-    let candidates = paths.fields.enumerated().dropFirst(known.count).filter { _, field in
+    let candidates = paths.fields.enumerated().dropFirst(imageFields.count).filter { _, field in
       // A field that varies among the masks of an image is an organ or an annotator, not the class of the image.
       let valueCounts = masksByImage.map { masks in Set(masks.map { field.values[$0] }).count }
       let meanValuesPerImage = Double(valueCounts.reduce(0, +)) / Double(valueCounts.count)

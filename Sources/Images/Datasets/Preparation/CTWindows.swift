@@ -13,7 +13,7 @@ struct CTWindows {
 
   init(_ entries: [ManifestEntry]) {
     let files = Set(entries.map(\.pixels)).filter(\.isDICOM).flatMap(\.files)
-    let headers = Scans.headers(of: files).compactMap(\.self).filter(\.isCT)
+    let headers = GroupedImages.headers(of: files).compactMap(\.self).filter(\.isCT)
     let windows = headers.flatMap { Set($0.frames.map(\.window)) }
     counts = Dictionary(grouping: windows, by: \.self).map { (window: $0, count: $1.count) }.sorted { first, second in
       (second.count, String(reflecting: first.window)) < (first.count, String(reflecting: second.window))
