@@ -60,7 +60,7 @@ import Testing
     #expect(try study("weights: weights.safetensors").experiments[0].arms[0].inputNormalization == gray)
     // The field takes precedence.
     let explicit = try study("weights: weights.safetensors\npreprocessing: inception")
-    #expect(explicit.experiments[0].arms[0].inputNormalization == .inception && explicit.modelWarnings == [])
+    #expect(explicit.experiments[0].arms[0].inputNormalization == .inception && explicit.settingWarnings == [])
     // A normalization for three channels cannot be that of a network for gray images.
     try write(metadata: InputNormalization.imagenet.metadata)
     #expect(try study("weights: weights.safetensors").experiments[0].arms[0].inputNormalization == nil)
@@ -91,7 +91,7 @@ import Testing
 
   @Test func `weights without a stated normalization cause a warning`() throws {
     try write()
-    let warnings = try study("weights: weights.safetensors").modelWarnings
+    let warnings = try study("weights: weights.safetensors").settingWarnings
     #expect(warnings.count == 1)
     #expect(warnings.first?.hasPrefix("weights.safetensors does not state the preprocessing of its images") == true)
   }

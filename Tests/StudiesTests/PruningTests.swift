@@ -30,7 +30,7 @@ import Testing
   {
     let sweep = try SimulatedSweep("\(Self.search)\n\(field)")
     #expect(try epochCounts(sweep, accuracies: [0.9, 0.1]) == [9, epochs])
-    #expect(sweep.study.modelWarnings.contains { $0.contains("`pruner` has no effect") } == (epochs == 9))
+    #expect(sweep.study.settingWarnings.contains { $0.contains("`pruner` has no effect") } == (epochs == 9))
   }
 
   @Test func `trial is not compared with one whose mitigation has not begun`() throws {

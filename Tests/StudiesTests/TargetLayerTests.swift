@@ -34,7 +34,7 @@ import Training
   @Test func `layer before a normalization suits Grad-CAM`() throws {
     let fields = "model: dinov2_small\ntarget_layers: encoder.layer.11"
     let experiment = try experiment(fields, mitigation: "{type: energy, method: gradcam}")
-    let warnings = Study(name: "layers", seed: 1, experiments: [experiment]).modelWarnings
+    let warnings = Study(name: "layers", seed: 1, experiments: [experiment]).settingWarnings
     #expect(warnings.first?.contains("show only rounding errors") == true)
   }
 
@@ -69,7 +69,7 @@ import Training
 
   @Test func `warning about many arms of a sweep is given once`() throws {
     let sweep = try experiment("model: resnet18", mitigation: "{type: energy, weight: [1, 2, 3, 4, 5]}")
-    let warnings = Study(name: "layers", seed: 1, experiments: [sweep]).modelWarnings
+    let warnings = Study(name: "layers", seed: 1, experiments: [sweep]).settingWarnings
     #expect(warnings.map { $0.hasPrefix("arms guided") && $0.contains(" and 2 more: the receptive field") } == [true])
   }
 

@@ -18,7 +18,7 @@ extension StudySession {
   func logWarnings(about datasets: [DatasetRecord]) {
     let study = studyRun.study
     var lines = [study.statisticalPowerWarning].compactMap(\.self) + study.foldNotes
-    lines += study.modelWarnings.map { "warning: \($0)" }
+    lines += study.settingWarnings.map { "warning: \($0)" }
     lines += study.lines(for: datasets.warnings, in: studyRun.file)
     Logger.console.log(level: .info, lines: lines)
   }

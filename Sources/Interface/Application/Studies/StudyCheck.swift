@@ -40,7 +40,7 @@ package enum StudyCheck {
 
   private static func printWarnings(about study: Study, datasets: DatasetStore) throws {
     let datasetWarnings = try study.datasetRecords(from: datasets).flatMap(\.weightWarnings).map(\.text).uniqued()
-    for warning in datasetWarnings + [study.statisticalPowerWarning].compactMap(\.self) + study.modelWarnings {
+    for warning in datasetWarnings + [study.statisticalPowerWarning].compactMap(\.self) + study.settingWarnings {
       print("warning: \(warning)\n")
     }
   }

@@ -1,17 +1,19 @@
 import Search
 
 extension Arm {
-  /// Whether the values of a trial depend on the results of others, so that they are unknown until it begins.
+  /// Whether a trial's hyperparameters depend on the results of others, and are unknown until it begins.
   package var isAdaptive: Bool { sampler == .bayesian && !searchSpace.isEmpty }
 
   /// The configurations among which the `{choice: [...]}` fields choose, in the order of `searchSpace.subspaces`.
   ///
   /// For example, `optimizer: {choice: [adam, sgd]}` gives two, and an arm without choices has one. Like `Trial.arm`,
-  /// each is a single configuration, whose `searchSpace` only records what it was chosen from.
+  /// each is a single configuration, and its own only alternative. It keeps this `searchSpace` for reference only.
   package var alternatives: [Arm] { (0...otherAlternatives.count).map(alternative(at:)) }
 
   /// Returns one of `alternatives`. The arm's own settings are the first one.
+  /// - Precondition: the arm is one of `Experiment.arms`, unless `index` is 0.
   func alternative(at index: Int) -> Arm {
+    precondition(index <= otherAlternatives.count, "arm \(name) has no alternative \(index)")
     var arm = index == 0 ? self : otherAlternatives[index - 1]
     arm.searchSpace = searchSpace
     arm.otherAlternatives = []
@@ -27,7 +29,7 @@ extension Arm {
   }
 
   /// Returns the search dimensions of a field and of the fields within it.
-  /// - Parameter field: a path without list indices: `mitigation.weight` also matches `mitigation2.weight`.
+  /// - Parameter field: a `SettingPath` without its number: `mitigation.weight` also matches `mitigation2.weight`.
   package func dimensions(within field: String) -> [SearchDimension] {
     searchSpace.dimensions.filter { dimension in
       let path = SettingPath(dimension.name).withoutIndex
@@ -48,12 +50,12 @@ extension Arm {
 
   /// Returns whether trial k of both arms gets the same values of the settings that both sample.
   private func hasSameSamples(as other: Arm) -> Bool {
-    let sharedHere = searchSpace.dimensions.enumerated().filter { other.searchSpace.contains($0.element.name) }
-    let sharedThere = other.searchSpace.dimensions.enumerated().filter { searchSpace.contains($0.element.name) }
-    guard !sharedHere.isEmpty else { return true }
+    let ours = searchSpace.dimensions.enumerated().filter { other.searchSpace.contains($0.element.name) }
+    let theirs = other.searchSpace.dimensions.enumerated().filter { searchSpace.contains($0.element.name) }
+    guard !ours.isEmpty else { return true }
     guard sampler == other.sampler else { return false }
     // A random value depends on the name of its setting, and that of a Sobol sequence on the index of its dimension.
-    return sharedHere.elementsEqual(sharedThere) { here, there in
+    return ours.elementsEqual(theirs) { here, there in
       here.element == there.element && (sampler == .random || here.offset == there.offset)
     }
   }

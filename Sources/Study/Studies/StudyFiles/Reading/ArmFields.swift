@@ -1,10 +1,9 @@
 import Documents
 import Files
 
-/// The fields of one arm, including the inherited ones. Each list of values is replaced by one of them, so that an item
-/// of `arms` yields one arm per grid point.
+/// The fields of one arm or grid point, including the inherited ones. Each list is expanded to a single value.
 struct ArmFields {
-  /// Trial IDs add the name of the experiment and a number, and have at most 128 bytes. Names are ASCII.
+  /// Leaves room for the experiment name and the trial number in a 128-byte trial ID. Names are ASCII.
   private static let maxNameLength = 80
 
   let name: String
@@ -67,16 +66,37 @@ struct ArmFields {
   private static func gridPoints(of fields: DocumentFields, baseName: String?) throws -> [ArmFields] {
     var arms: [ArmFields] = []
     var seen: Set<[GridPoint.Value]> = []
-    for (fields, allValues) in try SweepExpander<GridValue>.expand(arm: fields) {
-      let gridValues = try fields.effectiveValues(among: allValues, isItemOfArms: baseName != nil)
+    for (pointFields, allValues) in try SweepExpander<GridValue>.expand(arm: fields) {
+      let gridValues = try effectiveValues(among: allValues, in: pointFields, isExplicitArm: baseName != nil)
       let values = gridValues.map(\.value)
       // Grid points that differ only in values without an effect are the same arm.
       guard seen.insert(values).inserted else { continue }
       let gridPoint = values.isEmpty ? nil : GridPoint(baseName: baseName ?? "", values: values)
       let name = joinedName([baseName] + gridValues.map(\.label))
-      arms.append(ArmFields(name: name, fields: fields, gridPoint: gridPoint))
+      arms.append(ArmFields(name: name, fields: pointFields, gridPoint: gridPoint))
     }
     return arms
+  }
+
+  /// Returns the values of a grid point without those that L-BFGS ignores, if the grid may be meant for other arms.
+  ///
+  /// With `epochs: [1, 2]`, `optimizer: [adam, lbfgs]` gives a single L-BFGS arm, as does an item of `arms` with
+  /// `lbfgs`. A lone `optimizer: lbfgs` keeps both values, so that `checkForDuplicateGridPoints` rejects the grid.
+  private static func effectiveValues(
+    among values: [GridValue], in fields: DocumentFields, isExplicitArm: Bool
+  ) throws -> [GridValue] {
+    let mayApplyToOthers = isExplicitArm || values.contains { $0.settingName == "optimizer" }
+    guard mayApplyToOthers, try requiresLBFGS(fields) else { return values }
+    return values.filter { !ArmSetting.forGradientDescent.map(\.name).contains($0.settingName) }
+  }
+
+  /// Returns whether the fields name L-BFGS or, for every sampled value, a mitigation that requires it.
+  private static func requiresLBFGS(_ fields: DocumentFields) throws -> Bool {
+    if let optimizer = fields["optimizer"] { return optimizer.node.text == OptimizerKind.lbfgs.rawValue }
+    guard let field = fields[ArmSetting.mitigationName] else { return false }
+    return try SweepExpander<SampledValue>.expand(field, at: ArmSetting.mitigationName).allSatisfy {
+      try RequestedMitigation.list($0.field).contains { $0.settings?.type.requiresLinearProbe == true }
+    }
   }
 
   /// Joins the parts of a name. If it is too long, a digest replaces its end.
@@ -85,26 +105,5 @@ struct ArmFields {
     guard name.count > maxNameLength else { return name }
     let suffix = "-\(sha256(name.utf8).prefix(8))"
     return "\(name.prefix(maxNameLength - suffix.count))\(suffix)"
-  }
-}
-
-extension DocumentFields {
-  /// Returns the values of a grid point without those that its optimizer ignores: L-BFGS has no `epochs`, for example.
-  ///
-  /// They are dropped only if the grid may also apply to other items of `arms` or to other optimizers.
-  /// Otherwise the grid has no effect at all, and the values are kept so that its arms are reported as duplicates.
-  fileprivate func effectiveValues(among values: [GridValue], isItemOfArms: Bool) throws -> [GridValue] {
-    let mayApplyToOthers = isItemOfArms || values.contains { $0.settingName == "optimizer" }
-    guard mayApplyToOthers, try requiresLBFGS() else { return values }
-    return values.filter { !ArmSetting.forGradientDescent.map(\.name).contains($0.settingName) }
-  }
-
-  /// Returns whether the fields name L-BFGS or, whatever is sampled, a mitigation that requires it.
-  private func requiresLBFGS() throws -> Bool {
-    if let optimizer = self["optimizer"] { return optimizer.node.text == OptimizerKind.lbfgs.rawValue }
-    guard let field = self[ArmSetting.mitigationName] else { return false }
-    return try SweepExpander<SampledValue>.expand(field, at: ArmSetting.mitigationName).allSatisfy {
-      try RequestedMitigation.list($0.field).contains { $0.settings?.type.requiresLinearProbe == true }
-    }
   }
 }

@@ -28,8 +28,8 @@ struct ArmModel {
 
   let targetLayers: [String]
   let kind: ModelKind
-  private(set) var weights: WeightsFile?
-  private(set) var inputNormalization: InputNormalization?
+  let weights: WeightsFile?
+  let inputNormalization: InputNormalization?
 
   /// The network; `nil` if it depends on files that are not read.
   let network: Network?
@@ -41,33 +41,27 @@ struct ArmModel {
     let format = experiment.source.format
     let explicitNormalization = try fields["preprocessing"].map { try InputNormalization($0) }
     targetLayers = try fields["target_layers"]?.layerNames() ?? []
-    let model = try Self.readModel(fields, for: format, layers: targetLayers, in: directory)
-    kind = model.kind
-    network = model.network
+    let (kind, network, embeddedWeights) = try Self.readModel(fields, for: format, layers: targetLayers, in: directory)
     try network?.validate(against: fields, normalization: explicitNormalization, evaluation: experiment.evaluation)
 
-    weights = model.embeddedWeights
+    var weights = embeddedWeights
     if let field = fields["weights"], try field.weightsSpecifier() != "auto" {
       weights = try field.weights(for: kind, network: network, directory: directory)
     }
-    inputNormalization =
-      try explicitNormalization ?? model.network.flatMap { try weights?.declaredNormalization(for: $0) }
+    let normalization = try explicitNormalization ?? network.flatMap { try weights?.declaredNormalization(for: $0) }
 
-    guard network != nil, let weights, weights == model.embeddedWeights else { return }
-    if let thirdParty = try weights.thirdPartyNetwork(for: format, normalization: explicitNormalization) {
-      try adoptAssumptions(of: thirdParty, field: fields.required("model"), in: experiment, isLossKnown: isLossKnown)
+    // If the weights are those of the model's ONNX file, and heatsweep has not exported it, its settings are guessed.
+    let ownWeights = network != nil && weights == embeddedWeights ? weights : nil
+    let thirdParty = try ownWeights?.thirdPartyNetwork(for: format, normalization: explicitNormalization)
+    if let thirdParty {
+      if let reason = thirdParty.untrainableReason(for: format) { throw try fields.required("model").error(reason) }
+      weights?.assumptions = thirdParty.assumptions(
+        for: experiment.source, isNormalizationKnown: normalization != nil, isLossKnown: isLossKnown)
     }
-  }
-
-  /// Records the guesses about an ONNX file that heatsweep has not exported: its input size, normalization and classes.
-  private mutating func adoptAssumptions(
-    of thirdParty: ThirdPartyNetwork, field: DocumentField, in experiment: Experiment, isLossKnown: Bool
-  ) throws {
-    if let reason = thirdParty.untrainableReason(for: experiment.source.format) { throw field.error(reason) }
-    let isNormalizationKnown = inputNormalization != nil
-    weights?.assumptions = thirdParty.assumptions(
-      for: experiment.source, isNormalizationKnown: isNormalizationKnown, isLossKnown: isLossKnown)
-    if !isNormalizationKnown { inputNormalization = thirdParty.inference.normalization }
+    self.kind = kind
+    self.network = network
+    self.weights = weights
+    inputNormalization = normalization ?? thirdParty?.inference.normalization
   }
 
   /// Reads the field `model`. Only an ONNX file has embedded weights.

@@ -5,7 +5,7 @@ import Networks
 
 extension Study {
   /// Warnings about settings that probably do not do what the user intends, one line each.
-  package var modelWarnings: [String] {
+  package var settingWarnings: [String] {
     var warnings = ArmWarnings()
     for experiment in experiments {
       for arm in experiment.alternatives {
@@ -28,8 +28,8 @@ extension Study {
     let prunable = Set(trials().filter { !$0.arm.rungs.isEmpty }.map(\.experiment.name))
     return pruned.filter { !prunable.contains($0) }.map { name in
       """
-      experiment \(name): `pruner` has no effect. It stops trials only in the first half of several `epochs`, once \
-      their warm-up has ended and their mitigation has begun
+      experiment \(name): `pruner` has no effect. It stops gradient descent only in the first half of training, after \
+      the warm-up and `delay_epochs`; shorten these, raise `epochs`, or remove `pruner`
       """
     }
   }
@@ -43,7 +43,8 @@ extension Experiment {
     // `cam_variance` stays active at weight 0, since the weight only scales its regularizer.
     for mitigation in arm.mitigations
     where mitigation.maskFraction == 0 || (mitigation.weight == 0 && mitigation.type != .camVariance) {
-      warnings.add("`\(mitigation.type.name)` is switched off, since its `weight` or `mask_fraction` is 0", about: arm)
+      let field = mitigation.maskFraction == 0 ? "mask_fraction" : "weight"
+      warnings.add("`\(mitigation.type.name)` is switched off, since its `\(field)` is 0", about: arm)
     }
   }
 
@@ -54,7 +55,7 @@ extension Experiment {
         "`batch_norm: frozen` without pretrained weights switches the normalization off; set `batch_norm: batch`",
         about: arm)
     }
-    // Beside pretrained arms, `trainable_layers` is probably meant for those. Otherwise, random features are intended.
+    // If other arms are pretrained, `trainable_layers` is probably meant for those, and not for random features.
     if arm.trainableLayers != .all, arms.contains(where: \.isPretrained) {
       warnings.add("the layers that are not trained keep random weights; set `trainable_layers: all`", about: arm)
     }
@@ -66,9 +67,9 @@ extension Experiment {
     guard arm.inputNormalization == nil else { return }
     warnings.add(
       """
-      \(weights.title) does not state the preprocessing of its images, which range from -1 to 1; set `preprocessing: \
-      imagenet` for weights of torchvision and most of timm, `raw` for pixels from 0 to 255, or `inception` to keep \
-      this range
+      \(weights.title) does not state the preprocessing of its images, so heatsweep scales them from -1 to 1; set \
+      `preprocessing: imagenet` for weights of torchvision and most of timm, `raw` for pixels from 0 to 255, or \
+      `inception` to keep this range
       """)
   }
 
@@ -101,10 +102,10 @@ extension Experiment {
       layers.allSatisfy({ network.mapGeometry(ofLayer: $0)?.receptiveFieldCoversImage == true })
     else { return nil }
     let remedy =
-      arm.trainsPretrainedHead ? "`mitigation: cam_variance`" : "`target_layers` to an earlier layer that is trained"
+      arm.trainsPretrainedHead ? "`mitigation: cam_variance`" : "`target_layers` to an earlier, trainable layer"
     return """
-      the receptive field of layer `\(layer)` is the whole image, so that a heatmap loss may move the map while the \
-      model still relies on a shortcut. Set \(remedy), or compare the arm with `mitigation: recommended`
+      the receptive field of layer `\(layer)` is the whole image, so that a heatmap loss may move the heatmap into \
+      the mask while the model still relies on a shortcut. Set \(remedy), or compare with `mitigation: recommended`
       """
   }
 }
