@@ -154,7 +154,8 @@ import TrialResults
     let normalizations = normalized.trials().filter { $0.experiment.name == "two" }.map(
       \.arm.inputNormalization?.mean)
     #expect(normalizations == [nil, nil, nil, nil, nil, nil, [0.25], [0.25], [0.25]])
-    #expect(normalized.settingWarnings.contains { $0.hasPrefix("trained.safetensors does not state the preprocessing") })
+    #expect(
+      normalized.settingWarnings.contains { $0.hasPrefix("trained.safetensors does not state the preprocessing") })
     #expect(!normalized.settingWarnings.contains { $0.hasPrefix(directory.lastPathComponent) })
 
     // Training depends on the weights, not on where they are set.

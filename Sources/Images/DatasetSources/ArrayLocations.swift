@@ -1,6 +1,6 @@
 import Documents
 
-/// The arrays of a NumPy dataset. For an `.npz` archive, these are names, which default to those of the properties.
+/// The arrays of a NumPy dataset. In an `.npz` archive, `nil` means the array named like the property, as `images`.
 /// For `.npy` files, they are paths, and `nil` means that there is no such array.
 /// `images` and `masks` have the shape (N, H, W); `images` may also be (N, H, W, C). The others hold text or integers.
 package struct ArrayLocations: Codable, Sendable, Equatable {

@@ -1,8 +1,8 @@
 /// The names that reports show for the metadata in `ManifestEntry`: table headers or placeholders of a path pattern.
 package struct ColumnNames {
-  package var group = FieldName.group
+  package var group = FieldName.group  // The subgroup or confounder.
   package var site = FieldName.site
-  package var view = FieldName.view
+  package var view = FieldName.view  // The imaging view, such as AP or PA.
 
   /// The placeholders and table columns without a built-in meaning; see `ManifestEntry.cells`.
   package var others: [String] = []

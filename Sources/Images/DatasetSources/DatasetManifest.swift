@@ -5,7 +5,7 @@ package struct DatasetManifest {
   /// The maximum number of images in a dataset. CelebA, a common dataset with shortcuts, has 202,599 images.
   package static let maxImages = 300_000
 
-  /// The images in the order in which the files list them, except that entries of one volume are adjacent.
+  /// The images in the order of the table or the directory listing, except that entries of one volume are adjacent.
   package var entries: [ManifestEntry] = []
 
   /// The splits to which entries without a split are randomly assigned.
@@ -26,8 +26,7 @@ package struct DatasetManifest {
   /// The images that the table lists, but that do not exist.
   package var missingFiles: [UnusableFile] = []
 
-  /// A summary for the user of the path patterns, the values they match and the annotation formats; `nil` if none
-  /// apply.
+  /// A summary of the path patterns, the values they match and the annotation formats; `nil` if none apply.
   package var layoutDescription: String?
 
   /// The distinct values in the label column, including those of excluded images; empty without a label column.

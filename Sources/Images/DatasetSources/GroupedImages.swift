@@ -4,21 +4,22 @@ import Images
 import Parallelism
 import Processes
 
+/// An image file among those that are grouped into images and volumes.
+struct IndexedFile {
+  /// The position in the list of all files, which determines the order of the images.
+  let index: Int
+
+  let image: ImageFile
+
+  /// The header if the file is a readable DICOM file.
+  let header: DICOMHeader?
+
+  var folder: String { image.path.parentFolder }
+}
+
 /// Groups files into images and volumes. The DICOM files of a series become a volume, and a DICOM segmentation is
 /// attached to the images to which it refers. Every other file is one `ImageFile`: an image, a volume or a mask.
 package struct GroupedImages {
-  struct IndexedFile {
-    /// The position in the list of all files, which determines the order of the images.
-    let index: Int
-
-    let image: ImageFile
-
-    /// The header if the file is a readable DICOM file.
-    let header: DICOMHeader?
-
-    var folder: String { image.path.parentFolder }
-  }
-
   /// The images and volumes that are not segmentations, in the order of their first files.
   package private(set) var images: [ImageFile] = []
 

@@ -1,8 +1,7 @@
 import Foundation
 import Images
 
-/// Builds the manifest entries of datasets stored as NumPy arrays of images, masks, classes, patients, splits and
-/// groups.
+/// Builds the manifest entries of NumPy arrays of images, masks, classes, patients, splits and subgroup labels.
 enum NumPyLister {
   /// Lists the images of an archive, which can have `train_images`, `val_images` and `test_images` instead of `images`.
   static func entries(archive path: String, names: ArrayLocations) throws -> [ManifestEntry] {

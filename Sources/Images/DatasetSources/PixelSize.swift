@@ -28,8 +28,7 @@ package struct PixelSize: Codable, Sendable, Hashable, CustomStringConvertible {
   /// The maximum number of rows or columns of a decoded image.
   package static let maxDecodedSide = 16_384
 
-  /// The maximum number of rows or columns in a file, as in JPEG files. Panoramas are downscaled while they are
-  /// decoded.
+  /// The maximum number of rows or columns in a file, as in JPEG files. Panoramas are downscaled on decoding.
   package static let maxEncodedSide = 65_535
 
   package var isAllowed: Bool { Self.allowedSides.contains(rows) && Self.allowedSides.contains(columns) }

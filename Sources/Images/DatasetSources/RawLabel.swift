@@ -47,10 +47,10 @@ package struct RawLabel: Codable, Sendable, Equatable {
   package static func warnings(among labels: [RawLabel]) -> [String] {
     let classes = labels.filter { $0.outcome == .className($0.text) }.map(\.text)
     let missing = labels.filter { $0.outcome == .missing }.map(\.text)
-    let missingWarnings = [
+    return [
       uncertainLabelWarning(classes, missing: missing), emptyLabelWarning(classes, missing: missing),
-    ]
-    return (missingWarnings + [placeholderWarning(classes)]).compactMap(\.self)
+      placeholderWarning(classes),
+    ].compactMap(\.self)
   }
 
   private static func uncertainLabelWarning(_ classes: [String], missing: [String]) -> String? {

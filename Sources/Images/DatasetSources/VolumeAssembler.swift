@@ -4,7 +4,7 @@ import Images
 
 /// Stacks the DICOM files of each series into volumes, ordered by their position along the normal of the slices.
 struct VolumeAssembler {
-  private typealias Slice = (file: GroupedImages.IndexedFile, header: DICOMHeader, plane: VoxelAffine)
+  private typealias Slice = (file: IndexedFile, header: DICOMHeader, plane: VoxelAffine)
 
   private struct SeriesKey: Hashable {
     var volumeKey: AnyHashable?
@@ -14,16 +14,16 @@ struct VolumeAssembler {
   }
 
   /// The slices of each volume, and a group of one file for each image that is not in a volume. They are unordered.
-  private(set) var groups: [[GroupedImages.IndexedFile]] = []
+  private(set) var groups: [[IndexedFile]] = []
 
   /// The files that are left out because another file of their series has the same position.
-  private var duplicatePositionFiles: [GroupedImages.IndexedFile] = []
+  private var duplicatePositionFiles: [IndexedFile] = []
 
   /// The first file of each series whose slice positions differ too much in their numbers of files to form volumes.
-  private var irregularSeries: [GroupedImages.IndexedFile] = []
+  private var irregularSeries: [IndexedFile] = []
 
   /// - Parameter volumeKeys: the values that the path pattern captured, by path. They are equal within a volume.
-  init(_ files: [GroupedImages.IndexedFile], volumeKeys: [String: AnyHashable]) {
+  init(_ files: [IndexedFile], volumeKeys: [String: AnyHashable]) {
     var series: [SeriesKey: [Slice]] = [:]
     for file in files {
       guard let header = file.header, header.frames.count == 1, let plane = header.frames[0].plane,
@@ -33,7 +33,8 @@ struct VolumeAssembler {
         continue
       }
       let size = PixelSize(rows: header.rows, columns: header.columns)
-      let key = SeriesKey(volumeKey: volumeKeys[file.image.path], folder: file.folder, series: header.series, size: size)
+      let volumeKey = volumeKeys[file.image.path]
+      let key = SeriesKey(volumeKey: volumeKey, folder: file.folder, series: header.series, size: size)
       series[key, default: []].append((file, header, plane))
     }
     for stack in series.values.flatMap(Self.groupedByOrientation) {
@@ -44,13 +45,11 @@ struct VolumeAssembler {
   var notes: [ManifestNote] {
     let repeated = "Left out DICOM files that repeat a position of their series:"
     let irregular = "DICOM series are read as single images if their slice positions have different numbers of files."
-    return [
-      Self.note(repeated, duplicatePositionFiles), Self.note(irregular + " Their first files are", irregularSeries),
-    ]
-    .compactMap(\.self)
+    let irregularNote = Self.note("\(irregular) Their first files are", irregularSeries)
+    return [Self.note(repeated, duplicatePositionFiles), irregularNote].compactMap(\.self)
   }
 
-  private static func note(_ text: String, _ files: [GroupedImages.IndexedFile]) -> ManifestNote? {
+  private static func note(_ text: String, _ files: [IndexedFile]) -> ManifestNote? {
     guard !files.isEmpty else { return nil }
     // `quoted` would cut off the file names, which are at the ends of the paths.
     let listed = files.sorted { $0.index < $1.index }.prefix(10)
@@ -106,7 +105,7 @@ struct VolumeAssembler {
   }
 
   /// Returns the files at one slice position in the order of their DICOM instance numbers, without duplicate files.
-  private static func distinctFiles(_ slices: [Slice]) -> [GroupedImages.IndexedFile] {
+  private static func distinctFiles(_ slices: [Slice]) -> [IndexedFile] {
     let sorted = slices.sorted { ($0.header.instanceNumber, $0.file.index) < ($1.header.instanceNumber, $1.file.index) }
     var distinct: [Slice] = []
     for slice in sorted where !distinct.contains(where: { isCopy(slice, of: $0) }) {

@@ -55,8 +55,7 @@ struct ImageMatcher {
   }
 
   /// Returns the first path that ends with the path of an image, or the other way round, and the best such image.
-  private func firstMatch(among paths: [ImageMatchKey], location: String) throws -> (image: Image, path: ImageMatchKey)?
-  {
+  private func firstMatch(among paths: [ImageMatchKey], location: String) throws -> (Image, ImageMatchKey)? {
     for path in paths {
       let imagesByLength = Dictionary(grouping: imagesByName[path.name] ?? []) { $0.path.suffixMatchLength(with: path) }
       guard let maxLength = imagesByLength.keys.compactMap(\.self).max() else { continue }

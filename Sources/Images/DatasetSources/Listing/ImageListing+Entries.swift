@@ -6,7 +6,7 @@ extension ImageListing {
   /// Returns the manifest of the images, with their auto-detected masks. An image without a label gets an empty one.
   /// - Parameters:
   ///   - patientPatterns: capture `{patient}` and `{view}` at the end of a path, if the layout gives no value.
-  ///   - patientRule: the user's rule for new images. It overrides `patientPatterns` and the layout's placeholders.
+  ///   - patientRule: how patient IDs are derived at inference. It overrides `patientPatterns` and placeholders.
   package func manifest(
     patientPatterns: [WildcardPattern] = [], patientRule: PatientRule = .unstated
   ) throws -> DatasetManifest {

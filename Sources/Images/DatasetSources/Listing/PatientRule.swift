@@ -8,8 +8,7 @@ package enum PatientRule: Codable, Sendable, Equatable {
   /// Each file is a separate patient.
   case eachFile
 
-  /// The first pattern that matches the end of an image's path captures its `{patient}`, and any `{view}` (e.g.
-  /// lateral).
+  /// The first pattern that matches the end of an image's path captures its `{patient}`, and any `{view}`.
   case patterns([WildcardPattern])
 
   package init(_ field: DocumentField) throws {
@@ -18,13 +17,13 @@ package enum PatientRule: Codable, Sendable, Equatable {
       return
     }
     let patterns = try field.patterns()
-    guard patterns.allSatisfy({ $0.fields.contains("patient") }) else {
+    guard patterns.allSatisfy({ $0.fields.contains(FieldName.patient) }) else {
       throw field.error(expected: #"`none`, or a pattern with `{patient}`, such as "{patient}_*""#)
     }
     self = .patterns(patterns)
   }
 
-  /// Parses `none`, or a pattern. Unlike in a study file, it may capture only `{view}`.
+  /// Parses `none`, or a pattern. Unlike in a study file, `{patient}` is optional.
   package init(_ text: String) throws(WildcardPattern.SyntaxError) {
     self = text == "none" ? .eachFile : .patterns([try WildcardPattern(text)])
   }

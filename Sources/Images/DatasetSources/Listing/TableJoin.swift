@@ -42,14 +42,14 @@ struct TableJoin {
   private func matchByFile(_ records: [ImageRecord], finder: inout TableFileFinder) throws -> Matches {
     if !layout.isTableOnly { finder.restrict(toImages: records.map(\.file.path)) }
     var matches = Matches()
-    var listed: [ImageRecord] = []
+    var tableRecords: [ImageRecord] = []
     var rowsByFile: [PixelSource: [CSVTable.Row]] = [:]
     for row in table.csv.rows {
       let cell = table.name(of: row)
       let location = table.location(of: row, field: FieldName.image)
       do {
         guard let file = try finder.findImage(cell, kind: .image, location: location) else { continue }
-        if rowsByFile[file.pixels] == nil { listed.append(ImageRecord(file: file)) }
+        if rowsByFile[file.pixels] == nil { tableRecords.append(ImageRecord(file: file)) }
         rowsByFile[file.pixels, default: []].append(row)
       } catch {
         matches.unusable.append((try UnusableFile(cell, error), row.line))
@@ -58,7 +58,7 @@ struct TableJoin {
     // If patterns have found the DICOM series, their notes have already been added.
     let seriesNotes = finder.takeDICOMSeriesNotes()
     if layout.isTableOnly { matches.notes = seriesNotes }
-    matches.images = (layout.isTableOnly ? listed : records).map { ($0, rowsByFile[$0.file.pixels, default: []]) }
+    matches.images = (layout.isTableOnly ? tableRecords : records).map { ($0, rowsByFile[$0.file.pixels, default: []]) }
     return matches
   }
 
@@ -80,9 +80,9 @@ struct TableJoin {
   /// Returns the record with the fields of the rows of one image or slice.
   private func merging(_ rows: [CSVTable.Row], into record: ImageRecord) throws -> ImageRecord {
     // Rows may differ in the box, the spelling of the path and, for one-vs-rest classes (`single_label`), the label.
-    var perRowFields = [FieldName.image, FieldName.box]
-    if layout.labelRule.singleLabel != nil { perRowFields.append(FieldName.label) }
-    try rejectContradictions(rows, fields: Set(table.columns.keys).subtracting(perRowFields).sorted())
+    var fieldsThatMayDiffer = [FieldName.image, FieldName.box]
+    if layout.labelRule.singleLabel != nil { fieldsThatMayDiffer.append(FieldName.label) }
+    try rejectContradictions(rows, fields: Set(table.columns.keys).subtracting(fieldsThatMayDiffer).sorted())
     var record = record
     record.rows = rows
     for (field, cell) in table.values(of: rows[0]) {

@@ -1,7 +1,6 @@
 import Images
 
-/// Infers the roles of the placeholders in a path template, such as `{patient}`, from their values and the words before
-/// them.
+/// Infers the roles of the placeholders in a path template, such as `{patient}`, from their values and prefixes.
 struct FieldRoles {
   private typealias Field = PathTemplate.Field
 

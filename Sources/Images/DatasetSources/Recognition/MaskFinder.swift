@@ -6,7 +6,7 @@
 struct MaskFinder {
   private static let maxSampleSize = 8
 
-  /// The number of files that are read in total. If there are many groups, fewer files of each are read.
+  /// The budget of files to sample. If there are many groups, fewer files of each are read.
   private static let totalSampleSize = 48
 
   /// The fraction of a group that must pair with images if its paths have no word such as `mask`.
@@ -31,7 +31,7 @@ struct MaskFinder {
     let maskLike = sampled.filter { $0.content != .image }
     let withKeyword = maskLike.map(\.group).filter(\.path.mentionsMask)
     guard withKeyword.count < maskLike.count else { return withKeyword }
-    let pairing = MaskPairing(paths, images: images(besides: maskLike.map(\.group)))
+    let pairing = MaskPairing(paths, images: indices(notIn: maskLike.map(\.group)))
     let paired = maskLike.filter { !$0.group.path.mentionsMask && pairsWithImages($0.group, using: pairing) }
     // Blank files count as masks only if there are other masks, as with healthy patients in a dataset of tumors.
     guard !withKeyword.isEmpty || paired.contains(where: { $0.content != .blank }) else { return [] }
@@ -60,7 +60,7 @@ struct MaskFinder {
   }
 
   /// Returns the indices of the files that are in none of the groups.
-  private func images(besides masks: [FileGroup]) -> [Int] {
+  private func indices(notIn masks: [FileGroup]) -> [Int] {
     Set(files.indices).subtracting(masks.flatMap(\.members)).sorted()
   }
 
@@ -68,7 +68,7 @@ struct MaskFinder {
   private func pair(_ candidates: [FileGroup], classes: [String]) -> FoundMasks {
     var found = FoundMasks()
     let groups = excludingClassFolders(classes, from: candidates)
-    let others = images(besides: groups)
+    let others = indices(notIn: groups)
     // If there are no other files, the masks themselves are to be classified.
     guard !others.isEmpty else { return found }
     let pairing = MaskPairing(paths, images: others)
@@ -85,7 +85,7 @@ struct MaskFinder {
   /// Removes the mask-like groups in class folders that have no other files, since they must be the class's images.
   private func excludingClassFolders(_ classes: [String], from groups: [FileGroup]) -> [FileGroup] {
     let folders = files.map { $0.name.parentFolder.split(separator: "/").map(String.init) }
-    let classesWithoutImages = Set(classes).subtracting(images(besides: groups).flatMap { folders[$0] })
+    let classesWithoutImages = Set(classes).subtracting(indices(notIn: groups).flatMap { folders[$0] })
     return groups.filter { classesWithoutImages.isDisjoint(with: folders[$0.members[0]]) }
   }
 }

@@ -82,7 +82,6 @@ struct PathPart {
 
   /// Returns the substring of each path if it is among the IDs of a table column, and otherwise `nil`.
   func substrings(among tableIDs: Set<String>) -> [String?] {
-    substrings.map { substring in substring.flatMap { tableIDs.contains(TextNormalization.normalizedID($0)) ? $0 : nil }
-    }
+    substrings.map { text in text.flatMap { tableIDs.contains(TextNormalization.normalizedID($0)) ? $0 : nil } }
   }
 }

@@ -17,7 +17,7 @@ struct PathTemplate {
 
     var distinctValues: Set<String> { Set(values) }
 
-    /// The last word before the first number of the field, such as `case` for `case_07` and `Case07`.
+    /// The word that precedes the digits, in the prefix or in the values, such as `case` for `case_07` and `Case07`.
     var precedingWord: String {
       let starts = Set(values.map { $0.prefix { !$0.isNumber }.lowercased() })
       let text = prefix + (starts.count == 1 ? starts.joined() : "")
@@ -96,13 +96,13 @@ struct PathTemplate {
   /// Adds the parts of one component of the paths, from left to right.
   private mutating func add(_ names: [Substring], isFolder: Bool) {
     var remainders = names
-    let hasKnownField = fields.contains { field in zip(names, field.values).allSatisfy { $0.contains($1) } }
-    // The name of a folder is not split into words, unless it contains a known field.
-    if isFolder, !hasKnownField, !names.contains(where: \.isEmpty) {
+    let hasExistingField = fields.contains { field in zip(names, field.values).allSatisfy { $0.contains($1) } }
+    // The name of a folder is not split into words, unless it contains an existing field.
+    if isFolder, !hasExistingField, !names.contains(where: \.isEmpty) {
       addPart(PathSegmenter.segment(ofFolders: names), consuming: &remainders, isFolder: true)
     }
     while !remainders.contains(where: \.isEmpty) {
-      if let index = knownField(atStartOf: remainders) {
+      if let index = existingField(atStartOf: remainders) {
         addField(at: index, consuming: &remainders, isFolder: isFolder)
       } else {
         addPart(PathSegmenter(remainders).firstSegment, consuming: &remainders, isFolder: isFolder)
@@ -134,7 +134,7 @@ struct PathTemplate {
   }
 
   /// Returns the index of the longest field whose values are prefixes of the texts.
-  private func knownField(atStartOf texts: [Substring]) -> Int? {
+  private func existingField(atStartOf texts: [Substring]) -> Int? {
     fields.indices.filter { index in
       zip(texts, fields[index].values).allSatisfy { text, value in
         guard text.hasPrefix(value), let last = value.last else { return false }

@@ -14,8 +14,8 @@ package struct PatternProposal {
 /// Derives a proposal from a sample of images, and from the table column that matches their paths, if there is one.
 /// For example, `cat/7.png` and `masks/7.png` give the patterns `{label}/{id}.png` and `masks/{id}.png`.
 ///
-/// A template is a pattern with unnamed placeholders (fields). That of the masks begins with the fields of that of the
-/// images, so that an index means the same field in both.
+/// A template is a pattern with unnamed placeholders (fields). The template of the masks begins with the fields of the
+/// images, so that an index means the same field in both templates.
 package struct PatternProposer {
   /// Where the class of an image comes from.
   private enum LabelSource {

@@ -1,7 +1,7 @@
 /// Pairs masks and images with different file names, such as `p7/seg.nii` and `p7/flair.nii`, by their rarest word.
 struct WordPairing {
   /// A word in more images than this, or in more than half of them, is too common to identify a patient.
-  private static let maxImages = 16
+  private static let maxImagesPerWord = 16
 
   private let wordSets: [Set<String>]
   private let imagesByWord: [String: [Int]]
@@ -17,7 +17,7 @@ struct WordPairing {
   func imageIndex(forMask path: String) -> Int? {
     let maskWords = Self.words(path)
     guard let candidates = maskWords.sorted().compactMap({ imagesByWord[$0] }).min(by: { $0.count < $1.count }),
-      candidates.count <= min(Self.maxImages, wordSets.count / 2)
+      candidates.count <= min(Self.maxImagesPerWord, wordSets.count / 2)
     else { return nil }
     return candidates.max { wordSets[$0].intersection(maskWords).count < wordSets[$1].intersection(maskWords).count }
   }

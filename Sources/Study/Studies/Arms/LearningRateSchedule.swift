@@ -26,7 +26,7 @@ package struct LearningRateSchedule: Codable, Sendable, Equatable {
   /// A short warm-up and a linear decay, for which the default learning rates were chosen.
   package static let warmupLinearDecay = LearningRateSchedule(warmupRatio: 0.1, decay: .linear)
 
-  /// Returns the factor of the learning rate in a step, counted over all epochs: above 0 and at most 1.
+  /// Returns the learning-rate multiplier at a global step: above 0 and at most 1.
   /// - Precondition: `step` is in `0..<stepCount`.
   package func factor(step: Int, of stepCount: Int) -> Double {
     let warmupSteps = Int((warmupRatio * Double(stepCount)).rounded())

@@ -77,8 +77,8 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
 
   /// Returns the criteria at the time of the first result; `nil` unless they have changed since then.
   package func earlierCriteria(of experiment: String, in study: Study) -> Criteria? {
-    guard let earlier = criteria[experiment], earlier != study.currentCriteria[experiment] else { return nil }
-    return earlier
+    guard let original = criteria[experiment], original != study.currentCriteria[experiment] else { return nil }
+    return original
   }
 }
 

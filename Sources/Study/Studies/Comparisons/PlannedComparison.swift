@@ -55,7 +55,6 @@ extension Experiment {
 
   /// The comparisons of all other arms with the first one. If there is only one arm, its grid points are compared.
   fileprivate var defaultComparisons: [PlannedComparison] {
-    let comparedArms = arms.filter { !isExploratory($0) }
     let baseNames = comparedArms.map(\.baseName).uniqued()
     let names = baseNames.count > 1 ? baseNames : comparedArms.map(\.name)
     return names.dropFirst().flatMap { name in

@@ -32,10 +32,10 @@ extension StudyDraft {
     return settings
   }
 
-  /// The number of folds. Linear probes are fitted so fast that a cross-validation is affordable.
+  /// The number of folds; `nil` for a holdout split. Linear probes are fast enough for a cross-validation.
   package var foldCount: Int? {
     guard isPretrained, !scan.definesSplits, scan.imageCount <= Self.maxCrossValidationImages else { return nil }
-    // With masks, drawn or derived from attention, each fold takes longer.
+    // With manual masks or attention-based pseudo-masks, each fold takes longer.
     return hasMasks || usesAttentionMasks ? 5 : 10
   }
 
@@ -54,12 +54,12 @@ extension StudyDraft {
 
   /// Returns a size with about the area of a square and the images' aspect ratio, in multiples of the network's stride.
   func size(withAreaOfSquare side: Double) -> PixelSize {
-    let unit = Double(architecture.sizeUnit)
+    let stride = Double(architecture.sizeUnit)
     // The aspect ratio is limited to 2:1 either way.
     let ratio = min(max(Double(scan.size.rows) / Double(scan.size.columns), 0.5), 2)
 
     func rounded(_ length: Double) -> Int {
-      Int((length / unit).rounded() * unit)
+      Int((length / stride).rounded() * stride)
     }
 
     return PixelSize(rows: rounded(side * ratio.squareRoot()), columns: rounded(side / ratio.squareRoot()))

@@ -7,8 +7,7 @@ import Networks
 
 /// The study that heatsweep proposes for a folder of images. It trains a few models within minutes.
 ///
-/// A draft follows from a scan of the folder. Its study file, `fileText(after:)`, also depends on a
-/// `ConfounderCheckResult`.
+/// A draft is derived from the folder's listing. Its study file also depends on a `ConfounderCheckResult`.
 package struct StudyDraft: Sendable {
   package struct Options: Sendable, Equatable {
     /// The name of an architecture, or one of `StudyDraft.modelAliases`; `nil` for `best`.

@@ -45,7 +45,7 @@ package struct ImageCounts: Codable, Sendable, Equatable {
     func count(_ name: String) throws -> Int {
       let field = try fields.required(name)
       let count = try field.integer(in: 1...Self.maxCount)
-      guard count.isMultiple(of: divisor) else { throw field.error(expected: Self.expectation(multipleOf: divisor)) }
+      guard count.isMultiple(of: divisor) else { throw field.error(expected: Self.requirement(multipleOf: divisor)) }
       return count
     }
 
@@ -53,7 +53,7 @@ package struct ImageCounts: Codable, Sendable, Equatable {
   }
 
   /// Returns what an error message expects of a count that is not a multiple of `divisor`.
-  static func expectation(multipleOf divisor: Int) -> String {
+  static func requirement(multipleOf divisor: Int) -> String {
     "a multiple of \(divisor), for balanced classes"
   }
 }

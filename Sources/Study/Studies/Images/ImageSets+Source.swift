@@ -46,7 +46,7 @@ extension ImageSets {
     }
   }
 
-  /// Selects the fold of a preprocessed dataset, and only its first images if `source` has fewer.
+  /// Selects the fold of a preprocessed dataset, and truncates each split to `source.counts`.
   package init(_ dataset: PreparedDataset, _ source: Source) {
     let sets = dataset.sets.fold(source.fold ?? 0, of: dataset.foldCount ?? 1)
     let counts = source.counts

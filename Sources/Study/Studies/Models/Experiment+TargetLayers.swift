@@ -2,7 +2,7 @@ import Documents
 import Networks
 
 extension Experiment {
-  /// The arms' networks, except those whose files have not been read. The study's parser has thrown any other error.
+  /// The arms' networks, except those whose files have not been read. The parser has already reported other errors.
   private var backbones: [Network] { arms.compactMap { try? $0.backbone(for: source.format) } }
 
   /// Whether HiResCAM and Grad-CAM give the same map in all arms.

@@ -27,8 +27,7 @@ struct WeightsConfiguration {
 
   let normalization: InputNormalization
 
-  /// Reads the first of the files that declares a normalization; `nil` if none does. Files in other schemas are
-  /// skipped.
+  /// Reads the first of the files that declares a normalization; `nil` if none does. Other schemas are skipped.
   init?(beside weights: URL) {
     func decode<Contents: Decodable>(_ type: Contents.Type, from name: String) -> Contents? {
       let decoder = JSONDecoder()

@@ -75,7 +75,7 @@ extension WeightsFile {
     options.size = PixelSize(rows: format.height, columns: format.width)
     options.normalization = normalization
     let classifier = try? ThirdPartyNetwork(data, name: path, options: options) { format.classes }
-    // A backbone's outputs do not match the dataset's classes, so retry without them. The retry throws other errors.
+    // A backbone's outputs do not match the dataset's classes, so retry without them. Other errors recur there.
     return try classifier ?? ThirdPartyNetwork(data, name: path, options: options)
   }
 }

@@ -45,7 +45,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     self.init(path: url.path)
     let data = try unverifiedContents(at: URL(fileURLWithPath: path))
     digest = sha256(data)
-    // This comes first, since it has the best advice for files in other formats.
+    // This precedes `trainingImages`, since it has the best advice for files in other formats.
     _ = try weights(for: network, in: data)
     imageHashCount = try trainingImages(in: data).count
   }
@@ -75,8 +75,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     let expected = try requireDigest()
     let path = try localPath()
     // The path may come from another machine: reading a device or a pipe might never end. A missing file fails below.
-    var status = stat()
-    if stat(path, &status) == 0, status.st_mode & S_IFMT != S_IFREG {
+    if let status = URL(fileURLWithPath: path).fileStatus, status.st_mode & S_IFMT != S_IFREG {
       throw WeightsError("\(path): not a regular file")
     }
     let data = try unverifiedContents(at: URL(fileURLWithPath: path))
@@ -91,7 +90,7 @@ package struct WeightsFile: Codable, Sendable, Hashable {
     return data
   }
 
-  /// Returns the path on this machine. For a study from another machine, that is the copy or a download from the hub.
+  /// Returns the path on this machine. For a study from another machine, that is the staged copy or a Hub download.
   private func localPath() throws -> String {
     let copy = UserDirectory.data.appending(path: try pathOfCopy()).path
     let candidates = [copy, path, HubWeights(downloadedTo: path)?.file.path].compactMap(\.self)

@@ -1,15 +1,14 @@
 import Search
 
 extension Experiment {
-  /// A range is narrow if `high / low` is below this. It is just under 10, so that rounding cannot make a decade
-  /// narrow.
+  /// A range is narrow if `high / low` is below this: just under 10, so that a rounded decade is not narrow.
   private static let maxNarrowRatio = 9.99
 
   /// The `alternatives` of all arms: one configuration per combination of an arm's categorical values.
   package var alternatives: [Arm] { arms.flatMap(\.alternatives) }
 
   /// The arms that are compared by default: all except exploratory ones.
-  private var comparedArms: [Arm] { arms.filter { !isExploratory($0) } }
+  var comparedArms: [Arm] { arms.filter { !isExploratory($0) } }
 
   /// Whether the experiment is a hyperparameter search, by a grid or by sampling.
   package var isSearch: Bool { comparedArms.contains { $0.sweep != nil || samplesTunedHyperparameters($0) } }

@@ -34,8 +34,7 @@ package struct FileRelocation: Sendable {
     return study
   }
 
-  /// Returns an external test set at its new location. With `dataFolder`, which is for the study's own images,
-  /// it is not searched for at all.
+  /// Returns an external test set at its new location. It is unchanged if `dataFolder` is set.
   package func relocated(_ dataset: ExternalDataset) -> ExternalDataset {
     guard dataFolder == nil else { return dataset }
     var dataset = dataset

@@ -1,6 +1,6 @@
 import Documents
 
-/// The field `max_time`: the times in seconds after which unfinished trials are cancelled; `nil` for no limit.
+/// The field `max_time`: the time limits in seconds, after which unfinished trials are cancelled; `nil` for no limit.
 package struct MaxTime: Codable, Sendable, Equatable {
   package var trial: Int?
   package var study: Int?
@@ -18,12 +18,12 @@ package struct MaxTime: Codable, Sendable, Equatable {
   }
 
   private static func seconds(_ field: DocumentField) throws -> Int {
-    guard let match = field.node.text?.wholeMatch(of: /(\d{1,6}(?:\.\d+)?) ?([a-z]+)/), let count = Double(match.1),
-      let unit = secondsPerUnit[match.2], count * unit >= 1
+    guard let match = field.node.text?.wholeMatch(of: /(\d{1,6}(?:\.\d+)?) ?([a-z]+)/), let value = Double(match.1),
+      let unit = secondsPerUnit[match.2], value * unit >= 1
     else {
       throw field.error(
         expected: "a time of at least a second with its unit, such as `90 s`, `30 min`, `1.5 h` or `2 d`")
     }
-    return Int((count * unit).rounded())
+    return Int((value * unit).rounded())
   }
 }

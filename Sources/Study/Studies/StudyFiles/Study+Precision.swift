@@ -2,7 +2,7 @@ extension Study {
   /// Returns the study with the floating-point precision with which it began, unless its file sets one.
   ///
   /// The default depends on the CPU and on the models, and a change would invalidate all results of an experiment. It
-  /// is therefore chosen again only if none of the stored models is left, so that there are no results to lose.
+  /// is therefore chosen again only if the experiment uses none of its previous architectures, and has no results.
   /// - Parameter storedStudy: the study of the output directory.
   package func keepingPrecision(of storedStudy: Study) -> Study {
     func withStoredPrecision(_ experiment: Experiment) -> Experiment {

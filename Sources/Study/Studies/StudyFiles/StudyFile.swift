@@ -56,12 +56,10 @@ package struct StudyFile {
 
   /// Returns the study with the metadata and digests of its images and weights, and with the defaults that depend on
   /// them. Reading images can take minutes.
-  /// - Parameter skipsDamagedFiles: whether unreadable image files are skipped, including in external test sets.
+  /// - Parameter skippingDamagedFiles: whether unreadable image files are skipped, also in external test sets.
   /// - Throws: `DocumentError` if a setting does not fit the files; `DatasetError`.
-  package func resolved(with datasets: DatasetStore, skippingDamagedFiles skipsDamagedFiles: Bool = false) throws
-    -> Study
-  {
-    try Study(root, context: Context(directory: directory, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles))
+  package func resolved(with datasets: DatasetStore, skippingDamagedFiles: Bool = false) throws -> Study {
+    try Study(root, context: Context(directory: directory, datasets: datasets, skipsDamagedFiles: skippingDamagedFiles))
   }
 
   /// Returns an experiment with the metadata and digest of its images, but without its arms, which may need masks or

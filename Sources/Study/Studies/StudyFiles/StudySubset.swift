@@ -33,7 +33,7 @@ extension Study {
   fileprivate func unmetRequirement(imagesPerSplit count: Int) -> String? {
     let largestBatchSize = experiments.flatMap(\.alternatives).map(\.batchSize).max() ?? 1
     guard count >= largestBatchSize else { return "at least the largest batch size, \(largestBatchSize)" }
-    return experiments.map(\.source.imageCountDivisor).first { !count.isMultiple(of: $0) }.map(ImageCounts.expectation)
+    return experiments.map(\.source.imageCountDivisor).first { !count.isMultiple(of: $0) }.map(ImageCounts.requirement)
   }
 
   mutating func applySubset(_ field: DocumentField) throws {

@@ -12,14 +12,13 @@ package enum FeaturePlan: Sendable {
   /// The features of the images are cached, and the loss computes heatmaps from them.
   case cachedForHeatmaps
 
-  /// The features of a few views of each training image (copies that a mitigation has edited) are cached for all
-  /// epochs.
+  /// The features of a few augmented views of each training image, made by a mitigation, are cached for all epochs.
   case cachedViews
 }
 
 extension Trial {
   package var featurePlan: FeaturePlan {
-    // This avoids building the network.
+    // This avoids building the network, which is expensive.
     guard arm.allowedPlan != .recomputed else { return .recomputed }
     let hasFrozenLayers = networkForTraining.featureLayerIndex != Network.imagesIndex
     return hasFrozenLayers ? arm.allowedPlan : .recomputed

@@ -12,7 +12,7 @@ extension Trial {
   /// rounding, unless the user asks for identical rounding with `instruction_set`.
   package var identity: String {
     let lines = trainingInputs.map { "\($0.field) \($0.json)\n" }.joined()
-    // If the choice is deferred, the model may be any of the alternatives, so that all of them are hashed.
+    // If the sampler picks a categorical value only when the trial starts, all candidate configurations are hashed.
     return sha256((lines + (alternativesDigest ?? "")).utf8)
   }
 

@@ -9,7 +9,7 @@ struct GridValue: SweepValue {
 
   var settingName: String { SettingPath(value.setting).root }
 
-  /// Values that need the name of their field in an arm's name. Stored trial IDs contain these names, so that this set
+  /// Values that need the name of their field in an arm's name. Stored trial IDs contain these names, so this set
   /// must not change.
   private static let genericValues: Set<String> = ["none", "auto", "random", "all", "true"]
 

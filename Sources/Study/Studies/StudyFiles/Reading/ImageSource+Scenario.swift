@@ -9,8 +9,7 @@ private enum Scenario: String, CaseIterable {
   /// the class, by `shortcut_strength`.
   case size, marker
 
-  /// Synthetic cardiac MRI images, whose class is the position of a white box in a corner, at an edge or near the
-  /// heart.
+  /// Synthetic cardiac MRI images, whose class is the position of a white box in a corner, at an edge or by the heart.
   case corner, edge, near
 
   /// Images with a patch whose gray level encodes the class, and images without any shortcut.
