@@ -335,6 +335,24 @@ import Testing
       let withImageField = (lines + ", id: Source}").replacing("{id", with: "{image").replacing(" id:", with: " image:")
       #expect(try set.folder.prepare(withImageField).byName.values.allSatisfy { $0.mask != nil })
       #expect(set.folder.message(lines + "}")?.hasSuffix("specifies no column for a field of `images`") == true)
+
+      // A mask with two rows is one mask.
+      try set.folder.write("Source,Outline\n" + (rows + rows).joined(), to: "outlines.csv")
+      #expect(try !set.folder.prepare(lines + ", id: Source}").hasWarning("Merged the masks"))
+    }
+  }
+
+  @Test func `folder that is named like an image file is searched`() throws {
+    try LesionFolder.with { set in
+      try set.folder.write("", to: "series.dcm/1.dcm")
+      #expect(try FileTree(below: set.url).files == ["series.dcm/1.dcm"])
+    }
+  }
+
+  @Test func `one-hot columns are the label beside a known column in another case`() throws {
+    try LesionFolder.with { set in
+      try set.folder.write("image,Split,cat,dog\n1.png,train,1,0\n2.png,test,0,1\n", to: "labels.csv")
+      #expect(ColumnDetector.wellKnownColumns(in: set.url.appending(path: "labels.csv").path) == [:])
     }
   }
 

@@ -6,7 +6,7 @@ extension ImageListing {
   /// Returns the manifest of the images, with their auto-detected masks. An image without a label gets an empty one.
   /// - Parameters:
   ///   - patientPatterns: capture `{patient}` and `{view}` at the end of a path, if the layout gives no value.
-  ///   - patientRule: the user's rule for new images. It overrides `patientPatterns` and the layout's placeholders.
+  ///   - patientRule: how patient IDs are derived at inference. It overrides `patientPatterns` and placeholders.
   package func manifest(
     patientPatterns: [WildcardPattern] = [], patientRule: PatientRule = .unstated
   ) throws -> DatasetManifest {
@@ -123,7 +123,7 @@ extension ImageListing {
     guard let path = record[FieldName.mask] else { return patternMask }
     let location = location(of: record, field: FieldName.mask)
     do {
-      guard let mask = try finder.findScan(path, kind: .mask, location: location)?.pixels else {
+      guard let mask = try finder.findImage(path, kind: .mask, location: location)?.pixels else {
         throw finder.folder.missingFileError(path, location: location)
       }
       // For a missing mask, the finder falls back to a file of the same name, which can be the image itself.
