@@ -57,7 +57,7 @@ import Testing
     arguments: [(1, 1, []), (1, 2, [1]), (1, 9, [1, 3]), (2, 20, [2, 6]), (4, 9, [4]), (5, 9, [])]
       as [(Int, Int, [Int])])
   func `rungs triple, and end at half of the epochs`(first: Int, epochs: Int, rungs: [Int]) {
-    #expect(SuccessiveHalving(firstRung: first, epochs: epochs).rungs == rungs)
+    #expect(SuccessiveHalving.rungs(from: first, epochs: epochs) == rungs)
   }
 
   /// The rule of Optuna's `SuccessiveHalvingPruner`, which sorts all values of a rung.

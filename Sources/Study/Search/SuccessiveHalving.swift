@@ -1,19 +1,17 @@
 /// The rule of asynchronous successive halving, ASHA (Li et al., 2020, "A system for massively parallel hyperparameter
 /// tuning"), in the form in which Optuna and Ray Tune have it: a trial is stopped instead of being paused.
-package struct SuccessiveHalving: Sendable {
+package enum SuccessiveHalving {
   /// The ratio of the epochs of two rungs, and of the trials that reach a rung to those that pass it.
   package static let reductionFactor = 3
 
-  /// The epochs, counted from 1, after which a trial is compared with the others.
+  /// Returns the epochs, counted from 1, after which a trial is compared with the others.
   ///
   /// None is in the second half of the training, where stopping a good trial saves little.
-  package let rungs: [Int]
-
   /// - Parameters:
   ///   - firstRung: the first epoch after which trials are comparable, at least 1.
   ///   - epochs: the number of epochs of a trial that is not pruned.
-  package init(firstRung: Int, epochs: Int) {
-    rungs = Array(sequence(first: firstRung) { $0 * Self.reductionFactor }.prefix { 2 * $0 <= epochs })
+  package static func rungs(from firstRung: Int, epochs: Int) -> [Int] {
+    Array(sequence(first: firstRung) { $0 * reductionFactor }.prefix { 2 * $0 <= epochs })
   }
 
   /// Returns whether a trial continues after a rung: it is in the best third, or no other trial is better.

@@ -18,8 +18,6 @@ struct CAMVariance: Mitigation {
 
   let pooling: RegionPooling
 
-  var input: MitigationInput { .nothing }
-
   var requirement: MitigationRequirement? { .masks }
 
   func unsupportedLayer(of network: Network) -> String? {

@@ -8,8 +8,6 @@ struct GroupAdjustment: Mitigation {
   /// is added to each combination would do so too, but would make every rare group speak for the smallest class.
   private static let smoothing = 0.01
 
-  var input: MitigationInput { .nothing }
-
   var requirement: MitigationRequirement? { .groups }
 
   /// The offsets are the logarithms of the probabilities of the group in each class. They leave out the frequencies of

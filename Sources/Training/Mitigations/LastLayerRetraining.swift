@@ -7,8 +7,6 @@ struct LastLayerRetraining: Mitigation {
   /// decay, the random initial weights would still have an effect.
   private static let training = HeadTraining(learningRate: 2e-2, weightDecay: 1, steps: 200)
 
-  var input: MitigationInput { .nothing }
-
   var requirement: MitigationRequirement? { .counterexamples }
 
   func unsupportedLayer(of network: Network) -> String? {

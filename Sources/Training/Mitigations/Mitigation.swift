@@ -42,6 +42,8 @@ package protocol Mitigation: Sendable {
 }
 
 extension Mitigation {
+  package var input: MitigationInput { .nothing }
+
   package func unsupportedLayer(of network: Network) -> String? {
     nil
   }

@@ -10,8 +10,6 @@ import Networks
 struct RegionPooling: Mitigation {
   let settings: MitigationSettings
 
-  var input: MitigationInput { .nothing }
-
   var requirement: MitigationRequirement? { .masks }
 
   func unsupportedLayer(of network: Network) -> String? {

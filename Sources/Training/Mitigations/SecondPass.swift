@@ -6,8 +6,6 @@ import Networks
 struct SecondPass: Mitigation {
   let settings: MitigationSettings
 
-  var input: MitigationInput { .nothing }
-
   var requirement: MitigationRequirement? { .masks }
 
   func unsupportedLayer(of network: Network) -> String? {

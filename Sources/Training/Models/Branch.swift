@@ -91,9 +91,6 @@ extension [Float] {
     stride(from: 0, to: count, by: length).map { Array(self[$0..<$0 + length]) }
   }
 
-  /// The first one if several elements are equal.
-  package var indexOfMaximum: Int { indices.max { self[$0] < self[$1] } ?? 0 }
-
   /// Creates the mean of some rows of equal length, of which there is at least one.
   /// - Parameter weights: one per row, not negative; `nil` for equal weights, which are also used if all are 0.
   package init(meanOf rows: [[Float]], weights: [Float]? = nil) {

@@ -1,5 +1,4 @@
 import Attribution
-import Autodiff
 import Images
 import Networks
 import Statistics

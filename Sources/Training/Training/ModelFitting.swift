@@ -1,4 +1,3 @@
-import Autodiff
 import Images
 import Kernels
 import Models

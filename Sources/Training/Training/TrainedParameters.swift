@@ -99,9 +99,3 @@ extension Trial {
     }
   }
 }
-
-extension Parameters {
-  func areFinite(_ names: [String]) -> Bool {
-    names.allSatisfy { self[$0].buffer.isFinite }
-  }
-}

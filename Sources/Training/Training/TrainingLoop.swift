@@ -223,7 +223,7 @@ struct TrainingLoop {
   }
 
   private func checkWeights(_ state: TrainingState) throws {
-    let areFinite = state.parameters.areFinite(trial.arm.updatedParameterNames(of: network))
+    let areFinite = trial.arm.updatedParameterNames(of: network).allSatisfy { state.parameters[$0].buffer.isFinite }
     try DefaultDevice.current?.throwPendingError()
     guard areFinite else {
       throw Divergence(reason: "a weight is not finite after epoch \(state.completedEpochCount + 1)")

@@ -83,8 +83,6 @@ extension MitigationSettings {
 private struct HeadOnly: Mitigation {
   let base: any Mitigation
 
-  var input: MitigationInput { .nothing }
-
   var requirement: MitigationRequirement? { nil }
 
   func replacingHead(of network: Network, for format: ImageFormat) -> Network {

@@ -1,4 +1,3 @@
-import Autodiff
 import Files
 import Foundation
 import Kernels

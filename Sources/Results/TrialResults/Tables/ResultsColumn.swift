@@ -28,12 +28,15 @@ extension ResultsColumn {
   /// Returns the columns that `results.csv` can have for some trials.
   ///
   /// If the names of subgroups differ only in case, the subgroups are numbered: `group1_water_accuracy`.
-  static func all(for records: [TrialRecord], groups: [String] = [], scoped: [ResultsColumn] = []) -> [ResultsColumn] {
+  static func all(for records: [TrialRecord], groups: [String], scoped: [ResultsColumn]) -> [ResultsColumn] {
     let ofMaps = mapColumns(mapMetrics(of: records)) { $0.result?.test }
 
     func columns(areGroupsNumbered: Bool) -> [ResultsColumn] {
       let byGroup = groups.enumerated().flatMap { index, group in
-        groupColumns(of: group, prefix: "group\(areGroupsNumbered ? "\(index + 1)" : "")_\(group.lowercased())_")
+        let prefix = "group\(areGroupsNumbered ? "\(index + 1)" : "")_\(group.lowercased())_"
+        return estimateColumns(Metric.Quantity.predictionQuantities, prefix: prefix) {
+          $0.result?.predictionMetrics?.byGroup[group]
+        }
       }
       return [identity, settings, outcome, test, ofMaps, scoped, byGroup, run].flatMap(\.self)
     }
@@ -140,12 +143,6 @@ extension ResultsColumn {
       $0.result?.predictionMetrics?.byClass[className]
     }
     return basics + estimates + mapColumns(maps, evaluation)
-  }
-
-  private static func groupColumns(of group: String, prefix: String) -> [ResultsColumn] {
-    estimateColumns(Metric.Quantity.predictionQuantities, prefix: prefix) {
-      $0.result?.predictionMetrics?.byGroup[group]
-    }
   }
 
   private static func estimateColumns(

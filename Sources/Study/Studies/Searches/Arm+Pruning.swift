@@ -22,7 +22,7 @@ extension Arm {
 
   /// The rungs of successive halving: the epochs after which a trial of this arm can be pruned, counted from 1.
   package var rungs: [Int] {
-    firstPrunableEpoch.map { SuccessiveHalving(firstRung: $0, epochs: epochs).rungs } ?? []
+    firstPrunableEpoch.map { SuccessiveHalving.rungs(from: $0, epochs: epochs) } ?? []
   }
 }
 

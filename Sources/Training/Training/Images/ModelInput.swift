@@ -1,4 +1,3 @@
-import Attribution
 import Autodiff
 import Images
 import Models
