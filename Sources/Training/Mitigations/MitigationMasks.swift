@@ -133,11 +133,7 @@ package struct MitigationMasks: Sendable {
 
   /// The training images whose masks the images of a batch get: their own, unless the kind is `otherImage`.
   package func sources(of batch: [Int]) -> [Int] {
-    batch.map(source)
-  }
-
-  private func source(of image: Int) -> Int {
-    kind == .otherImage ? shuffledSources[image] : image
+    kind == .otherImage ? batch.map { shuffledSources[$0] } : batch
   }
 
   /// - Parameter augmented: the images whose masks are used (see `sources`), augmented.
@@ -156,7 +152,7 @@ package struct MitigationMasks: Sendable {
 
   /// Whether each pixel of a training image is irrelevant according to the mask that the loss uses.
   package func irrelevantPixels(of image: Int) -> [Bool] {
-    irrelevantPixels(maskOf: 0, in: maskedImages([source(of: image)]), for: image)
+    irrelevantPixels(maskOf: 0, in: maskedImages(sources(of: [image])), for: image)
   }
 
   /// Soft masks are thresholded at 0.5, since a pixel has to be either relevant or not.
@@ -223,7 +219,7 @@ package struct MitigationMasks: Sendable {
   fileprivate func penalties(for image: Int, _ geometry: MapGeometry) -> [Float] {
     let key = PenaltyKey(kind: kind, seed: seed, regionDigest: regionDigest, geometry: geometry)
     if let cached = cache.penalties.withLock({ $0[key]?[image] }) { return cached }
-    let cells = penalties(maskOf: 0, in: maskedImages([source(of: image)]), for: image, geometry)
+    let cells = penalties(maskOf: 0, in: maskedImages(sources(of: [image])), for: image, geometry)
     if cells.count * images.count <= Self.maxCachedCells {
       cache.penalties.withLock { $0[key, default: [:]][image] = cells }
     }

@@ -8,7 +8,6 @@ import Studies
 /// The initial weights, the steps and the images of a branch, which mitigations may change before the first epoch.
 struct ModelPreparation {
   private let trial: Trial
-  private let featureCache: FeatureCache
   private let features: StoredFeatures
 
   /// The images that the network receives.
@@ -20,12 +19,8 @@ struct ModelPreparation {
 
   /// Calls the hooks of the trial's mitigations.
   /// - Parameter trial: one of `Trial.branches`.
-  init(
-    _ trial: Trial, images: TrialImages, pretrained weights: PretrainedWeights?, featureCache: FeatureCache,
-    features: StoredFeatures
-  ) throws {
+  init(_ trial: Trial, images: TrialImages, pretrained weights: PretrainedWeights?, features: StoredFeatures) throws {
     self.trial = trial
-    self.featureCache = featureCache
     self.features = features
     self.weights = weights
     trialImages = images
@@ -45,7 +40,7 @@ struct ModelPreparation {
     let positions = sets.positionsWithoutRegion(maskFraction: maskFraction, seed: trial.imageSeed)
     guard !positions.isEmpty else { return nil }
     let localizer = try localizer(maskFraction: maskFraction)
-    return try featureCache.shared("regions \(localizerKey(maskFraction: maskFraction))") {
+    return try features.cache.shared("regions \(localizerKey(maskFraction: maskFraction))") {
       try PredictedRegions(of: positions, by: localizer) { try features.batch(at: $0, of: sets, after: steps) }
     }
   }
@@ -117,7 +112,7 @@ extension ModelPreparation: UntrainedModel {
     }
 
     guard isPretrained else { return try fit().localizer() }
-    return try featureCache.shared("localizer \(localizerKey(maskFraction: maskFraction))") {
+    return try features.cache.shared("localizer \(localizerKey(maskFraction: maskFraction))") {
       try fit().crossFittedLocalizer()
     }
   }
@@ -133,7 +128,7 @@ extension ModelPreparation: UntrainedModel {
   mutating func add(_ step: any ImageStep) throws {
     let sets = trialImages.sets.original
     let count = sets.imageCount
-    let shared = try featureCache.shared("\(sets.digest) \(step.identity)") {
+    let shared = try features.cache.shared("\(sets.digest) \(step.identity)") {
       try features.progress.computingFeatures(for: (steps + [step]).title) { report in
         var pending: ArraySlice<ChangedImage> = []
         return try sets.changingImages(step.identity) { position in

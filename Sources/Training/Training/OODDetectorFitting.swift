@@ -10,7 +10,6 @@ struct OODDetectorFitting {
   let trial: Trial
   let images: TrialImages
   let features: StoredFeatures
-  let isCancelled: () -> Bool
 
   /// The number of images that are taken of each split: one per feature, within this range. That is little beside an
   /// epoch, also for small networks.
@@ -42,7 +41,9 @@ struct OODDetectorFitting {
       let firstPatient = split == .training ? 0 : sets.training.count
       let chosen = chosenImages(of: sets[split], maxCount: maxCount)
       for range in ImageBatch.ranges(chosen.count) {
-        if range.upperBound.isMultiple(of: Self.imagesPerCheck), isCancelled() { throw CancellationError() }
+        if range.upperBound.isMultiple(of: Self.imagesPerCheck), features.progress.isCancelled() {
+          throw CancellationError()
+        }
         let batch = input.batch(chosen[range].map(\.image))
         samples += zip(try OODDetector.Observation.all(in: batch, of: source, by: network), chosen[range]).map {
           OODDetector.Sample(

@@ -243,8 +243,6 @@ struct TrainingLoop {
     _ state: TrainingState, _ input: ModelInput, after progress: EpochProgress
   ) throws -> EpochResult {
     let imageCount = Double(images.training.count)
-    let trainingLoss = progress.lossSum / imageCount
-    let trainingAccuracy = Double(progress.correctCount) / imageCount
     let parameters = state.evaluatedParameters
     let number = state.completedEpochCount + 1
     let result = try evaluator.validate(parameters, input)
@@ -259,7 +257,7 @@ struct TrainingLoop {
       throw Divergence(reason: "the loss on the validation images is not finite after epoch \(number)")
     }
     return EpochResult(
-      trainingLoss: trainingLoss, trainingAccuracy: trainingAccuracy,
+      trainingLoss: progress.lossSum / imageCount, trainingAccuracy: Double(progress.correctCount) / imageCount,
       validationLoss: result.loss, validationAccuracy: validation.accuracy,
       balancedAccuracy: validation.balancedAccuracy,
       robustAccuracy: robustAccuracy, gradientNorms: progress.gradientNorms)

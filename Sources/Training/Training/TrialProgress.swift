@@ -22,7 +22,7 @@ final class ProgressReporter {
   static let trainedFraction = 0.9
 
   let isCancelled: () -> Bool
-  private let sharesFeatures: Bool
+  let sharesFeatures: Bool
   private let send: (TrialProgress) -> Void
   private var phase = TrialProgress(fraction: 0, description: "preparing the model")
 

@@ -49,11 +49,10 @@ package struct TrialTrainer {
 
   /// Throws `CancellationError`, `FileError`, and the errors of `didSaveCheckpoint`, `shouldPrune` and the device.
   package func run() throws -> TrialResult {
-    let isShared = trial.arm.isPretrained
-    let reporter = ProgressReporter(isCancelled: isCancelled, sharesFeatures: isShared, send: reportProgress)
-    let features = StoredFeatures(of: images.sets, cache: featureCache, isShared: isShared, progress: reporter)
-    let shared = SharedEvaluation(
-      of: trial, sets: images.sets, pretrained: weights, cache: featureCache, stored: features)
+    let reporter = ProgressReporter(
+      isCancelled: isCancelled, sharesFeatures: trial.arm.isPretrained, send: reportProgress)
+    let features = StoredFeatures(of: images.sets, cache: featureCache, progress: reporter)
+    let shared = SharedEvaluation(of: trial, sets: images.sets, pretrained: weights, stored: features)
     var runs = try trial.branches.indices.map { try makeRun(ofBranch: $0, features, shared) }
     var result: TrialResult
     do {
@@ -67,9 +66,7 @@ package struct TrialTrainer {
       try completeLastEpoch(of: &runs[0].state, with: fit, features, shared)
       var model = fit.model
       model.trainingImages = trainingImages
-      model.oodDetector = try OODDetectorFitting(
-        trial: trial, images: images, features: features, isCancelled: isCancelled
-      ).detector(for: model)
+      model.oodDetector = try OODDetectorFitting(trial: trial, images: images, features: features).detector(for: model)
       result = try test(model, features, shared, preparation: runs[0].preparation)
       result.testedEpoch = trial.arm.keptEpoch(of: runs[0].state.epochs).map { $0 + 1 }
       let refitSeconds = runs.trainingSeconds - trainingSeconds
@@ -103,8 +100,7 @@ package struct TrialTrainer {
     let branch = trial.branches[index]
     // Further branches are heads, which take seconds, and so have no checkpoints.
     let isResumable = index == 0
-    let preparation = try ModelPreparation(
-      branch, images: images, pretrained: weights, featureCache: featureCache, features: features)
+    let preparation = try ModelPreparation(branch, images: images, pretrained: weights, features: features)
     var loop = TrainingLoop(
       trial: branch, images: preparation.trialImages, featureCache: featureCache, reporter: features.progress)
     let fractionPerBranch = ProgressReporter.trainedFraction / Double(trial.branches.count)

@@ -18,7 +18,6 @@ final class SharedEvaluation {
   private let trial: Trial
   private let sets: ImageSets
   private let weights: PretrainedWeights?
-  private let cache: FeatureCache
   private let stored: StoredFeatures
   private var probe: (network: FittedNetwork, regression: LogisticRegression)?
 
@@ -26,15 +25,11 @@ final class SharedEvaluation {
   private(set) var featureSeconds = 0.0
 
   /// Returns `nil` unless `Trial.sharesEvaluation`.
-  init?(
-    of trial: Trial, sets: ImageSets, pretrained weights: PretrainedWeights?, cache: FeatureCache,
-    stored: StoredFeatures
-  ) {
+  init?(of trial: Trial, sets: ImageSets, pretrained weights: PretrainedWeights?, stored: StoredFeatures) {
     guard trial.sharesEvaluation else { return nil }
     self.trial = trial
     self.sets = sets
     self.weights = weights
-    self.cache = cache
     self.stored = stored
   }
 
@@ -46,7 +41,7 @@ final class SharedEvaluation {
       let start = ContinuousClock.now
       defer { featureSeconds += (ContinuousClock.now - start) / .seconds(1) }
       return try stored.progress.computingFeatures(for: "evaluating on changed images") { handler in
-        try cache.features(ofEdited: source, from: sets, by: network) { progress in
+        try stored.cache.features(ofEdited: source, from: sets, by: network) { progress in
           var whole = progress
           whole.images = progress.images.map { (position.first + $0.done, position.total) }
           try handler(whole)

@@ -277,11 +277,8 @@ package final class FeatureCache: Sendable {
   }
 
   private func warnOnce(_ line: String) {
-    let isFirst = state.withLock { state in
-      defer { state.hasWarned = true }
-      return !state.hasWarned
-    }
-    if isFirst { warn(line) }
+    let hasWarned = state.withLock { exchange(&$0.hasWarned, with: true) }
+    if !hasWarned { warn(line) }
   }
 }
 

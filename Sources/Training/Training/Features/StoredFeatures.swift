@@ -6,8 +6,7 @@ import Networks
 /// Gives the batches of a trial the outputs of frozen layers from the `FeatureCache`, which has them for the images of
 /// the dataset, and for these images after each step.
 final class StoredFeatures {
-  private let cache: FeatureCache
-  private let isShared: Bool
+  let cache: FeatureCache
   let progress: ProgressReporter
 
   /// The images and their name in reports of the progress, by the identities of the steps that they have gone through.
@@ -16,11 +15,9 @@ final class StoredFeatures {
   /// The results of earlier lookups in the cache, which are kept since comparing networks is slow.
   private var known: [(steps: [String], layer: Int, network: FittedNetwork, set: FeatureSet?)] = []
 
-  /// - Parameter isShared: whether other trials have the same frozen layers.
-  init(of images: ImageSets, cache: FeatureCache, isShared: Bool, progress: ProgressReporter) {
+  init(of images: ImageSets, cache: FeatureCache, progress: ProgressReporter) {
     self.images = [[]: (images, "")]
     self.cache = cache
-    self.isShared = isShared
     self.progress = progress
   }
 
@@ -75,8 +72,8 @@ final class StoredFeatures {
     if let entry { return entry.set }
     let set = try progress.computingFeatures(for: images.title) { handler in
       try cache.outputs(
-        ofLayer: layer, in: images.sets, network: network.network, parameters: network.parameters, isShared: isShared,
-        progress: handler)
+        ofLayer: layer, in: images.sets, network: network.network, parameters: network.parameters,
+        isShared: progress.sharesFeatures, progress: handler)
     }
     known.append((steps, layer, network, set))
     return set
