@@ -87,7 +87,7 @@ extension Tensor {
     let variances = variance.array
     // Otherwise, a channel that is nearly always 0 would get a huge weight.
     let minVariance = 0.01 * max(variances.reduce(0, +), 1e-20) / Float(variances.count)
-    // What varies by less than a thousandth of its mean may vary only by rounding, from which nothing must be learned.
+    // Variation below a thousandth of the mean may be rounding error, which must not be amplified.
     let scales = zip(variances, mean.array).map { 1 / max($0, minVariance, 1e-6 * $1 * $1).squareRoot() }
     return (mean, Tensor(mean.shape, scales))
   }

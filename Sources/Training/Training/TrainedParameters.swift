@@ -68,10 +68,11 @@ extension Trial {
     let layersSize = network.layers.reduce(0) { $0 + Self.layerDescriptionSize + 4 * $1.name.utf8.count }
     let detectorSize = OODDetector.maxBytesPerFeature * (PooledFeatures(of: network)?.count ?? 0)
     let commonSize = maxFileSize(copies: 1) + layersSize + detectorSize + 100 * network.classCount + 50_000
-    let cropsToRegion = branches.contains { $0.arm.mitigations.contains(where: \.type.cropsToRegion) }
     // The count comes from a stored study, and must not cause an overflow.
     let inheritedSize = ImageHashes.maxBytesPerHash * min(max(arm.weights?.imageHashCount ?? 0, 0), 1 << 32)
-    guard experiment.source.customDataset != nil || cropsToRegion else { return commonSize + inheritedSize }
+    guard experiment.source.customDataset != nil || branches.contains(where: \.hasStep) else {
+      return commonSize + inheritedSize
+    }
     // Each branch may have a classifier of patients, and a step and the slices may have two localizers each, with the
     // fingerprints of all images. Pretrained layers under a trained network are stored once more.
     let patientValues = PatientFormat.maxViewCount * network.headInputShape.count * (network.classCount + 1)

@@ -279,7 +279,7 @@ struct Divergence: Error {
   let reason: String
 }
 
-/// Ends a training that the pruner of a search has given up.
+/// Ends a training that the pruner of a search has stopped.
 struct Pruning: Error {}
 
 /// An epoch whose batches are being trained.

@@ -2,7 +2,7 @@ import Files
 import Foundation
 import Search
 
-/// What the samplers and pruners of a study have been told and have decided: the file `search.json`.
+/// The inputs and decisions of a study's samplers and pruners: the file `search.json`.
 package struct SearchState: Codable, Equatable, Sendable {
   package static let fileName = "search.json"
 

@@ -124,5 +124,5 @@ package struct TrialWork {
 }
 
 extension Trial {
-  fileprivate var hasStep: Bool { arm.mitigations.contains { $0.type.cropsToRegion } }
+  var hasStep: Bool { arm.mitigations.contains { $0.type.cropsToRegion } }
 }

@@ -108,39 +108,34 @@ package struct SwapTest {
     try run(EditedImageClassifier(models: pipeline.models, isCancelled: { false }), into: &result, &examples)
   }
 
-  /// Returns the result, and the predicted classes of each object in the control and in the other class's background.
-  func run(_ classifier: EditedImageClassifier) throws -> (
-    result: SwapResult, predictions: [(control: Int, other: Int)]
-  ) {
-    if let obstacle { return (.skipped(because: obstacle), []) }
-    let tested = swaps.map(\.image)
-    var donors = (swaps.map(\.control) + swaps.map(\.other))[...]
-    let decisions = try RegionInterventions(classifier, images: images).decisions(on: tested + tested) { image in
-      [exchange(of: image, with: donors.removeFirst())]
-    }
-    let predictions = [decisions.prefix(tested.count), decisions.suffix(tested.count)].map { $0.map(\.classIndex) }
-    let outcomes = predictions.map { predicted in
-      ImageOutcomes(zip(predicted, images.classIndices(tested)).map(==), of: tested, imageCount: images.count)
-    }
-    return (.tested(control: outcomes[0], swapped: outcomes[1]), zip(predictions[0], predictions[1]).map { ($0, $1) })
-  }
-
   /// Tests a model, and adds the result and images of the first objects on which the background misleads it.
   func run(_ classifier: EditedImageClassifier, into result: inout TrialResult, _ examples: inout TrialExamples) throws
   {
-    let (outcome, predictions) = try run(classifier)
-    result.swap = outcome
+    if let obstacle {
+      result.swap = .skipped(because: obstacle)
+      return
+    }
+    let tested = swaps.map(\.image)
+    var donors = (swaps.map(\.control) + swaps.map(\.other))[...]
+    let interventions = RegionInterventions(classifier, images: images)
+    let decisions = try interventions.decisions(on: tested + tested) { image in
+      [exchange(of: image, with: donors.removeFirst())]
+    }
+    let inControl = decisions.prefix(tested.count).map(\.classIndex)
+    let inOther = decisions.suffix(tested.count).map(\.classIndex)
+    let outcomes = [inControl, inOther].map { predicted in
+      ImageOutcomes(zip(predicted, images.classIndices(tested)).map(==), of: tested, imageCount: images.count)
+    }
+    result.swap = .tested(control: outcomes[0], swapped: outcomes[1])
     let classes = images.classIndices
     let misled = swaps.indices.filter { index in
-      predictions[index].control == classes[swaps[index].image]
-        && predictions[index].other == classes[swaps[index].other]
+      inControl[index] == classes[swaps[index].image] && inOther[index] == classes[swaps[index].other]
     }
-    let interventions = RegionInterventions(classifier, images: images)
     for index in (misled + swaps.indices.filter { !misled.contains($0) }).prefix(TrialExamples.swappedObjectCount) {
       let image = swaps[index].image
       let versions: [(donor: Int?, predicted: Int)] = [
-        (nil, result.predictions[image]), (swaps[index].control, predictions[index].control),
-        (swaps[index].other, predictions[index].other),
+        (nil, result.predictions[image]), (swaps[index].control, inControl[index]),
+        (swaps[index].other, inOther[index]),
       ]
       for (donor, predicted) in versions {
         let edited = interventions.image(image, after: donor.map { [exchange(of: image, with: $0)] } ?? [])
