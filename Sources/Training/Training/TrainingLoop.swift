@@ -223,7 +223,7 @@ struct TrainingLoop {
   }
 
   private func checkWeights(_ state: TrainingState) throws {
-    let areFinite = state.parameters.areFinite(trial.arm.updatedParameterNames(of: network))
+    let areFinite = trial.arm.updatedParameterNames(of: network).allSatisfy { state.parameters[$0].buffer.isFinite }
     try DefaultDevice.current?.throwPendingError()
     guard areFinite else {
       throw Divergence(reason: "a weight is not finite after epoch \(state.completedEpochCount + 1)")
@@ -243,8 +243,6 @@ struct TrainingLoop {
     _ state: TrainingState, _ input: ModelInput, after progress: EpochProgress
   ) throws -> EpochResult {
     let imageCount = Double(images.training.count)
-    let trainingLoss = progress.lossSum / imageCount
-    let trainingAccuracy = Double(progress.correctCount) / imageCount
     let parameters = state.evaluatedParameters
     let number = state.completedEpochCount + 1
     let result = try evaluator.validate(parameters, input)
@@ -259,7 +257,7 @@ struct TrainingLoop {
       throw Divergence(reason: "the loss on the validation images is not finite after epoch \(number)")
     }
     return EpochResult(
-      trainingLoss: trainingLoss, trainingAccuracy: trainingAccuracy,
+      trainingLoss: progress.lossSum / imageCount, trainingAccuracy: Double(progress.correctCount) / imageCount,
       validationLoss: result.loss, validationAccuracy: validation.accuracy,
       balancedAccuracy: validation.balancedAccuracy,
       robustAccuracy: robustAccuracy, gradientNorms: progress.gradientNorms)
@@ -281,7 +279,7 @@ struct Divergence: Error {
   let reason: String
 }
 
-/// Ends a training that the pruner of a search has given up.
+/// Ends a training that the pruner of a search has stopped.
 struct Pruning: Error {}
 
 /// An epoch whose batches are being trained.
