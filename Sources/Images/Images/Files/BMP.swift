@@ -19,12 +19,7 @@ enum BMP: DecodableImageFormat {
         height: header.height, width: header.width, channels: header.channelMasks.count, whiteLevel: 255, values: values
       )
     }
-    let indices: [UInt8]
-    if header.hasRunLengths {
-      indices = try BMPRunLengths.indices(bytes, header)
-    } else {
-      indices = try packedIndices(bytes, header)
-    }
+    let indices = try header.hasRunLengths ? BMPRunLengths(bytes, header).indices : packedIndices(bytes, header)
     let colorCount = header.palette.count / 3
     if let index = indices.max(), Int(index) >= colorCount {
       throw bytes.failure("expected indices below \(colorCount), the size of the palette, found \(index)")

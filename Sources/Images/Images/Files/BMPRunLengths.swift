@@ -6,9 +6,11 @@ struct BMPRunLengths {
   private static let endOfImage = 1
   private static let jump = 2
 
+  /// The palette index of each pixel, from the top row. Pixels that the file skips have the index 0.
+  private(set) var indices: [UInt8]
+
   private let bytes: FileBytes
   private let header: BMPHeader
-  private var indices: [UInt8]
   private var position: Int
 
   /// The current row, in the order of the file.
@@ -16,21 +18,11 @@ struct BMPRunLengths {
 
   private var column = 0
 
-  /// Returns the palette index of each pixel, from the top row. Pixels that the file skips have the index 0.
-  static func indices(_ bytes: FileBytes, _ header: BMPHeader) throws(ImageFileError) -> [UInt8] {
-    var decoder = BMPRunLengths(bytes, header)
-    try decoder.decode()
-    return decoder.indices
-  }
-
-  private init(_ bytes: FileBytes, _ header: BMPHeader) {
+  init(_ bytes: FileBytes, _ header: BMPHeader) throws(ImageFileError) {
     self.bytes = bytes
     self.header = header
     indices = [UInt8](repeating: 0, count: header.height * header.width)
     position = header.pixelStart
-  }
-
-  private mutating func decode() throws(ImageFileError) {
     while row < header.height {
       let count = try nextByte()
       let value = try nextByte()

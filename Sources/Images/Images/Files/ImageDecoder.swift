@@ -248,40 +248,20 @@ extension DecodedImage {
   }
 
   fileprivate var upright: DecodedImage {
-    let last = height * width - 1
-    /// The stored pixel that becomes the first one, and the stored distances of neighbors in a row and in a column.
-    let (first, columnStep, rowStep) =
-      switch orientation {
-      case 2: (width - 1, -1, width)
-      case 3: (last, -1, -width)
-      case 4: (last - width + 1, 1, -width)
-      case 5: (0, width, 1)
-      case 6: (last - width + 1, -width, 1)
-      case 7: (last, -width, -1)
-      case 8: (width - 1, width, -1)
-      default: (0, 1, width)
-      }
     guard (2...8).contains(orientation) else { return self }
+    let reorientation = Reorientation(
+      swapsAxes: orientation >= 5, flipsColumns: [2, 3, 6, 7].contains(orientation),
+      flipsRows: [3, 4, 7, 8].contains(orientation))
     var upright = self
-    if orientation >= 5 {
+    if reorientation.swapsAxes {
       upright.height = width
       upright.width = height
       upright.fullHeight = fullWidth
       upright.fullWidth = fullHeight
     }
-    upright.values = []
-    upright.values.reserveCapacity(values.count)
-    for row in 0..<frameCount * upright.height {
-      let (frame, rowInFrame) = row.quotientAndRemainder(dividingBy: upright.height)
-      let frameStart = frame * height * width
-      var pixel = frameStart + first + rowInFrame * rowStep
-      for _ in 0..<upright.width {
-        for channel in 0..<channels {
-          upright.values.append(values[pixel * channels + channel])
-        }
-        pixel += columnStep
-      }
-    }
+    let slices = frames(of: values).map { reorientation.apply(to: $0, rows: height, columns: width) }
+    // Joining would copy a single frame, which may be large.
+    upright.values = frameCount == 1 ? slices[0] : slices.flatMap(\.self)
     return upright
   }
 }

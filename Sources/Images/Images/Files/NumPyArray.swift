@@ -12,21 +12,9 @@ package struct NumPyArray: ImageFileFormat {
   /// The file's path and, for an array in an archive, its name.
   package var file: String { bytes.file }
 
-  package var isString: Bool {
-    if case .number = header.element {
-      false
-    } else {
-      true
-    }
-  }
+  package var isString: Bool { header.element.numberFormat == nil }
 
-  package var isUInt8: Bool {
-    if case .number(let format) = header.element {
-      format.kind == .uint8
-    } else {
-      false
-    }
-  }
+  package var isUInt8: Bool { header.element.numberFormat?.kind == .uint8 }
 
   private let header: NumPyHeader
   private let bytes: FileBytes
@@ -85,7 +73,7 @@ package struct NumPyArray: ImageFileFormat {
 extension NumPyArray {
   /// - Parameter range: positions in C order.
   private func decode<Number: DecodedNumber>(_ range: Range<Int>) throws(ImageFileError) -> [Number] {
-    guard case .number(let format) = header.element else { throw bytes.failure("expected numbers, found strings") }
+    guard let format = header.element.numberFormat else { throw bytes.failure("expected numbers, found strings") }
     guard range.count <= Limits.elements else {
       throw bytes.failure(
         "expected at most \(Limits.elements) elements at once, found the shape \(Self.description(of: shape))")

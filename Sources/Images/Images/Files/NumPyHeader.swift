@@ -105,6 +105,12 @@ enum NumPyElement: Sendable {
     "u8": .uint64, "i8": .int64, "f2": .float16, "f4": .float32, "f8": .float64,
   ]
 
+  /// The format of a number; `nil` for strings.
+  var numberFormat: NumberFormat? {
+    guard case .number(let format) = self else { return nil }
+    return format
+  }
+
   /// The size in bytes.
   var size: Int {
     switch self {

@@ -29,10 +29,8 @@ package struct Volume: ImageFileFormat {
 
   private let format: NumberFormat
 
-  // A voxel's value is its stored number times `slope` plus `intercept`.
-  private let slope: Double
-
-  private let intercept: Double
+  /// A voxel's value is its stored number times `slope` plus `intercept`.
+  private let scaling: (slope: Double, intercept: Double)
 
   private let voxels: FileBytes
 
@@ -48,7 +46,7 @@ package struct Volume: ImageFileFormat {
   package var frameCount: Int { extents[3] }
 
   /// Whether the values are bytes from 0 to 255, without scaling.
-  package var hasByteValues: Bool { format.kind == .uint8 && slope == 1 && intercept == 0 }
+  package var hasByteValues: Bool { format.kind == .uint8 && scaling == (1, 0) }
 
   /// Reads only the header of a file, and returns its `orientation`.
   package static func orientation(of url: URL) throws(ImageFileError) -> SliceOrientation? {
@@ -82,7 +80,7 @@ package struct Volume: ImageFileFormat {
     contradictions = fields.contradictions(extents)
     format = NumberFormat(kind: try fields.kind(), isBigEndian: fields.isBigEndian)
     let offset = try fields.offset()
-    (slope, intercept) = try fields.scaling()
+    scaling = try fields.scaling()
     let size = extents.reduce(format.size, *)
     guard let inflater else {
       guard bytes.count == offset + size else {
@@ -101,16 +99,15 @@ package struct Volume: ImageFileFormat {
   package func slice(_ k: Int, frame: Int) -> [Float] {
     precondition((0..<sliceCount).contains(k) && (0..<frameCount).contains(frame), "the slice or frame does not exist")
     let start = (frame * sliceCount + k) * height * width
-    guard slope != 1 || intercept != 0 else { return decode(from: start) }
+    guard scaling != (1, 0) else { return decode(from: start) }
     // In double precision, rounded once, as nibabel does.
     let stored: [Double] = decode(from: start)
-    return stored.map { Float($0 * slope + intercept) }
+    return stored.map { Float($0 * scaling.slope + scaling.intercept) }
   }
 
   private func decode<Number: DecodedNumber>(from start: Int) -> [Number] {
     var numbers: [Number] = []
-    format.append(
-      height * width, of: voxels.data.bytes, at: start * format.size, stride: format.size, to: &numbers)
+    format.append(height * width, of: voxels.data.bytes, at: start * format.size, stride: format.size, to: &numbers)
     return numbers
   }
 }

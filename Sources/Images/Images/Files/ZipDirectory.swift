@@ -162,21 +162,17 @@ struct ZipEntry: Sendable {
 
 /// The sizes among an entry's extra fields that do not fit in 32 bits, in order.
 private struct Zip64Sizes {
-  private let extra: FileBytes
-
   /// The sizes that have not been read.
-  private var remaining: Range<Int>?
+  private var remaining: FileBytes
 
   init(_ extra: FileBytes) throws(ImageFileError) {
-    self.extra = extra
+    remaining = try extra.slice(0, count: 0)
     var position = 0
     while position + 4 <= extra.count {
       let identifier = try extra.integer(UInt16.self, at: position)
       let length = Int(try extra.integer(UInt16.self, at: position + 2))
       if identifier == 1 {
-        // Throws an error if the field is longer than the remaining bytes.
-        _ = try extra.slice(position + 4, count: length)
-        remaining = position + 4..<position + 4 + length
+        remaining = try extra.slice(position + 4, count: length)
         return
       }
       position += 4 + length
@@ -186,8 +182,9 @@ private struct Zip64Sizes {
   /// The next 64-bit size if the 32-bit size is the placeholder 0xFFFFFFFF.
   mutating func size(_ size32: UInt32) throws(ImageFileError) -> Int {
     guard size32 == .max else { return Int(size32) }
-    guard let range = remaining, range.count >= 8 else { throw extra.failure("missing 64-bit size") }
-    remaining = range.lowerBound + 8..<range.upperBound
-    return try extra.size(at: range.lowerBound)
+    guard remaining.count >= 8 else { throw remaining.failure("missing 64-bit size") }
+    let size = try remaining.size(at: 0)
+    remaining = try remaining.slice(8, count: remaining.count - 8)
+    return size
   }
 }

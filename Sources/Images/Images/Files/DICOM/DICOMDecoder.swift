@@ -81,9 +81,8 @@ private struct DecoderProcess {
     }
     let devNull = open("/dev/null", O_WRONLY | O_CLOEXEC)
     defer {
-      for descriptor in [ends[1], devNull] {
-        close(descriptor)
-      }
+      close(ends[1])
+      close(devNull)
     }
     do {
       identifier = try ChildProcess.spawn(
@@ -152,8 +151,7 @@ private struct DecoderProcess {
   /// Closes the standard input. Returns the exit code, or 0 if a signal has killed the process.
   @discardableResult func end() -> Int32 {
     close(connection)
-    var status: Int32 = 0
-    while waitpid(identifier, &status, 0) < 0 && errno == EINTR {}
-    return (status >> 8) & 0xFF
+    guard case .exited(let code) = ChildProcess.wait(for: identifier) else { return 0 }
+    return code
   }
 }
