@@ -19,24 +19,16 @@ extension ImageDataset {
     return 8 + count * (intensityBytes + format.pixelsPerImage + indexBytes)
   }
 
-  /// Visits the bytes of `encoded` part by part, without a copy of the pixels.
+  /// Visits the bytes of `encoded` part by part, copying only one image at a time.
   private func forEachEncodedPart(_ body: (UnsafeRawBufferPointer) -> Void) {
     withUnsafeBytes(of: UInt64(count).littleEndian, body)
-    let bytesPerValue = format.bits / 8
     for intensities in [intensities, variants?.background].compactMap(\.self) {
-      intensities.withUnsafeBytes { bytes in
-        for index in 0..<count {
-          let range = valueRange(of: index)
-          let start = range.lowerBound * bytesPerValue
-          let end = range.upperBound * bytesPerValue
-          body(UnsafeRawBufferPointer(rebasing: bytes[start..<end]))
-        }
+      for index in 0..<count {
+        intensities.slice(valueRange(of: index)).withUnsafeBytes(body)
       }
     }
-    masks.withUnsafeBytes { bytes in
-      for index in 0..<count {
-        body(UnsafeRawBufferPointer(rebasing: bytes[pixelRange(of: index)]))
-      }
+    for index in 0..<count {
+      mask(of: index).withUnsafeBytes(body)
     }
     // Only the digest needs more than 256 classes.
     let highBytes = format.classes.count > 256 ? classIndices.map { $0 >> 8 } : []

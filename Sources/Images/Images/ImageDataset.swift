@@ -68,12 +68,8 @@ package struct ImageFormat: Codable, Sendable, Equatable {
 
   /// Returns whether each of the 256 mask values belongs to a region.
   package func membership(of region: Region) -> [Bool] {
-    var isMember = [Bool](repeating: false, count: 256)
-    if hasSoftMasks, region == .inside {
-      for value in Self.minSoftMaskValue...255 {
-        isMember[Int(value)] = true
-      }
-    }
+    let isSoft = hasSoftMasks && region == .inside
+    var isMember = (0...UInt8.max).map { isSoft && $0 >= Self.minSoftMaskValue }
     for segment in segments {
       isMember[Int(segment.value)] = segment.region == region
     }

@@ -5,7 +5,7 @@ import Foundation
 package enum DatasetSplit: String, Codable, Sendable, CaseIterable {
   case training, validation, test
 
-  /// Creates the uses of an image in a cross-validation that begins with this fold.
+  /// Creates the split of an image from the number of its fold, counted from the test fold.
   /// - Parameter isForValidation: see `SplitMetadata.isForValidation`; `nil` to validate on the second fold.
   package init(fold number: Int, isForValidation: Bool? = nil) {
     if number == 0 {
@@ -191,7 +191,7 @@ package struct ImageSets: Sendable {
   /// The SHA-256 of the digests of the three sets, and of the omitted images if there are any.
   package var digest: String {
     // The digests of the first fold are in the dataset's file.
-    if let origin { return sha256(["\(origin.sets.digest) fold \(origin.fold)"].map { Array($0.utf8) }) }
+    if let origin { return sha256("\(origin.sets.digest) fold \(origin.fold)".utf8) }
     // Omitted images share batches with the others, and so affect the rounding of their features.
     let datasets = [training, validation, test] + (omitted.count > 0 ? [omitted] : [])
     return sha256(datasets.map { Array($0.digest.utf8) })
@@ -266,7 +266,7 @@ extension ImageSets {
     for split in DatasetSplit.allCases {
       let images = original[split]
       var metadata = images.metadata
-      metadata.digest = sha256([Array("\(images.digest) \(change)".utf8)])
+      metadata.digest = sha256("\(images.digest) \(change)".utf8)
       for (index, position) in original.positions(of: split).enumerated() {
         let changed = try image(position)
         metadata.intensityPositions[index] = file.count

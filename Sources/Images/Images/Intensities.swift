@@ -8,13 +8,7 @@ package enum Intensities: Sendable {
   /// Little-endian values, for example in a file that is mapped into memory.
   case data(Data, bits: Int)
 
-  package var count: Int {
-    switch self {
-    case .uint8(let values): values.count
-    case .uint16(let values): values.count
-    case .data(let data, let bits): data.count / (bits / 8)
-    }
-  }
+  package var count: Int { withUnsafeBytes { $0.count } / (bits / 8) }
 
   package var bits: Int {
     switch self {
@@ -100,14 +94,7 @@ package enum Intensities: Sendable {
   }
 
   init(encoded bytes: [UInt8], bits: Int) {
-    if bits == 8 {
-      self = .uint8(bytes)
-    } else {
-      let values = (0..<bytes.count / 2).map { index -> UInt16 in
-        UInt16(bytes[2 * index]) | (UInt16(bytes[2 * index + 1]) << 8)
-      }
-      self = .uint16(values)
-    }
+    self = bits == 8 ? .uint8(bytes) : .uint16(bytes.withUnsafeBytes { Array($0.bindMemory(to: UInt16.self)) })
   }
 
   /// - Parameters:

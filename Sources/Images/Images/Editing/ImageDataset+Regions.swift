@@ -46,16 +46,11 @@ extension ImageDataset {
   /// The size and position of an object.
   package func placement(ofObjectIn image: Int) -> [Double] {
     let isIrrelevant = irrelevantPixels(of: image)
-    let width = format.width
-    var count = 0
-    var rows = 0
-    var columns = 0
-    for pixel in isIrrelevant.indices where !isIrrelevant[pixel] {
-      count += 1
-      rows += pixel / width
-      columns += pixel % width
-    }
-    return [log(Double(count)), Double(rows) / Double(count), Double(columns) / Double(count)]
+    let object = isIrrelevant.indices.filter { !isIrrelevant[$0] }
+    let area = Double(object.count)
+    let rowSum = object.reduce(0) { $0 + $1 / format.width }
+    let columnSum = object.reduce(0) { $0 + $1 % format.width }
+    return [log(area), Double(rowSum) / area, Double(columnSum) / area]
   }
 }
 
