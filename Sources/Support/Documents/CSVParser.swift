@@ -1,11 +1,11 @@
-/// The character that separates the cells of a table.
+/// The character that separates the cells of a table. Error messages show the names of the cases.
 enum CSVDelimiter: CaseIterable {
   case comma
   case semicolon
   case tab
 
   /// Any number of spaces and tabs.
-  case spaces
+  case space
 
   private static let sampleSize = 20
 
@@ -21,7 +21,7 @@ enum CSVDelimiter: CaseIterable {
       let isConsistent = cellCounts(rows: Self.sampleSize).map { Set($0).count == 1 } ?? false
       return (delimiter: delimiter, columns: cellCounts(rows: 1)?.first ?? 1, isConsistent: isConsistent)
     }.filter { $0.columns > 1 }
-    let withoutSpaces = candidates.filter { $0.delimiter != .spaces }
+    let withoutSpaces = candidates.filter { $0.delimiter != .space }
     let consistent = withoutSpaces.filter(\.isConsistent)
     // If no delimiter fits all rows, the most likely delimiter gives the most helpful error.
     let preferred = consistent.isEmpty ? withoutSpaces : consistent
@@ -37,16 +37,7 @@ enum CSVDelimiter: CaseIterable {
     case .comma: UInt8(ascii: ",")
     case .semicolon: UInt8(ascii: ";")
     case .tab: UInt8(ascii: "\t")
-    case .spaces: UInt8(ascii: " ")
-    }
-  }
-
-  var description: String {
-    switch self {
-    case .comma: "a comma"
-    case .semicolon: "a semicolon"
-    case .tab: "a tab"
-    case .spaces: "a space"
+    case .space: UInt8(ascii: " ")
     }
   }
 }
@@ -87,7 +78,7 @@ struct CSVParser {
 
   private mutating func row() throws -> CSVTable.Row {
     var row = CSVTable.Row(line: line, cells: [])
-    if delimiter == .spaces { skipSpaces() }
+    if delimiter == .space { skipSpaces() }
     repeat {
       row.cells.append(try cell())
     } while consumeDelimiter()
@@ -98,7 +89,7 @@ struct CSVParser {
   private mutating func cell() throws -> String {
     let start = position
     skipSpaces()
-    if position < bytes.count, bytes[position] == Self.quote { return try quotedCell() }
+    if consume(Self.quote) { return try quotedCell() }
     position = start
     while position < bytes.count, !isCellEnd(bytes[position]) {
       guard bytes[position] != Self.quote else {
@@ -113,32 +104,26 @@ struct CSVParser {
   private mutating func quotedCell() throws -> String {
     let firstLine = line
     var content: [UInt8] = []
-    var isClosed = false
-    position += 1
-    while position < bytes.count, !isClosed {
+    while true {
+      guard position < bytes.count else {
+        throw CSVError(
+          file: file, line: firstLine, expected: "a closing quotation mark for the cell that begins here",
+          found: "the end of the file")
+      }
       let start = position
-      if bytes[position] == Self.quote {
+      if consume(Self.quote) {
         // A single quotation mark closes the cell; a doubled mark stands for the character itself.
-        position += 1
-        isClosed = position == bytes.count || bytes[position] != Self.quote
-        if !isClosed {
-          position += 1
-          content.append(Self.quote)
-        }
+        guard consume(Self.quote) else { break }
+        content.append(Self.quote)
       } else {
         if !consumeLineEnd() { position += 1 }
         content += bytes[start..<position]
       }
     }
-    guard isClosed else {
-      throw CSVError(
-        file: file, line: firstLine, expected: "a closing quotation mark for the cell that begins here",
-        found: "the end of the file")
-    }
-    if delimiter != .spaces { skipSpaces() }
+    if delimiter != .space { skipSpaces() }
     guard position == bytes.count || isCellEnd(bytes[position]) else {
       throw CSVError(
-        file: file, line: line, expected: "\(delimiter.description) or a line break after a closing quotation mark",
+        file: file, line: line, expected: "a \(delimiter) or a line break after a closing quotation mark",
         found: "more text")
     }
     return String(decoding: content, as: UTF8.self)
@@ -146,11 +131,11 @@ struct CSVParser {
 
   private func isCellEnd(_ byte: UInt8) -> Bool {
     byte == delimiter.byte || byte == Self.lineFeed || byte == Self.carriageReturn
-      || (delimiter == .spaces && byte == Self.tab)
+      || (delimiter == .space && byte == Self.tab)
   }
 
   private func isSpace(_ byte: UInt8) -> Bool {
-    byte == Self.space || (delimiter == .spaces && byte == Self.tab)
+    byte == Self.space || (delimiter == .space && byte == Self.tab)
   }
 
   /// Skips spaces, and tabs if they belong to the delimiter.
@@ -162,12 +147,7 @@ struct CSVParser {
 
   /// Skips a delimiter, and returns whether another cell follows.
   private mutating func consumeDelimiter() -> Bool {
-    guard position < bytes.count, isCellEnd(bytes[position]) else { return false }
-    guard delimiter == .spaces else {
-      guard bytes[position] == delimiter.byte else { return false }
-      position += 1
-      return true
-    }
+    guard delimiter == .space else { return consume(delimiter.byte) }
     skipSpaces()
     // Spaces at the end of a line separate nothing.
     return position < bytes.count && !isCellEnd(bytes[position])
@@ -175,15 +155,16 @@ struct CSVParser {
 
   /// Skips CR LF, LF or CR, if present, and counts the line. Returns whether there was a line end.
   private mutating func consumeLineEnd() -> Bool {
-    guard position < bytes.count else { return false }
-    switch bytes[position] {
-    case Self.lineFeed: position += 1
-    case Self.carriageReturn:
-      position += 1
-      if position < bytes.count, bytes[position] == Self.lineFeed { position += 1 }
-    default: return false
-    }
+    let hasCarriageReturn = consume(Self.carriageReturn)
+    guard consume(Self.lineFeed) || hasCarriageReturn else { return false }
     line += 1
+    return true
+  }
+
+  /// Skips the next byte if it is this one, and returns whether it was.
+  private mutating func consume(_ byte: UInt8) -> Bool {
+    guard position < bytes.count, bytes[position] == byte else { return false }
+    position += 1
     return true
   }
 }

@@ -25,7 +25,7 @@ package struct GroupedColumn: Equatable, Sendable {
   package var selectedRowCount = 0
 
   /// Rows without a value or a group.
-  package var skippedRowCount = 0
+  package var skippedRowCount: Int { groups.reduce(selectedRowCount) { $0 - $1.values.count } }
 
   /// - Parameter matchID: the column that identifies matched rows.
   /// - Throws: `CSVError` if a column is missing, a cell is not a number, a group has an ID twice, or no row is
@@ -42,19 +42,13 @@ package struct GroupedColumn: Equatable, Sendable {
       selectedRowCount += 1
       let name = row.cells[groupColumn]
       let cell = row.cells[valueColumn].trimmingCharacters(in: .whitespaces)
-      guard !name.isEmpty else {
-        skippedRowCount += 1
-        continue
-      }
+      guard !name.isEmpty else { continue }
       let groupIndex = groupIndices[name, default: groups.count]
       if groupIndex == groups.count {
         groupIndices[name] = groupIndex
         groups.append(Group(name: name, values: [], matchIDs: []))
       }
-      guard !cell.isEmpty else {
-        skippedRowCount += 1
-        continue
-      }
+      guard !cell.isEmpty else { continue }
       guard let number = Self.number(cell) else {
         throw CSVError(
           file: table.file, line: row.line, column: value, expected: "a number", found: CSVError.quoted(cell))

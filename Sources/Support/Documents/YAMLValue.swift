@@ -12,9 +12,6 @@ package enum YAMLValue {
   /// A mapping in one line: `{a: 1, b: 2}`.
   case mapping([(name: String, value: YAMLValue)])
 
-  /// A value of another document, in one line.
-  case copy(YAMLNode)
-
   /// Fields, or the items of a list, on lines of their own.
   case block([YAMLEntry])
 
@@ -26,7 +23,6 @@ package enum YAMLValue {
     case .boolean(let value): "\(value)"
     case .list(let items): "[\(items.map(\.flowText).joined(separator: ", "))]"
     case .mapping(let fields): "{\(fields.map { "\($0.name): \($0.value.flowText)" }.joined(separator: ", "))}"
-    case .copy(let node): node.flowText
     case .block: ""
     }
   }
