@@ -21,9 +21,7 @@ extension HashFunction {
 
   /// Adds data to the hash without copying it, since it may be a memory-mapped file.
   package mutating func update(_ data: Data) {
-    for region in data.regions {
-      region.withUnsafeBytes { update($0) }
-    }
+    data.withUnsafeBytes { update($0) }
   }
 }
 

@@ -1,6 +1,5 @@
 import Files
 import Foundation
-import Glibc
 
 package enum ExitStatus: Equatable {
   case exited(Int32)
@@ -14,13 +13,7 @@ package enum ExitStatus: Equatable {
     self = signal == 0 ? .exited((status >> 8) & 0xFF) : .signalled(signal)
   }
 
-  package var isCrash: Bool {
-    if case .signalled(let signal) = self {
-      Self.crashSignals.contains(signal)
-    } else {
-      false
-    }
-  }
+  package var isCrash: Bool { Self.crashSignals.contains { self == .signalled($0) } }
 
   package var description: String {
     switch self {

@@ -1,6 +1,5 @@
 import Files
 import Foundation
-import Glibc
 
 /// The running program.
 package enum CurrentExecutable {

@@ -7,12 +7,9 @@ package enum OutOfMemoryKiller {
   package static var killCount: Int {
     // Foundation's other functions would stop after the first part that the kernel returns.
     let statistics = try? FileHandle(forReadingAtPath: "/proc/vmstat")?.readToEnd()
-    return killCount(in: String(decoding: statistics ?? Data(), as: UTF8.self))
-  }
-
-  /// - Parameter statistics: lines such as `oom_kill 3`.
-  package static func killCount(in statistics: String) -> Int {
-    let lines = statistics.split(separator: "\n").map { $0.split(separator: " ") }
+    // The file has lines such as `oom_kill 3`.
+    let text = String(decoding: statistics ?? Data(), as: UTF8.self)
+    let lines = text.split(separator: "\n").map { $0.split(separator: " ") }
     guard let words = lines.first(where: { $0.first == "oom_kill" }), let count = words.last else { return 0 }
     return Int(count) ?? 0
   }

@@ -1,6 +1,5 @@
 import CZeroMQ
 import Foundation
-import Glibc
 
 /// Waits for several sockets and file descriptors at the same time.
 package struct Poller {
