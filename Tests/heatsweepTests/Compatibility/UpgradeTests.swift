@@ -85,7 +85,9 @@ extension EndToEndTests {
       try makeTrainingEarlier()
       let evaluated = Self.study.replacing("[hirescam]", with: "[hirescam, gradcam]")
       try expectSingleLineError(try run(evaluated), ["4 trials (size-a-00, ", "would be trained again from the start"])
-      #expect(try run(evaluated, "--mix-training-versions").waitForExit() == 0)
+      let mixed = try run(evaluated, "--mix-training-versions")
+      #expect(try mixed.waitForExit() == 0)
+      #expect(mixed.messages.contains("4 trials, 4 trained again\n"))
       #expect(try versions() == Array(repeating: Self.current, count: 4))
       #expect(!sandbox.text("output/logs/trials/size-a-00.log").contains("continuing from"))
     }

@@ -61,9 +61,11 @@ struct StudyEdit {
   }
 
   var summary: String {
+    let retrainedCount = reevaluations.count { $0.result.trainingVersion != TrainingVersion.current }
     let counts = [
       (count: edited.trials.count - matches.count, label: "new"),
-      (count: reevaluations.count, label: "evaluated again"),
+      (count: reevaluations.count - retrainedCount, label: "evaluated again"),
+      (count: retrainedCount, label: "trained again"),
       (count: matching.omittedNumbers.count, label: "left out of the report, with their results kept"),
     ]
     let parts = counts.filter { $0.count > 0 }.map { "\($0.count) \($0.label)" }
