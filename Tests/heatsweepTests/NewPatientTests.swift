@@ -5,6 +5,7 @@ import Images
 import Kernels
 import ModelExchange
 import Networks
+import StudyRuns
 import TestKit
 import Testing
 
@@ -269,6 +270,18 @@ extension EndToEndTests {
       for row in try sandbox.rows("p.csv") {
         #expect(FileManager.default.fileExists(atPath: url(row["region"] ?? "?").path))
       }
+    }
+
+    @Test func `test set that is gone keeps its results if another one has the same name`() throws {
+      let scans = GeneratedScans(classes: ["benign", "malignant"])
+      try runStudy(scans, count: 24)
+      try scans.write(24..<36, to: url("a/test"), hasMasks: false)
+      try scans.write(36..<48, to: url("b/test"), hasMasks: false)
+      try sandbox.succeed("test", "output", "a/test/images.csv")
+      try FileManager.default.removeItem(at: url("a"))
+      try sandbox.succeed("test", "output", "b/test/images.csv")
+      let names = try StudyDirectory(sandbox.output).externalTests.map(\.name)
+      #expect(names == ["test/images.csv", "b/test/images.csv"])
     }
 
     @Test func `folder names its study by its path`() throws {

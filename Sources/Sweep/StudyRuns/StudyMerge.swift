@@ -111,7 +111,10 @@ package struct StudyMerge {
     let merged = all[0].compactMap { first -> ExternalTest? in
       var test = first
       for tests in all.dropFirst() {
-        guard let other = tests.first(where: test.hasSameTestSet) else { return nil }
+        // A name is only the end of a path, so it is ambiguous.
+        guard let other = tests.first(where: { $0.name == test.name }), test.hasSameContents(as: other) else {
+          return nil
+        }
         test.merge(other)
       }
       return test
@@ -138,16 +141,5 @@ package struct StudyMerge {
       lines.append("results are missing for \(missingCount.counted("trial")); to train the rest, run: \(command)")
     }
     return lines
-  }
-}
-
-extension ExternalTest {
-  /// Returns whether both tests have the same name and images. A name is only the end of a path, so it is ambiguous.
-  fileprivate func hasSameTestSet(as other: ExternalTest) -> Bool {
-    guard name == other.name, imageCounts == other.imageCounts else { return false }
-    return predictions.allSatisfy { experiment, ours in
-      guard let theirs = other.predictions[experiment] else { return true }
-      return ours.fingerprints == theirs.fingerprints && ours.trueClasses == theirs.trueClasses
-    }
   }
 }

@@ -52,26 +52,38 @@ extension StudyDirectory {
         warn("\(testsFile.path): the file is damaged, and is kept as \(backup); repeat the tests on other test sets")
       }
       var test = test
-      test.name = Self.name(of: test.dataset, among: others)
+      test.name = Self.name(of: test, among: others)
       let tests = others.filter { $0.name != test.name } + [test]
       try DurableFile.write(try JSONEncoder.stable.encode(tests), to: testsFile.path)
     }
   }
 
   /// Returns the previous name of a test set, or else the shortest suffix of its path, plus its file pattern, that
-  /// is not taken. The name of a test set whose path is gone is free, so that a moved folder replaces its old results.
-  private static func name(of dataset: ExternalDataset, among tests: [ExternalTest]) -> String {
+  /// is not taken. A folder that was moved reuses its name, and so replaces its old results.
+  private static func name(of test: ExternalTest, among tests: [ExternalTest]) -> String {
+    let dataset = test.dataset
     if let earlier = tests.first(where: { $0.dataset.hasSameImages(as: dataset) }) { return earlier.name }
     let location = URL(fileURLWithPath: dataset.path)
     let filePattern = dataset.selection.map { " \($0.text)" }.joined()
-    let existing = tests.filter { FileManager.default.fileExists(atPath: $0.dataset.path) }
+    let kept = tests.filter { FileManager.default.fileExists(atPath: $0.dataset.path) || !$0.hasSameContents(as: test) }
     // CSV files of different datasets often have the same name, so the name of their folder is added.
     let minLength = location.hasDirectoryPath ? 1 : 2
     let maxLength = max(location.pathComponents.count - 1, 1)  // The first component is "/".
     for length in stride(from: minLength, through: maxLength, by: 1) {
       let name = location.pathComponents.suffix(length).joined(separator: "/") + filePattern
-      if !existing.contains(where: { $0.name == name }) { return name }
+      if !kept.contains(where: { $0.name == name }) { return name }
     }
     return location.path + filePattern
+  }
+}
+
+extension ExternalTest {
+  /// Returns whether both tests have the same images and labels, whatever their paths.
+  func hasSameContents(as other: ExternalTest) -> Bool {
+    guard imageCounts == other.imageCounts else { return false }
+    return predictions.allSatisfy { experiment, ours in
+      guard let theirs = other.predictions[experiment] else { return true }
+      return ours.fingerprints == theirs.fingerprints && ours.trueClasses == theirs.trueClasses
+    }
   }
 }
