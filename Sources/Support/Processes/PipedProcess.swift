@@ -3,7 +3,7 @@ import Glibc
 
 /// A child process with nonblocking pipes for its standard streams. It is killed when the object is released.
 package final class PipedProcess {
-  private let process: pid_t
+  package let pid: pid_t
   package let input: FileHandle
   package let output: FileHandle
   private let errors: FileHandle
@@ -13,6 +13,9 @@ package final class PipedProcess {
 
   /// The exit status; `nil` until the process has exited and all its output was read. Updated by `read`.
   package private(set) var exitStatus: ExitStatus?
+
+  /// Whether releasing the object waits for the killed process, which may hang if its file system does.
+  package var isReapedOnRelease = true
 
   /// The last 64 KB of the standard output.
   package var outputText: String { String(decoding: outputBytes, as: UTF8.self) }
@@ -36,13 +39,13 @@ package final class PipedProcess {
     input = parentEnds[0]
     output = parentEnds[1]
     errors = parentEnds[2]
-    process = try ChildProcess.spawn(command: command, streams: childEnds)
+    pid = try ChildProcess.spawn(command: command, streams: childEnds)
   }
 
   deinit {
     guard exitStatus == nil else { return }
     kill()
-    waitpid(process, nil, 0)
+    if isReapedOnRelease { waitpid(pid, nil, 0) }
   }
 
   /// Writes as much input as possible without blocking. The next call writes the rest.
@@ -56,7 +59,7 @@ package final class PipedProcess {
   package func read() -> Data {
     // The exit status is checked before reading: after the process has exited, one read returns everything that is left
     // in a pipe.
-    exitStatus = exitStatus ?? ChildProcess.exitStatus(of: process)
+    exitStatus = exitStatus ?? ChildProcess.exitStatus(of: pid)
     errorBytes = Data((errorBytes + Self.readChunk(errors)).suffix(8192))
     let bytes = Self.readChunk(output)
     outputBytes = Data((outputBytes + bytes).suffix(65_536))
@@ -74,7 +77,7 @@ package final class PipedProcess {
 
   /// Kills the process and its children: ssh starts another process for a connection through a jump host.
   package func kill() {
-    if exitStatus == nil { Glibc.kill(-process, SIGKILL) }
+    if exitStatus == nil { Glibc.kill(-pid, SIGKILL) }
   }
 
   private static func readChunk(_ file: FileHandle) -> Data {

@@ -15,34 +15,31 @@ package final class StatusProbe {
 
   /// The time without any activity after which a process no longer counts toward `maxConcurrentProbes`. It is short,
   /// since many studies may share a file system that hangs.
-  private static let stallTimeout = Duration.milliseconds(200)
+  private static let slotReleaseTimeout = Duration.milliseconds(200)
 
   private static let maxConcurrentProbes = 8
   private static let pollMicroseconds: UInt32 = 5000
 
   let directory: URL
-  private let pid: pid_t
-  private let output: PipeReader
-  private let errors: PipeReader
-  private var exitStatus: ExitStatus?
+
+  /// The running process. It is released when it has exited, so that many probes do not exhaust the file descriptors.
+  private var process: PipedProcess?
+
+  private var output = Data()
+  private var exit: (status: ExitStatus, errors: String)?
 
   /// The contents of `/proc/PID/stat`, and the time at which the process was last seen to be active.
   private var activity = (procStat: Data(), time: ContinuousClock.now)
 
-  /// Starts a probe for each directory, and returns when each process has exited or hangs.
+  /// Starts a probe for each directory, and returns when each process has exited or hangs. Releasing a probe kills
+  /// a process that hangs.
   static func run(for directories: [URL]) throws -> [StatusProbe] {
     var probes: [StatusProbe] = []
-    defer {
-      // The killed processes are not reaped, since waiting for one could hang as well.
-      for probe in probes where probe.exitStatus == nil {
-        kill(probe.pid, SIGKILL)
-      }
-    }
     while true {
       for probe in probes {
         probe.update()
       }
-      let freeSlots = max(0, maxConcurrentProbes - probes.count { $0.isActive(within: stallTimeout) })
+      let freeSlots = max(0, maxConcurrentProbes - probes.count { $0.isActive(within: slotReleaseTimeout) })
       for directory in directories.dropFirst(probes.count).prefix(freeSlots) {
         probes.append(try StatusProbe(directory))
       }
@@ -60,29 +57,24 @@ package final class StatusProbe {
 
   private init(_ directory: URL) throws {
     self.directory = directory
-    let outputPipe = try makePipe(isBlocking: true)
-    defer { close(outputPipe.writeEnd) }
-    output = PipeReader(outputPipe.readEnd)
-    let errorPipe = try makePipe(isBlocking: true)
-    defer { close(errorPipe.writeEnd) }
-    errors = PipeReader(errorPipe.readEnd)
-    pid = try ChildProcess.spawn(
-      command: [CurrentExecutable.path, "probe", directory.path],
-      streams: (input: STDIN_FILENO, output: outputPipe.writeEnd, errors: errorPipe.writeEnd))
+    process = try PipedProcess([CurrentExecutable.path, "probe", directory.path])
+    process?.isReapedOnRelease = false
   }
 
   /// Returns `nil` if the directory no longer contains a study, and also, with a warning, if the probe has failed.
   func status() -> StudyStatus? {
     do {
-      guard let exitStatus else { throw HeatsweepError("\(directory.path): its file system does not respond") }
+      guard let (exitStatus, errors) = exit else {
+        throw HeatsweepError("\(directory.path): its file system does not respond")
+      }
       if case .signalled = exitStatus {
         throw HeatsweepError("\(directory.path): reading its status ended with \(exitStatus.description)")
       }
       guard exitStatus == .exited(0) else {
         // The child has printed its error with ArgumentParser's prefix.
-        throw HeatsweepError(String(String(decoding: errors.data, as: UTF8.self).firstLine.trimmingPrefix("Error: ")))
+        throw HeatsweepError(String(errors.firstLine.trimmingPrefix("Error: ")))
       }
-      return output.data.isEmpty ? nil : try StudyStatus(json: output.data)
+      return output.isEmpty ? nil : try StudyStatus(json: output)
     } catch {
       Logger.console.warning("\(error)")
       return nil
@@ -90,46 +82,22 @@ package final class StatusProbe {
   }
 
   private func isActive(within duration: Duration) -> Bool {
-    exitStatus == nil && .now - activity.time < duration
+    process != nil && .now - activity.time < duration
   }
 
   private func update() {
-    guard exitStatus == nil else { return }
-    // The exit status is checked before reading: after the process has exited, the pipes have all that is left.
-    exitStatus = ChildProcess.exitStatus(of: pid)
-    output.readAvailable()
-    errors.readAvailable()
-    recordActivity()
+    guard let process else { return }
+    output += process.read()
+    guard let status = process.exitStatus else { return recordActivity(of: process.pid) }
+    exit = (status, process.errorText)
+    self.process = nil
   }
 
   /// Tells a slow process from a hung one: it is runnable (state R), or its counters, such as CPU time, change.
-  private func recordActivity() {
+  private func recordActivity(of pid: pid_t) {
     let procStat = (try? FileHandle(forReadingAtPath: "/proc/\(pid)/stat")?.readToEnd()) ?? Data()
     if procStat != activity.procStat || String(decoding: procStat, as: UTF8.self).contains(") R ") {
       activity = (procStat, .now)
-    }
-  }
-}
-
-/// Collects the data of a pipe without blocking, and closes the pipe at EOF.
-private final class PipeReader {
-  private(set) var data = Data()
-  private var handle: FileHandle?
-  private var buffer = [UInt8](repeating: 0, count: 4096)
-
-  init(_ readEnd: Int32) {
-    // Only this end is non-blocking: the child's writes must wait while the pipe is full.
-    _ = fcntl(readEnd, F_SETFL, O_NONBLOCK)
-    handle = FileHandle(fileDescriptor: readEnd, closeOnDealloc: true)
-  }
-
-  func readAvailable() {
-    while let descriptor = handle?.fileDescriptor {
-      let count = read(descriptor, &buffer, buffer.count)
-      // After EAGAIN or any other error, the next call tries again.
-      guard count >= 0 else { return }
-      if count == 0 { handle = nil }
-      data += buffer.prefix(count)
     }
   }
 }
