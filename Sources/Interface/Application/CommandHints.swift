@@ -1,6 +1,5 @@
 import Files
 import Foundation
-import Terminal
 
 /// The command lines that messages suggest for the study in an output directory.
 enum CommandHints {

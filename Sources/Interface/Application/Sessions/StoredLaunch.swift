@@ -3,7 +3,6 @@ import Files
 import Foundation
 import Launchers
 import Logging
-import StudyRuns
 import Terminal
 
 /// The file of an output directory with the options with which its study was last run.

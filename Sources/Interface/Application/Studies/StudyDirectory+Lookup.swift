@@ -1,4 +1,3 @@
-import Cluster
 import Coordination
 import DatasetSources
 import Files

@@ -16,30 +16,22 @@ enum ReferencePage: String, CaseIterable {
   case fields, data, mitigations, metrics, hosts, files, commands
 
   var markdown: String {
-    var page = MarkdownPage(title: title)
+    var page = MarkdownPage(title: layout.title)
     page.addParagraph("Printed by `heatsweep reference \(rawValue)`.")
     page.addHeading("Overview")
-    switch self {
-    case .fields: addFields(to: &page)
-    case .data: addData(to: &page)
-    case .mitigations: addMitigations(to: &page)
-    case .metrics: addMetrics(to: &page)
-    case .hosts: addHosts(to: &page)
-    case .files: addFiles(to: &page)
-    case .commands: addCommands(to: &page)
-    }
+    layout.addContents(&page)
     return page.text
   }
 
-  private var title: String {
+  private var layout: (title: String, addContents: (inout MarkdownPage) -> Void) {
     switch self {
-    case .fields: "Fields of a study file"
-    case .data: "Fields of a dataset"
-    case .mitigations: "Types of mitigations"
-    case .metrics: "Metrics and attribution methods"
-    case .hosts: "Fields of a host file"
-    case .files: "Files of an output directory"
-    case .commands: "Commands"
+    case .fields: ("Fields of a study file", addFields)
+    case .data: ("Fields of a dataset", addData)
+    case .mitigations: ("Types of mitigations", addMitigations)
+    case .metrics: ("Metrics and attribution methods", addMetrics)
+    case .hosts: ("Fields of a host file", addHosts)
+    case .files: ("Files of an output directory", addFiles)
+    case .commands: ("Commands", addCommands)
     }
   }
 

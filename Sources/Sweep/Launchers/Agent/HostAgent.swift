@@ -1,5 +1,4 @@
 import Cluster
-import Coordination
 import Files
 import Foundation
 import Processes

@@ -6,8 +6,7 @@ import Foundation
 struct HostContext {
   /// The values that are needed to start workers, but not to stop them.
   struct WorkerSetup {
-    let coordinatorHost: String
-    let coordinatorPort: Int
+    let coordinatorAddress: (host: String, port: Int)
     let keys: KeyDirectory
 
     /// The `--cache-limit` of the workers; `nil` for their default.

@@ -26,9 +26,8 @@ final class ManagedHost {
   init(_ settings: HostSettings, context: HostContext, emit: @escaping (LauncherEvent) -> Void) {
     self.context = context
     self.emit = emit
-    let coordinatorAddress = context.workerSetup.map { (host: $0.coordinatorHost, port: $0.coordinatorPort) }
     state = HostStateMachine(
-      host: settings, bundle: context.programBundle, coordinatorAddress: coordinatorAddress,
+      host: settings, bundle: context.programBundle, coordinatorAddress: context.workerSetup?.coordinatorAddress,
       seed: .random(in: 0...UInt64.max), mayHaveWorkers: context.mayHaveWorkers)
   }
 

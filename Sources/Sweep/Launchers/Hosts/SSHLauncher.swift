@@ -63,8 +63,7 @@ package final class SSHLauncher: Launcher {
     guard case .tcp(let address, let port) = try Endpoint(endpoint).transport else {
       throw HeatsweepError("\(endpoint): expected tcp://HOST:PORT, so that hosts can connect")
     }
-    let setup = HostContext.WorkerSetup(
-      coordinatorHost: address, coordinatorPort: port, keys: keys, cacheLimitGB: cacheLimit)
+    let setup = HostContext.WorkerSetup(coordinatorAddress: (address, port), keys: keys, cacheLimitGB: cacheLimit)
     let context = try HostContext.loadOrCreate(in: directory, bundle: bundle, workerSetup: setup)
     self.context = context
     hosts = listedHosts.map { makeHost($0, context) }
