@@ -86,7 +86,7 @@ struct ExportCommand: ParsableCommand {
   }
 
   private func exportModel(of results: StudyDirectory, as format: ModelExport.Format?) throws {
-    let ensemble = try selection.members(in: results)
+    let ensemble = try selection.ensembleMembers(in: results)
     let export = try ModelExport(ensemble, of: results)
     let file = try export.write(as: format ?? export.defaultFormat, to: output)
     selection.logSelection(ensemble, in: results)

@@ -27,9 +27,9 @@ struct ModelSelectionOptions: ParsableArguments {
 
   /// Returns the trials whose models form the selected ensemble. By default, these are of the arm that the report
   /// recommends, and an outdated report is written again so that it names the same arm.
-  func members(in results: StudyDirectory) throws -> [TrialRecord] {
+  func ensembleMembers(in results: StudyDirectory) throws -> [TrialRecord] {
     if let trial { return [try results.trainedTrial(trial)] }
-    // The models of a read-only directory can be used too.
+    // Errors are ignored, since the directory may be read-only.
     if arm == nil { try? results.updateReport() }
     return try results.ensembleMembers(experiment: experiment, arm: arm)
   }

@@ -111,7 +111,7 @@ struct PredictCommand: ParsableCommand {
       guard selection.isEmpty else { throw ValidationError("--trial, --arm and --experiment apply only to studies") }
       return try Predictor(pipeline, sensitivity: sensitivity, heatmaps: writer).classify(input)
     case .study(let results):
-      let members = try selection.members(in: results)
+      let members = try selection.ensembleMembers(in: results)
       if images.isEmpty, mask.isEmpty {
         selection.logSelection(Predictor.modelsForTestImages(among: members), in: results)
         return try Predictor.classifyTestImages(

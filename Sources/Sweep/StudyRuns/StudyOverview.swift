@@ -22,14 +22,14 @@ package struct StudyOverview: WatchedStatus {
   private let link: WebUILink?
 
   /// Returns the line that says how to see the dashboard of a study if no server is running.
-  package static func dashboardAdvice(directory: String) -> String {
+  package static func dashboardHint(directory: String) -> String {
     "to see the dashboard, run: heatsweep status \(directory.shellWord) --web"
   }
 
   private var summary: ResultsSummary? { try? results?.get() }
 
   package var resultLines: [String] {
-    let dashboardLine = link.map { "dashboard: \($0.stdoutText)" } ?? Self.dashboardAdvice(directory: directory)
+    let dashboardLine = link.map { "dashboard: \($0.stdoutText)" } ?? Self.dashboardHint(directory: directory)
     var lines: [String]
     switch results {
     case nil:

@@ -1,7 +1,7 @@
 import Files
 import Foundation
 
-/// The output directories of the studies that the user has ever run on this machine, each stored in a file.
+/// The output directories of the studies that the user has ever run on this machine. Each path has its own file.
 package enum StudyRegistry {
   /// The folder of the entries. There is one per host, since hosts may share a home directory.
   private static let folder = UserDirectory.state.appending(path: "studies/\(ProcessInfo.processInfo.hostName)")

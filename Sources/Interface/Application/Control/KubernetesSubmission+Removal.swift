@@ -9,10 +9,10 @@ extension KubernetesSubmission {
   ///   - confirm: asks the user a question, and returns whether they agree.
   /// - Returns: the submission that was deleted.
   package static func remove(_ study: String, confirm: (String) throws -> Bool) throws -> KubernetesSubmission {
-    let namedDirectory = isName(study) ? nil : URL(filePath: study)
+    let specifiedDirectory = isName(study) ? nil : URL(filePath: study)
     let found =
-      if let namedDirectory {
-        try KubernetesJobs(directory: namedDirectory).submission
+      if let specifiedDirectory {
+        try KubernetesJobs(directory: specifiedDirectory).submission
       } else {
         try KubernetesInventory().submission(named: study)
       }
@@ -29,7 +29,7 @@ extension KubernetesSubmission {
       if let originalPath {
         originalDirectory = URL(filePath: originalPath)
         question = "Delete \(name) (\(originalPath)) in \(location), with all results that were not fetched?"
-      } else if namedDirectory != nil {
+      } else if specifiedDirectory != nil {
         question = "\(name) is not in \(location). Discard all results that were not fetched?"
       } else {
         throw HeatsweepError("\(study): is not in \(location); see 'heatsweep list'")
@@ -38,7 +38,7 @@ extension KubernetesSubmission {
     }
 
     // The two directories differ if the study was moved or copied after its submission.
-    for case let directory? in [namedDirectory, originalDirectory] {
+    for case let directory? in [specifiedDirectory, originalDirectory] {
       try KubernetesJobs(directory: directory).discardRecord(of: submission)
     }
     return submission

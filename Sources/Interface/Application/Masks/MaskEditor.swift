@@ -4,7 +4,6 @@ import DatasetSources
 import Files
 import Foundation
 import Images
-import Kernels
 import Logging
 import Masking
 import Randomness
@@ -17,9 +16,6 @@ import Terminal
 /// Requests are handled synchronously, and a click blocks the server's event loop while the masks are computed. That is
 /// deliberate: the server has a loop of its own for this one page, and each click depends on the previous one.
 final class MaskEditor: Sendable {
-  /// The number of samples, the example images with their mask outlines, that the page shows at a time.
-  private static let samplesPerPage = 24
-
   private enum Change {
     /// A point at which the mask of the page's `sample`-th image is wrong, as fractions of its height and width.
     case click(sample: Int, row: Double, column: Double)
@@ -55,46 +51,20 @@ final class MaskEditor: Sendable {
     }
   }
 
-  private struct PageData: Encodable {
-    struct Sample: Encodable {
-      let label: String
-      let imageDataURI: String
-      let outline: String
-    }
-
-    let study: String
-    let command: String
-    let width: Int
-    let height: Int
-
-    /// Whether a server accepts clicks, as opposed to the saved copy of the page.
-    let isServed: Bool
-
-    /// Whether the masks mark objects, as opposed to regions that models must ignore.
-    let marksObjects: Bool
-    let clickCount: Int
-    let samples: [Sample]
-  }
-
-  private let splits: ImageSets
-  private let subject: MaskSubject
+  private let renderer: MaskPageRenderer
   private let directory: URL
-  private let command: String
   private let state: Mutex<State>
-
-  /// The indices of all images in the order in which the pages show them, shuffled to mix classes and splits.
-  private let sampleOrder: [Int]
 
   /// - Parameter command: the command line that starts the editor, which the saved copy of the page shows.
   init(_ features: PatchFeatures, subject: MaskSubject, directory: URL, command: String) throws {
-    splits = features.sets
-    self.subject = subject
+    let splits = features.sets
     self.directory = directory
-    self.command = command
     var random = RandomGenerator(seed: 0)
-    sampleOrder = random.permutation(of: features.sets.imageCount)
+    renderer = MaskPageRenderer(
+      splits: splits, marksObjects: subject == .object, study: directory.lastPathComponent, command: command,
+      sampleOrder: random.permutation(of: splits.imageCount))
     // Synthetic images have no file names, so they are identified by their indices, which never change.
-    let names = DatasetSplit.allCases.flatMap { features.sets[$0].names }
+    let names = DatasetSplit.allCases.flatMap { splits[$0].names }
     let clickFile = try ClickFile(
       at: directory.appending(path: subject == .object ? "clicks.json" : "irrelevant-clicks.json"),
       imageNames: names.isEmpty ? (0..<splits.imageCount).map(String.init) : names)
@@ -106,8 +76,6 @@ final class MaskEditor: Sendable {
 
   var hasClicks: Bool { state.withLock { !$0.clickFile.clicks.isEmpty } }
 
-  private var sampleCount: Int { min(Self.samplesPerPage, splits.imageCount) }
-
   /// Serves the page until the user clicks on the button to finish.
   func edit(at address: WebAddress) throws {
     let pageServer = try WebUIServer(at: address, for: .editor(directory))
@@ -117,7 +85,7 @@ final class MaskEditor: Sendable {
     let page = EditablePage(styles: MaskPage.styles, scripts: [MaskPage.script]) { [self] in
       servedHTML()
     } change: { [self] fields throws(HTTPError) in
-      if fields["finish"] == nil { return try respond(to: Change(fields: fields, sampleCount: sampleCount)) }
+      if fields["finish"] == nil { return try respond(to: Change(fields: fields, sampleCount: renderer.sampleCount)) }
       finished.signal()
       return "heatsweep writes the masks. The terminal shows how to continue."
     }
@@ -138,7 +106,8 @@ final class MaskEditor: Sendable {
         try apply(change, to: &state)
         return state
       }
-      return String(decoding: try JSONEncoder.stable.encode(outlines(in: updated)), as: UTF8.self)
+      let outlines = try renderer.outlines(of: updated.masks, onPage: updated.page)
+      return String(decoding: try JSONEncoder.stable.encode(outlines), as: UTF8.self)
     } catch {
       throw HTTPError(status: 500, reason: "the change cannot be stored: \(error)")
     }
@@ -149,8 +118,8 @@ final class MaskEditor: Sendable {
     case .nextPage: state.page += 1
     case .undo: try state.setClicks(state.clickFile.clicks.dropLast())
     case .click(let sample, let row, let column):
-      let image = imageIndices(onPage: state.page)[sample]
-      let format = splits.training.format
+      let image = renderer.imageIndices(onPage: state.page)[sample]
+      let format = renderer.splits.training.format
       let pixel = Int(row * Double(format.height)) * format.width + Int(column * Double(format.width))
       let wasInside = try state.masks.mask(at: image)[pixel]
       let click = ObjectMasks.Click(image: image, row: row, column: column, isObject: !wasInside)
@@ -158,20 +127,10 @@ final class MaskEditor: Sendable {
     }
   }
 
-  /// Returns the indices of the images of a page among the images of all splits.
-  private func imageIndices(onPage page: Int) -> [Int] {
-    (0..<sampleCount).map { sampleOrder[(page * Self.samplesPerPage + $0) % sampleOrder.count] }
-  }
-
-  /// Returns the SVG path of each sample's mask.
-  private func outlines(in state: State) throws -> [String] {
-    let images = imageIndices(onPage: state.page)
-    var format = splits.training.format
-    format.segments = [Segment(value: 1, name: "object", region: .inside)]
-    let outlines = Threads.map(images.count) { index in
-      Result { MaskOutline.path(try state.masks.mask(at: images[index]).map { $0 ? 1 : 0 }, format) }
-    }
-    return try outlines.map { try $0.get() }
+  private func html(isServed: Bool) throws -> String {
+    let state = state.withLock(\.self)
+    let clickCount = state.clickFile.clicks.count
+    return try renderer.html(of: state.masks, onPage: state.page, clickCount: clickCount, isServed: isServed)
   }
 
   private func servedHTML() -> String {
@@ -181,20 +140,5 @@ final class MaskEditor: Sendable {
       Logger.console.warning("cannot create the page: \(error)")
       return "<!DOCTYPE html><title>heatsweep</title><p>The page cannot be created."
     }
-  }
-
-  private func html(isServed: Bool) throws -> String {
-    let state = state.withLock(\.self)
-    let format = splits.training.format
-    let samples = try zip(imageIndices(onPage: state.page), outlines(in: state)).map { index, outline in
-      let image = splits.image(at: index)
-      return PageData.Sample(
-        label: ([image.className(of: 0)] + image.names).joined(separator: ": "),
-        imageDataURI: try ImageRenderer.imageDataURI(image.bytes(of: 0), format), outline: outline)
-    }
-    let data = PageData(
-      study: directory.lastPathComponent, command: command, width: format.width, height: format.height,
-      isServed: isServed, marksObjects: subject == .object, clickCount: state.clickFile.clicks.count, samples: samples)
-    return try MaskPage.html(data: data)
   }
 }

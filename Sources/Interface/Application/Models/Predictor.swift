@@ -85,7 +85,7 @@ package struct Predictor {
 
   /// - Parameters:
   ///   - trueClasses: the class index of each image; `nil` if they are unknown.
-  ///   - progress: receives the finished fraction.
+  ///   - progress: receives the fraction completed.
   private func classify(
     _ images: ImageDataset, trueClasses: [Int]?, progress: (Double) -> Void = { _ in }
   ) throws -> (rows: [PredictionTable.Row], oodLevels: [OODLevel]) {
@@ -108,14 +108,14 @@ package struct Predictor {
   private func rows(
     for batch: ImageBatch, named names: [String], _ decisions: [Decision], trueClasses: [Int]?
   ) throws -> [PredictionTable.Row] {
-    let regions = try pipeline.regions(in: batch)
+    let predictedMasks = try pipeline.regions(in: batch)
     let heatmaps = try heatmapWriter?.writeHeatmaps(
       of: batch, named: names, by: pipeline, predicted: decisions.map(\.classIndex), trueClasses: trueClasses)
     return try names.enumerated().map { index, name in
       var row = PredictionTable.Row(file: name, decisions[index], classes: pipeline.classes)
       row.trueClass = trueClasses.map { pipeline.classes[$0[index]] }
       row.heatmaps = heatmaps?[index] ?? []
-      if let region = regions?[index] {
+      if let region = predictedMasks?[index] {
         row.regionArea = region.area
         row.regionImage = try heatmapWriter?.write(
           region.probabilities, of: batch.images()[index], name: name, suffix: "region"

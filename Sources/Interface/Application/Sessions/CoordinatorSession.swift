@@ -74,7 +74,7 @@ struct CoordinatorSession {
     if let subset = studyRun.study.subset {
       session.logStart(of: subset, localWorkers: localWorkers.count)
     } else {
-      session.warnOfDiskSpace()
+      session.warnIfDiskSpaceIsLow()
     }
     let datasets = try studyRun.writeDatasetMetadata()
     if isFirstRun {
@@ -112,7 +112,7 @@ struct CoordinatorSession {
       Logger.console.info("stopped by Slurm; progress is saved. Unless the job was cancelled, it is requeued")
       throw ExitRequest(EX_TEMPFAIL)
     }
-    Logger.console.info("\(StudyOverview.dashboardAdvice(directory: directory.relativePath))")
+    Logger.console.info("\(StudyOverview.dashboardHint(directory: directory.relativePath))")
     throw ExitRequest.logStopped(resumeCommand: CommandHints.resumeCommand(for: directory))
   }
 

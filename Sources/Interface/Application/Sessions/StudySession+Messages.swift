@@ -9,7 +9,7 @@ extension StudySession {
   /// The estimated size of the output directory in bytes, without the limits of `--trials` and `--images`.
   private var estimatedFullStudyBytes: Double { studyRun.study.estimatedDiskUsage(like: studyRun.trials) }
 
-  func warnOfDiskSpace() {
+  func warnIfDiskSpaceIsLow() {
     guard let warning = DiskSpace(directory: directory).warning(forStudyOf: estimatedFullStudyBytes) else { return }
     Logger.console.warning("\(warning)")
   }
@@ -34,7 +34,7 @@ extension StudySession {
       fullStudyEstimate(localWorkers: localWorkers)
       ?? "no estimate for the full study, since not every arm has a readable result"
     Logger.console.info("subset finished: \(subsetSize) in \((duration / .seconds(1)).formattedDuration); \(estimate)")
-    warnOfDiskSpace()
+    warnIfDiskSpaceIsLow()
   }
 
   private var subsetSize: String { "\(studyRun.trials.count) of \(studyRun.study.fullTrialCount) trials" }

@@ -11,7 +11,7 @@ extension StudySession {
     let results = try StudyDirectory.readShowingProgress(at: directory)
     results.runPendingExternalTests(datasets: studyRun.datasets, makeEvaluator: launch.makeEvaluator)
     let (report, file) = try results.writeReportShowingProgress()
-    Logger.console.info("\(StudyOverview.dashboardAdvice(directory: directory.relativePath))")
+    Logger.console.info("\(StudyOverview.dashboardHint(directory: directory.relativePath))")
     let summary = report.summary(directory: directory.relativePath, studyFile: studyRun.file)
     Logger.console.log(level: .info, lines: [""] + summary + [""])
     Logger.console.info("report: \(file.path)")

@@ -32,7 +32,7 @@ extension StudySession {
     try studyRun.configure(&options)
     try Coordinator.store(studyRun.sweep, in: directory, options: options)
     let datasets = try studyRun.writeDatasetMetadata()
-    warnOfDiskSpace()
+    warnIfDiskSpaceIsLow()
     if isFirstRun { logWarnings(about: datasets) }
     try StoredLaunch.write(launch, to: directory)
   }

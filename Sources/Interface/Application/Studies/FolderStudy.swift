@@ -1,25 +1,17 @@
-import DatasetSources
 import Datasets
-import Documents
 import Files
 import Foundation
-import Images
 import Logging
 import Studies
 import Terminal
-import Training
 
 /// The study file of a folder of images, in the current directory.
 ///
-/// The first command for a folder scans it, preprocesses the images if the choice of arms depends on them, and writes
+/// The first `heatsweep run FOLDER` scans the folder, runs a `ConfounderCheck` if the arms depend on it, and writes
 /// the file. The same command later finds that file by the checksum in its header comment, which also reveals edits.
 struct FolderStudy {
   /// The characters of the folder's name that are kept before a number such as `-2`, since study names have at most 40.
   static let numberedNamePrefixLength = 36
-
-  /// The R² of the class, predicted from the background, above which the background is considered a shortcut.
-  /// In public medical datasets, anatomy alone explains up to 22 %, and training on swapped backgrounds did not help.
-  private static let shortcutThreshold = 0.5
 
   let folder: URL
   let options: StudyDraft.Options
@@ -55,7 +47,7 @@ struct FolderStudy {
     return file
   }
 
-  /// Returns the name of the study, and the checksum of its file; `nil` if it has no file yet.
+  /// Returns the name of the study, and the checksum of its file, which is `nil` if there is no file yet.
   private func findFile() -> (name: String, checksum: StudyFileChecksum?) {
     let command = StudyDraft.command(for: folder, options, in: directory)
     let folderName = StudyDraft.name(of: folder)
@@ -82,7 +74,7 @@ struct FolderStudy {
       // This fails fast when offline, before the preprocessing takes minutes.
       try WeightsDownload.fetchMissing([draft.architecture.pretrainedWeights].compactMap(\.self))
       do {
-        check = try checkConfounders(for: draft, datasets: datasets)
+        check = try ConfounderCheck.run(for: draft, datasets: datasets, skipsDamagedFiles: skipsDamagedFiles)
       } catch {
         // The file is written anyway, since the fix may be a setting in it.
         try DurableFile.write(Data(draft.fileText(after: .failed).utf8), to: path)
@@ -92,36 +84,5 @@ struct FolderStudy {
     try DurableFile.write(Data(draft.fileText(after: check).utf8), to: path)
     let subject = pseudoMasks == nil ? "these images" : "these images and the masks of `heatsweep masks`"
     Logger.console.info("study file: \(path), written for \(subject); it explains how to continue")
-  }
-
-  /// Preprocesses and caches the images, and checks whether their background or a table column predicts the class.
-  private func checkConfounders(for draft: StudyDraft, datasets: DatasetStore) throws
-    -> StudyDraft.ConfounderCheckResult
-  {
-    var settings = draft.dataset
-    settings.skipsDamagedFiles = skipsDamagedFiles
-    let images = try datasets.dataset(settings, seed: StudyDraft.seed, progress: datasets.report)
-    return .done(
-      backgroundPredictsClass: draft.needsBackgroundCheck && backgroundPredictsClass(in: images.sets),
-      group: draft.needsColumnCheck ? confounder(in: images) : nil)
-  }
-
-  private func backgroundPredictsClass(in sets: ImageSets) -> Bool {
-    // This heuristic is only for medical scans. In photographs, the background swap test measures the effect.
-    guard sets.training.looksLikeMedicalImages else { return false }
-    guard let explained = RelatedObjects(sets.all).varianceExplainedByBackground else { return false }
-    let percent = Int(100 * max(explained, 0))
-    Logger.console.info("the area outside the masks explains \(percent) % of the variance of the class")
-    return explained > Self.shortcutThreshold
-  }
-
-  /// Returns the column of the image table that is associated with the class; `nil` if there is none.
-  private func confounder(in images: PreparedDataset) -> ScreenedColumn? {
-    guard let column = images.summary.screening.proposedGroup else { return nil }
-    let consequence =
-      column.canBeAdjustedFor
-      ? "the arm `adjusted` adjusts for it" : "there are too few bias-conflicting training images to adjust for it"
-    Logger.console.info("the column \(quoted(column.name)) is associated with the class; \(consequence)")
-    return column
   }
 }

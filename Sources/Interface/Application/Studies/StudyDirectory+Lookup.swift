@@ -15,7 +15,7 @@ extension StudyDirectory {
     "heatsweep-output-\(name)"
   }
 
-  /// Reads the study that a user means by a path.
+  /// Reads the study that a path refers to.
   /// - Parameter path: the output directory, or the study file or folder of images that was run.
   package init(resolving path: String) throws {
     let url = URL(filePath: path)

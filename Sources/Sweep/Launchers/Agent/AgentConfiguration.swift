@@ -3,7 +3,7 @@ import Coordination
 import Files
 import Foundation
 
-/// The first line of a `HostAgent`'s standard input, as JSON. It has a secret key, which a command line would expose.
+/// The first line of a `HostAgent`'s standard input, as JSON. It contains a secret key, so it is not an argument.
 struct AgentConfiguration: Codable {
   struct Worker: Codable {
     var number: Int
@@ -50,8 +50,8 @@ struct AgentConfiguration: Codable {
   /// The program's path, which unlike the target of `/proc/self/exe` stays valid if another host replaces the file.
   static var programPath: String { CommandLine.arguments[0] }
 
-  /// The end of the shell script that starts a worker: executes its command line, `"$@"`.
-  var workerScript: String {
+  /// The final shell command that starts a worker: executes its command line, `"$@"`.
+  var execCommand: String {
     guard nice > 0 else { return "exec \"$@\" </dev/null" }
     // If the kernel schedules Unix sessions as groups (autogroup), the nice value of a process matters only within its
     // session.

@@ -3,7 +3,8 @@
 ///
 /// Invariants:
 /// - A worker is started only in the phase `running`, and never while its previous process runs.
-/// - No worker is started outside the host's working hours, while the host is in use, or after a report has failed.
+/// - No worker is started outside the host's working hours, while a user is active on the host, or after a write to
+///   the coordinator has failed.
 /// - A process is terminated once, and killed only after `gracePeriod`, then at every tick until it exits.
 /// - A lost connection stops no worker, and does not abort a shutdown in progress.
 package struct AgentStateMachine {
@@ -93,7 +94,7 @@ package struct AgentStateMachine {
   var isRunning: Bool { phase == .running }
   var mayRestartWorkers: Bool { if case .stopping = phase { false } else { true } }
 
-  /// Reaping deletes a worker's record, which the next agent needs in order to report an exit that this one cannot.
+  /// Reaping deletes a worker's PID file, which the next agent needs to report an exit that this one cannot.
   package var mayReapWorkers: Bool { !(isRunning && hasReportFailed) }
 
   package mutating func reportDidFail() {

@@ -93,7 +93,7 @@ final class AgentWorker {
       close(writeEnd)
     }
     let process = try ChildProcess.spawn(
-      command: ["/bin/sh", "-c", "read -r go || exit 1; \(configuration.workerScript)", "sh"] + command,
+      command: ["/bin/sh", "-c", "read -r go || exit 1; \(configuration.execCommand)", "sh"] + command,
       standardInput: readEnd, environment: configuration.environment, log: slot.logPath, startsNewSession: true)
     let record = Record(
       processID: process, startTicks: Self.startTicks(of: process), identity: identity.description,

@@ -137,9 +137,9 @@ package final class HostAgent {
       throw HeatsweepError("poll: \(String(cString: strerror(errno)))")
     }
     // SIGCHLD only wakes up the event loop, which then reaps the worker.
-    let isTerminated = signals.receiveSignals().contains { $0 != SIGCHLD }
+    let wasSignalled = signals.receiveSignals().contains { $0 != SIGCHLD }
     let hasInput = entries.contains { $0.fd == STDIN_FILENO && $0.revents != 0 }
-    if try isTerminated || (hasInput && !input.readStandardInput()) { try step(.disconnected) }
+    if try wasSignalled || (hasInput && !input.readStandardInput()) { try step(.disconnected) }
   }
 
   private func readCommands() throws {

@@ -15,7 +15,7 @@ package protocol BatchJobs {
 
   /// Submits both jobs, or none. The directory must be locked and contain the study; see `prepareSubmission`.
   /// - Returns: a line of text that names the jobs, and a function that lets them start once the directory is unlocked.
-  func submit(_ request: Request) throws -> (line: String, release: () throws -> Void)
+  func submit(_ request: Request) throws -> (summary: String, release: () throws -> Void)
 
   /// Queries the batch system for the jobs, and blocks until it answers.
   func queue() throws -> BatchQueue
@@ -49,7 +49,7 @@ extension BatchJobs {
   package var isSubmitted: Bool { FileManager.default.fileExists(atPath: folder.path) }
 
   /// The reason why the jobs have failed; `nil` unless they have.
-  var failure: String? {
+  var failureReason: String? {
     let maxBytes = 4096
     guard let bytes = try? FileHandle(forReadingAtPath: failurePath)?.read(upToCount: maxBytes) else { return nil }
     return String(decoding: bytes, as: UTF8.self).firstLine

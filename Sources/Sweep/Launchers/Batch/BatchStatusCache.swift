@@ -34,7 +34,7 @@ package final class BatchStatusCache {
       // The status is read again, since the coordinator may have written it and left the queue during the query.
       status = try stored()
     }
-    status.update(from: snapshot.queue, failure: jobs.failure)
+    status.update(from: snapshot.queue, failure: jobs.failureReason)
     return status
   }
 

@@ -122,8 +122,8 @@ package struct HostStateMachine {
   var isShuttingDown: Bool { if case .shutDown = goal { true } else { false } }
 
   /// Whether the host has a connected worker, or a known reason why it has none.
-  var isStartupResolved: Bool {
-    workers.haveConnectedOrFailed || failureReason != nil || (isRunning && !workers.mayRun) || goal != .run
+  var hasConnectedOrFailed: Bool {
+    workers.haveConnectedOrFailed || failureReason != nil || (isRunning && !workers.isHostAvailable) || goal != .run
   }
 
   /// Whether an agent has to be started, to run workers or to clean up after them.
@@ -132,7 +132,8 @@ package struct HostStateMachine {
   package func status(at now: Duration) -> Event.Host {
     let retryDelay: Double? = if case .waiting(let time, _?) = phase { max(0, (time - now) / .seconds(1)) } else { nil }
     return Event.Host(
-      name: host.name, state: statusText, isRunning: isRunning && workers.mayRun, secondsUntilRetry: retryDelay)
+      name: host.name, state: statusText, isRunning: isRunning && workers.isHostAvailable, secondsUntilRetry: retryDelay
+    )
   }
 
   private var statusText: String {
@@ -179,13 +180,12 @@ package struct HostStateMachine {
     case .checking:
       if let facts = HostFacts(output) { return handleCheckResult(facts, at: now) }
     case .copying:
-      if status == .exited(0) { return startAgent(at: now) }
+      if status == .exited(0), let facts { return startAgent(facts, at: now) }
     case .stopping(_, let nextSettings):
       if status == .exited(0) { return finishStop(nextSettings: nextSettings) }
-    case .stoppingAfterFailure(_, let reason):
-      return scheduleWorkerRestart(reason, at: now)
-    case .waiting, .starting, .running, .disconnecting, .stopped, .failed: break
+    case .waiting, .starting, .running, .stoppingAfterFailure, .disconnecting, .stopped, .failed: break
     }
+    // In all other cases, the process has not completed its task.
     return processFailed(with: SSHFailure(status, standardError: errors, host: host), at: now)
   }
 
@@ -219,7 +219,7 @@ package struct HostStateMachine {
       return handle(report, at: now)
     case .running(let start, let reconnectTime):
       let actions = workers.handle(report, isStopping: false)
-      if workers.haveAllEnded { return actions + stopIdleAgent(at: now) }
+      if workers.haveAllEnded { return actions + handleAllWorkersExited(at: now) }
       if workers.hasFailure { phase = .running(since: start, reconnectTime: reconnectTime ?? now + Self.failureDelay) }
       return actions
     case .stopping: return workers.handle(report, isStopping: true)
@@ -241,6 +241,9 @@ package struct HostStateMachine {
   }
 
   /// Applies changed settings. Running workers continue if the change does not affect them.
+  ///
+  /// If the destination changes while no agent is connected, workers at the old one are not stopped, since it may be
+  /// unreachable for good. They exit when the study ends, or when they have lost their coordinator.
   package mutating func update(_ new: HostSettings, at now: Duration) -> [HostAction] {
     switch phase {
     case .stopping(let deadline, let nextSettings):
@@ -274,14 +277,14 @@ package struct HostStateMachine {
       guard facts.isCompatible(with: bundle) else { return fail(problem) }
       return scheduleRetry("cannot run workers: \(problem)", after: Self.failureDelay, at: now)
     }
-    if facts.hasIntactCopy(of: bundle) { return startAgent(at: now) }
+    if facts.hasIntactCopy(of: bundle) { return startAgent(facts, at: now) }
     phase = .copying
     guard let damage = facts.damage(comparedTo: bundle) else { return [.statusChanged, .copyExecutable] }
     return [.notify("replacing a damaged copy of the program: \(damage)".sanitized()), .statusChanged, .copyExecutable]
   }
 
   private mutating func prepareCleanup(_ facts: HostFacts, at now: Duration) -> [HostAction] {
-    if facts.hasIntactCopy(of: bundle) { return startAgent(at: now) }
+    if facts.hasIntactCopy(of: bundle) { return startAgent(facts, at: now) }
     // Without this executable, only workers of another build can be running. It is copied in order to stop those.
     guard goal == .stopOrphans, facts.isCompatible(with: bundle) else {
       mayHaveWorkers = false
@@ -291,15 +294,15 @@ package struct HostStateMachine {
     return [.copyExecutable]
   }
 
-  private mutating func startAgent(at now: Duration) -> [HostAction] {
+  private mutating func startAgent(_ facts: HostFacts, at now: Duration) -> [HostAction] {
     guard needsAgent else { return enterStopped() }
     guard goal == .run, let coordinatorAddress else {
       // An agent that is configured without workers stops all workers that it finds.
       return [.startAgent(nil, workers: 0)] + stopWorkers(at: now, within: Self.setupTimeout)
     }
     let route = CoordinatorRoute(
-      host: host, coordinatorAddress: coordinatorAddress, clientAddress: facts?.clientAddress, remotePort: remotePort)
-    let count = host.workers ?? facts?.defaultWorkerCount(for: host) ?? 1
+      host: host, coordinatorAddress: coordinatorAddress, clientAddress: facts.clientAddress, remotePort: remotePort)
+    let count = host.workers ?? facts.defaultWorkerCount(for: host)
     phase = .starting(deadline: now + Self.setupTimeout)
     workers.reset(count: count)
     mayHaveWorkers = true
@@ -307,7 +310,7 @@ package struct HostStateMachine {
   }
 
   /// Stops the agent once no worker is left. Failed workers get another attempt, but not those that were told to exit.
-  private mutating func stopIdleAgent(at now: Duration) -> [HostAction] {
+  private mutating func handleAllWorkersExited(at now: Duration) -> [HostAction] {
     guard workers.hasFailure else {
       return [.send(.stop)] + fail("all its workers were told to exit: \(workers.lastExit)")
     }
@@ -351,6 +354,7 @@ package struct HostStateMachine {
     return [.statusChanged]
   }
 
+  /// Makes the next `tick` begin an attempt.
   private mutating func retryNow() -> [HostAction] {
     phase = .waiting(until: .zero, reason: nil)
     return []

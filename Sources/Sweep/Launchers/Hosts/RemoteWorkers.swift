@@ -26,7 +26,7 @@ struct RemoteWorkers {
   private(set) var lastExit = ""
 
   var running: Set<Int> { Set(states.filter { $0.value == .running }.keys) }
-  var mayRun: Bool { availability == .available }
+  var isHostAvailable: Bool { availability == .available }
   var hasFailure: Bool { states.values.contains(.failed) }
   var haveAllEnded: Bool { states.values.allSatisfy { $0 == .failed || $0 == .exited } }
   var statusText: String { availability.reason?.sanitized() ?? "running \(running.count.counted("worker"))" }
@@ -37,14 +37,14 @@ struct RemoteWorkers {
     availability = .available
   }
 
-  /// Records a report, and returns the actions that pass it on. Unknown worker numbers are ignored.
+  /// Records a report, and returns the resulting actions. Unknown worker numbers are ignored.
   /// - Parameter isStopping: whether the workers are expected to exit.
   mutating func handle(_ report: AgentReport, isStopping: Bool) -> [HostAction] {
     switch report {
     case .availability(let reported):
       availability = reported
       // An available host without workers would display "running 0 workers", so its first worker triggers the update.
-      return mayRun && running.isEmpty ? [] : [.statusChanged]
+      return isHostAvailable && running.isEmpty ? [] : [.statusChanged]
     case .started(let number) where states[number] != nil:
       states[number] = .running
       let isFirstOrAllStarted = running.count == 1 || !states.values.contains(.pending)

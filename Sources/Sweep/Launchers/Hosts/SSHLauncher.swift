@@ -47,7 +47,7 @@ package final class SSHLauncher: Launcher {
   package var hasWorkers: Bool { true }
 
   /// Whether each host has a connected worker, or a known reason why it has none.
-  package var haveAllHostsReported: Bool { hosts.allSatisfy(\.state.isStartupResolved) }
+  package var haveAllHostsReported: Bool { hosts.allSatisfy(\.state.hasConnectedOrFailed) }
 
   package var failure: String? {
     let activeHosts = hosts.filter { $0.state.goal == .run }

@@ -140,7 +140,7 @@ extension KubernetesJobs {
         try submission.stopWorkers(progress)
       }
       try submission.deleteJobs([.coordinator, .workers], progress)
-      let pod = try submission.transferPod(waitsForNode: false, progress)
+      let pod = try submission.transferPod(waitsUntilScheduled: false, progress)
       try download(from: pod, submission.kubectl, progress)
     }
     // If the directory was moved during the download, it may lack results, so the volume has to be kept.

@@ -12,7 +12,7 @@ extension KubernetesJobs {
     do {
       let objects = record.phase == .fetched ? SubmissionObjects([]) : try makeSubmission(for: record).objects()
       if record.phase == .submitted { queue = objects.queue }
-      queue.advice = queue.isEmpty ? adviceOnTransfer(record, objects) : adviceOnJobs(objects)
+      queue.advice = queue.isEmpty ? transferAdvice(for: record, objects: objects) : jobAdvice(for: objects)
     } catch let error as KubernetesError {
       queue = BatchQueue(system, error: error.reason)
       queue.advice = "waiting for kubectl to reach \(record.submission.kubectl); then run: \(command("status"))"
@@ -20,8 +20,8 @@ extension KubernetesJobs {
     return queue
   }
 
-  /// Returns the reason why no trials are trained, and the command that helps; `nil` if they are being trained.
-  private func adviceOnJobs(_ objects: SubmissionObjects) -> String? {
+  /// Returns the reason why no trials are trained, and the suggested command; `nil` if they are being trained.
+  private func jobAdvice(for objects: SubmissionObjects) -> String? {
     if let (component, reason) = objects.blockedJob {
       return "waiting for the \(component) to start: \(reason.message); to give up, run: \(command("stop"))"
     }
@@ -32,8 +32,8 @@ extension KubernetesJobs {
     return "waiting for process \(pid) to start the workers; if it does not, run: \(command("run"))"
   }
 
-  /// Returns where the study is while no Jobs are active, and the command that helps.
-  private func adviceOnTransfer(_ record: KubernetesRecord, _ objects: SubmissionObjects) -> String {
+  /// Returns the location of the study's files while no Jobs are active, and the suggested command.
+  private func transferAdvice(for record: KubernetesRecord, objects: SubmissionObjects) -> String {
     let reason = objects.pendingReason(of: .transfer).map { "the file-transfer pod cannot start: \($0.message)" }
     let problem = (reason ?? record.problem).map { " (\($0))" } ?? ""
     let location = "\(record.submission.name) in \(record.submission.kubectl)"
@@ -49,11 +49,6 @@ extension KubernetesJobs {
     }
   }
 
-  /// Returns the command line that runs a subcommand of heatsweep on this directory, for messages.
-  func command(_ name: String) -> String {
-    "heatsweep \(name) \(directory.path.shellWord)"
-  }
-
   /// Returns the coordinator's status, or the cached one if it is unreachable; `nil` if the local directory is up to
   /// date, or the record or the cache is unreadable. A study without a running coordinator and workers is `queued`.
   package func fetchRemoteStatus(in queue: BatchQueue) -> StudyStatus? {
@@ -61,8 +56,12 @@ extension KubernetesJobs {
     let isUploading = phase == .submitting && FileLock.holder(lockPath) != nil
     guard phase.mayHaveUnfetchedResults || isUploading else { return nil }
     if queue.canTrain, let status = try? fetchStatusAndLog().status, status.isRunning { return status }
+    // If the cluster is unreachable, submitted Jobs are assumed to be still training.
+    return cachedStatus(mayBeTraining: queue.canTrain || (phase == .submitted && queue.error != nil))
+  }
+
+  private func cachedStatus(mayBeTraining: Bool) -> StudyStatus? {
     guard var status = try? StudyStatus(json: Data(contentsOf: statusFile)) else { return nil }
-    let mayBeTraining = queue.canTrain || (phase == .submitted && queue.error != nil)
     if mayBeTraining, status.isRunning {
       status.clearLiveData()
     } else {

@@ -41,11 +41,11 @@ package struct KubernetesJobs: BatchJobs {
 
   /// Uploads the study and creates the Jobs, or rolls back. The workers stay suspended until `startWorkers`,
   /// and no pod needs the lock of this directory, so `release` has nothing to do.
-  package func submit(_ request: Request) throws -> (line: String, release: () throws -> Void) {
+  package func submit(_ request: Request) throws -> (summary: String, release: () throws -> Void) {
     let submission = KubernetesSubmission(kubectl: request.kubectl, name: request.manifests.name)
     var record = KubernetesRecord(submission, in: directory)
     try withLock { progress in
-      let manifests = try checkedManifests(of: request)
+      let manifests = try validatedManifests(of: request)
       var status = try StudyStatus(directory: directory, subset: { _ in nil })
       status.state = .queued
       try DurableFile.write(status.json(), to: statusFile.path)
@@ -85,8 +85,8 @@ package struct KubernetesJobs: BatchJobs {
     }
   }
 
-  /// Validates the Jobs in a dry run, which finds an invalid patch before anything is created.
-  private func checkedManifests(of request: Request) throws -> KubernetesManifests.Rendered {
+  /// Renders the manifests. A dry run of the Jobs finds an invalid patch before anything is created.
+  private func validatedManifests(of request: Request) throws -> KubernetesManifests.Rendered {
     let keyFiles = [
       "coordinator.key": keys.coordinatorKeyPath, "allowed": keys.allowListPath, "worker.key": workerKeyFile.path,
     ]
@@ -111,7 +111,9 @@ package struct KubernetesJobs: BatchJobs {
     for manifest in [manifests.service, manifests.secret, manifests.claim] {
       try progress.retrying { try request.kubectl.createIfMissing(manifest) }
     }
-    try progress.retrying { try upload(request, to: submission.transferPod(waitsForNode: true, progress), progress) }
+    try progress.retrying {
+      try upload(request, to: submission.transferPod(waitsUntilScheduled: true, progress), progress)
+    }
     try progress.retrying { try submission.deleteJobs([.transfer], progress) }
     for manifest in manifests.jobs {
       try progress.retrying { try request.kubectl.createIfMissing(manifest) }
@@ -156,6 +158,11 @@ package struct KubernetesJobs: BatchJobs {
     throw HeatsweepError("\(directory.path): the coordinator's pod is not running; see: \(command("status"))")
   }
 
+  /// Returns the command line that runs a subcommand of heatsweep on this directory, for messages.
+  func command(_ name: String) -> String {
+    "heatsweep \(name) \(directory.path.shellWord)"
+  }
+
   /// The last status that the coordinator has reported.
   var statusFile: URL { folder.appending(path: "status.json") }
 
@@ -165,7 +172,7 @@ package struct KubernetesJobs: BatchJobs {
   /// The file that the study's monitor locks: the `heatsweep run` that shows its progress and fetches its results.
   package var monitorLockPath: String { folder.appending(path: "follower.lock").path }
 
-  /// The log of a monitor that runs in the background. Its files keep the stored name "follower".
+  /// The log of a monitor that runs in the background. The file names say `follower` for compatibility.
   package var monitorLogPath: String { folder.appending(path: "follower.log").path }
 
   /// Returns the stored state of the submission; `nil` if the study has no objects on the cluster.

@@ -84,7 +84,7 @@ package struct KubernetesSubmission {
 
   /// Waits for the pods of a Job. If they are blocked, throws `HeatsweepError`, which makes the submission fail.
   private func requireStart(of component: Component, _ progress: StepProgress) throws -> StartResult {
-    let result = try awaitStart(of: component, waitsForNode: true, progress)
+    let result = try awaitStart(of: component, waitsUntilScheduled: true, progress)
     guard case .blocked(let reason) = result.state else { return result }
     let fix = reason.fix.map { "; \($0)" } ?? ""
     throw HeatsweepError("\(kubectl.target): a pod of the \(component) cannot start: \(reason.message)\(fix)")
@@ -99,8 +99,8 @@ package struct KubernetesSubmission {
   /// Returns the name of a running file-transfer pod, which mounts the volume. The coordinator must not be running.
   ///
   /// A previous pod is reused, since it may have waited long for its node. The pod exits after an idle timeout.
-  /// - Parameter waitsForNode: whether to wait without a time limit for a node to become free.
-  func transferPod(waitsForNode: Bool, _ progress: StepProgress) throws -> String {
+  /// - Parameter waitsUntilScheduled: whether to wait without a time limit for a node to become free.
+  func transferPod(waitsUntilScheduled: Bool, _ progress: StepProgress) throws -> String {
     let found = try objects()
     let annotation = found.volumeClaim?.metadata.annotations?[KubernetesManifests.transferAnnotation]
     guard let manifest = annotation.flatMap(KubernetesManifests.transferJob) else {
@@ -112,7 +112,7 @@ package struct KubernetesSubmission {
       if found.job(.transfer) != nil { try deleteJobs([.transfer], progress) }
       try kubectl.createIfMissing(manifest)
     }
-    let (state, objects) = try awaitStart(of: .transfer, waitsForNode: waitsForNode, progress)
+    let (state, objects) = try awaitStart(of: .transfer, waitsUntilScheduled: waitsUntilScheduled, progress)
     if case .blocked(let reason) = state {
       let problem = "the pod of the transfer cannot start: \(reason.message)"
       throw KubernetesError(problem, isPermanent: reason.kind != .temporary, recoverySuggestion: reason.fix)
@@ -171,7 +171,9 @@ package struct KubernetesSubmission {
   }
 
   /// Polls the cluster until the `StartState` of a Job is no longer `waiting`.
-  private func awaitStart(of component: Component, waitsForNode: Bool, _ progress: StepProgress) throws -> StartResult {
+  private func awaitStart(of component: Component, waitsUntilScheduled: Bool, _ progress: StepProgress) throws
+    -> StartResult
+  {
     var previous: (reasonKind: SubmissionObjects.PendingReason.Kind?, podCount: Int) = (nil, 0)
     var lastChange = ContinuousClock.now
     while true {
@@ -182,7 +184,7 @@ package struct KubernetesSubmission {
       previous = current
 
       let stallTime = ContinuousClock.now - lastChange
-      let state = objects.startState(of: component, unchangedFor: stallTime, waitsForNode: waitsForNode)
+      let state = objects.startState(of: component, unchangedFor: stallTime, waitsUntilScheduled: waitsUntilScheduled)
       guard state == .waiting else { return (state, objects) }
       let detail = reason.flatMap { $0.kind == .temporary ? ": \($0.message)" : nil } ?? ""
       let hasStalled = stallTime >= KubernetesTiming.pendingGracePeriod

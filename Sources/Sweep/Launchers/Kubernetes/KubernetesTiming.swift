@@ -1,14 +1,11 @@
 import Foundation
 
-/// The timeouts and polling intervals for Kubernetes on the user's machine.
+/// The client-side timeouts and polling intervals for Kubernetes.
 package enum KubernetesTiming {
-  /// A time scale for tests with a simulated cluster; otherwise 1. Those tests run the program as a child process, so
+  /// A speedup factor for tests with a simulated cluster; otherwise 1. They run the program as a child process, so
   /// they can only set it through the environment. The variable is not a part of heatsweep's interface.
-  private static let testSpeedup: Int = {
-    guard let text = ProcessInfo.processInfo.environment["HEATSWEEP_TEST_SPEEDUP"] else { return 1 }
-    guard let factor = Int(text), factor > 0 else { fatalError("HEATSWEEP_TEST_SPEEDUP must be a positive integer") }
-    return factor
-  }()
+  private static let testSpeedup = max(1, ProcessInfo.processInfo.environment[speedupVariable].flatMap(Int.init) ?? 1)
+  private static let speedupVariable = "HEATSWEEP_TEST_SPEEDUP"
 
   /// The time between two polls of a command that monitors a study.
   static let pollInterval = Duration.seconds(3) / testSpeedup
@@ -30,14 +27,4 @@ package enum KubernetesTiming {
 
   /// The delays before the retries of a failed operation. Together they cover an outage of two minutes.
   static let retryDelays = [1, 2, 4, 8, 15, 30, 30, 30].map { Duration.seconds($0) / testSpeedup }
-}
-
-/// Sleeps for `duration`. Calls `checkCancellation` at the start and every 50 ms, and ends early if that throws.
-package func interruptibleSleep(for duration: Duration, _ checkCancellation: () throws -> Void) rethrows {
-  let end = ContinuousClock.now + duration
-  repeat {
-    try checkCancellation()
-    let remaining = max(.zero, end - .now)
-    Thread.sleep(forTimeInterval: min(remaining, .milliseconds(50)) / .seconds(1))
-  } while .now < end
 }

@@ -24,7 +24,7 @@ package struct PipeConnection {
   /// The default capacity of a pipe on Linux.
   private static let bufferBytes = 65_536
 
-  private static let interruptionCheckMilliseconds: Int32 = 100
+  private static let cancellationCheckMilliseconds: Int32 = 100
   private static let heartbeat = Data(" ".utf8)
 
   private let input: Int32
@@ -102,7 +102,7 @@ package struct PipeConnection {
       guard .now < deadline else { throw Failure.timedOut }
       try checkCancellation()
       var request = pollfd(fd: descriptor, events: Int16(event), revents: 0)
-      let readyCount = poll(&request, 1, Self.interruptionCheckMilliseconds)
+      let readyCount = poll(&request, 1, Self.cancellationCheckMilliseconds)
       guard readyCount >= 0 || errno == EINTR else { throw Failure.systemCall("poll", errno: errno) }
     }
   }

@@ -35,3 +35,13 @@ package struct StepProgress {
     try step()
   }
 }
+
+/// Sleeps for `duration`. Calls `checkCancellation` at the start and every 50 ms, and ends early if that throws.
+package func interruptibleSleep(for duration: Duration, _ checkCancellation: () throws -> Void) rethrows {
+  let end = ContinuousClock.now + duration
+  repeat {
+    try checkCancellation()
+    let remaining = max(.zero, end - .now)
+    Thread.sleep(forTimeInterval: min(remaining, .milliseconds(50)) / .seconds(1))
+  } while .now < end
+}

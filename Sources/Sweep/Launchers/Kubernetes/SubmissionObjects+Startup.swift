@@ -15,15 +15,15 @@ extension SubmissionObjects {
   }
 
   /// Returns the state of a Job whose number of active pods and kind of `PendingReason` have not changed in `duration`.
-  /// - Parameter waitsForNode: whether to wait without a time limit while the reason is unknown or temporary.
-  func startState(of component: Component, unchangedFor duration: Duration, waitsForNode: Bool) -> StartState {
+  /// - Parameter waitsUntilScheduled: whether to wait without a time limit while the reason is unknown or temporary.
+  func startState(of component: Component, unchangedFor duration: Duration, waitsUntilScheduled: Bool) -> StartState {
     let reason = pendingReason(of: component)
     let count = activeCount(of: component)
     // The Job creates its pods one by one, so their count shows the quota only once it is stable.
     let isCountStable = count > 0 && duration >= KubernetesTiming.pollInterval
     if component == .workers, areWorkersOverQuota, isCountStable { return .limitedByQuota(workerCount: count) }
     if hasStartedOrEnded(component) { return .startedOrEnded }
-    if waitsForNode, reason == nil || reason?.kind == .temporary { return .waiting }
+    if waitsUntilScheduled, reason == nil || reason?.kind == .temporary { return .waiting }
     guard let reason else { return duration < KubernetesTiming.podTimeout ? .waiting : .timedOut }
     return duration < KubernetesTiming.pendingGracePeriod ? .waiting : .blocked(reason)
   }

@@ -80,7 +80,7 @@ package struct SlurmJobs: BatchJobs {
   }
 
   /// Holds the coordinator's job in the queue until `release` is called, since it needs the directory's lock.
-  package func submit(_ request: Request) throws -> (line: String, release: () throws -> Void) {
+  package func submit(_ request: Request) throws -> (summary: String, release: () throws -> Void) {
     do {
       // Slurm sends SIGTERM this many seconds before the time limit. Workers get longer, to save a checkpoint.
       let coordinatorID = try submit(request.coordinator, defaults: ["--signal=TERM@60"], required: ["--hold"])

@@ -1,7 +1,10 @@
 /// The Bash script of all Slurm jobs, below the variables that `SlurmJob.script(for:)` defines. A job opens its log,
 /// runs the user's prologue, and then runs the program, as either the coordinator or a worker.
 ///
-/// All global names have a prefix, since the prologue runs in the same shell, so that it can set up the environment.
+/// Of those variables, `is_coordinator` and `has_threads_option` are run as the commands `true` and `false`, `program`
+/// and `prologue` are arrays, and `requeue_codes` and `normal_end_codes` are regular expressions for exit codes.
+///
+/// The prologue runs in the same shell to set up the environment, so all global names have the prefix `heatsweep_`.
 let slurmScriptBody = #"""
   # Prints "running", "requeued" or "ending". Slurm knows this before its signals reach the script.
   heatsweep_state() {
@@ -46,7 +49,7 @@ let slurmScriptBody = #"""
   }
 
   # The coordinator's job cannot cancel the workers if it is cancelled before its start, or if its node fails.
-  heatsweep_exit_without_coordinator() {
+  heatsweep_exit_if_coordinator_gone() {
     local job
     job=$(squeue --all --noheader --user="$UID" --name="$heatsweep_coordinator_job_name" --format=%i) || return
     [[ -z $job ]] || return
@@ -67,7 +70,7 @@ let slurmScriptBody = #"""
       if rm "$trial_started_file" 2>/dev/null; then failures=0; fi
       if [[ $code == 0 || $(heatsweep_state) != running ]]; then break; fi
       if [[ $code =~ $heatsweep_requeue_codes ]]; then
-        heatsweep_exit_without_coordinator
+        heatsweep_exit_if_coordinator_gone
         scontrol requeue "${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID"
         break
       fi
@@ -90,7 +93,7 @@ let slurmScriptBody = #"""
     exec >>"$heatsweep_log" 2>&1 || exit 1
   else
     exec >>"$heatsweep_log_directory/worker-$SLURM_ARRAY_JOB_ID-$SLURM_ARRAY_TASK_ID.log" 2>&1 || exit 1
-    heatsweep_exit_without_coordinator
+    heatsweep_exit_if_coordinator_gone
   fi
 
   # Step 2: the prologue. It is not in a function, in which its `declare` would create local variables.

@@ -108,7 +108,7 @@ extension YAMLNode {
     fields?.first { $0.name.text == field }?.value
   }
 
-  /// Returns the list item whose `name` is the longest prefix of `name`: arms of a grid have their values as a suffix.
+  /// Returns the list item whose `name` is the longest prefix of `name`: grid search appends values to the names.
   /// A wrong match only affects the wording of a message.
   fileprivate func item(named name: String) -> YAMLNode? {
     let items = (list ?? []).map { (name: $0.value(of: "name")?.text ?? "", node: $0) }

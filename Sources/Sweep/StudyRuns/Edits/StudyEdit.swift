@@ -15,7 +15,7 @@ struct StudyEdit {
     let new: Trial
 
     /// The state and the result of `old`.
-    let row: StoredTrial
+    let stored: StoredTrial
   }
 
   /// A finished model that is evaluated again, since the field `evaluation` or `data.group` has changed.
@@ -47,7 +47,7 @@ struct StudyEdit {
 
   /// Returns `nil` if the evaluation is unchanged, or if the trial has no model: it is unfinished, diverged or pruned.
   private static func reevaluation(of match: Match) throws -> Reevaluation? {
-    guard !match.new.hasSameEvaluation(as: match.old), let json = match.row.result else { return nil }
+    guard !match.new.hasSameEvaluation(as: match.old), let json = match.stored.result else { return nil }
     let result = try JSONDecoder().decode(TrialResult.self, from: json)
     return result.hasModel ? (match, result) : nil
   }
@@ -55,8 +55,8 @@ struct StudyEdit {
   private static func match(_ trials: [Trial], in stored: StoredStudy, by matching: TrialMatching) throws -> [Match] {
     try parallelMap(trials.count) { [storedNumbers = matching.storedNumbers] index -> Match? in
       guard let number = storedNumbers[index] else { return nil }
-      let row = stored.allTrials[number]
-      return Match(old: try Trial(payload: row.plan.payload), new: trials[index], row: row)
+      let previous = stored.allTrials[number]
+      return Match(old: try Trial(payload: previous.plan.payload), new: trials[index], stored: previous)
     }.compactMap(\.self)
   }
 
@@ -81,7 +81,7 @@ struct StudyEdit {
     try removeStaleTrialState()
     // Trials are requeued before the study is replaced, or a crash in between would leave results without the new
     // metrics.
-    if !reevaluations.isEmpty { try store.retry(reevaluations.map(\.match.row.number), checkpoints: checkpoints) }
+    if !reevaluations.isEmpty { try store.retry(reevaluations.map(\.match.stored.number), checkpoints: checkpoints) }
     let plan = try JSONEncoder.stable.encode(updatedAnalysisPlan())
     let serializedStudy = try Sweep(
       name: edited.study.name, studyText: edited.sweep.studyText, resolvedStudy: edited.sweep.resolvedStudy,
@@ -95,11 +95,11 @@ struct StudyEdit {
     var checkpoints: [Int: TrialFile] = [:]
     for (match, result) in reevaluations where result.trainingVersion == TrainingVersion.current {
       let trial = result.sampledValues.flatMap { edited.study.applying($0, to: match.new) } ?? match.new
-      let directory = OutputEntry.modelDirectory(ofTrial: match.row.id, in: edited.directory)
+      let directory = OutputEntry.modelDirectory(ofTrial: match.stored.id, in: edited.directory)
       do {
         let name = try Checkpoints(directory: directory).save(result, of: trial)
         let bytes = try Data(contentsOf: directory.appending(path: name), options: .mappedIfSafe)
-        checkpoints[match.row.number] = TrialFile(name: name, digest: blake2b(bytes), size: bytes.count)
+        checkpoints[match.stored.number] = TrialFile(name: name, digest: blake2b(bytes), size: bytes.count)
       } catch let error as WeightsError {
         throw HeatsweepError("\(error); restore the weights file, or revert the edit of `evaluation` or `data.group`")
       }

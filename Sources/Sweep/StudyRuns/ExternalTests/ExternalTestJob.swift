@@ -11,9 +11,9 @@ package struct ExternalTestJob: Sendable {
   /// Classifies all chunks. Returns the predictions by experiment, chunk and model.
   package typealias Executor = ([ExternalTestJob]) throws -> [[[ChunkPredictions]]]
 
-  /// The number of images at which a chunk takes no further patient. They take about a minute with a large frozen
+  /// A chunk is closed once it has this many images. Classifying them takes about a minute with a large frozen
   /// network, which bounds the work that is lost if a worker dies.
-  private static let maxChunkSize = 200
+  private static let fullChunkSize = 200
 
   /// Small test sets are divided into about this many chunks, so that many workers can share them.
   private static let targetChunkCount = 40
@@ -36,10 +36,10 @@ package struct ExternalTestJob: Sendable {
     self.testSet = testSet
     self.records = records
     let images = testSet.images
-    // The result of a chunk may fill only a quarter of a message, since its last patient may overflow the chunk.
+    // A chunk's result gets a quarter of the maximum payload, as headroom for a last patient with many images.
     let bytesPerImage = records.count * ChunkPredictions.maxBytesPerImage(classCount: images.format.classes.count)
     let batchesPerChunk = max(1, images.count / Self.targetChunkCount / ImageBatch.size)
-    let size = min(batchesPerChunk * ImageBatch.size, Self.maxChunkSize, MessageLimits.payloadSize / 4 / bytesPerImage)
+    let size = min(batchesPerChunk * ImageBatch.size, Self.fullChunkSize, MessageLimits.payloadSize / 4 / bytesPerImage)
     var chunks: [[Int]] = []
     for patient in images.imagesByPatient {
       if let last = chunks.indices.last, chunks[last].count < size {

@@ -25,7 +25,7 @@ struct TrialFeed {
     records = directory.records
   }
 
-  /// Returns the rows of the changed trials, and the leaderboards if a trial has or had finished.
+  /// Returns the rows of the changed trials, and the leaderboards if one of them is finished or was before.
   mutating func updates(for changes: [StoredTrial]) -> [DashboardUpdate] {
     var latest = awaitingSampler
     for stored in changes where directory.contains(stored) {

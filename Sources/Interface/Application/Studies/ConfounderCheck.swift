@@ -1,0 +1,45 @@
+import DatasetSources
+import Datasets
+import Images
+import Logging
+import Studies
+import Terminal
+import Training
+
+/// Checks whether the background of a folder's images, or a column of their table, predicts the class.
+enum ConfounderCheck {
+  /// The R² of the class, predicted from the background, above which the background is considered a shortcut.
+  /// In public medical datasets, anatomy alone explains up to 22 %, and training on swapped backgrounds did not help.
+  private static let shortcutThreshold = 0.5
+
+  /// Preprocesses and caches the images, checks them, and logs the findings.
+  static func run(
+    for draft: StudyDraft, datasets: DatasetStore, skipsDamagedFiles: Bool
+  ) throws -> StudyDraft.ConfounderCheckResult {
+    var settings = draft.dataset
+    settings.skipsDamagedFiles = skipsDamagedFiles
+    let images = try datasets.dataset(settings, seed: StudyDraft.seed, progress: datasets.report)
+    return .done(
+      backgroundPredictsClass: draft.needsBackgroundCheck && backgroundPredictsClass(in: images.sets),
+      group: draft.needsColumnCheck ? confounder(in: images) : nil)
+  }
+
+  private static func backgroundPredictsClass(in sets: ImageSets) -> Bool {
+    // This heuristic is only for medical scans. In photographs, the background swap test measures the effect.
+    guard sets.training.looksLikeMedicalImages else { return false }
+    guard let explained = RelatedObjects(sets.all).varianceExplainedByBackground else { return false }
+    let percent = Int(100 * max(explained, 0))
+    Logger.console.info("the area outside the masks explains \(percent) % of the variance of the class")
+    return explained > shortcutThreshold
+  }
+
+  /// Returns the column of the image table that is associated with the class; `nil` if there is none.
+  private static func confounder(in images: PreparedDataset) -> ScreenedColumn? {
+    guard let column = images.summary.screening.proposedGroup else { return nil }
+    let consequence =
+      column.canBeAdjustedFor
+      ? "the arm `adjusted` adjusts for it" : "there are too few bias-conflicting training images to adjust for it"
+    Logger.console.info("the column \(quoted(column.name)) is associated with the class; \(consequence)")
+    return column
+  }
+}
