@@ -47,7 +47,7 @@ package final class SSHLauncher: Launcher {
   package var hasWorkers: Bool { true }
 
   /// Whether each host has a connected worker, or a known reason why it has none.
-  package var haveAllHostsReported: Bool { hosts.allSatisfy(\.state.isStartupResolved) }
+  package var haveAllHostsReported: Bool { hosts.allSatisfy(\.state.hasConnectedOrFailed) }
 
   package var failure: String? {
     let activeHosts = hosts.filter { $0.state.goal == .run }
@@ -63,8 +63,7 @@ package final class SSHLauncher: Launcher {
     guard case .tcp(let address, let port) = try Endpoint(endpoint).transport else {
       throw HeatsweepError("\(endpoint): expected tcp://HOST:PORT, so that hosts can connect")
     }
-    let setup = HostContext.WorkerSetup(
-      coordinatorHost: address, coordinatorPort: port, keys: keys, cacheLimitGB: cacheLimit)
+    let setup = HostContext.WorkerSetup(coordinatorAddress: (address, port), keys: keys, cacheLimitGB: cacheLimit)
     let context = try HostContext.loadOrCreate(in: directory, bundle: bundle, workerSetup: setup)
     self.context = context
     hosts = listedHosts.map { makeHost($0, context) }
