@@ -5,7 +5,7 @@ import Testing
 /// Serialized, since the number of threads applies to the whole process. Results of tests that run at the same time do
 /// not depend on it.
 @Suite(.serialized) struct ThreadsTests {
-  @Test(arguments: [
+  static let shapes = [
     // Winograd with 4 x 4 and with 6 x 6 tiles, and both with large weights; im2col; indirect; pointwise; depthwise.
     ConvolutionShape(batch: 3, height: 28, width: 16, inputChannels: 32, outputChannels: 48),
     ConvolutionShape(batch: 3, height: 29, width: 17, inputChannels: 32, outputChannels: 48),
@@ -19,8 +19,9 @@ import Testing
     ConvolutionShape(
       batch: 3, height: 15, width: 13, inputChannels: 40, outputChannels: 40, window: Window(5, padding: 2),
       groups: 40),
-  ])
-  func `convolutions do not depend on the number of threads`(shape: ConvolutionShape) {
+  ]
+
+  @Test(arguments: shapes) func `convolutions do not depend on the number of threads`(shape: ConvolutionShape) {
     let naive = NaiveConvolution(shape, seed: 1)
     let bias = Buffer(Array(naive.weights.prefix(shape.outputChannels)))
     let pooledCotangent = Buffer(Array(naive.cotangent.prefix(shape.poolingShape.outputCount)))
@@ -56,6 +57,19 @@ import Testing
       #expect(product.array.allSatisfy { $0 == 0 })
       // Other operations do not.
       #expect(ElementWise.multiply(small, half).array.allSatisfy { $0 > 0 })
+    }
+
+    /// A model whose sigmoids are saturated has such gradients in every step.
+    @Test(arguments: shapes) func `convolutions replace subnormal numbers by zero`(shape: ConvolutionShape) {
+      let naive = NaiveConvolution(shape, seed: 1)
+      // Each product is at most about 1e-42.
+      let input = Buffer(naive.input.map { $0 * 1e-21 })
+      let weights = Buffer(naive.weights.map { $0 * 1e-21 })
+      let cotangent = Buffer(naive.cotangent.map { $0 * 1e-21 })
+      let output = ConvolutionDispatch.forward(input: input, weights: weights, bias: nil, shape: shape)
+      let gradients = ConvolutionDispatch.gradients(
+        input: input, weights: weights, cotangent: cotangent, poolingIndices: nil, shape: shape)
+      #expect([output, gradients.input, gradients.weights].allSatisfy { $0?.array.allSatisfy { $0 == 0 } == true })
     }
   #endif
 

@@ -36,7 +36,7 @@ enum DepthwiseConvolution {
     let rowTaps = WindowTaps(shape.window.rows, size: shape.height, isTransposed: isTransposed)
     let columnTaps = WindowTaps(shape.window.columns, size: shape.width, isTransposed: isTransposed)
     let tiles = PixelTile.dividing(columnTaps, width: width)
-    Threads.parallelFor(shape.batch * height) { rows in
+    Threads.parallelFor(shape.batch * height, flushesSubnormals: true) { rows in
       for row in rows {
         let (image, y) = row.quotientAndRemainder(dividingBy: height)
         let sourceRow = source.pointer + image * sourceHeight * sourceWidth * channels
@@ -99,7 +99,7 @@ enum DepthwiseConvolution {
       guard let first = inside.first, let last = inside.last else { return 0..<0 }
       return first..<last + 1
     }
-    Threads.parallelFor(shape.batch) { images in
+    Threads.parallelFor(shape.batch, flushesSubnormals: true) { images in
       for image in images {
         for row in 0..<shape.outputHeight {
           let cotangentRow = cotangent.pointer + (image * shape.outputHeight + row) * shape.outputWidth * channels

@@ -27,7 +27,7 @@ enum Im2colConvolution {
       let pooling = shape.poolingShape
       let pooledStride = pooling.outputWidth * pooling.channels
       let paddedWeights = Im2colMatrix.paddedWeights(weights, group: 0, shape)
-      Threads.parallelFor(pooling.rowPairCount) { pairs in
+      Threads.parallelFor(pooling.rowPairCount, flushesSubnormals: true) { pairs in
         let matrix = Im2colMatrix(shape: shape, rows: 1)
         let rows = Buffer(uninitialized: 2 * rowStride)
         for pair in pairs {
@@ -53,7 +53,7 @@ enum Im2colConvolution {
   private static func visitBlocks(of shape: ConvolutionShape, _ body: (Im2colMatrix, Range<Int>) -> Void) {
     let rows = shape.batch * shape.outputHeight
     let rowsPerBlock = Im2colMatrix.rowsPerBlock(shape)
-    Threads.parallelFor((rows + rowsPerBlock - 1) / rowsPerBlock) { blocks in
+    Threads.parallelFor((rows + rowsPerBlock - 1) / rowsPerBlock, flushesSubnormals: true) { blocks in
       let matrix = Im2colMatrix(shape: shape, rows: rowsPerBlock)
       for block in blocks {
         body(matrix, block * rowsPerBlock..<min(rows, (block + 1) * rowsPerBlock))
@@ -71,7 +71,7 @@ enum Im2colConvolution {
     let bandCount = paddedWeightCount <= 1 << 14 ? shape.batch * bandsPerImage : bandsForLargeWeights
     let sums = Buffer(repeating: 0, count: bandCount * paddedWeightCount)
     let rowStride = shape.outputWidth * shape.outputChannels
-    Threads.parallelFor(bandCount) { range in
+    Threads.parallelFor(bandCount, flushesSubnormals: true) { range in
       let rowsPerBlock = poolingIndices == nil ? Im2colMatrix.rowsPerBlock(shape) : 1
       let matrix = Im2colMatrix(shape: shape, rows: rowsPerBlock)
       // An odd last column is in no pooling window, so it stays zero.
@@ -135,7 +135,7 @@ enum Im2colConvolution {
     let rowsPerBlock = poolingIndices == nil ? min(shape.outputHeight, Im2colMatrix.rowsPerBlock(shape)) : 2
     let rowStride = shape.outputWidth * shape.outputChannels
     // Rows of the same image may add to the same pixels, so images are divided among threads.
-    Threads.parallelFor(shape.batch) { images in
+    Threads.parallelFor(shape.batch, flushesSubnormals: true) { images in
       let matrix = Im2colMatrix(shape: shape, rows: rowsPerBlock, holdsGradient: true)
 
       func add(_ rows: Range<Int>, _ cotangent: UnsafePointer<Float>) {

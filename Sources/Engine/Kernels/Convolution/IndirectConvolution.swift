@@ -50,7 +50,7 @@ enum IndirectConvolution {
     let patches = ImagePatches(ofInput: input, shape)
     let outputs = shape.outputChannels
     let gradient = Buffer(uninitialized: shape.weightCount)
-    Threads.parallelFor(patches.elementCount * patches.channels / panelWidth) { panels in
+    Threads.parallelFor(patches.elementCount * patches.channels / panelWidth, flushesSubnormals: true) { panels in
       let blockSize = min(patches.count, maxBlockSize)
       let packedColumns = PackedIm2col(positions: blockSize, panels: panelsPerProduct)
       let packedCotangent = Buffer(uninitialized: blockSize * outputs)
@@ -133,7 +133,7 @@ enum IndirectConvolution {
     }
 
     if isParallel {
-      Threads.parallelFor(blockCount, visit)
+      Threads.parallelFor(blockCount, flushesSubnormals: true, visit)
     } else {
       visit(0..<blockCount)
     }
@@ -153,7 +153,7 @@ enum IndirectConvolution {
     }
     let panels = (isTransposed ? inputs : outputs) / panelWidth
     let buffer = Buffer(uninitialized: panels * patches.elementCount * patches.channels * panelWidth)
-    Threads.parallelFor(panels) { range in
+    Threads.parallelFor(panels, flushesSubnormals: true) { range in
       for panel in range {
         for (index, element) in elements.enumerated() {
           let target = buffer.pointer + (panel * elements.count + index) * patches.channels * panelWidth

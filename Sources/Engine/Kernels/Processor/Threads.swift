@@ -36,8 +36,8 @@ package enum Threads {
   /// - Parameters:
   ///   - grainSize: the fewest indices per thread; with fewer, starting another thread costs more time than it saves.
   ///   - flushesSubnormals: whether `body` treats subnormal numbers (below 1.2e-38 in magnitude) as zero. They are
-  ///     frequent in the gradient of attention, and x86 is slow with them: a vision transformer would take a fifth
-  ///     longer.
+  ///     frequent in the gradients of attention and of saturated outputs, and x86 is slow with them: a vision
+  ///     transformer would take a fifth longer.
   @inline(__always) static func parallelFor(
     _ count: Int, grainSize: Int = 1, flushesSubnormals: Bool = false, _ body: (Range<Int>) -> Void
   ) {

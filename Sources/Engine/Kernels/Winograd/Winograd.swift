@@ -22,7 +22,7 @@ enum Winograd {
     if plan.panelBlockCount == 1 {
       // The weights are transformed as a whole, and each thread computes the outputs of its own blocks of tiles.
       let transformedWeights = weights.transformed(grid.tile)
-      Threads.parallelFor(plan.tileBlockCount) { blocks in
+      Threads.parallelFor(plan.tileBlockCount, flushesSubnormals: true) { blocks in
         let tiles = WinogradStorage(grid.tile, rows: plan.tilesPerBlock, panels: inputPanelCount)
         let products = WinogradStorage(grid.tile, rows: plan.tilesPerBlock, panels: outputPanelCount)
         for block in blocks {
@@ -39,10 +39,10 @@ enum Winograd {
       let tiles = WinogradStorage(grid.tile, rows: plan.tilesPerBlock, panels: inputPanelCount)
       for tileBlock in 0..<plan.tileBlockCount {
         let tileRange = plan.tiles(inBlock: tileBlock)
-        Threads.parallelFor(inputPanelCount) {
+        Threads.parallelFor(inputPanelCount, flushesSubnormals: true) {
           convolution.transformInput(tileRange, $0, into: tiles.matrices.droppingPanels($0.lowerBound))
         }
-        Threads.parallelFor(plan.panelBlockCount) { panelBlocks in
+        Threads.parallelFor(plan.panelBlockCount, flushesSubnormals: true) { panelBlocks in
           let transformedWeights = WinogradStorage(
             grid.tile, rows: plan.inputChannelsPerBlock, panels: plan.panelsPerBlock)
           let products = WinogradStorage(grid.tile, rows: plan.tilesPerBlock, panels: plan.panelsPerBlock)
@@ -139,7 +139,7 @@ struct WinogradWeights {
     let panelCount = outputChannels / panelWidth
     let buffer = weights.cached(key) {
       let storage = WinogradStorage(tile, rows: inputChannels, panels: panelCount)
-      Threads.parallelFor(panelCount) {
+      Threads.parallelFor(panelCount, flushesSubnormals: true) {
         transform(0..<inputChannels, $0, into: storage.matrices.droppingPanels($0.lowerBound))
       }
       return storage.buffer

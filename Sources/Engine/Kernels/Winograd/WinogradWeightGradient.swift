@@ -45,7 +45,7 @@ struct WinogradWeightGradient {
     // The input is transformed once for all threads if a single block holds all tiles. Otherwise, each thread
     // transforms the blocks.
     let sharedInput = plan.tileBlockCount == 1 ? transformedInput() : nil
-    Threads.parallelFor(plan.panelBlockCount) { panelBlocks in
+    Threads.parallelFor(plan.panelBlockCount, flushesSubnormals: true) { panelBlocks in
       let inputTiles = sharedInput ?? inputStorage()
       let cotangentTiles = WinogradStorage(grid.tile, rows: plan.tilesPerBlock, panels: plan.panelsPerBlock)
       let sums = WinogradStorage(grid.tile, rows: plan.inputChannelsPerBlock, panels: plan.panelsPerBlock)
@@ -75,7 +75,7 @@ struct WinogradWeightGradient {
     let sums = (0..<partCount).map { _ in WinogradStorage(grid.tile, rows: inputChannels, panels: panelCount) }
     // The array may be released after its last use, although pointers into its buffers are still in use.
     defer { extendLifetime(sums) }
-    Threads.parallelFor(partCount) { parts in
+    Threads.parallelFor(partCount, flushesSubnormals: true) { parts in
       let inputTiles = inputStorage()
       let cotangentTiles = WinogradStorage(grid.tile, rows: plan.tilesPerBlock, panels: panelCount)
       for part in parts {
@@ -89,7 +89,7 @@ struct WinogradWeightGradient {
         }
       }
     }
-    Threads.parallelFor(sums[0].buffer.count, grainSize: 1 << 14) { range in
+    Threads.parallelFor(sums[0].buffer.count, grainSize: 1 << 14, flushesSubnormals: true) { range in
       for other in sums.dropFirst() {
         for index in range {
           sums[0].buffer.pointer[index] += other.buffer.pointer[index]
@@ -106,10 +106,10 @@ struct WinogradWeightGradient {
     let inputTiles = transformedInput()
     let cotangentTiles = WinogradStorage(grid.tile, rows: plan.tilesPerBlock, panels: panelCount)
     let sums = WinogradStorage(grid.tile, rows: inputChannels, panels: panelCount)
-    Threads.parallelFor(panelCount) {
+    Threads.parallelFor(panelCount, flushesSubnormals: true) {
       transformCotangent(0, $0, into: cotangentTiles.matrices.droppingPanels($0.lowerBound))
     }
-    Threads.parallelFor(grid.tile.frequencyCount) {
+    Threads.parallelFor(grid.tile.frequencyCount, flushesSubnormals: true) {
       multiply(
         0, frequencies: $0, inputTiles.matrices, 0..<inputChannels, cotangentTiles.matrices, panelCount,
         into: sums.matrices, accumulates: false)
@@ -126,7 +126,7 @@ struct WinogradWeightGradient {
   /// Returns the transform of all input tiles, which must fit into a single block.
   private func transformedInput() -> WinogradStorage {
     let tiles = inputStorage()
-    Threads.parallelFor(inputChannels / panelWidth) {
+    Threads.parallelFor(inputChannels / panelWidth, flushesSubnormals: true) {
       transformInput(0, $0, into: tiles.matrices.droppingPanels($0.lowerBound))
     }
     return tiles
@@ -178,7 +178,7 @@ struct WinogradWeightGradient {
   }
 
   private func storeGradientInParallel(_ sums: WinogradMatrices) {
-    Threads.parallelFor(outputChannels / panelWidth) {
+    Threads.parallelFor(outputChannels / panelWidth, flushesSubnormals: true) {
       storeGradient(0..<inputChannels, $0, sums.droppingPanels($0.lowerBound))
     }
   }
