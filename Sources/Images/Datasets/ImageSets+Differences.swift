@@ -12,7 +12,6 @@ extension ImageSets {
 
   /// Each image once, in the order of the names.
   private var entries: [Entry] {
-    var names: Set<String> = []
     let all = [training, validation, test, omitted].flatMap { images in
       zip(images.names, images.classIndices).enumerated().map { index, image in
         Entry(
@@ -20,7 +19,7 @@ extension ImageSets {
           maskDigest: images.mask(of: index).hashValue)
       }
     }
-    return all.filter { names.insert($0.name).inserted }.sorted { $0.name < $1.name }
+    return all.uniqued(by: \.name).sorted { $0.name < $1.name }
   }
 
   /// Returns a phrase with a count and an example for each way in which images differ from an earlier version of the

@@ -1,4 +1,5 @@
 import DatasetSources
+import Documents
 import Images
 import PixelProcessing
 
@@ -42,11 +43,8 @@ extension DatasetChecks {
   /// Warns if classes differ in their absolute intensities, as in thermal images, and each file is scaled by its own.
   func checkScaling() {
     guard settings.intensities == nil else { return }
-    var seen: Set<ObjectIdentifier> = []
-    let scaled = samples.filter { sample in
-      let stack = sample.file.stack
-      return seen.insert(ObjectIdentifier(sample.file)).inserted && stack.bitDepth != .uint8
-        && stack.displayWindows(settings) == nil
+    let scaled = samples.uniqued { ObjectIdentifier($0.file) }.filter { sample in
+      sample.file.stack.bitDepth != .uint8 && sample.file.stack.displayWindows(settings) == nil
     }
     let classes = Dictionary(grouping: scaled, by: \.classIndex).sorted { $0.key < $1.key }
       .filter { $0.value.count >= PropertyTest.minPatients }

@@ -30,14 +30,7 @@ package struct MaskValueArea: Codable, Sendable, Equatable {
       }
     }
 
-    var runs: [[UInt8]] = []
-    for value in values {
-      if values.count > maxValues, let last = runs.last?.last, meaning(last) == meaning(value) {
-        runs[runs.count - 1].append(value)
-      } else {
-        runs.append([value])
-      }
-    }
+    let runs = values.chunked { values.count > maxValues && meaning($0) == meaning($1) }.map { [UInt8]($0) }
     let total = Double(counts.reduce(0, +))
     return runs.map { run in
       let name = settings.maskValues.name(of: run[0]) ?? "\(run[0])"

@@ -118,11 +118,8 @@ extension DatasetChecks {
 
   /// Returns the number of patients of each class.
   private func patientCounts(_ samples: [Sample]) -> [Int] {
-    var patients = [Set<Patient>](repeating: [], count: summary.classes.count)
-    for sample in samples {
-      patients[sample.classIndex].insert(sample.patient)
-    }
-    return patients.map(\.count)
+    let byClass = Dictionary(grouping: samples, by: \.classIndex)
+    return summary.classes.indices.map { Set(byClass[$0, default: []].map(\.patient)).count }
   }
 
   /// The first class with a number of images or patients.

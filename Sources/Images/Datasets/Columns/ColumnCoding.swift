@@ -21,10 +21,7 @@ extension Sample: DescribedImage {}
 
 extension Array where Element: DescribedImage {
   /// For each image, the index of the first image of its patient.
-  var patientNumbers: [Int] {
-    let firstImages = Dictionary(enumerated().map { ($1.patient, $0) }) { first, _ in first }
-    return map { firstImages[$0.patient] ?? 0 }
-  }
+  var patientNumbers: [Int] { map(\.patient).firstIndices }
 }
 
 extension [String] {

@@ -70,15 +70,7 @@ struct PathField {
 
   /// Divides a name into runs of letters and digits, and runs of other characters.
   private static func runs(in name: Substring) -> [String] {
-    var runs: [String] = []
-    for character in name {
-      if let last = runs.last, isWord(last) == isWord(String(character)) {
-        runs[runs.count - 1].append(character)
-      } else {
-        runs.append(String(character))
-      }
-    }
-    return runs
+    name.chunked { isWord(String($0)) == isWord(String($1)) }.map(String.init)
   }
 
   private static func isWord(_ run: String) -> Bool {

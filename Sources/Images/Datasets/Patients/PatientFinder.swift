@@ -98,8 +98,7 @@ package struct PatientFinder: Sendable {
   /// Whether values recur within the classes, and say more than the class, split, site, view or group does.
   private static func isRepeated(_ field: PathField, in entries: [ManifestEntry]) -> Bool {
     // A volume may have an entry per slice.
-    var files: Set<String> = []
-    let matched = zip(field.values, entries).filter { $0 != nil && files.insert($1.path).inserted }
+    let matched = zip(field.values, entries).filter { $0.0 != nil }.uniqued(by: \.1.path)
     let sizes = Dictionary(grouping: matched) { [$0, $1.label] }.values.map(\.count)
     let sharedCount = sizes.filter { $0 > 1 }.reduce(0, +)
     guard sharedCount > 0, Double(sharedCount) >= minSharedFraction * Double(matched.count) else { return false }

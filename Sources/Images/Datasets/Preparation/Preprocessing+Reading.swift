@@ -1,4 +1,5 @@
 import DatasetSources
+import Documents
 import Images
 import PixelProcessing
 
@@ -35,20 +36,15 @@ extension Preprocessing {
   }
 
   private func warnings(about samples: [Sample], in list: ImageList) -> [String] {
-    let withMask = Set(samples.filter { $0.maskPosition != nil }.map { ObjectIdentifier($0.file) })
-    let withNonEmptyMask = Set(
-      samples.filter { $0.maskPosition != nil && $0.maskLoss == nil }.map { ObjectIdentifier($0.file) })
-    let lossByFile = samples.compactMap { sample in sample.maskLoss.map { (ObjectIdentifier(sample.file), $0) } }
-    let losses = Dictionary(lossByFile) { first, _ in first }
-    var files: Set<ObjectIdentifier> = []
-    return samples.filter { files.insert(ObjectIdentifier($0.file)).inserted }.flatMap { sample -> [String] in
+    samples.chunked { $0.file === $1.file }.flatMap { slices -> [String] in
+      let sample = slices[slices.startIndex]
+      let masked = slices.filter { $0.maskPosition != nil }
       let stack = sample.file.stack
       // In a dataset, small images were enlarged for the training as well, and healthy patients have empty masks.
       var problems = [sizeWarning(for: stack, includesSmallImages: list.purpose == .prediction)].compactMap(\.self)
-      let file = ObjectIdentifier(sample.file)
-      if let loss = losses[file], !withNonEmptyMask.contains(file) {
+      if let loss = slices.compactMap(\.maskLoss).first, masked.allSatisfy({ $0.maskLoss != nil }) {
         problems.append("\(loss.step(settings)) empties the mask")
-      } else if list.purpose == .prediction, sample.maskContent != .missing, !withMask.contains(file) {
+      } else if list.purpose == .prediction, sample.maskContent != .missing, masked.isEmpty {
         problems.append("the mask marks no relevant region")
       }
       if !stack.hasConsistentMaskPosition {

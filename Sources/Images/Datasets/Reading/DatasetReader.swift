@@ -57,7 +57,8 @@ struct DatasetReader {
   }
 
   private func readAll(_ progress: (String) throws -> Void) throws -> StoredImages {
-    let files = Self.groupedByFile(entries)
+    // A volume with several adjacent entries is read only once.
+    let files = entries.chunked { $0.pixels == $1.pixels && $0.mask == $1.mask }
     let start = ContinuousClock.now
     var images = StoredImages(planes: planes, maskEncoding: assumptions.maskEncoding, unusable: unusable)
     var fileCount = 0
@@ -101,21 +102,6 @@ struct DatasetReader {
     }
     try reportProgress()
     return images
-  }
-
-  /// Groups adjacent entries with the same file and mask, so that a volume with several entries is read only once.
-  private static func groupedByFile(_ entries: [ManifestEntry]) -> [ArraySlice<ManifestEntry>] {
-    var groups: [ArraySlice<ManifestEntry>] = []
-    var start = 0
-    for end in stride(from: 1, through: entries.count, by: 1) {
-      if end == entries.count || entries[end].pixels != entries[start].pixels
-        || entries[end].mask != entries[start].mask
-      {
-        groups.append(entries[start..<end])
-        start = end
-      }
-    }
-    return groups
   }
 
   /// The number of files to read at once: about two seconds of work, so that progress is reported, and at first fewer,

@@ -1,4 +1,5 @@
 import DatasetSources
+import Documents
 import Images
 import PixelProcessing
 
@@ -34,16 +35,10 @@ struct RelatedImages {
     }
     self.originals = originals
     identifiers = usesHeaders && !samples.contains(where: \.patient.isNamed) ? Self.identifiers(of: samples) : []
-    var sets = DisjointSets(count: samples.count)
-    sets.unite(by: samples.map { Optional($0.patient) })
-    sets.unite(by: identifiers)
-    for (index, original) in originals.enumerated() {
-      sets.unite(index, original ?? index)
-    }
-    for (first, second) in similarPairs {
-      sets.unite(first, second)
-    }
-    groups = samples.indices.map { sets.representative(of: $0) }
+    let firstsByIdentifier: [Int?] = zip(identifiers, identifiers.firstIndices).map { $0 == nil ? nil : $1 }
+    let relatives: [[Int?]] = [samples.patientNumbers, firstsByIdentifier, originals]
+    let pairs = relatives.flatMap { $0.enumerated().map { index, relative in (index, relative ?? index) } }
+    groups = connectedComponents(count: samples.count, pairs: pairs + similarPairs)
   }
 
   /// The patients or else the studies that DICOM files state, if they have several images. Anonymized files can all
@@ -59,18 +54,15 @@ struct RelatedImages {
 
   /// The pairs of similar images, unless they connect most images of a class: then similarity tells nothing.
   private static func distinctive(_ pairs: [(Int, Int)], _ samples: [Sample]) -> [(Int, Int)] {
-    var sets = DisjointSets(count: samples.count)
-    for (first, second) in pairs {
-      sets.unite(first, second)
-    }
-    let counts = Dictionary(grouping: samples.indices) { sets.representative(of: $0) }.mapValues(\.count)
+    let groups = connectedComponents(count: samples.count, pairs: pairs)
+    let counts = Dictionary(grouping: groups, by: \.self).mapValues(\.count)
     let classSizes = Dictionary(grouping: samples, by: \.classIndex).mapValues(\.count)
     let common = counts.filter { representative, count in
       2 * count > classSizes[samples[representative].classIndex, default: 0]
     }
     // A rare class says nothing about the others.
     guard 10 * common.values.reduce(0, +) < samples.count else { return [] }
-    return pairs.filter { common[sets.representative(of: $0.0)] == nil }
+    return pairs.filter { common[groups[$0.0]] == nil }
   }
 
   /// Assigns related images to a common patient, unless the dataset names the patients, or there are too few groups for
@@ -153,42 +145,24 @@ extension Sample {
   }
 }
 
-/// Sets of numbers that can be united.
-private struct DisjointSets {
-  private var parents: [Int]
+/// Returns for each number below `count` the smallest number that the pairs connect it to, directly or through others.
+private func connectedComponents(count: Int, pairs: [(Int, Int)]) -> [Int] {
+  var parents = Array(0..<count)
 
-  init(count: Int) {
-    parents = Array(0..<count)
+  func root(of number: Int) -> Int {
+    var node = number
+    while parents[node] != node {
+      // Skipping a parent keeps later searches short.
+      parents[node] = parents[parents[node]]
+      node = parents[node]
+    }
+    return node
   }
 
-  /// The smallest number in the set of a number.
-  mutating func representative(of number: Int) -> Int {
-    var root = number
-    while parents[root] != root {
-      root = parents[root]
-    }
-    var next = number
-    while parents[next] != root {
-      let parent = parents[next]
-      parents[next] = root
-      next = parent
-    }
-    return root
-  }
-
-  mutating func unite(_ first: Int, _ second: Int) {
-    let a = representative(of: first)
-    let b = representative(of: second)
+  for (first, second) in pairs {
+    let a = root(of: first)
+    let b = root(of: second)
     parents[max(a, b)] = min(a, b)
   }
-
-  /// Unites numbers with equal keys.
-  mutating func unite<Key: Hashable>(by keys: [Key?]) {
-    var firstByKey: [Key: Int] = [:]
-    for (number, key) in keys.enumerated() {
-      guard let key else { continue }
-      unite(firstByKey[key, default: number], number)
-      firstByKey[key] = firstByKey[key] ?? number
-    }
-  }
+  return (0..<count).map(root)
 }

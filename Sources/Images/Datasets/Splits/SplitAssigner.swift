@@ -68,25 +68,19 @@ struct SplitAssigner {
 
   /// Checks that the files assign all images of a patient to the same split, or leave all of them unassigned.
   private func checkPatients(_ samples: [Sample], _ randomSplits: [DatasetSplit]) throws {
-    // `nil` stands for a split that is still to be chosen.
-    var splits: [Patient: DatasetSplit?] = [:]
-    var divided: [(patient: Patient, splits: [DatasetSplit?])] = []
-    for sample in samples {
+    let firsts = samples.patientNumbers
+    let divided = samples.indices.filter { index in
       // Files that only seem to be of the same patient cause a warning instead.
-      if case .related = sample.patient { continue }
-      guard let split = splits[sample.patient] else {
-        splits[sample.patient] = .some(sample.split)
-        continue
-      }
-      if split != sample.split { divided.append((sample.patient, [split, sample.split])) }
+      if case .related = samples[index].patient { false } else { samples[index].split != samples[firsts[index]].split }
     }
     guard let first = divided.first else { return }
-    let names = first.splits.map { $0?.rawValue ?? randomSplits.map(\.rawValue).joined(separator: " or ") }
-    let others = divided.map(\.patient).uniqued().dropFirst().map(\.description)
+    let undecided = randomSplits.map(\.rawValue).joined(separator: " or ")
+    let names = [firsts[first], first].map { samples[$0].split?.rawValue ?? undecided }
+    let others = divided.map { samples[$0].patient }.uniqued().dropFirst().map(\.description)
     let listed = others.count > 20 ? Array(others.prefix(20)) + ["others"] : others
     throw DatasetError(
       location,
-      "images of \(first.patient.description) are in several splits: \(names.list("and"))"
+      "images of \(samples[first].patient.description) are in several splits: \(names.list("and"))"
         + (others.isEmpty ? "" : ". So are those of \(others.count) more: \(listed.list("and"))")
         + ". Keep each in one split, or describe the images without their splits")
   }

@@ -106,12 +106,10 @@ struct DatasetBuilder {
   }
 
   private func splits(seed: UInt64) -> [Split] {
-    var bySplit = [[[Int]]](repeating: [[Int]](repeating: [], count: classes.count), count: 3)
-    for (index, sample) in images.samples.enumerated() {
-      if let split = sample.split { bySplit[split.index][sample.classIndex].append(index) }
-    }
-    return DatasetSplit.allCases.map { split in
-      let all = ImageOrder.shuffled(bySplit[split.index], split: split, seed: seed)
+    DatasetSplit.allCases.map { split in
+      let members = images.samples.indices.filter { images.samples[$0].split == split }
+      let byClass = Dictionary(grouping: members) { images.samples[$0].classIndex }
+      let all = ImageOrder.shuffled(classes.indices.map { byClass[$0] ?? [] }, split: split, seed: seed)
       return (all: all, balanced: split == .training ? settings.balance.apply(to: all) : all)
     }
   }
@@ -180,12 +178,9 @@ struct DatasetBuilder {
   }
 
   private var insideFractions: [DatasetSummary.Spread?] {
-    var fractions = [[Double]](repeating: [], count: classes.count)
-    for sample in images.samples where sample.maskPosition != nil {
-      fractions[sample.classIndex].append(sample.insideFraction)
-    }
-    return fractions.map { fractions in
-      let sorted = fractions.sorted()
+    let byClass = Dictionary(grouping: images.samples.filter { $0.maskPosition != nil }, by: \.classIndex)
+    return classes.indices.map { classIndex in
+      let sorted = byClass[classIndex, default: []].map(\.insideFraction).sorted()
       guard let minimum = sorted.first, let maximum = sorted.last else { return nil }
       let median = (sorted[(sorted.count - 1) / 2] + sorted[sorted.count / 2]) / 2
       return DatasetSummary.Spread(minimum: minimum, median: median, maximum: maximum)

@@ -1,4 +1,5 @@
 import DatasetSources
+import Documents
 import Foundation
 import Parallelism
 import Processes
@@ -65,19 +66,15 @@ package struct PropertyTest {
     let count = Self.maxImages / classCount
     let chosen = images.evenlySpacedSample(of: count)
     guard Set(chosen.map { samples[$0].patient }).count < Self.minPatients else { return chosen }
-    var patients: Set<Patient> = []
-    return images.filter { patients.insert(samples[$0].patient).inserted }.evenlySpacedSample(of: count)
+    return images.uniqued { samples[$0].patient }.evenlySpacedSample(of: count)
   }
 
   /// Returns the predictions for one image of each patient in each class, and the indices of these among the chosen.
   private func predictions(
     _ chosen: [Int], _ classes: [Int], _ values: [[Double]]
   ) -> (tested: [Int], predictions: ClassifierPredictions)? {
-    var patientsByClass = [Set<Patient>](repeating: [], count: classCount)
-    let tested = chosen.indices.filter { patientsByClass[classes[$0]].insert(samples[chosen[$0]].patient).inserted }
-    let patients = Set(patientsByClass.joined())
-    let numbers = Dictionary(uniqueKeysWithValues: patients.enumerated().map { ($1, $0) })
-    let patientNumbers = chosen.map { numbers[samples[$0].patient] ?? 0 }
+    let patientNumbers = chosen.map { samples[$0].patient }.firstIndices
+    let tested = chosen.indices.uniqued { [classes[$0], patientNumbers[$0]] }
     let dimensions = values[0].count
     let values = values.flatMap(\.self)
     let votes = concurrentMap(tested.count, threads: AvailableCores.count) { position -> (Int, [Float]) in
