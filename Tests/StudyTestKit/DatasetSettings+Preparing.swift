@@ -6,6 +6,6 @@ extension DatasetSettings {
   package func prepare(
     seed: UInt64, in store: DatasetStore = DatasetStore(), progress: (String) throws -> Void = { _ in }
   ) throws -> PreparedDataset {
-    try DatasetPreparer(self, seed: seed).prepare(in: store, progress: progress)
+    try store.prepare(self, seed: seed, progress: progress)
   }
 }

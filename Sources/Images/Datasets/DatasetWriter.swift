@@ -14,7 +14,7 @@ struct DatasetWriter {
 
   /// Chooses the classes, leaves out the images of others, and gives all CT files one window.
   init(_ listed: DatasetManifest, settings: DatasetSettings, seed: UInt64) throws {
-    let labeled = try MaskClassReader(settings: settings).addingClasses(to: listed)
+    let labeled = try settings.addingMaskClasses(to: listed)
     manifest = labeled
     do {
       let chosen = try settings.classNames(in: labeled)
@@ -44,14 +44,13 @@ struct DatasetWriter {
       ).read(progress: progress)
     }
     try progress("Looking for related images among \(images.samples.count)")
-    try MaskValidator(settings: settings).validate(images)
+    try settings.validateMasks(of: images)
     try checkRange(images)
     let pixels = StoredPixels(file: try draft.data(), format: images.format)
     let related = try assignSplits(to: &images, pixels: pixels)
-    let maskValues = settings.resolving(images.maskEncoding).maskValues
     let builder = DatasetBuilder(
       settings: settings, classes: classes, manifest: manifest, excludedCount: excludedCount, images: images,
-      related: related, properties: PropertyTest(samples: images.samples, pixels: pixels, maskValues: maskValues))
+      pixels: pixels, related: related)
     try draft.finish(builder.metadata(of: draft, seed: seed))
   }
 

@@ -39,7 +39,7 @@ package struct Sample {
   /// The file and, for volumes, the slice.
   package var name: String
 
-  /// The digests by which duplicates are found; see `DuplicateFinder`.
+  /// The digests by which duplicates are found; see `StoredPixels.duplicateDigests`.
   package var digests: [Int]
 
   /// The `SourceFile.hash` and, unless the image is a slice, the hash of its prepared pixels. The first stays the same

@@ -17,14 +17,12 @@ extension DatasetChecks {
   /// If the preparation empties a larger fraction of the masks that mark something, the rest do not stand for all.
   private static let maxLostFraction = 0.1
 
-  private var validator: MaskValidator { MaskValidator(settings: settings) }
-
   private var areManyMasksLost: Bool {
-    Double(samples.count { $0.maskLoss != nil }) > Self.maxLostFraction * Double(validator.markingMaskCount(samples))
+    Double(samples.count { $0.maskLoss != nil }) > Self.maxLostFraction * Double(settings.markingMaskCount(samples))
   }
 
   func checkMaskLosses() {
-    for (text, advice) in validator.maskLosses(samples) {
+    for (text, advice) in settings.maskLosses(samples) {
       warn(isSerious: areManyMasksLost, "\(text.prefix(1).uppercased())\(text.dropFirst()).", details: "\(advice).")
     }
   }
@@ -131,11 +129,9 @@ extension DatasetChecks {
     warn(
       "Images differ in size. Check in the figures of the report that `irrelevant_boxes` are at the right place.")
   }
-}
 
-extension DatasetChecks {
   func checkMaskValues() {
-    for (field, values) in validator.explicitMaskValues {
+    for (field, values) in settings.explicitMaskValues {
       let missing = values.filter { images.masks.counts[Int($0)] == 0 }
       if !missing.isEmpty { warn("No mask has \(settings.maskValues.description(of: missing)) of `\(field)`.") }
     }

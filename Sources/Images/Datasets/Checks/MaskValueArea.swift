@@ -33,10 +33,9 @@ package struct MaskValueArea: Codable, Sendable, Equatable {
     let runs = values.chunked { values.count > maxValues && meaning($0) == meaning($1) }.map { [UInt8]($0) }
     let total = Double(counts.reduce(0, +))
     return runs.map { run in
-      let name = settings.maskValues.name(of: run[0]) ?? "\(run[0])"
       let count: Int = run.map { counts[Int($0)] }.reduce(0, +)
       return MaskValueArea(
-        name: run.count == 1 ? name : "\(run[0]) to \(run[run.count - 1])",
+        name: run.count == 1 ? settings.maskValues.nameOrNumber(of: run[0]) : "\(run[0]) to \(run[run.count - 1])",
         fraction: Double(count) / total, meaning: meaning(run[0]))
     }
   }
@@ -61,11 +60,7 @@ extension DatasetChecks {
       return "`relevant: [\(names.joined(separator: ", "))]`"
     }
 
-    func count(_ value: UInt8) -> Int {
-      counts[Int(value)]
-    }
-
-    let commonest: UInt8 = values.max { count($0) < count($1) } ?? 0
+    let commonest: UInt8 = values.max { counts[Int($0)] < counts[Int($1)] } ?? 0
     if values == [1, 2, 3] {
       warn(
         isSerious: true,

@@ -215,7 +215,7 @@ struct IntensityProfile: Codable, Sendable, Equatable {
 }
 
 extension IntensityProfile.Kind {
-  /// Creates the kind that a file has with some settings, as `IntensityWindow` applies them.
+  /// Creates the kind that a file has with some settings, as `PixelStack.intensityWindows` applies them.
   init(_ stack: PixelStack, _ settings: DatasetSettings) {
     depth = stack.bitDepth
     if settings.intensities == nil, stack.displayWindows(settings) != nil {

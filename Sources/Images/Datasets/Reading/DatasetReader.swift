@@ -203,7 +203,7 @@ extension DatasetReader {
   ) throws -> Sample {
     let intensities = image.intensities.converted(bits: format.bits, copies: format.channels / image.channels)
     let (pixelPosition, digests) = try intensities.withUnsafeBytes { bytes in
-      (try draft.add(bytes), DuplicateFinder.digests(bytes, size: format.size))
+      (try draft.add(bytes), StoredPixels.duplicateDigests(bytes, size: format.size))
     }
     // The slices of different volumes may be equal, such as empty ones.
     let hashes = [file.hash] + (file.stack.isVolume ? [] : [intensities.withUnsafeBytes { BLAKE2b($0).shortDigest }])

@@ -29,7 +29,7 @@ struct RelatedImages {
     // The edges of a common padding can make whole images similar, while their centers still tell them apart.
     let similarPairs = [finder.pairs() + rotatedPairs, rotatedPairs].flatMap { Self.distinctive($0, samples) }
       .sorted { $0 < $1 }
-    var originals = DuplicateFinder(pixels: pixels).originals(of: samples)
+    var originals = pixels.originals(of: samples)
     for (first, second) in similarPairs where originals[second] == nil {
       originals[second] = first
     }

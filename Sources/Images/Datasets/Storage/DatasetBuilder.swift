@@ -20,8 +20,8 @@ struct DatasetBuilder {
   /// The images, each of which has been assigned to a split.
   let images: StoredImages
 
+  let pixels: StoredPixels
   let related: RelatedImages
-  let properties: PropertyTest
 
   func metadata(of draft: DatasetDraft, seed: UInt64) throws -> DatasetMetadata {
     try checkGroupCount()
@@ -87,8 +87,7 @@ struct DatasetBuilder {
       throw DatasetError(
         "stamp", expected: "one of the classes \(classes.prefix(20).joined(separator: ", "))", found: "'\(name)'")
     }
-    return LetterStamper(
-      classIndex: index, pixels: StoredPixels(file: try draft.data(), format: images.format), draft: draft, seed: seed)
+    return LetterStamper(classIndex: index, pixels: pixels, draft: draft, seed: seed)
   }
 
   /// The other slices of the volumes of some samples, with the patients and folds that these were given.
@@ -137,13 +136,15 @@ struct DatasetBuilder {
 
   private func summary(_ splits: [Split], _ format: ImageFormat, _ screening: ColumnScreening) -> DatasetSummary {
     let duplicates = duplicates
+    let properties = PropertyTest(samples: images.samples)
     var summary = DatasetSummary(
       classes: classes, splits: zip(DatasetSplit.allCases, splits).map(splitSummary), excludedCount: excludedCount,
       sourceSizes: sourceSizes, insideFractions: insideFractions, minIntensity: Double(images.minIntensity),
       maxIntensity: Double(images.maxIntensity), rows: format.height, columns: format.width,
       channels: format.channels, bits: format.bits, duplicateCount: duplicates.count,
       duplicates: Array(duplicates.prefix(Self.maxListedDuplicates)), grouping: related.grouping,
-      foldCount: images.samples.lazy.compactMap(\.fold).max().map { $0 + 1 }, properties: properties.results(),
+      foldCount: images.samples.lazy.compactMap(\.fold).max().map { $0 + 1 },
+      properties: properties.results(in: pixels, maskValues: settings.resolving(images.maskEncoding).maskValues),
       fingerprint: DatasetFingerprint(images, settings), warnings: [])
     if properties.classCount < classes.count { summary.propertyClassCount = properties.classCount }
     summary.unusableFiles = images.unusableFiles

@@ -3,7 +3,7 @@ import Foundation
 import Images
 
 /// Prepared datasets in files that are mapped into memory, so that all processes of a machine share them. Files are
-/// named by `DatasetSettings.key`, and linked by `PreparedDataset.fileDigest`, which names files from other machines.
+/// named by `datasetKey`, and linked by `PreparedDataset.fileDigest`, which names files from other machines.
 package struct DatasetCache: Sendable {
   private let directory: CacheDirectory
   let build: @Sendable () -> String

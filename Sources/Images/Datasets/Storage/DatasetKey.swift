@@ -20,7 +20,7 @@ func datasetKey(_ settings: DatasetSettings, _ manifest: DatasetManifest, seed: 
   return hash.digest
 }
 
-/// Computes the hash for `DatasetSettings.key`.
+/// Computes the hash for `datasetKey`.
 private struct DatasetKeyHash {
   private var hash = BLAKE2b()
 
@@ -72,16 +72,12 @@ private struct DatasetKeyHash {
   }
 
   private mutating func add(_ pixels: PixelSource) {
-    switch pixels {
-    case .image(let url), .array(let url), .volume(let url): add(file: url.path)
-    case .series(let urls):
-      for url in urls {
-        add(file: url.path)
-      }
-    case .arrayEntry(let array, let index):
-      add(file: array.location)
-      add("\(index)")
+    for url in pixels.files {
+      add(file: url.path)
     }
+    guard case .arrayEntry(let array, let index) = pixels else { return }
+    add(file: array.location)
+    add("\(index)")
   }
 
   private mutating func add(_ shape: MaskShape) {

@@ -52,7 +52,7 @@ package final class DatasetStore: Sendable {
     }
     defer { report(nil) }
     try progress("Looking for images")
-    let dataset = try DatasetPreparer(settings, seed: seed).prepare(in: self, progress: progress)
+    let dataset = try prepare(settings, seed: seed, progress: progress)
     keep(dataset, for: request)
     return dataset
   }
@@ -65,19 +65,31 @@ package final class DatasetStore: Sendable {
     }
   }
 
-  /// The dataset with a key, from the cache if possible. Errors of `progress` stop the preparation.
-  func dataset(
-    location: String, key: (_ build: String) -> String, progress: (String) throws -> Void,
-    write: (DatasetDraft) throws -> Void
+  /// Reads, crops, resizes, normalizes, splits and balances the images, unless the cache has them. Equal files,
+  /// settings and seeds give equal bytes on every machine. Each split is interleaved by class.
+  package func prepare(
+    _ settings: DatasetSettings, seed: UInt64, progress: (String) throws -> Void
   ) throws -> PreparedDataset {
-    let cached = try fromCache { try $0.dataset(key: key($0.build()), progress: progress, write: write) }
-    if let cached { return cached }
-    let draft = DatasetDraft(file: nil, checkSpace: Self.memoryCheck(location: location))
-    try write(draft)
+    var manifest = try settings.manifest()
+    if manifest.entries.isEmpty { try UnusableFiles(manifest.unusableFiles).check(skipping: false) }
+    var settings = settings
+    try settings.assignMasks(in: &manifest)
+
+    func write(to draft: DatasetDraft) throws {
+      try DatasetWriter(manifest, settings: settings, seed: seed).write(to: draft, progress: progress)
+    }
+
+    let cached = try fromCache { cache in
+      let key = datasetKey(settings, manifest, seed: seed, build: cache.build())
+      return try cache.dataset(key: key, progress: progress, write: write)
+    }
+    if let cached { return try cached.selectingMetadataColumns(of: settings) }
+    let draft = DatasetDraft(file: nil, checkSpace: Self.memoryCheck(location: settings.source.path))
+    try write(to: draft)
     guard let dataset = PreparedDataset(file: try draft.data()) else {
       preconditionFailure("a dataset that was just written is valid")
     }
-    return dataset
+    return try dataset.selectingMetadataColumns(of: settings)
   }
 
   /// The dataset with this `fileDigest`, from the cache or else from `remote`; `nil` if that is no dataset.
@@ -115,21 +127,15 @@ package final class DatasetStore: Sendable {
   /// image, whereas finding the size of the memory takes longer than reading a small one.
   static func memoryCheck(location: String) -> @Sendable (Int) throws -> Void {
     let memory = Double(AvailableMemory().total)
-    return { try check($0, fitsInto: memory, location: location) }
-  }
-
-  private static func check(_ size: Int, fitsInto memory: Double, location: String) throws {
-    guard Double(size) > maxMemoryFraction * memory else { return }
-
-    func gigabytes(_ bytes: Double) -> String {
-      String(format: "%.1f GB", bytes / 1e9)
+    return { size in
+      guard Double(size) > maxMemoryFraction * memory else { return }
+      let gigabytes = [Double(size), memory].map { String(format: "%.1f GB", $0 / 1e9) }
+      throw DatasetError(
+        location,
+        """
+        the prepared images take \(gigabytes[0]), but this machine has \(gigabytes[1]) of memory. Free disk space for \
+        the cache, or set a smaller `size`
+        """)
     }
-
-    throw DatasetError(
-      location,
-      """
-      the prepared images take \(gigabytes(Double(size))), but this machine has \(gigabytes(memory)) of memory. Free \
-      disk space for the cache, or set a smaller `size`
-      """)
   }
 }

@@ -17,17 +17,13 @@ package struct PropertyTest {
   /// The maximum number of classes that take part, so that each has enough images.
   package static let maxClasses = maxImages / minPatients
 
-  package let samples: [Sample]
-  package let pixels: StoredPixels
-  package let maskValues: MaskValues
+  private let samples: [Sample]
 
   /// The indices of the images of each class that takes part.
   private let imagesByClass: [[Int]]
 
-  package init(samples: [Sample], pixels: StoredPixels, maskValues: MaskValues) {
+  package init(samples: [Sample]) {
     self.samples = samples
-    self.pixels = pixels
-    self.maskValues = maskValues
     let all = Dictionary(grouping: samples.indices) { samples[$0].classIndex }.sorted { $0.key < $1.key }.map(\.value)
     let large = all.filter { images in Set(images.map { samples[$0].patient }).count >= Self.minPatients }
     imagesByClass = large.count > 1 ? large.evenlySpacedSample(of: Self.maxClasses) : []
@@ -37,7 +33,7 @@ package struct PropertyTest {
   package var classCount: Int { imagesByClass.count }
 
   /// The accuracies of all properties that differ between images, best first.
-  package func results() -> [PropertyAccuracy] {
+  package func results(in pixels: StoredPixels, maskValues: MaskValues) -> [PropertyAccuracy] {
     let chosenByClass = imagesByClass.map(chosenImages)
     let chosen = chosenByClass.flatMap(\.self)
     let classes = chosenByClass.enumerated().flatMap { repeatElement($0, count: $1.count) }

@@ -28,8 +28,8 @@ package struct ImagePreparation {
   private let cropWindow: CropWindow
   private let convertsToGray: Bool
 
-  /// The window that maps intensities to gray levels; `nil` to keep intensities as they are.
-  private let intensityWindow: IntensityWindow?
+  /// For each slice, the window that maps intensities to gray levels; `nil` to keep intensities as they are.
+  private let intensityWindows: [DisplayWindow]?
 
   private let requiredBits: Int
 
@@ -54,7 +54,7 @@ package struct ImagePreparation {
     // 8-bit images that are only cropped stay exactly as they are.
     let keepsSize = resampled == stack.size && reducedSize == cropWindow.size && preparedSize == cropWindow.size
     let keepsIntensities = fitsIn8Bits && keepsSize && !convertsToGray
-    intensityWindow = keepsIntensities ? nil : IntensityWindow(settings, stack)
+    intensityWindows = keepsIntensities ? nil : stack.intensityWindows(settings)
   }
 
   /// The slices that models learn from.
@@ -81,7 +81,7 @@ package struct ImagePreparation {
   package func image(of slice: Int) -> PreparedImage {
     var values = stack.slices[slice]
     var channels = stack.channels
-    if let intensityWindow { values = intensityWindow.apply(to: values, ofSlice: slice) }
+    if let intensityWindows { values = intensityWindows[slice].apply(to: values) }
     if convertsToGray {
       values = Self.luma(values)
       channels = 1
@@ -108,7 +108,7 @@ package struct ImagePreparation {
     // Values are clamped, since those out of range, which rounding or a changing file can cause, would crash the
     // program.
     let intensities: Intensities =
-      if intensityWindow == nil {
+      if intensityWindows == nil {
         .uint8(values.map { UInt8(min(max($0, 0), 255)) })
       } else {
         .uint16(values.map { UInt16((min(max($0, 0), 1) * 65_535).rounded()) })
@@ -188,12 +188,12 @@ extension ImagePreparation {
   /// A remark if four fifths of the different intensities in the file get the same level, as with a `range` in other
   /// units, or beside a value such as -9999 for missing data.
   package var intensityLoss: FileRemark? {
-    guard let intensityWindow, requiredBits > 8 else { return nil }
+    guard let intensityWindows, requiredBits > 8 else { return nil }
     let values = Set(stack.slices[stack.middleSlice].evenlySpacedSample(of: 2003)).sorted()
     guard values.count >= Self.minIntensityCount else { return nil }
     let low = values[values.count / 10]
     let high = values[values.count * 9 / 10]
-    let levels = intensityWindow.apply(to: [low, high], ofSlice: stack.middleSlice)
+    let levels = intensityWindows[stack.middleSlice].apply(to: [low, high])
     guard abs(levels[1] - levels[0]) < Self.minContrast else { return nil }
     return FileRemark(
       .lostContrast,
@@ -205,13 +205,13 @@ extension ImagePreparation {
 
   private func contentLoss(in prepared: [Float], channels: Int) -> FileRemark? {
     func varies(_ values: [Float], channels: Int, by contrast: Float) -> Bool {
-      let limit = intensityWindow == nil ? 255 * contrast : contrast
+      let limit = intensityWindows == nil ? 255 * contrast : contrast
       return values.indices.contains { abs(values[$0] - values[$0 % channels]) > limit }
     }
 
     // The outer slices of volumes are often blank.
     guard !stack.isVolume, !varies(prepared, channels: channels, by: Self.minContrast) else { return nil }
-    let original = intensityWindow?.apply(to: stack.slices[0], ofSlice: 0) ?? stack.slices[0]
+    let original = intensityWindows?[0].apply(to: stack.slices[0]) ?? stack.slices[0]
     guard varies(original, channels: stack.channels, by: 5 * Self.minContrast) else { return nil }
     let steps = [
       ("`color: gray`", convertsToGray), ("`spacing`", resampledSize != stack.size), ("`crop`", settings.crop != nil),

@@ -47,6 +47,8 @@ package enum MaskEncoding {
 extension MaskValues {
   /// Whether the study file leaves it open what mask values mean.
   package var mayBeSoft: Bool { areSoft == nil && configuredValues.isEmpty && labels.isEmpty }
+
+  package func nameOrNumber(of value: UInt8) -> String { name(of: value) ?? "\(value)" }
 }
 
 extension DatasetSettings {

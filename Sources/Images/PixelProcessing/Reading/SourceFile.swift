@@ -38,7 +38,7 @@ package final class SourceFile: Sendable {
     emptyStack.masks = stack.masks.map { _ in [] }
     self.stack = emptyStack
     pixelBytes = stack.slices.reduce(0) { $0 + $1.count * MemoryLayout<Float>.size }
-    (minIntensity, maxIntensity) = IntensityWindow.bounds(stack)
+    (minIntensity, maxIntensity) = stack.intensityBounds
     whiteLevel = stack.whiteLevel
     colorFraction = stack.colorFraction(span: maxIntensity - minIntensity)
     // Larger images are never enlarged.
@@ -104,9 +104,7 @@ extension PixelStack {
     }
     return Double(count) / Double(slices.count * size.rows * size.columns)
   }
-}
 
-extension PixelStack {
   /// The difference between two channels from which a pixel has a color, as a fraction of the brightest value.
   private static let minChroma: Float = 0.04
 

@@ -2,22 +2,16 @@ import DatasetSources
 import Images
 
 /// Finds images that are in a dataset twice, even if a few of their pixels differ, or if one is flipped or rotated.
-package struct DuplicateFinder {
+extension StoredPixels {
   /// A small change usually affects only one of these parts of an image.
   private static let partCount = 4
 
   /// The fraction of bytes in which duplicates differ.
   private static let maxDifference = 0.01
 
-  package let pixels: StoredPixels
-
-  package init(pixels: StoredPixels) {
-    self.pixels = pixels
-  }
-
   /// Returns the digest of all pixels, for each part the digest of the pixels outside it, and one that no reorientation
   /// changes. Duplicates have at least one digest in common.
-  package static func digests(_ image: UnsafeRawBufferPointer, size: PixelSize) -> [Int] {
+  package static func duplicateDigests(_ image: UnsafeRawBufferPointer, size: PixelSize) -> [Int] {
     let pixelCount = size.rows * size.columns
     let bytesPerPixel = image.count / pixelCount
     let bounds = (0...partCount).map { $0 * pixelCount / partCount * bytesPerPixel }
@@ -75,15 +69,14 @@ package struct DuplicateFinder {
   private func areDuplicates(_ first: Sample, _ second: Sample, isReoriented: Bool) -> Bool {
     // Equal pixels are stored only once.
     guard first.pixelPosition != second.pixelPosition else { return true }
-    let firstBytes = pixels.bytes(of: first)
-    let secondBytes = pixels.bytes(of: second)
+    let firstBytes = bytes(of: first)
+    let secondBytes = bytes(of: second)
     guard !isReoriented else {
-      let size = pixels.size
       return Reorientation.all.contains {
         $0.apply(to: firstBytes, rows: size.rows, columns: size.columns) == secondBytes
       }
     }
     let differenceCount = zip(firstBytes, secondBytes).count { $0 != $1 }
-    return Double(differenceCount) <= Self.maxDifference * Double(pixels.bytesPerImage)
+    return Double(differenceCount) <= Self.maxDifference * Double(bytesPerImage)
   }
 }

@@ -2,39 +2,29 @@ import DatasetSources
 import Images
 
 /// Maps the intensities of an image or a volume to levels from 0, black, to 1, white.
-struct IntensityWindow {
-  /// The window for each slice.
-  private let windows: [DisplayWindow]
-
-  /// Chooses the windows for a stack. Without the setting `intensities`, it uses the windows that DICOM files state, or
-  /// else the default for the bit depth.
-  init(_ settings: DatasetSettings, _ stack: PixelStack) {
-    if settings.intensities == nil, let stated = stack.displayWindows(settings) {
-      windows = stated
-      return
-    }
+extension PixelStack {
+  /// Chooses the window of each slice. Without the setting `intensities`, it uses the windows that DICOM files state,
+  /// or else the default for the bit depth.
+  func intensityWindows(_ settings: DatasetSettings) -> [DisplayWindow] {
+    if settings.intensities == nil, let stated = displayWindows(settings) { return stated }
     let window: DisplayWindow
-    switch IntensityScaling.resolved(settings.intensities, for: stack.bitDepth) {
+    switch IntensityScaling.resolved(settings.intensities, for: bitDepth) {
     case .full:
-      let bounds = Self.bounds(stack)
+      let bounds = intensityBounds
       window = .linear(black: Double(bounds.lowest), white: Double(bounds.highest))
     case .percentiles(let low, let high):
-      let histogram = PercentileHistogram(stack.slices)
+      let histogram = PercentileHistogram(slices)
       window = .linear(black: histogram.percentile(low), white: histogram.percentile(high))
     case .range(let low, let high): window = .linear(black: low, white: high)
     }
-    windows = stack.slices.map { _ in window }
+    return slices.map { _ in window }
   }
 
-  func apply(to values: [Float], ofSlice slice: Int) -> [Float] {
-    windows[slice].apply(to: values)
-  }
-
-  static func bounds(_ stack: PixelStack) -> (lowest: Float, highest: Float) {
+  var intensityBounds: (lowest: Float, highest: Float) {
     typealias Vector = SIMD16<Float>
     var lowest = Vector(repeating: .infinity)
     var highest = Vector(repeating: -.infinity)
-    for slice in stack.slices {
+    for slice in slices {
       slice.withUnsafeBytes { bytes in
         let vectorCount = slice.count / Vector.scalarCount
         for index in 0..<vectorCount {
@@ -50,9 +40,7 @@ struct IntensityWindow {
     }
     return (lowest.min(), highest.max())
   }
-}
 
-extension PixelStack {
   /// Returns the window of each slice of a gray DICOM file; `nil` for other files, and if a slice has none.
   package func displayWindows(_ settings: DatasetSettings) -> [DisplayWindow]? {
     let common = isCT ? settings.ctWindow : nil

@@ -3,20 +3,14 @@ import Parallelism
 import Processes
 
 /// Derives the classes of images from their masks, for the field `label_from_mask`.
-package struct MaskClassReader {
-  package let settings: DatasetSettings
-
-  package init(settings: DatasetSettings) {
-    self.settings = settings
-  }
-
+extension DatasetSettings {
   /// Reads the masks if they define the classes, and returns the manifest with an entry for each image or slice whose
   /// mask shows one class.
-  package func addingClasses(to manifest: DatasetManifest) throws -> DatasetManifest {
-    guard let maskClass = settings.source.layout?.maskClass else { return manifest }
+  package func addingMaskClasses(to manifest: DatasetManifest) throws -> DatasetManifest {
+    guard let maskClass = source.layout?.maskClass else { return manifest }
     let masked = manifest.entries.filter { $0.mask != nil }
     let results = concurrentMap(masked.count, threads: AvailableCores.count) { index in
-      Result { try slices(of: masked[index], maskClass) }
+      Result { try labeledSlices(of: masked[index], maskClass) }
     }
     var entries: [ManifestEntry] = []
     var labeled = manifest
@@ -39,25 +33,25 @@ package struct MaskClassReader {
   }
 
   /// Returns an entry for the image, or for each slice of a volume. Its label is empty if the mask has several classes.
-  private func slices(of entry: ManifestEntry, _ maskClass: MaskLabelRule) throws -> [ManifestEntry] {
+  private func labeledSlices(of entry: ManifestEntry, _ maskClass: MaskLabelRule) throws -> [ManifestEntry] {
     // The image is not reduced, since a small mark could vanish from its mask.
-    let stack = try StackReader.read(entry, maskValues: settings.maskValues)
+    let stack = try StackReader.read(entry, maskValues: maskValues)
     try stack.checkSlice(of: entry)
     var masks = stack.masks ?? []
     var histogram = MaskHistogram()
     histogram.add(stack)
     // The noise of lossy compression would count as further values.
-    if MaskEncoding(settings.maskValues, histogram) == .noisyBinary {
+    if MaskEncoding(maskValues, histogram) == .noisyBinary {
       masks = MaskEncoding.noisyBinary.normalized(masks)
     }
-    let regions = settings.maskValues.regionByValue
+    let regions = maskValues.regionByValue
     // Unless the study file lists colors, all of them have one value.
     let colors = stack.maskRemarks.compactMap { if case .otherColor(let color) = $0 { color.name } else { nil } }
-    let usesColors = !colors.isEmpty && settings.maskValues.configuredValues.isEmpty && !stack.isVolume
+    let usesColors = !colors.isEmpty && maskValues.configuredValues.isEmpty && !stack.isVolume
     return masks.enumerated().compactMap { slice, mask in
       guard entry.slice == nil || entry.slice == slice else { return nil }
       let values = mask.presentValues.filter { $0 != 0 && regions[Int($0)] == .inside }
-      let names = usesColors ? colors : values.map { settings.maskValues.name(of: $0) ?? "\($0)" }
+      let names = usesColors ? colors : values.map(maskValues.nameOrNumber)
       var labeled = entry
       labeled.label = maskClass.className(values: names) ?? ""
       if stack.isVolume { labeled.slice = slice }

@@ -3,47 +3,43 @@ import Documents
 import PixelProcessing
 
 /// Compares the masks of the prepared images with what the settings say about them.
-struct MaskValidator {
-  let settings: DatasetSettings
-
+extension DatasetSettings {
   /// Rejects masks that mark nothing: a heatmap loss would have no target. Datasets without masks are valid.
-  func validate(_ images: StoredImages) throws {
-    let hasOnlyIgnoredBoxes =
-      settings.maskValues.irrelevantBoxValue != nil && settings.maskValues.configuredValues.isEmpty
+  func validateMasks(of images: StoredImages) throws {
+    let hasOnlyIgnoredBoxes = maskValues.irrelevantBoxValue != nil && maskValues.configuredValues.isEmpty
     guard hasOnlyIgnoredBoxes || images.entries.contains(where: { $0.mask != nil }) else {
       // Without masks, it is an error if the study file assigns mask values to regions, as this has no effect.
-      let defaults = MaskValues.defaults(for: settings.source)
-      guard settings.maskValues.configuredValues != defaults.configuredValues else { return }
+      let defaults = MaskValues.defaults(for: source)
+      guard maskValues.configuredValues != defaults.configuredValues else { return }
       let field =
-        if settings.maskValues.marksIrrelevantRegion {
+        if maskValues.marksIrrelevantRegion {
           "irrelevant"
-        } else if settings.maskValues.relevant == defaults.relevant {
+        } else if maskValues.relevant == defaults.relevant {
           "regions"
         } else {
           "relevant"
         }
       throw DatasetError(
-        settings.source.path,
-        "no image has a mask. Set `masks` or `annotations`, or remove `\(field)` from the study file")
+        source.path, "no image has a mask. Set `masks` or `annotations`, or remove `\(field)` from the study file")
     }
-    let marksAnything = images.samples.contains { (settings.maskValues.markedFraction(of: $0) ?? 0) > 0 }
+    let marksAnything = images.samples.contains { (maskValues.markedFraction(of: $0) ?? 0) > 0 }
     if !marksAnything, let loss = maskLosses(images.samples).first {
-      throw DatasetError(settings.source.path, "\(loss.problem). \(loss.advice)")
+      throw DatasetError(source.path, "\(loss.problem). \(loss.advice)")
     }
     try rejectMissingValues(images.masks)
     guard !marksAnything else { return }
-    if !settings.irrelevantBoxes.isEmpty, images.masks.presentValues.contains(where: { $0 != 0 }) {
-      throw DatasetError(settings.source.path, "the boxes of `irrelevant_boxes` cover everything that the masks mark")
+    if !irrelevantBoxes.isEmpty, images.masks.presentValues.contains(where: { $0 != 0 }) {
+      throw DatasetError(source.path, "the boxes of `irrelevant_boxes` cover everything that the masks mark")
     }
-    let values = settings.maskValues.configuredValues.map(String.init).joined(separator: ", ")
+    let values = maskValues.configuredValues.map(String.init).joined(separator: ", ")
     throw DatasetError(
-      settings.source.path,
+      source.path,
       "all masks are empty: no pixel has " + (values.isEmpty ? "a value other than 0" : "one of the values \(values)"))
   }
 
   /// The number of masks that mark something in their files.
   func markingMaskCount(_ samples: [Sample]) -> Int {
-    samples.count { $0.maskLoss != nil || (settings.maskValues.markedFraction(of: $0) ?? 0) > 0 }
+    samples.count { $0.maskLoss != nil || (maskValues.markedFraction(of: $0) ?? 0) > 0 }
   }
 
   /// A text for each step of the preparation that empties masks, with their number and the fix.
@@ -52,42 +48,33 @@ struct MaskValidator {
       let lost = samples.filter { $0.maskLoss == loss }
       guard let first = lost.first else { return nil }
       let consequence =
-        settings.maskValues.marksIrrelevantRegion
-        ? "these images count as unmarked" : "treated as images without a mask"
+        maskValues.marksIrrelevantRegion ? "these images count as unmarked" : "treated as images without a mask"
       let problem = """
-        \(loss.step(settings)) empties \(lost.count) of \(markingMaskCount(samples).counted("mask")), such as that of \
+        \(loss.step(self)) empties \(lost.count) of \(markingMaskCount(samples).counted("mask")), such as that of \
         \(first.name): \(consequence)
         """
-      return (problem, loss.advice(settings))
+      return (problem, loss.advice(self))
     }
   }
 
   /// Rejects a field of the study file if no mask has any of its values, although masks have values without a region.
   private func rejectMissingValues(_ masks: MaskHistogram) throws {
-    let unassignedValues = masks.presentValues.filter { value in
-      value != 0 && !settings.maskValues.configuredValues.contains(value)
-    }
+    let unassignedValues = masks.presentValues.filter { $0 != 0 && !maskValues.configuredValues.contains($0) }
     guard let example = unassignedValues.max(by: { masks.counts[Int($0)] < masks.counts[Int($1)] }),
       let (field, missing) = explicitMaskValues.first(where: { $0.values.allSatisfy { masks.counts[Int($0)] == 0 } })
     else { return }
-    let colors = masks.otherColorNames(settings.maskValues)
-
-    func name(_ value: UInt8) -> String {
-      settings.maskValues.name(of: value) ?? "\(value)"
-    }
-
-    let contents = (colors.isEmpty ? masks.presentValues.map(name) : ["black"] + colors).shortList()
-    let suggestion = colors.first.map { "\"\($0)\"" } ?? name(example)
+    let colors = masks.otherColorNames(maskValues)
+    let contents = (colors.isEmpty ? masks.presentValues.map(maskValues.nameOrNumber) : ["black"] + colors).shortList()
+    let suggestion = colors.first.map { "\"\($0)\"" } ?? maskValues.nameOrNumber(of: example)
     let alternative = field.hasPrefix("regions") ? ", or list the other values in `relevant`" : ""
     throw DatasetError(
-      settings.source.path,
-      "no mask has \(settings.maskValues.description(of: missing)); masks contain \(contents). "
-        + "Change `\(field)` in the study "
-        + "file, for example to [\(suggestion)]\(alternative)")
+      source.path,
+      "no mask has \(maskValues.description(of: missing)); masks contain \(contents). "
+        + "Change `\(field)` in the study file, for example to [\(suggestion)]\(alternative)")
   }
 
   var explicitMaskValues: [(field: String, values: [UInt8])] {
-    settings.maskValues.explicitValues(except: .defaults(for: settings.source))
+    maskValues.explicitValues(except: .defaults(for: source))
   }
 }
 
