@@ -27,7 +27,7 @@ struct LetterStamper {
     var random = RandomGenerator(seed: RandomGenerator.derive(seed, "stamp", sample.name))
     let rectangle = stamp.rectangle(top: random.uniform(below: 2 * dot), left: random.uniform(below: 2 * dot))
     // A 16-bit level of black or white is the same byte twice, so that each byte is painted like a channel.
-    var bytes = Intensities.uint8(Array(pixels.file.dropFirst(sample.pixelPosition).prefix(pixels.bytesPerImage)))
+    var bytes = Intensities.uint8(pixels.bytes(of: sample))
     bytes.paint(
       rectangle, start: 0, width: format.size.columns, channels: format.channels * format.bits / 8,
       pattern: stamp.pixels)

@@ -47,29 +47,24 @@ package struct Sample {
   package var hashes: [UInt64]
 
   package var file: SourceFile
+}
 
+extension Sample {
   package init(
-    pixelPosition: Int, maskPosition: Int? = nil, maskContent: MaskContent, maskLoss: MaskLoss? = nil,
-    insideFraction: Double, classIndex: Int, patient: Patient, split: DatasetSplit? = nil, group: String? = nil,
-    view: String? = nil, site: String? = nil, cells: [String], name: String, digests: [Int], hashes: [UInt64],
-    file: SourceFile
+    _ image: PreparedImage, of entry: ManifestEntry, pixelPosition: Int, maskPosition: Int?, classIndex: Int,
+    name: String, digests: [Int], hashes: [UInt64], file: SourceFile
   ) {
-    self.pixelPosition = pixelPosition
-    self.maskPosition = maskPosition
-    self.maskContent = maskContent
-    self.maskLoss = maskLoss
-    self.insideFraction = insideFraction
-    self.classIndex = classIndex
-    self.patient = patient
-    self.split = split
-    self.group = group
-    self.view = view
-    self.site = site
-    self.cells = cells
-    self.name = name
-    self.digests = digests
-    self.hashes = hashes
-    self.file = file
+    self.init(
+      pixelPosition: pixelPosition, maskPosition: maskPosition, maskContent: image.maskContent,
+      maskLoss: image.maskLoss, insideFraction: image.insideFraction, classIndex: classIndex, patient: entry.patient,
+      split: entry.split, group: entry.group, view: entry.view, site: entry.site, cells: entry.cells, name: name,
+      digests: digests, hashes: hashes, file: file)
+  }
+
+  /// The name of the file, without the slice.
+  package var fileName: String {
+    guard file.stack.isVolume, let ending = name.range(of: " slice ", options: .backwards) else { return name }
+    return String(name[..<ending.lowerBound])
   }
 }
 
@@ -92,14 +87,6 @@ extension MaskValues {
   package func markedFraction(of image: Sample) -> Double? {
     guard image.maskPosition != nil else { return nil }
     return marksIrrelevantRegion ? 1 - image.insideFraction : image.insideFraction
-  }
-}
-
-extension Sample {
-  /// The name of the file, without the slice.
-  package var fileName: String {
-    guard file.stack.isVolume, let ending = name.range(of: " slice ", options: .backwards) else { return name }
-    return String(name[..<ending.lowerBound])
   }
 }
 

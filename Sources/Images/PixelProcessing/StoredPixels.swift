@@ -55,7 +55,7 @@ package struct StoredPixels: Sendable {
   package var bytesPerImage: Int { size.rows * size.columns * format.channels * format.bits / 8 }
 
   /// The pixels of an image as they are stored.
-  func bytes(of image: Sample) -> [UInt8] {
+  package func bytes(of image: Sample) -> [UInt8] {
     [UInt8](file.dropFirst(image.pixelPosition).prefix(bytesPerImage))
   }
 
@@ -72,9 +72,7 @@ package struct StoredPixels: Sendable {
 
   /// The values of an image's mask, rows x columns; `nil` if it has none.
   package func mask(of image: Sample) -> [UInt8]? {
-    image.maskPosition.map { start in
-      file.withUnsafeBytes { Array(UnsafeRawBufferPointer(rebasing: $0[start..<start + size.rows * size.columns])) }
-    }
+    image.maskPosition.map { [UInt8](file.dropFirst($0).prefix(size.rows * size.columns)) }
   }
 
   /// The mean of the channels of each pixel, 0 to 255.

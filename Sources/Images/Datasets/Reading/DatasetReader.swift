@@ -208,12 +208,12 @@ extension DatasetReader {
     // The slices of different volumes may be equal, such as empty ones.
     let hashes = [file.hash] + (file.stack.isVolume ? [] : [intensities.withUnsafeBytes { BLAKE2b($0).shortDigest }])
     return Sample(
-      pixelPosition: pixelPosition, maskPosition: try image.mask?.withUnsafeBytes { try draft.add($0) },
-      maskContent: image.maskContent, maskLoss: image.maskLoss, insideFraction: image.insideFraction,
+      image, of: entry, pixelPosition: pixelPosition,
+      maskPosition: try image.mask?.withUnsafeBytes { try draft.add($0) },
       // Only new images can lack a class.
-      classIndex: classes.firstIndex(of: entry.label) ?? 0, patient: entry.patient, split: entry.split,
-      group: entry.group, view: entry.view, site: entry.site, cells: entry.cells,
-      name: file.stack.name(of: entry, slice: slice), digests: digests, hashes: hashes, file: file)
+      classIndex: classes.firstIndex(of: entry.label) ?? 0,
+      name: file.stack.isVolume ? "\(entry.name) slice \(slice)" : entry.name, digests: digests, hashes: hashes,
+      file: file)
   }
 }
 
@@ -237,9 +237,5 @@ extension PixelStack {
       slice.withUnsafeBytes { hash.update($0) }
     }
     return hash.shortDigest
-  }
-
-  func name(of entry: ManifestEntry, slice: Int) -> String {
-    isVolume ? "\(entry.name) slice \(slice)" : entry.name
   }
 }

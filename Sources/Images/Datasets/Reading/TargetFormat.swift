@@ -38,13 +38,13 @@ struct TargetFormat: Sendable {
     }
     if settings.slices == .masked, !settings.needsMasks { settings.slices = .all }
     if format.hasSoftMasks { settings.maskValues.areSoft = true }
-    let drawn = Self.drawnMaskValues(format, settings)
-    if let drawn { settings.maskValues = drawn.maskValues }
     let region = format.masksMarkIrrelevantRegion ? Region.marker : .inside
     let marked = format.segments.first { $0.region == region && $0.value != 0 }?.value
+    let drawn = marked.flatMap { Self.drawnMaskValues(format, settings, marked: $0) }
+    if let drawn { settings.maskValues = drawn }
     let known = Set(format.segments.map(\.value) + [0])
     trainingValues = (0...UInt8.max).map { value in
-      if let drawn { return value == 0 ? 0 : drawn.markedValue }
+      if drawn != nil, let marked { return value == 0 ? 0 : marked }
       // If the study file selects some values, others stand for other structures, except for white.
       let isMarked = settings.maskValues.allowsThresholding || value == 255
       return isMarked && !known.contains(value) ? marked ?? value : value
@@ -96,25 +96,19 @@ struct TargetFormat: Sendable {
       MaskEncoding.translated($0, by: trainingValues, maxValues: hasManyLabels ? 256 : Self.maxLabels)
     }
   }
-}
 
-extension TargetFormat {
   /// Returns the settings that read mask files for a model whose training masks were drawn or had names for their
-  /// colors; `nil` for other files. Since users do not know the values of such masks, `markedValue` replaces all
-  /// nonzero values.
-  private static func drawnMaskValues(_ format: ImageFormat, _ settings: DatasetSettings) -> (
-    maskValues: MaskValues, markedValue: UInt8
-  )? {
+  /// colors; `nil` for other files. Since users do not know the values of such masks, `marked` replaces all nonzero
+  /// values.
+  private static func drawnMaskValues(_ format: ImageFormat, _ settings: DatasetSettings, marked: UInt8) -> MaskValues?
+  {
     let marksIrrelevantRegion = format.masksMarkIrrelevantRegion
     // If masks consist only of ignored boxes, `assignMasks` makes them mark the irrelevant region.
     let hasOnlyBoxes =
       !settings.irrelevantBoxes.isEmpty && marksIrrelevantRegion && !settings.maskValues.marksIrrelevantRegion
-    let region = marksIrrelevantRegion ? Region.marker : .inside
     let unnamed = /background|ignored box|value \d+|#[0-9a-f]{6}/
     let hasNames = settings.maskFolder != nil && format.segments.contains { $0.name.wholeMatch(of: unnamed) == nil }
-    guard settings.annotations != nil || hasNames || hasOnlyBoxes,
-      let marked = format.segments.first(where: { $0.region == region && $0.value != 0 })?.value
-    else { return nil }
+    guard settings.annotations != nil || hasNames || hasOnlyBoxes else { return nil }
     var values = MaskValues()
     values.marksIrrelevantRegion = marksIrrelevantRegion
     if marksIrrelevantRegion {
@@ -122,6 +116,6 @@ extension TargetFormat {
     } else {
       values.relevant = [marked]
     }
-    return (values, marked)
+    return values
   }
 }

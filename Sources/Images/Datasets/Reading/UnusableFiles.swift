@@ -39,7 +39,7 @@ package struct UnusableFiles: Error, Codable, Sendable, Equatable {
   package var summary: String? {
     guard !files.isEmpty else { return nil }
     let counts = groups.map { defect, files in
-      "\(files.count) \(defect.phrase) (\(files.map(\.name).uniqued().shortList(maxCount: Self.maxExamples)))"
+      "\(files.count) \(defect.text.phrase) (\(files.map(\.name).uniqued().shortList(maxCount: Self.maxExamples)))"
     }
     return "Left out \(fraction) that cannot be used: \(counts.joined(separator: "; "))."
   }
@@ -64,7 +64,7 @@ extension UnusableFiles: CustomStringConvertible, LocalizedError {
   /// The error: the images, and then their numbers and remedies, which thus stay visible below a long list.
   package var description: String {
     if usableCount == 0, files.count == 1 { return files[0].line }
-    let remedies = groups.map { "\($0.files.count) \($0.defect.phrase): \($0.defect.remedy)." }
+    let remedies = groups.map { "\($0.files.count) \($0.defect.text.phrase): \($0.defect.text.remedy)." }
     guard usableCount > 0 else {
       // A list of all images would tell nothing.
       let examples = groups.map { "  \($0.files[0].line)" }
@@ -83,45 +83,42 @@ extension UnusableFile {
 }
 
 extension FileDefect {
-  /// A phrase that follows a number of images.
-  fileprivate var phrase: String {
+  /// A phrase that follows a number of images, and the fix as a clause.
+  fileprivate var text: (phrase: String, remedy: String) {
     switch self {
-    case .missingFile: "with a missing file"
-    case .damagedFile: "with a damaged or unreadable file"
-    case .unsupportedFile: "of an unsupported kind"
-    case .invalidIntensities: "with intensities that are not finite"
-    case .invalidSpacing: "with a spacing that cannot be resampled"
-    case .missingSlice: "with a slice number that the file does not have"
-    case .missingMask: "with a missing mask"
-    case .damagedMask: "with a damaged or unreadable mask"
-    case .unsupportedMask: "with a mask of an unsupported kind"
-    case .invalidMaskValues: "with invalid mask values"
-    case .maskSize: "with a mask of another size than the image"
-    case .maskPosition: "with a mask at another place than the image"
-    case .mismatch: "with a file unlike the training files"
-    }
-  }
-
-  /// The fix, as a clause.
-  fileprivate var remedy: String {
-    switch self {
-    case .missingFile: "restore the files, or correct their paths and links"
-    case .damagedFile: "copy or export the files again, and check their permissions"
-    case .unsupportedFile: "convert the files; `heatsweep check --help` lists the formats"
-    case .invalidIntensities: "replace NaN and infinite values"
-    case .invalidSpacing: "correct the spacing in the files, or change `spacing`"
-    case .missingSlice: "correct `slice`, which counts the slices of a volume from 0"
-    case .missingMask: "add the masks, or correct their paths and links"
-    case .damagedMask: "copy or export the masks again, and check their permissions"
-    case .unsupportedMask: "save each mask as a file of the same kind as its image"
-    case .invalidMaskValues: "save the masks with integers from 0 to 255"
-    case .maskSize: "check that each mask belongs to its image, and save it with the image's size"
-    case .maskPosition: "check that each mask belongs to its image, and save it with the image's position"
+    case .missingFile: ("with a missing file", "restore the files, or correct their paths and links")
+    case .damagedFile:
+      ("with a damaged or unreadable file", "copy or export the files again, and check their permissions")
+    case .unsupportedFile: ("of an unsupported kind", "convert the files; `heatsweep check --help` lists the formats")
+    case .invalidIntensities: ("with intensities that are not finite", "replace NaN and infinite values")
+    case .invalidSpacing:
+      ("with a spacing that cannot be resampled", "correct the spacing in the files, or change `spacing`")
+    case .missingSlice:
+      ("with a slice number that the file does not have", "correct `slice`, which counts the slices of a volume from 0")
+    case .missingMask: ("with a missing mask", "add the masks, or correct their paths and links")
+    case .damagedMask:
+      ("with a damaged or unreadable mask", "copy or export the masks again, and check their permissions")
+    case .unsupportedMask:
+      ("with a mask of an unsupported kind", "save each mask as a file of the same kind as its image")
+    case .invalidMaskValues: ("with invalid mask values", "save the masks with integers from 0 to 255")
+    case .maskSize:
+      (
+        "with a mask of another size than the image",
+        "check that each mask belongs to its image, and save it with the image's size"
+      )
+    case .maskPosition:
+      (
+        "with a mask at another place than the image",
+        "check that each mask belongs to its image, and save it with the image's position"
+      )
     case .mismatch:
-      """
-      export the files as the training files were, or add --allow-mismatch; in a study file, give the item of \
-      `external` the field `allow_mismatch: true`
-      """
+      (
+        "with a file unlike the training files",
+        """
+        export the files as the training files were, or add --allow-mismatch; in a study file, give the item of \
+        `external` the field `allow_mismatch: true`
+        """
+      )
     }
   }
 }

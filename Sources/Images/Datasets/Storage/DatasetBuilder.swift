@@ -124,7 +124,7 @@ struct DatasetBuilder {
     let regions = settings.maskValues.regionByValue
     // Value 0 has a region only if masks mark the irrelevant region. It is then included even if no pixel has it, since
     // `ImageFormat.masksMarkIrrelevantRegion` looks for it.
-    let values = Set(images.masks.preparedValues + [0])
+    let values = images.masks.preparedValues.union([0])
     // Of weights, only the largest has a name.
     let named = images.maskEncoding == .weights ? values.filter { $0 == 255 || regions[Int($0)] == .marker } : values
     return named.sorted().compactMap { value in

@@ -121,10 +121,7 @@ struct ImageProperties {
     ofPart index: Int, _ intensities: [Float], _ size: PixelSize, channels: Int
   ) -> Appearance {
     let (rows, columns) = part(index, of: size)
-    let pixels = rows.flatMap { row in
-      let start = (row * size.columns + columns.lowerBound) * channels
-      return intensities[start..<start + columns.count * channels]
-    }
+    let pixels = intensities.cropped(rows: rows, columns: columns, width: size.columns, channels: channels)
     return ImageDetails(pixels, width: columns.count, channels: channels).appearance
   }
 
@@ -133,9 +130,7 @@ struct ImageProperties {
   static func noise(_ gray: [Float], _ size: PixelSize) -> [Float] {
     (0..<partsPerSide * partsPerSide).map { index in
       let (rows, columns) = part(index, of: size)
-      let pixels = rows.flatMap { row in
-        gray[row * size.columns..<(row + 1) * size.columns].dropFirst(columns.lowerBound).prefix(columns.count)
-      }
+      let pixels = gray.cropped(rows: rows, columns: columns, width: size.columns)
       return ImageDetails.finestContrast(ofGray: pixels, width: columns.count)
     }
   }

@@ -39,10 +39,7 @@ struct Thumbnail: Sendable {
   /// The mean brightness of 8 x 8 parts.
   func pattern(border: Int) -> ImageDescriptors.Descriptor {
     let size = PixelSize(rows: side - 2 * border, columns: side - 2 * border)
-    let inner = (0..<size.rows).flatMap { row in
-      let start = (row + border) * side + border
-      return pixels[start..<start + size.columns]
-    }
+    let inner = pixels.cropped(rows: border..<side - border, columns: border..<side - border, width: side)
     let parts = BilinearResize.resize(inner, from: size, channels: 1, to: PixelSize(rows: 8, columns: 8))
     let mean = parts.reduce(0, +) / 64
     let deviation = (parts.reduce(0) { $0 + ($1 - mean) * ($1 - mean) } / 64).squareRoot()
@@ -78,15 +75,8 @@ struct Thumbnail: Sendable {
     var correlations: [Float] = []
     for top in stride(from: 4, to: side - partSide, by: partSide) {
       for left in stride(from: 4, to: side - partSide, by: partSide) {
-        func part(_ pixels: [Float]) -> [Float] {
-          (top..<top + partSide).flatMap { row -> ArraySlice<Float> in
-            let start = row * side + left
-            return pixels[start..<start + partSide]
-          }
-        }
-
-        let firstPart = part(first)
-        let secondPart = part(second)
+        let firstPart = first.cropped(rows: top..<top + partSide, columns: left..<left + partSide, width: side)
+        let secondPart = second.cropped(rows: top..<top + partSide, columns: left..<left + partSide, width: side)
         let energy = max(firstPart.reduce(0) { $0 + $1 * $1 }, secondPart.reduce(0) { $0 + $1 * $1 })
         if energy > Self.minEnergy { correlations.append(Self.correlation(firstPart, secondPart)) }
       }

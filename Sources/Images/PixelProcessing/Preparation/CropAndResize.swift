@@ -173,3 +173,13 @@ package enum NearestResize {
     }
   }
 }
+
+extension [Float] {
+  /// Returns a rectangle within an image of rows x `width` x `channels` values.
+  func cropped(rows: Range<Int>, columns: Range<Int>, width: Int, channels: Int = 1) -> [Float] {
+    rows.flatMap { row -> ArraySlice<Float> in
+      let start = (row * width + columns.lowerBound) * channels
+      return self[start..<start + columns.count * channels]
+    }
+  }
+}

@@ -157,13 +157,10 @@ package struct ImagePreparation {
 
   private static func cropWindow(_ crop: Crop?, _ masks: [[UInt8]]?, isInside: [Bool], in size: PixelSize) -> CropWindow
   {
-    var target = (rows: 0..<size.rows, columns: 0..<size.columns)
-    if crop?.center == .mask, let masks,
-      let box = CropWindow.boundingBox(around: masks, isInside: isInside, width: size.columns)
-    {
-      target = box
-    }
-    return CropWindow(size: crop?.size ?? size, rows: target.rows, columns: target.columns)
+    let centeringMasks = crop?.center == .mask ? masks ?? [] : []
+    let box = CropWindow.boundingBox(around: centeringMasks, isInside: isInside, width: size.columns)
+    let (rows, columns) = box ?? (0..<size.rows, 0..<size.columns)
+    return CropWindow(size: crop?.size ?? size, rows: rows, columns: columns)
   }
 
   /// The ITU-R BT.601 luma of RGB values.

@@ -15,8 +15,8 @@ package struct MaskHistogram {
   /// The part of `variation` in steps that have the same direction as the step before.
   private var rampVariation = 0
 
-  /// Whether each value occurs in the prepared masks.
-  private var isPrepared = [Bool](repeating: false, count: 256)
+  /// The values that occur in the prepared masks.
+  package private(set) var preparedValues: Set<UInt8> = []
 
   package init() {}
 
@@ -40,16 +40,14 @@ package struct MaskHistogram {
   }
 
   package mutating func add(prepared mask: [UInt8]) {
-    for value in mask {
-      isPrepared[Int(value)] = true
-    }
+    preparedValues.formUnion(mask.presentValues)
   }
 
   package mutating func add(_ other: MaskHistogram) {
     for value in counts.indices {
       counts[value] += other.counts[value]
-      isPrepared[value] = isPrepared[value] || other.isPrepared[value]
     }
+    preparedValues.formUnion(other.preparedValues)
     variation += other.variation
     rampVariation += other.rampVariation
     remarkCounts.merge(other.remarkCounts, uniquingKeysWith: +)
@@ -57,8 +55,6 @@ package struct MaskHistogram {
 
   /// The values that occur in the masks, in ascending order.
   package var presentValues: [UInt8] { (0...255).filter { counts[Int($0)] > 0 } }
-
-  package var preparedValues: [UInt8] { (0...255).filter { isPrepared[Int($0)] } }
 
   /// Whether masks consist of 0 and 255 with the noise of lossy compression: 95 % of all pixels are near these values,
   /// and both are the most frequent in their half of the range, with at least a third of its pixels and two other

@@ -243,9 +243,7 @@ package enum StackReader {
   static func numbers(_ array: NumPyArray) throws -> [Float] {
     try (0..<array.shape[0]).flatMap { try array.numbers(at: $0) }
   }
-}
 
-extension StackReader {
   /// Reads an entry of a dataset, at a reduced size if the settings allow it.
   package static func read(_ entry: ManifestEntry, for settings: DatasetSettings) throws -> PixelStack {
     // The size of a crop is in pixels of the file, and percentiles would differ in a smaller image.
