@@ -167,12 +167,10 @@ private struct LabeledImages: Sendable {
       throw DatasetError(folder.path, expected: "labels from 0 to 9", found: "\(label)")
     }
     self.pixels = Array(pixels.bytes)
-    self.labels = Array(labels.bytes)
-    var byClass = [[Int]](repeating: [], count: 10)
-    for (index, label) in self.labels.enumerated() {
-      byClass[Int(label)].append(index)
-    }
-    order = ImageOrder.interleaved(byClass)
+    let bytes = [UInt8](labels.bytes)
+    self.labels = bytes
+    let indicesByLabel = Dictionary(grouping: bytes.indices) { bytes[$0] }
+    order = ImageOrder.interleaved((0..<10).map { indicesByLabel[$0] ?? [] })
   }
 
   /// Returns the last images of each class in turn. The end of `order` itself has only the largest classes.
@@ -201,13 +199,8 @@ private struct DatasetFiles: Sendable {
   }
 
   private init(_ dataset: String) throws {
-    let location: URL? =
-      if let builtIn = BuiltInDataset(named: dataset) {
-        builtIn.installedFolder
-      } else {
-        URL(filePath: dataset)
-      }
-    guard let folder = location else {
+    let builtIn = BuiltInDataset(named: dataset)
+    guard let folder = builtIn == nil ? URL(filePath: dataset) : builtIn?.installedFolder else {
       throw DatasetError(dataset, "the dataset is not installed; run `heatsweep fetch \(dataset)`")
     }
     self.dataset = dataset

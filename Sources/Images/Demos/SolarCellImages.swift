@@ -256,7 +256,6 @@ package struct SolarCells: Sendable {
     // The order of the photographs is the same in all studies.
     var random = RandomGenerator(seed: 1)
     let shuffled = byClass.map { files in random.permutation(of: files.count).map { files[$0] } }
-    let minCount = shuffled.map(\.count).min() ?? 0
-    files = (0..<minCount).flatMap { index in [(shuffled[0][index], false), (shuffled[1][index], true)] }
+    files = zip(shuffled[0], shuffled[1]).flatMap { functional, defective in [(functional, false), (defective, true)] }
   }
 }

@@ -44,7 +44,13 @@ package struct CardiacImages: DatasetGenerator {
   }
 
   package func images(encoded: Data, count: Int, split: DatasetSplit, seed: UInt64) -> ImageDataset? {
-    ImageDataset(encoded: encoded, synthetic: dataset, count: count)
+    guard var images = ImageDataset(encoded: Data(encoded), format, hasVariants: dataset.hasMarkers, count: count),
+      images.classIndices == Diagnosis.classIndices(count: count)
+    else { return nil }
+    guard dataset.hasMarkers else { return images }
+    let isMarked = (0..<count).map { images.hasRegion(.marker, image: $0) }
+    images.variants?.rectangles = dataset.markerPositions(isMarked: isMarked)
+    return images
   }
 
   package var description: DatasetDescription {

@@ -14,26 +14,15 @@ package enum Tissue: UInt8, CaseIterable, Sendable {
   /// The white box in a corner of the image, which is no tissue.
   case marker = 16
 
-  var name: String {
-    switch self {
-    case .background: "background"
-    case .leftCavity: "left cavity"
-    case .rightCavity: "right cavity"
-    case .leftMyocardium: "left heart wall"
-    case .rightMyocardium: "right heart wall"
-    case .fat: "body fat"
-    case .marker: "marker"
-    }
-  }
-
-  var region: Region? {
-    switch self {
-    case .background: nil
-    case .leftCavity, .rightCavity, .leftMyocardium, .rightMyocardium: .inside
-    case .fat: .named("fat")
-    case .marker: .marker
-    }
-  }
+  /// The segments of all tissues except the background.
+  static let segments = [
+    Segment(value: leftCavity.rawValue, name: "left cavity", region: .inside),
+    Segment(value: rightCavity.rawValue, name: "right cavity", region: .inside),
+    Segment(value: leftMyocardium.rawValue, name: "left heart wall", region: .inside),
+    Segment(value: rightMyocardium.rawValue, name: "right heart wall", region: .inside),
+    Segment(value: fat.rawValue, name: "body fat", region: .named("fat")),
+    Segment(value: marker.rawValue, name: "marker", region: .marker),
+  ]
 }
 
 /// The tissue of each pixel. Parts outside the image are cut off. Rounding is to nearest, ties to even, as in the

@@ -1,5 +1,4 @@
 import DatasetSources
-import Foundation
 import Images
 import Randomness
 
@@ -66,10 +65,7 @@ package enum SyntheticDataset: String, Codable, Sendable, CaseIterable {
 extension ImageFormat {
   /// 105 x 135 pixels, 8-bit gray, four diagnoses, mask values by `Tissue`.
   package static let cardiac = ImageFormat(
-    height: 105, width: 135, classes: Diagnosis.allCases.map(\.name),
-    segments: Tissue.allCases.filter { $0 != .background }.map { tissue in
-      Segment(value: tissue.rawValue, name: tissue.name, region: tissue.region)
-    })
+    height: 105, width: 135, classes: Diagnosis.allCases.map(\.name), segments: Tissue.segments)
 }
 
 extension ImageDataset {
@@ -114,18 +110,6 @@ extension ImageDataset {
     self.init(
       format: format, intensities: intensities, masks: masks, classIndices: Diagnosis.classIndices(count: count),
       variants: variants)
-  }
-
-  /// Decodes a dataset of another machine; `nil` if the bytes do not encode `count` images.
-  package init?(encoded bytes: some DataProtocol, synthetic: SyntheticDataset, count: Int) {
-    guard
-      let dataset = ImageDataset(encoded: Data(bytes), .cardiac, hasVariants: synthetic.hasMarkers, count: count),
-      dataset.classIndices == Diagnosis.classIndices(count: count)
-    else { return nil }
-    self = dataset
-    guard synthetic.hasMarkers else { return }
-    let isMarked = (0..<count).map { dataset.hasRegion(.marker, image: $0) }
-    variants?.rectangles = synthetic.markerPositions(isMarked: isMarked)
   }
 
   /// Uses a random generator of its own, so that the rest of the image does not depend on the strength.
