@@ -103,7 +103,7 @@ package func markingIgnoredBoxes(
   // region, which is also the most similar weight.
   var valuesInFiles = settings.maskValues
   valuesInFiles.irrelevantBoxValue = nil
-  let regions = valuesInFiles.regions
+  let regions = valuesInFiles.regionByValue
   let candidates = (0...255).filter { $0 != irrelevantBoxValue && regions[$0] == regions[Int(irrelevantBoxValue)] }
   let equivalent = UInt8(candidates.min { abs($0 - Int(irrelevantBoxValue)) < abs($1 - Int(irrelevantBoxValue)) } ?? 0)
   return masks.map { mask in
