@@ -57,7 +57,8 @@ struct DatasetReader {
   }
 
   private func readAll(_ progress: (String) throws -> Void) throws -> StoredImages {
-    let files = Self.groupedByFile(entries)
+    // A volume with several adjacent entries is read only once.
+    let files = entries.chunked { $0.pixels == $1.pixels && $0.mask == $1.mask }
     let start = ContinuousClock.now
     var images = StoredImages(planes: planes, maskEncoding: assumptions.maskEncoding, unusable: unusable)
     var fileCount = 0
@@ -101,21 +102,6 @@ struct DatasetReader {
     }
     try reportProgress()
     return images
-  }
-
-  /// Groups adjacent entries with the same file and mask, so that a volume with several entries is read only once.
-  private static func groupedByFile(_ entries: [ManifestEntry]) -> [ArraySlice<ManifestEntry>] {
-    var groups: [ArraySlice<ManifestEntry>] = []
-    var start = 0
-    for end in stride(from: 1, through: entries.count, by: 1) {
-      if end == entries.count || entries[end].pixels != entries[start].pixels
-        || entries[end].mask != entries[start].mask
-      {
-        groups.append(entries[start..<end])
-        start = end
-      }
-    }
-    return groups
   }
 
   /// The number of files to read at once: about two seconds of work, so that progress is reported, and at first fewer,
@@ -217,17 +203,17 @@ extension DatasetReader {
   ) throws -> Sample {
     let intensities = image.intensities.converted(bits: format.bits, copies: format.channels / image.channels)
     let (pixelPosition, digests) = try intensities.withUnsafeBytes { bytes in
-      (try draft.add(bytes), DuplicateFinder.digests(bytes, size: format.size))
+      (try draft.add(bytes), StoredPixels.duplicateDigests(bytes, size: format.size))
     }
     // The slices of different volumes may be equal, such as empty ones.
     let hashes = [file.hash] + (file.stack.isVolume ? [] : [intensities.withUnsafeBytes { BLAKE2b($0).shortDigest }])
     return Sample(
-      pixelPosition: pixelPosition, maskPosition: try image.mask?.withUnsafeBytes { try draft.add($0) },
-      maskContent: image.maskContent, maskLoss: image.maskLoss, insideFraction: image.insideFraction,
+      image, of: entry, pixelPosition: pixelPosition,
+      maskPosition: try image.mask?.withUnsafeBytes { try draft.add($0) },
       // Only new images can lack a class.
-      classIndex: classes.firstIndex(of: entry.label) ?? 0, patient: entry.patient, split: entry.split,
-      group: entry.group, view: entry.view, site: entry.site, cells: entry.cells,
-      name: file.stack.name(of: entry, slice: slice), digests: digests, hashes: hashes, file: file)
+      classIndex: classes.firstIndex(of: entry.label) ?? 0,
+      name: file.stack.isVolume ? "\(entry.name) slice \(slice)" : entry.name, digests: digests, hashes: hashes,
+      file: file)
   }
 }
 
@@ -251,9 +237,5 @@ extension PixelStack {
       slice.withUnsafeBytes { hash.update($0) }
     }
     return hash.shortDigest
-  }
-
-  func name(of entry: ManifestEntry, slice: Int) -> String {
-    isVolume ? "\(entry.name) slice \(slice)" : entry.name
   }
 }

@@ -20,8 +20,8 @@ struct DatasetBuilder {
   /// The images, each of which has been assigned to a split.
   let images: StoredImages
 
+  let pixels: StoredPixels
   let related: RelatedImages
-  let properties: PropertyTest
 
   func metadata(of draft: DatasetDraft, seed: UInt64) throws -> DatasetMetadata {
     try checkGroupCount()
@@ -87,8 +87,7 @@ struct DatasetBuilder {
       throw DatasetError(
         "stamp", expected: "one of the classes \(classes.prefix(20).joined(separator: ", "))", found: "'\(name)'")
     }
-    return LetterStamper(
-      classIndex: index, pixels: StoredPixels(file: try draft.data(), format: images.format), draft: draft, seed: seed)
+    return LetterStamper(classIndex: index, pixels: pixels, draft: draft, seed: seed)
   }
 
   /// The other slices of the volumes of some samples, with the patients and folds that these were given.
@@ -106,12 +105,10 @@ struct DatasetBuilder {
   }
 
   private func splits(seed: UInt64) -> [Split] {
-    var bySplit = [[[Int]]](repeating: [[Int]](repeating: [], count: classes.count), count: 3)
-    for (index, sample) in images.samples.enumerated() {
-      if let split = sample.split { bySplit[split.index][sample.classIndex].append(index) }
-    }
-    return DatasetSplit.allCases.map { split in
-      let all = ImageOrder.shuffled(bySplit[split.index], split: split, seed: seed)
+    DatasetSplit.allCases.map { split in
+      let members = images.samples.indices.filter { images.samples[$0].split == split }
+      let byClass = Dictionary(grouping: members) { images.samples[$0].classIndex }
+      let all = ImageOrder.shuffled(classes.indices.map { byClass[$0] ?? [] }, split: split, seed: seed)
       return (all: all, balanced: split == .training ? settings.balance.apply(to: all) : all)
     }
   }
@@ -127,7 +124,7 @@ struct DatasetBuilder {
     let regions = settings.maskValues.regionByValue
     // Value 0 has a region only if masks mark the irrelevant region. It is then included even if no pixel has it, since
     // `ImageFormat.masksMarkIrrelevantRegion` looks for it.
-    let values = Set(images.masks.preparedValues + [0])
+    let values = images.masks.preparedValues.union([0])
     // Of weights, only the largest has a name.
     let named = images.maskEncoding == .weights ? values.filter { $0 == 255 || regions[Int($0)] == .marker } : values
     return named.sorted().compactMap { value in
@@ -139,13 +136,15 @@ struct DatasetBuilder {
 
   private func summary(_ splits: [Split], _ format: ImageFormat, _ screening: ColumnScreening) -> DatasetSummary {
     let duplicates = duplicates
+    let properties = PropertyTest(samples: images.samples)
     var summary = DatasetSummary(
       classes: classes, splits: zip(DatasetSplit.allCases, splits).map(splitSummary), excludedCount: excludedCount,
       sourceSizes: sourceSizes, insideFractions: insideFractions, minIntensity: Double(images.minIntensity),
       maxIntensity: Double(images.maxIntensity), rows: format.height, columns: format.width,
       channels: format.channels, bits: format.bits, duplicateCount: duplicates.count,
       duplicates: Array(duplicates.prefix(Self.maxListedDuplicates)), grouping: related.grouping,
-      foldCount: images.samples.lazy.compactMap(\.fold).max().map { $0 + 1 }, properties: properties.results(),
+      foldCount: images.samples.lazy.compactMap(\.fold).max().map { $0 + 1 },
+      properties: properties.results(in: pixels, maskValues: settings.resolving(images.maskEncoding).maskValues),
       fingerprint: DatasetFingerprint(images, settings), warnings: [])
     if properties.classCount < classes.count { summary.propertyClassCount = properties.classCount }
     summary.unusableFiles = images.unusableFiles
@@ -180,12 +179,9 @@ struct DatasetBuilder {
   }
 
   private var insideFractions: [DatasetSummary.Spread?] {
-    var fractions = [[Double]](repeating: [], count: classes.count)
-    for sample in images.samples where sample.maskPosition != nil {
-      fractions[sample.classIndex].append(sample.insideFraction)
-    }
-    return fractions.map { fractions in
-      let sorted = fractions.sorted()
+    let byClass = Dictionary(grouping: images.samples.filter { $0.maskPosition != nil }, by: \.classIndex)
+    return classes.indices.map { classIndex in
+      let sorted = byClass[classIndex, default: []].map(\.insideFraction).sorted()
       guard let minimum = sorted.first, let maximum = sorted.last else { return nil }
       let median = (sorted[(sorted.count - 1) / 2] + sorted[sorted.count / 2]) / 2
       return DatasetSummary.Spread(minimum: minimum, median: median, maximum: maximum)

@@ -1,4 +1,5 @@
 import DatasetSources
+import Documents
 import Foundation
 import Parallelism
 import Processes
@@ -16,17 +17,13 @@ package struct PropertyTest {
   /// The maximum number of classes that take part, so that each has enough images.
   package static let maxClasses = maxImages / minPatients
 
-  package let samples: [Sample]
-  package let pixels: StoredPixels
-  package let maskValues: MaskValues
+  private let samples: [Sample]
 
   /// The indices of the images of each class that takes part.
   private let imagesByClass: [[Int]]
 
-  package init(samples: [Sample], pixels: StoredPixels, maskValues: MaskValues) {
+  package init(samples: [Sample]) {
     self.samples = samples
-    self.pixels = pixels
-    self.maskValues = maskValues
     let all = Dictionary(grouping: samples.indices) { samples[$0].classIndex }.sorted { $0.key < $1.key }.map(\.value)
     let large = all.filter { images in Set(images.map { samples[$0].patient }).count >= Self.minPatients }
     imagesByClass = large.count > 1 ? large.evenlySpacedSample(of: Self.maxClasses) : []
@@ -36,7 +33,7 @@ package struct PropertyTest {
   package var classCount: Int { imagesByClass.count }
 
   /// The accuracies of all properties that differ between images, best first.
-  package func results() -> [PropertyAccuracy] {
+  package func results(in pixels: StoredPixels, maskValues: MaskValues) -> [PropertyAccuracy] {
     let chosenByClass = imagesByClass.map(chosenImages)
     let chosen = chosenByClass.flatMap(\.self)
     let classes = chosenByClass.enumerated().flatMap { repeatElement($0, count: $1.count) }
@@ -65,19 +62,15 @@ package struct PropertyTest {
     let count = Self.maxImages / classCount
     let chosen = images.evenlySpacedSample(of: count)
     guard Set(chosen.map { samples[$0].patient }).count < Self.minPatients else { return chosen }
-    var patients: Set<Patient> = []
-    return images.filter { patients.insert(samples[$0].patient).inserted }.evenlySpacedSample(of: count)
+    return images.uniqued { samples[$0].patient }.evenlySpacedSample(of: count)
   }
 
   /// Returns the predictions for one image of each patient in each class, and the indices of these among the chosen.
   private func predictions(
     _ chosen: [Int], _ classes: [Int], _ values: [[Double]]
   ) -> (tested: [Int], predictions: ClassifierPredictions)? {
-    var patientsByClass = [Set<Patient>](repeating: [], count: classCount)
-    let tested = chosen.indices.filter { patientsByClass[classes[$0]].insert(samples[chosen[$0]].patient).inserted }
-    let patients = Set(patientsByClass.joined())
-    let numbers = Dictionary(uniqueKeysWithValues: patients.enumerated().map { ($1, $0) })
-    let patientNumbers = chosen.map { numbers[samples[$0].patient] ?? 0 }
+    let patientNumbers = chosen.map { samples[$0].patient }.firstIndices
+    let tested = chosen.indices.uniqued { [classes[$0], patientNumbers[$0]] }
     let dimensions = values[0].count
     let values = values.flatMap(\.self)
     let votes = concurrentMap(tested.count, threads: AvailableCores.count) { position -> (Int, [Float]) in
