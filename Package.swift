@@ -125,7 +125,7 @@ let sweep = group(
         "Cluster", "Coordination", "Documents", "Files", "Processes", "Randomness", "SQLite", "Terminal", "ZeroMQ",
         logging,
       ]),
-    .target(name: "Terminal", dependencies: ["Cluster", "Coordination", "Documents", "Files", logging]),
+    .target(name: "Terminal", dependencies: ["Cluster", "Coordination", "Documents", logging]),
     .target(
       name: "Dashboard",
       dependencies: [
