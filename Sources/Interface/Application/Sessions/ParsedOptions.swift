@@ -30,7 +30,7 @@ package struct ParsedOptions {
 
     func integer(_ name: LaunchSettings.Name, in range: ClosedRange<Int>) throws -> Int? {
       let numbers = try parsed(name, by: Int.init)
-      try numbers.forEach { try UsageError.require(name.flag, $0, in: range) }
+      for number in numbers { try UsageError.require(name.flag, number, in: range) }
       return numbers.last
     }
 
