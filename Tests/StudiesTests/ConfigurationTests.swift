@@ -70,13 +70,6 @@ import TrialResults
     #expect(board.name(of: best) == "a" && board.values(of: best).isEmpty)
   }
 
-  @Test func `second arm does not change the learning rates of the first`() throws {
-    let settings = "learning_rate: {low: 1e-3, high: 2e-3}"
-    let alone = try folder.study(settings, arms: "{name: a}").trials()
-    let compared = try folder.study(settings, arms: "{name: a}, {name: b, optimizer: sgd}").trials()
-    #expect(compared.prefix(alone.count).map(\.identity) == alone.map(\.identity))
-  }
-
   @Test func `excluded model counts with its value, and a failed one as chance`() throws {
     let settings = "\(Self.grid)\nmin_validation_accuracy: 0.7"
     let board = try leaderboard(settings, of: [1.0, 0.625, .state(.failed), .state(.diverged), 0.75, 0.75, 0.75, 0.75])

@@ -21,15 +21,14 @@ extension Experiment {
   /// Returns whether a dimension only varies the replicates of an arm, and is not searched for its best value.
   ///
   /// That is the case for a narrow range of random learning rates, such as `{low: 1e-3, high: 2e-3}`, in a comparison
-  /// of several arms or in a cross-validation. The range `{low: 1e-4, high: 1e-2}` is a search, and so is any range
+  /// of several arms. The range `{low: 1e-4, high: 1e-2}` is a search, and so is any range
   /// with `sampler: sobol`. The manual states this rule in `searching.md`.
   func variesOnlyReplicates(_ dimension: SearchDimension, of arm: Arm) -> Bool {
     guard dimension.name == ArmSetting.learningRateName, arm.sampler == .random,
       let rates = dimension.distribution.bounds
     else { return false }
     let isNarrow = rates.upperBound < Self.maxNarrowRatio * rates.lowerBound
-    // In a cross-validation, the answer affects the sampled values, which must not change if an arm is added.
-    return isNarrow && (comparedArms.count > 1 || source.foldCount != nil)
+    return isNarrow && comparedArms.count > 1
   }
 
   /// Returns the sampled settings that tell the configurations of an arm apart. Without folds, these are all of them.

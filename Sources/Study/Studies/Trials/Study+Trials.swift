@@ -5,7 +5,8 @@ extension Study {
   /// Returns all trials, ordered by number.
   ///
   /// Seeds are derived from the study's seed, the experiment's name and the replicate, so that additional experiments,
-  /// arms or trials do not change the existing ones.
+  /// arms or trials do not change the existing ones. The exception is a second arm in a cross-validation whose first
+  /// arm has a narrow range of learning rates, which then is no longer searched (see `variesOnlyReplicates`).
   package func trials() -> [Trial] {
     var trials: [Trial] = []
     for (experiment, fullExperiment) in zip(experiments, fullExperiments) {
