@@ -21,8 +21,7 @@ import Testing
     let study = study(metrics)
     let plan = planned.map { planned in
       var plan = AnalysisPlan(self.study(planned).study)
-      let arms = Set(study.records.map(\.trial.armID))
-      plan.update(to: study.study, newIDs: [:], armsWithResults: arms, time: 1_767_225_600)
+      plan.update(to: study.study, newName: { $1 }, hasResults: { _, _ in true }, time: 1_767_225_600)
       return plan
     }
     return StudyReport(

@@ -102,9 +102,9 @@ import Testing
     _ plan: inout AnalysisPlan, to study: Study, newNames: [String: String] = [:], armsWithResults: [String],
     time: Double = 5
   ) {
-    let id = { ArmID(experiment: "one", arm: $0) }
-    let newIDs = Dictionary(uniqueKeysWithValues: newNames.map { (id($0.key), id($0.value)) })
-    plan.update(to: study, newIDs: newIDs, armsWithResults: Set(armsWithResults.map(id)), time: time)
+    plan.update(
+      to: study, newName: { newNames[$1] ?? $1 }, hasResults: { armsWithResults.contains($1) && $0 == "one" },
+      time: time)
   }
 
   @Test func `comparison is late only if both arms had results`() throws {
@@ -135,22 +135,9 @@ import Testing
   @Test func `renamed arm keeps its planned comparisons`() throws {
     var plan = AnalysisPlan(try study(accuracy))
     let renamed = try study(accuracy.replacing("[b]", with: "[new]"), replacing: "name: b", by: "name: new")
-    update(&plan, to: renamed, newNames: ["b": "new"], armsWithResults: ["a", "b"])
+    update(&plan, to: renamed, newNames: ["b": "new"], armsWithResults: ["a", "new"])
     #expect(renamed.plannedComparisons.map(plan.lateAddition) == [nil])
     #expect(plan.removedComparisons(from: renamed).isEmpty)
-  }
-
-  @Test func `renamed experiment keeps its plan, and a comparison that is added with the new name is late`() throws {
-    var plan = AnalysisPlan(try study(accuracy))
-    let text = StudySamples.valid(replacing: "name: one", by: "name: new") + both
-    let renamed = try StudyFile.parse(
-      text: text.replacing("trials_per_arm: 3", with: "trials_per_arm: 9"), name: "study.yaml")
-    let pairs = ["a", "b"].map { (ArmID(experiment: "one", arm: $0), ArmID(experiment: "new", arm: $0)) }
-    let newIDs = Dictionary(uniqueKeysWithValues: pairs)
-    plan.update(to: renamed, newIDs: newIDs, armsWithResults: Set(newIDs.keys), time: 5)
-    #expect(renamed.plannedComparisons.map(plan.lateAddition) == [nil, 5])
-    #expect(plan.removedComparisons(from: renamed).isEmpty)
-    #expect(plan.earlierCriteria(of: "new", in: renamed)?.trialsPerArm == 3)
   }
 
   @Test func `changed criteria are remembered if there were results`() throws {

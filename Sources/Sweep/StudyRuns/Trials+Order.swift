@@ -47,3 +47,18 @@ extension [Trial] {
     return trials.count == 1 || bytes <= ImageCache.maxBytes
   }
 }
+
+/// Identifies an arm within a study.
+package struct ArmID: Hashable {
+  let experiment: String
+  var arm: String
+
+  package init(experiment: String, arm: String) {
+    self.experiment = experiment
+    self.arm = arm
+  }
+}
+
+extension Trial {
+  package var armID: ArmID { ArmID(experiment: experiment.name, arm: arm.name) }
+}

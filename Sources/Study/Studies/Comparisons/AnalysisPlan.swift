@@ -35,23 +35,23 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
 
   /// Records the changes in an edited study.
   /// - Parameters:
-  ///   - newIDs: the ID of each arm whose trials are kept, by its ID before the edit.
-  ///   - armsWithResults: the arms of which any trial has a result, by their IDs before the edit.
+  ///   - newName: returns the new name of an arm, given its experiment and its old name.
+  ///   - hasResults: whether any trial of an arm has a result, given its experiment and its new name.
   ///   - time: the Unix time of the edit.
-  package mutating func update(to study: Study, newIDs: [ArmID: ArmID], armsWithResults: Set<ArmID>, time: Double) {
-    let renaming = Renaming(newIDs)
-    apply(renaming)
-    let armsWithResults = Set(armsWithResults.map(renaming.newID))
-
-    func hasResults(_ experiment: String, _ arm: String) -> Bool {
-      armsWithResults.contains(ArmID(experiment: experiment, arm: arm))
-    }
-
+  package mutating func update(
+    to study: Study, newName: (_ experiment: String, _ arm: String) -> String,
+    hasResults: (_ experiment: String, _ arm: String) -> Bool, time: Double
+  ) {
     func hasKnownResult(_ comparison: PlannedComparison) -> Bool {
       guard let experiment = comparison.experiment else { return false }
       return hasResults(experiment, comparison.reference) && hasResults(experiment, comparison.arm)
     }
 
+    for (index, entry) in entries.enumerated() {
+      guard let experiment = entry.comparison.experiment else { continue }
+      entries[index].comparison.reference = newName(experiment, entry.comparison.reference)
+      entries[index].comparison.arm = newName(experiment, entry.comparison.arm)
+    }
     let comparisons = study.plannedComparisons
     entries.removeAll { !comparisons.contains($0.comparison) && !hasKnownResult($0.comparison) }
     for comparison in comparisons where !entries.contains(where: { $0.comparison == comparison }) {
@@ -61,21 +61,6 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
     for (name, newCriteria) in study.currentCriteria {
       let arms = study.experiments.first { $0.name == name }?.arms ?? []
       if criteria[name] == nil || !arms.contains(where: { hasResults(name, $0.name) }) { criteria[name] = newCriteria }
-    }
-  }
-
-  private mutating func apply(_ renaming: Renaming) {
-    for (index, comparison) in entries.map(\.comparison).enumerated() {
-      guard let experiment = comparison.experiment else { continue }
-      let reference = renaming.newID(of: ArmID(experiment: experiment, arm: comparison.reference))
-      let arm = renaming.newID(of: ArmID(experiment: experiment, arm: comparison.arm))
-      entries[index].comparison.experiment = arm.experiment
-      entries[index].comparison.reference = reference.arm
-      entries[index].comparison.arm = arm.arm
-    }
-    let oldCriteria = criteria
-    for (oldName, newName) in renaming.experiments.sorted(by: <) {
-      criteria[newName] = oldCriteria[oldName]
     }
   }
 
@@ -94,26 +79,6 @@ package struct AnalysisPlan: Codable, Sendable, Equatable {
   package func earlierCriteria(of experiment: String, in study: Study) -> Criteria? {
     guard let original = criteria[experiment], original != study.currentCriteria[experiment] else { return nil }
     return original
-  }
-}
-
-/// The new names of arms and experiments after an edit.
-private struct Renaming {
-  private let newIDs: [ArmID: ArmID]
-
-  /// The new names of the renamed experiments. An arm that moves from or to an experiment that stays renames none.
-  let experiments: [String: String]
-
-  init(_ newIDs: [ArmID: ArmID]) {
-    self.newIDs = newIDs
-    let names = newIDs.map { (old: $0.key.experiment, new: $0.value.experiment) }
-    let kept = Set(names.filter { $0.old == $0.new }.map(\.old))
-    let changed = names.filter { !kept.contains($0.old) && !kept.contains($0.new) }
-    experiments = Dictionary(changed.map { ($0.old, $0.new) }, uniquingKeysWith: min)
-  }
-
-  func newID(of old: ArmID) -> ArmID {
-    ArmID(experiment: experiments[old.experiment] ?? old.experiment, arm: newIDs[old]?.arm ?? old.arm)
   }
 }
 

@@ -122,10 +122,17 @@ struct StudyEdit {
   /// Returns the new analysis plan, in which comparisons changed after results existed are post hoc.
   private func updatedAnalysisPlan() throws -> AnalysisPlan {
     let newIDs = Dictionary(matches.map { ($0.old.armID, $0.new.armID) }) { _, last in last }
-    let finished = stored.allTrials.filter { $0.result != nil }
-    let armsWithResults = Set(try finished.map { try Trial(payload: $0.plan.payload).armID })
+    var armsWithResults: Set<ArmID> = []
+    for trial in stored.allTrials where trial.result != nil {
+      var id = try Trial(payload: trial.plan.payload).armID
+      id.arm = newIDs[id]?.arm ?? id.arm
+      armsWithResults.insert(id)
+    }
     var plan = try JSONDecoder().decode(AnalysisPlan.self, from: stored.sweep.analysisPlan)
-    plan.update(to: edited.study, newIDs: newIDs, armsWithResults: armsWithResults, time: Date().timeIntervalSince1970)
+    plan.update(
+      to: edited.study, newName: { experiment, arm in newIDs[ArmID(experiment: experiment, arm: arm)]?.arm ?? arm },
+      hasResults: { experiment, arm in armsWithResults.contains(ArmID(experiment: experiment, arm: arm)) },
+      time: Date().timeIntervalSince1970)
     return plan
   }
 }
