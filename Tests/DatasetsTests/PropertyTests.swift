@@ -155,6 +155,8 @@ import Testing
     #expect(try classes(["non_small_cell_carcinoma", "normal"]) == ["+non_small_cell_carcinoma", "normal"])
     #expect(try classes(["brain_tumor", "non_brain_tumor"]) == ["+brain_tumor", "non_brain_tumor"])
     #expect(try classes(["Cancer", "CancerFree"]) == ["+Cancer", "CancerFree"])
+    #expect(try classes(["Infected", "UnInfected"]) == ["+Infected", "UnInfected"])
+    #expect(try classes(["MalignantCases", "NormalCases"]) == ["+MalignantCases", "NormalCases"])
     #expect(try classes(["AbNormal", "Normal"]) == ["+AbNormal", "Normal"])
     #expect(try classes(["healthy", "ill"]) == ["healthy", "+ill"])
     #expect(try classes(["cat", "dog"]) == ["cat", "+dog"])

@@ -69,7 +69,10 @@ package enum ClassName {
   private static func positivity(of name: String) -> Positivity {
     // Capitals separate the words of `CancerFree`, but not those of `AbNormal`.
     let splitAtCapitals = name.replacing(/\p{L}(?=\p{Lu}\p{Ll})/) { "\($0.output) " }
-    return positivity(ofWordsIn: splitAtCapitals) ?? positivity(ofWordsIn: name) ?? .negative
+    let split = positivity(ofWordsIn: splitAtCapitals)
+    // A stem that only a capital sets apart is weaker evidence, as in `UnInfected` and `NormalCases`.
+    guard let whole = positivity(ofWordsIn: name) else { return min(split ?? .negative, .ambiguous) }
+    return split ?? whole
   }
 
   /// - Returns: `nil` if no word begins with one of `positiveStems`.
