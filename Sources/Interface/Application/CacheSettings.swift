@@ -94,6 +94,14 @@ extension URL {
   private var belongsToAnotherUser: Bool {
     var link = stat()
     guard lstat(path, &link) == 0 else { return false }
-    return link.st_uid != geteuid() || (fileStatus ?? link).st_uid != geteuid()
+    let owners: Set<uid_t?> = [link.st_uid, (fileStatus ?? link).st_uid]
+    return owners != [geteuid()] && owners != [deletingLastPathComponent().ownerOfNewFiles]
+  }
+
+  /// The owner that this process's files get in this directory, which NFS and CIFS may map to another user ID.
+  private var ownerOfNewFiles: uid_t? {
+    let probe = appending(path: ".owner-\(UUID())")
+    defer { rmdir(probe.path) }
+    return mkdir(probe.path, 0o700) == 0 ? probe.fileStatus?.st_uid : nil
   }
 }
